@@ -131,6 +131,8 @@ pub struct SweepFinding {
     pub command: Option<String>,
     /// Its smallest stored run.
     pub example: Option<SweepExample>,
+    /// For an exit that breaks no guarantee: the last lines of the member.
+    pub exit_lines: Option<Vec<String>>,
 }
 
 impl SweepFinding {

@@ -85,6 +85,7 @@ fn described(system: &System) -> String {
     };
     // Its images are what the gate tests.
     bare.containers_mut().for_each(|container| container.image = None);
+    bare.kinds.iter_mut().for_each(|kind| kind.exits = Default::default());
     // The digests of released baselines lack these fields.
     let start = format!(", start: {:?}", Start::default());
     let unused = [
@@ -93,6 +94,8 @@ fn described(system: &System) -> String {
         ", provider: None",
         ", container: None",
         ", own: {}",
+        ", exits: Reported",
+        ", next_page: None",
         ", settles_within_ns: None",
         ", forbidden: []",
         ", left_out: []",

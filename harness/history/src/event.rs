@@ -7,6 +7,7 @@ mod disk;
 mod log;
 mod member;
 mod monitored;
+mod progress;
 
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
@@ -17,8 +18,9 @@ pub use disk::{
     Damage, DiskChange, FileAccess, FileLength, LaterRead, LossReason, LostChange, SyncOutcome,
 };
 pub use log::{HttpAction, HttpFault, LogEntry, LogLine, Stall};
-pub use member::{Exit, ExitStatus, MemberEvent, refusing};
+pub use member::{Exit, ExitPolicy, ExitStatus, MemberEvent, is_damaged, refusing};
 pub use monitored::{Assertion, ErrorClass, Errors, Mention, Row, Sampled, Settling};
+pub use progress::{Outage, UnansweredAttempt, late_recovery_ns};
 
 /// An observation with its time and its member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,6 +87,12 @@ pub enum EventKind {
     Remark(SmolStr),
     /// A sentence about the run as a whole. It is only shown.
     Note(SmolStr),
+    /// The member has exited, and its description says what that means.
+    ExitPolicy(ExitPolicy),
+    /// An operation had failed when the clients stopped, and Wrack has repeated it until the time of the event.
+    Outage(Outage),
+    /// The member had not answered an attempt by the time of the event, and no fault explains that.
+    Unanswered(UnansweredAttempt),
 }
 
 impl Event {
@@ -111,6 +119,11 @@ impl Event {
     /// The operation that the member answered, if it is an answer.
     pub fn answered(&self) -> Option<u64> {
         if let EventKind::Answer { operation } = self.kind { Some(operation) } else { None }
+    }
+
+    /// The outage, if it is the end of a wait for one.
+    pub fn outage(&self) -> Option<&Outage> {
+        if let EventKind::Outage(outage) = &self.kind { Some(outage) } else { None }
     }
 
     /// The errors, if it is a group of them.

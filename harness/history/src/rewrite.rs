@@ -80,12 +80,15 @@ impl Rewrite for Event {
                     assertion;
                 rewrite!(change: name, place);
             }
+            EventKind::Outage(outage) => outage.error.rewrite(change),
             EventKind::Remark(text) | EventKind::Note(text) => text.rewrite(change),
             EventKind::Member(MemberEvent::GivenUp | MemberEvent::NotRestarted)
             | EventKind::Answer { operation: _ }
             | EventKind::Results { function: _, count: _ }
             | EventKind::Level { name: _, holds: _ }
             | EventKind::Settling(_)
+            | EventKind::ExitPolicy(_)
+            | EventKind::Unanswered(_)
             | EventKind::LateStart => {}
         }
     }

@@ -9,8 +9,10 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::{History, ScheduledFault, SmolStr};
 use wrack_plain_text::fault::detail;
 use wrack_scenario::system::CONNECTED;
-use wrack_scenario::{Scenario, System};
+use wrack_scenario::{Minimum, Scenario, System};
 use wrack_sequential::{is_acknowledged_change, observes, only_observes};
+
+use crate::swarm::is_general;
 
 /// An answer can take this long without a fault.
 const WAIT_NS_MIN: u64 = 100 * MILLISECOND;
@@ -25,7 +27,8 @@ pub fn doubts(
     faults: &[ResolvedFault],
     reached: &Situations,
 ) -> Vec<String> {
-    let mut doubts = too_little(scenario, history);
+    let minimum = minimum(scenario, faults);
+    let mut doubts = too_little(scenario, minimum, history);
     let first = |entry: &ScheduledFault| (entry.id, entry.occurrence);
     let entries: BTreeMap<_, _> = scenario.faults.iter().map(|one| (first(one), one)).collect();
     for fault in faults {
@@ -36,15 +39,35 @@ pub fn doubts(
         };
         let entry = up_to.map(|(_, entry)| *entry).filter(is_its);
         if let Some(entry) = entry.filter(|entry| !cannot_matter(scenario, entry, reached)) {
-            doubts.extend(too_weak(scenario, entry, fault, history));
+            doubts.extend(too_weak((scenario, minimum), entry, fault, history));
         }
     }
     doubts
 }
 
-fn too_little(scenario: &Scenario, history: &History) -> Vec<String> {
+/// The minimums of a run. A fault that acts on a running system can keep it from serving for most of the run, so the
+/// defaults then demand only that there is something to judge.
+fn minimum(scenario: &Scenario, faults: &[ResolvedFault]) -> Minimum {
+    let given = scenario.minimum;
+    let is_running = scenario.system().is_some_and(|system| system.programs.is_none());
+    if !is_running || faults.iter().all(|fault| fault.effect == 0) {
+        return given;
+    }
+    let lowered = |key: &str, value: u64, least: u64| {
+        let is_default =
+            scenario.defaults.iter().any(|(path, _)| path.strip_prefix("minimum.") == Some(key));
+        if is_default || is_general(scenario) { value.min(least) } else { value }
+    };
+    Minimum {
+        ok_operations: lowered("ok_operations", given.ok_operations, 1),
+        reads: lowered("reads", given.reads, 1),
+        overlapping_pairs: lowered("overlapping_pairs", given.overlapping_pairs, 0),
+        open_in_fault: lowered("open_in_fault", given.open_in_fault, 0),
+    }
+}
+
+fn too_little(scenario: &Scenario, minimum: Minimum, history: &History) -> Vec<String> {
     let activity = guards::guards(history);
-    let minimum = &scenario.minimum;
     let (reads, writes) = kinds(&scenario.workload.mix);
     let pairs = activity.overlapping_pairs;
     // A single poll can read a whole log.
@@ -91,7 +114,7 @@ fn cannot_matter(scenario: &Scenario, entry: &ScheduledFault, reached: &Situatio
 
 /// Why an occurrence of a fault was too weak for a meaningful verdict.
 fn too_weak(
-    scenario: &Scenario,
+    (scenario, minimum): (&Scenario, Minimum),
     entry: &ScheduledFault,
     fault: &ResolvedFault,
     history: &History,
@@ -111,7 +134,7 @@ fn too_weak(
         ));
     }
     let lasted = injected..fault.healed_ns.filter(|healed| *healed > injected)?;
-    let (open, least) = (fault.operations_open, scenario.minimum.open_in_fault);
+    let (open, least) = (fault.operations_open, minimum.open_in_fault);
     let is_silence = || scenario.system().is_some() && keeps_waiting(scenario, history, &lasted);
     (open < least && !is_silence()).then(|| {
         let needed = needed(least, "open_in_fault");

@@ -14,6 +14,7 @@ use wrack_sim::NodeId;
 
 use crate::Workload;
 use crate::clients::kept::Kept;
+use crate::clients::read_fields::ReadFields;
 use crate::cluster::log::UnmaskedLogs;
 use crate::cluster::net::{Hosting, loopback};
 
@@ -51,6 +52,7 @@ pub(crate) struct Inner {
     /// When the run began, after all members were ready.
     pub began: Arc<OnceLock<Instant>>,
     kept: Arc<Mutex<Kept>>,
+    read_fields: Arc<Mutex<ReadFields>>,
 }
 
 impl Deref for SystemContext {
@@ -101,6 +103,7 @@ impl SystemContext {
             logs: Arc::default(),
             began: Arc::default(),
             kept: Arc::default(),
+            read_fields: Arc::default(),
         }))
     }
 
@@ -225,6 +228,10 @@ impl SystemContext {
     /// What the operations of the run have kept.
     pub fn kept(&self) -> MutexGuard<'_, Kept> {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn read_fields(&self) -> MutexGuard<'_, ReadFields> {
+        self.read_fields.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Treats a text as a secret with this name from now on.

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
+use wrack_history::duration::MILLISECOND;
 use wrack_history::event::Event;
 use wrack_history::{History, Moment, Operation, SmolStr, Value};
 use wrack_isolated_hosts::Health;
@@ -23,8 +24,10 @@ use crate::observe::assertions::{self, Assertions};
 use crate::observe::damaged_reads::{self, Circumstances};
 use crate::observe::epochs;
 use crate::observe::final_reads::{self, Readers};
+use crate::observe::hangs::Hangs;
 use crate::observe::invariants::Sampler;
 use crate::observe::leaders::{Claim, watch};
+use crate::observe::outages::Prober;
 use crate::observe::settling::Wait;
 use crate::setup::Setup;
 use crate::shared::Shared;
@@ -33,6 +36,9 @@ use crate::{NewPlan, Plan, Started};
 
 /// The longest time for the command that looks into a run.
 const COMMAND_WITHIN: Duration = Duration::from_secs(30);
+
+/// The time between two looks whether a wait is over.
+const LOOK_EVERY_NS: u64 = 100 * MILLISECOND;
 
 /// A system with its clients.
 pub struct RunningSystem {
@@ -46,6 +52,8 @@ pub struct RunningSystem {
     observer: NodeId,
     readers: Option<Readers>,
     wait: Wait,
+    prober: Prober,
+    has_probed_reads: bool,
     clients: Vec<JoinHandle<()>>,
     /// The threads that ask the members for their roles, and the changes that they find.
     watchers: Vec<JoinHandle<()>>,
@@ -90,6 +98,8 @@ impl RunningSystem {
             *shared.recovery() =
                 Recovery::new(&context.workload, plans.len(), setup.patience.heal_ns);
         }
+        *shared.hangs() = Hangs::new(setup.patience);
+        let prober = Prober::new((start.config.names.len() - context.names.len()) as u32);
         let _ = context.began.set(shared.began);
         net.intervene(&Request::Begin);
         if !context.system.invariants.is_empty() {
@@ -131,11 +141,50 @@ impl RunningSystem {
             observer,
             readers,
             wait: Wait::default(),
+            prober,
+            has_probed_reads: false,
             clients,
             watchers,
             claims,
             samplers,
         })
+    }
+
+    /// Lets the system run while it is probed.
+    fn probe(&mut self) {
+        while !self.prober.is_done() {
+            let pause_ns = self.prober.step(&self.testbed);
+            self.run_until(self.now_ns() + pause_ns);
+        }
+    }
+
+    /// After the final reads, waits for what has not been served yet, and for attempts that have timed out.
+    fn await_progress(&mut self) {
+        // A server may take one connection at a time.
+        self.readers = None;
+        self.prober.begin(
+            &self.testbed,
+            |_| true,
+            self.wait.unreadable_since_ns.unwrap_or(u64::MAX),
+        );
+        if self.prober.is_done() && !self.testbed.shared.hangs().is_undecided() {
+            return;
+        }
+        // Invariants must not see what probes change.
+        self.testbed.shared.finish_reads();
+        self.run_while(|system| !system.samplers.iter().all(JoinHandle::is_finished));
+        self.probe();
+        self.run_while(|system| system.testbed.shared.hangs().is_undecided());
+    }
+
+    fn run_while(&mut self, goes_on: impl Fn(&Self) -> bool) {
+        while goes_on(self) {
+            self.run_until(self.now_ns() + LOOK_EVERY_NS);
+        }
+    }
+
+    fn run_until(&mut self, ns: u64) {
+        self.advance(ns).expect("only a simulator has limits");
     }
 
     /// Runs a command in a shell, with the addresses of members in the place of `{n1}`.
@@ -202,7 +251,18 @@ impl Driver for RunningSystem {
 
     fn pending(&mut self) -> Pending {
         let testbed = &self.testbed;
-        if !self.has_finished() || !testbed.upgrades.is_done() || testbed.awaits_restarts() {
+        if !self.has_finished() || !testbed.upgrades.is_done() {
+            return Pending::Bounded;
+        }
+        if !std::mem::replace(&mut self.has_probed_reads, true) {
+            self.prober.begin(testbed, |one| testbed.context.workload.only_reads(one), u64::MAX);
+            if !self.prober.is_done() {
+                self.probe();
+                return Pending::Bounded;
+            }
+        }
+        let testbed = &self.testbed;
+        if testbed.awaits_restarts() {
             return Pending::Bounded;
         }
         testbed.shared.quieten();
@@ -214,7 +274,12 @@ impl Driver for RunningSystem {
             readers.leave_out(|member| testbed.restarts.stays_down(member));
         }
         match self.readers.as_mut().filter(|readers| readers.can_look()) {
-            Some(readers) => self.wait.pending(readers, is_held),
+            Some(readers) => {
+                let may_recover = !self.prober.has_given_up && !testbed.restarts.has_lost_member();
+                let recovery_ns =
+                    if may_recover { testbed.restarts.patience.recovery_ns } else { 0 };
+                self.wait.pending(readers, is_held, recovery_ns)
+            }
             None if is_held => Pending::Bounded,
             None => Pending::Nothing,
         }
@@ -224,8 +289,12 @@ impl Driver for RunningSystem {
         // What a member serves to the final readers does not count.
         let unserved = self.testbed.shared.tally().doubts(&self.testbed.names);
         self.testbed.doubts.extend(unserved);
-        self.wait.finish(&self.testbed.shared);
-        self.readers.as_mut().map_or(Ok(()), Readers::read)
+        let waited = self.wait.finish(&self.testbed.shared);
+        let read = self.readers.as_mut().map_or(Ok(()), Readers::read);
+        if self.testbed.restarts.patience.liveness_ns.is_some() {
+            self.await_progress();
+        }
+        waited.and(read)
     }
 
     fn has_finished(&self) -> bool {
@@ -261,6 +330,8 @@ impl Driver for RunningSystem {
         doubts.extend(asserted.doubts);
         drop(testbed);
         clients.into_iter().chain(watchers).for_each(joined);
+        shared.programs().clear();
+        shared.hangs().finish();
         let end_ns = shared.now_ns();
         let mut recording = std::mem::take(&mut *shared.lock()).finish_typed(end_ns);
         recording.facts.extend(asserted.facts);

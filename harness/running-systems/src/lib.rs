@@ -35,9 +35,8 @@ mod startup;
 mod testbed;
 
 pub use cluster::log::with_lines;
-pub use cluster::restarts::Patience;
 pub use driver::{RunningSystem, Visited};
-pub use setup::{Setup, Workload};
+pub use setup::{Patience, Setup, Workload};
 pub use startup::{NewPlan, Plan, Started, Startup};
 
 /// The beginnings of the notes that matter even in a valid run.

@@ -1,18 +1,17 @@
 //! Brings a system up: its hosts, its members, and the smoke test of its requests.
 
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use wrack_driver::Refusal;
-use wrack_history::{Settings, SmolStr, Value};
+use wrack_history::{Operation, Settings, SmolStr, Value};
 use wrack_scenario::Subject;
 use wrack_sim::EngineConfig;
 
 use crate::clients::smoke_test::{Progress, SmokeTest};
 use crate::cluster::members::Members;
 use crate::cluster::net;
-use crate::cluster::restarts::Patience;
 use crate::{Started, Startup};
 
 /// What a system is started from.
@@ -34,10 +33,25 @@ pub struct Setup {
     pub follows_recovery: bool,
     /// The members whose requests from other members a fault can affect.
     pub relayed: Vec<usize>,
-    /// How long members may keep exiting.
+    /// How long the run waits for a recovery.
     pub patience: Patience,
     /// Where members keep their data and logs.
     pub folder: PathBuf,
+}
+
+/// How long a run waits for a recovery, in nanoseconds.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Patience {
+    /// The end of the fault phase. Nothing is given up before it.
+    pub heal_ns: u64,
+    /// The time for which a member may then keep exiting.
+    pub exits_ns: u64,
+    /// The time for which a restarted member must run to count as up.
+    pub stays_up_ns: u64,
+    /// The time for which the final reads wait for members that do not serve them.
+    pub recovery_ns: u64,
+    /// The bound of the guarantee LIVE, if the run is judged by it.
+    pub liveness_ns: Option<u64>,
 }
 
 /// What clients must know about a workload beside its operations.
@@ -67,20 +81,38 @@ pub struct Workload {
     pub staleness_ns: u64,
     /// The time for which reads wait for acknowledged changes, in nanoseconds; `None` if nothing depends on them.
     pub settles_within_ns: Option<u64>,
+    /// The time for which they wait until replicas agree, in nanoseconds; `None` unless these must do so only in the end.
+    pub converges_within_ns: Option<u64>,
+    /// Whether the programs of the clients hold such replicas, and so make the final reads.
+    pub has_replicas_in_clients: bool,
 }
 
 impl Workload {
+    /// Whether an operation shows data as the final reads do, and changes nothing.
+    pub(crate) fn only_reads(&self, Operation { function, argument, .. }: &Operation) -> bool {
+        let is_part = || self.parts.iter().any(|(_, part)| part == argument);
+        self.read.as_ref().is_some_and(|(read, _)| read == function)
+            && (matches!(&**function, "poll" | "read") || function == "txn" && is_part())
+    }
+
     pub(crate) fn timeout(&self) -> Duration {
         Duration::from_nanos(self.timeout_ns)
     }
 }
 
 impl Setup {
-    /// Starts the system unless it has started, and returns the exchanges of its smoke test.
+    /// Starts the system unless it has started, and returns the exchanges of its smoke test. That adds so many elements to a set, to
+    /// notice pages.
     ///
     /// Errors: why a run would not begin.
-    pub fn smoke_test(&self, started: Option<Started>) -> Result<String, Refusal> {
-        self.start(started).map(|(members, progress)| members.context.mask(&progress.told))
+    pub fn smoke_test(&self, started: Option<Started>, elements: usize) -> Result<String, Refusal> {
+        let (mut members, progress) = self.start(started)?;
+        let context = &members.context.clone();
+        let tested = SmokeTest::new(context, &mut members, Instant::now(), progress)
+            .look_for_pages(elements);
+        tested
+            .map(|progress| context.mask(&progress.told))
+            .map_err(|refusal| refusal.map(|why| context.mask(why)))
     }
 
     /// Makes the system ready for clients.

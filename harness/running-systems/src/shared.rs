@@ -1,5 +1,6 @@
 //! The state that the threads of a run share: the clock, the recorder, and the tally of answers.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Instant;
@@ -9,7 +10,9 @@ use wrack_history::{Fact, FactRecord, Moment};
 use wrack_sim::Recorder;
 use wrack_sim::client::{Operations, PlannedOperation};
 
+use crate::clients::ask::Line;
 use crate::clients::recovery::Recovery;
+use crate::observe::hangs::Hangs;
 use crate::observe::server_errors::ServerErrors;
 use crate::observe::tally::Tally;
 
@@ -20,6 +23,8 @@ pub(crate) struct Shared {
     tally: Mutex<Tally>,
     errors: Mutex<ServerErrors>,
     recovery: Mutex<Recovery>,
+    hangs: Mutex<Hangs>,
+    programs: Mutex<BTreeMap<(u32, usize), Line>>,
     /// The operations of each client, if others have replaced those with which it began.
     replanned: Mutex<Vec<Vec<PlannedOperation>>>,
     quiet: OnceLock<Quiet>,
@@ -46,6 +51,8 @@ impl Shared {
             tally: Mutex::default(),
             errors: Mutex::default(),
             recovery: Mutex::default(),
+            hangs: Mutex::default(),
+            programs: Mutex::default(),
             replanned: Mutex::default(),
             quiet: OnceLock::new(),
             is_read: AtomicBool::new(false),
@@ -99,6 +106,25 @@ impl Shared {
 
     pub fn recovery(&self) -> MutexGuard<'_, Recovery> {
         self.recovery.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn hangs(&self) -> MutexGuard<'_, Hangs> {
+        self.hangs.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The client programs that have completed their operations, by their clients and the indices of their sessions.
+    pub fn programs(&self) -> MutexGuard<'_, BTreeMap<(u32, usize), Line>> {
+        self.programs.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Ends these programs in an orderly way. Returns whether there were any.
+    pub fn close_programs(&self) -> bool {
+        let programs = std::mem::take(&mut *self.programs());
+        let has_any = !programs.is_empty();
+        std::thread::scope(|scope| {
+            programs.into_values().for_each(|line| _ = scope.spawn(|| line.close()))
+        });
+        has_any
     }
 
     pub fn replanned(&self) -> MutexGuard<'_, Vec<Vec<PlannedOperation>>> {

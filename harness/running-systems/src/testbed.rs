@@ -44,6 +44,7 @@ pub(crate) struct Testbed {
     /// A channel to each client.
     pub controls: Vec<Sender<Input>>,
     pub claims: Vec<Claim>,
+    pub has_had_leader: bool,
     /// For each member, the active faults that keep it crashed (`down`) or paused (`paused`).
     pub down: Vec<BTreeSet<FaultHandle>>,
     pub paused: Vec<BTreeSet<FaultHandle>>,
@@ -90,6 +91,7 @@ impl Testbed {
             seed: config.seed,
             controls,
             claims: vec![None; count],
+            has_had_leader: false,
             down: vec![BTreeSet::new(); count],
             paused: vec![BTreeSet::new(); count],
             links: BTreeMap::new(),
@@ -119,6 +121,12 @@ impl Testbed {
     pub fn note_at(&mut self, ns: u64, member: usize, fact: Fact) {
         if matches!(fact, Fact::Booted { .. }) || fact.is_named("role.leader") {
             self.shared.recovery().begin(ns);
+        }
+        // Members name their first leader when the run begins.
+        let is_new_leader =
+            fact.is_named("role.leader") && std::mem::replace(&mut self.has_had_leader, true);
+        if is_new_leader || matches!(fact, Fact::Booted { .. } | Fact::Crashed) {
+            self.shared.hangs().disturb(ns);
         }
         let record = FactRecord { ns, node: member as u16, fact };
         self.shared.lock().fact(record.clone());
@@ -165,6 +173,7 @@ impl Testbed {
         self.handle_failpoint_hits();
         self.attend_stops();
         self.attend_exits();
+        self.shared.hangs().attend(&self.shared);
         self.roll();
         if self.now_ns() >= self.clocks_ns + CLOCKS_EVERY_NS {
             for (member, offset_ns) in

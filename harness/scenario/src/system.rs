@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use wrack_history::catalogue::{DesignInfo, Extent, NamedDoc, Tolerance};
+use wrack_history::event::ExitPolicy;
 use wrack_history::fault::failpoints::{
     FUNCTION, KNOWN_PLACE, NEW_PLACE, PLACE, SENDING, SENT, SYNCED,
 };
@@ -38,7 +39,7 @@ pub use crate::abilities::{
 pub(crate) use client::uses;
 pub use client::{
     ACKNOWLEDGE, Access, Call, Carrier, Condition, ISOLATIONS, Invariant, LEADER, LOGIN, Leader,
-    NO_TRANSACTION, PREPARE, PROTOCOLS, Procedure, TRANSACTION, protocol,
+    NO_TRANSACTION, NextPage, PREPARE, PROTOCOLS, Procedure, TRANSACTION, protocol,
 };
 pub(crate) use container::STOP_SIGNALS;
 pub use container::{Build, Container, Image, ImageSource, Mount, Mounted, STOP_SIGNAL};
@@ -224,6 +225,8 @@ pub struct Kind {
     pub provider: Option<Provider>,
     /// Set if its programs come from an image.
     pub container: Option<Container>,
+    /// What it means if a member exits by itself.
+    pub exits: ExitPolicy,
 }
 
 impl Kind {

@@ -8,10 +8,12 @@ pub mod call_sites;
 mod caveats;
 pub mod comparison;
 pub mod errors;
+pub mod exits;
 mod figures;
 mod findings;
 mod kinds;
 mod record;
+pub mod recoveries;
 mod sighting;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +29,8 @@ use wrack_runner::swarm::{self, Coverage};
 use crate::group::{Group, GroupSummary};
 use crate::sweep::call_sites::SweepCallSites;
 use crate::sweep::errors::SweepErrors;
+use crate::sweep::exits::SweepExits;
+use crate::sweep::recoveries::LateRecoveries;
 pub use caveats::Caveat;
 use comparison::Verdicts;
 use figures::Figures;
@@ -72,6 +76,15 @@ pub struct GroupReport {
     /// The errors of a running system.
     #[serde(skip_serializing_if = "SweepErrors::is_empty")]
     pub errors: SweepErrors,
+    /// The exits of its members that are findings, and break no guarantee.
+    #[serde(skip_serializing_if = "SweepExits::is_empty")]
+    pub exits: SweepExits,
+    /// Its recoveries that outlasted the clients.
+    #[serde(skip)]
+    pub late_recoveries: LateRecoveries,
+    /// The command of a run, without its seed.
+    #[serde(skip)]
+    pub command: Option<String>,
     /// The places that its members passed.
     #[serde(skip_serializing_if = "SweepCallSites::is_empty")]
     pub places: SweepCallSites,
@@ -132,6 +145,8 @@ pub struct Tally {
     /// Whether each kind of fault has had an effect.
     faults: BTreeMap<SmolStr, bool>,
     errors: SweepErrors,
+    exits: SweepExits,
+    late_recoveries: LateRecoveries,
     places: SweepCallSites,
     coverage: Coverage,
     functions: CoverageTally,
@@ -165,6 +180,8 @@ impl Tally {
             sometimes: never(&coverage.situations),
             cells: never(&coverage.cells),
             errors: SweepErrors::default(),
+            exits: SweepExits::default(),
+            late_recoveries: LateRecoveries::default(),
             places: SweepCallSites::default(),
             coverage,
             functions: CoverageTally::default(),
@@ -213,6 +230,8 @@ impl Tally {
             self.sometimes.entry(name.clone()).or_default();
         }
         self.errors.add(&record.errors);
+        self.exits.add(&record.exits);
+        self.late_recoveries.add(record.late_recovery_ns, &record.seed);
         self.places.add(&record.places);
         for cell in &record.cells {
             *self.cells.entry(cell.clone()).or_default() += 1;
@@ -241,6 +260,11 @@ impl Tally {
     /// The anomalies so far.
     pub fn sightings(&self) -> &Sightings {
         &self.sightings
+    }
+
+    /// The exits so far that are findings, and no anomalies.
+    pub fn exits(&self) -> &SweepExits {
+        &self.exits
     }
 
     /// Required seeds, situations or effects that are missing.
@@ -323,6 +347,9 @@ pub fn report(tallies: &[Tally]) -> Report {
             sometimes: tally.sometimes.clone(),
             cells: tally.cells.clone(),
             errors: tally.errors.clone(),
+            exits: tally.exits.clone(),
+            late_recoveries: tally.late_recoveries.clone(),
+            command: tally.command.clone(),
             places: tally.places.clone(),
             missing: tally.missing(),
         }

@@ -103,8 +103,9 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
 }
 
 /// Starts the system of a request, and returns the exchanges of its smoke test.
-pub(crate) fn smoke_test(request: &RunRequest<'_>) -> Result<String, Refusal> {
-    let Performed::<String> { answer, layout, report } = perform(request, &Task::SmokeTest)?;
+pub(crate) fn smoke_test(request: &RunRequest<'_>, elements: usize) -> Result<String, Refusal> {
+    let Performed::<String> { answer, layout, report } =
+        perform(request, &Task::SmokeTest { elements })?;
     if !report.unresolved.is_empty() {
         // Members may load the function later.
         coverage::verify(request.scenario, &perform::<Ran>(request, &Task::Run)?.report)?;

@@ -9,6 +9,8 @@ pub(crate) mod images;
 mod log_errors;
 mod mentions;
 mod observed;
+mod pages;
+mod patience;
 mod redact;
 mod refusals;
 mod settling;
@@ -16,17 +18,14 @@ mod workload;
 
 use std::path::PathBuf;
 
-use wrack_checkers::EXIT;
 use wrack_driver::{Doubt, Driver, Refusal, Start};
 use wrack_history::Target;
-use wrack_history::duration::SECOND;
 use wrack_history::event::EventKind;
 use wrack_history::fault::ResolvedFault;
 use wrack_runner::clients::{ClientSet, client_plans, names_of};
 use wrack_runner::drive::{drive, prepare};
-use wrack_runner::judge::promises;
-use wrack_runner::{Case, Record, RunRequest, phases, swarm, timing};
-use wrack_running_systems::{Patience, RunningSystem, Setup, Started, Startup, Visited};
+use wrack_runner::{Case, Record, RunRequest, swarm, timing};
+use wrack_running_systems::{RunningSystem, Setup, Started, Startup, Visited};
 use wrack_scenario::system::{EXTERNAL_API, HTTP_FAILURE};
 use wrack_scenario::{Scenario, Subject, System};
 use wrack_sim::NodeId;
@@ -43,10 +42,6 @@ pub(crate) use observed::name_members;
 pub(crate) use refusals::excuse;
 pub(crate) use settling::tell_wait;
 pub use wrack_maelstrom::threads_max;
-
-/// The default bound of the guarantee LIVE. Members that had been cut off for 15 s took up to 5.5 s
-/// to serve again.
-const SERVES_WITHIN_NS: u64 = 15 * SECOND;
 
 const BIT_ROT: &str = "bit-rot";
 const CLOCK_STEP: &str = "clock-step";
@@ -84,6 +79,9 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
         record.note([EventKind::Note(
             "the smoke test failed on fresh keys, so the run keeps its initial keys".into(),
         )]);
+    }
+    if let Err(refusal) = pages::rule_out(request, &record.recording.history) {
+        return Record::refused(&request.scenario.nodes, refusal).into();
     }
     record.redactor.merge(subject.system.secrets.redactor());
     if subject.system.programs.is_none() && !record.is_void() {
@@ -139,11 +137,7 @@ pub(crate) fn execute_here(request: &RunRequest<'_>, earlier: EarlierStart) -> R
 pub fn smoke_test(case: Case<'_>, seed: u64) -> Result<String, Refusal> {
     let scenario = &swarm::draw(case.scenario, case.design, seed);
     let request = &RunRequest::new(Case { scenario, ..case }, seed);
-    if subject(request).system.is_supervised {
-        supervised::smoke_test(request)
-    } else {
-        smoke_test_here(request, Ok(None))
-    }
+    pages::smoke_test(request, 0)
 }
 
 /// Verifies that the system of a case starts and fits its description. A sweep from this seed continues from that start.
@@ -154,15 +148,16 @@ pub fn smoke_test_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Refusal> {
     let request = RunRequest::new(Case { scenario, ..case }, seed);
     // Some programs do not start with breakpoints, and the setup of some makes no fresh keys.
     let as_in_sweep =
-        supervised::smoke_test(&RunRequest { functions: true, is_one_of_many: true, ..request });
+        pages::smoke_test(&RunRequest { functions: true, is_one_of_many: true, ..request }, 0);
     as_in_sweep.or_else(|_| smoke_test(case, 0)).map(drop)
 }
 
 pub(crate) fn smoke_test_here(
     request: &RunRequest<'_>,
     earlier: EarlierStart,
+    elements: usize,
 ) -> Result<String, Refusal> {
-    setup(request, &prepare(request, client_set(request)).start).smoke_test(earlier?)
+    setup(request, &prepare(request, client_set(request)).start).smoke_test(earlier?, elements)
 }
 
 /// What a request's system is started from. Programs for Maelstrom have no such thing.
@@ -206,9 +201,13 @@ fn client_set(request: &RunRequest<'_>) -> ClientSet {
     let entries: Vec<NodeId> = system.client.to.iter().map(|place| NodeId(*place as u16)).collect();
     let workload = workload::from_request(request, system);
     let reads = request.scenario.final_reads && workload.read.is_some();
-    // Invariants are sampled from the host of a final reader, which no fault affects.
-    let readers = if reads { entries.len() } else { usize::from(!system.invariants.is_empty()) };
     let mut clients = client_plans(request, &entries, &[]);
+    let readers = match reads {
+        true if workload.has_replicas_in_clients => entries.len().max(clients.len()),
+        true => entries.len(),
+        // Invariants are sampled from the host of a final reader, which no fault affects.
+        false => usize::from(!system.invariants.is_empty()),
+    };
     let names = names_of(&request.scenario.nodes, clients.len(), readers);
     clients.iter_mut().for_each(|plan| plan.clients += readers as u32);
     let stated_ns = system.settles_within_ns.unwrap_or(0);
@@ -233,7 +232,7 @@ fn setup(request: &RunRequest<'_>, start: &Start) -> Setup {
         steps_clocks: has(CLOCK_STEP),
         has_rot: has(BIT_ROT),
         relayed: relayed(request),
-        patience: patience(request),
+        patience: patience::from_request(request),
         folder: members_folder(request).expect("a running system has an output folder"),
     }
 }
@@ -251,15 +250,6 @@ pub(crate) fn relayed(request: &RunRequest<'_>) -> Vec<usize> {
     };
     let members = request.scenario.nodes.iter().cloned().enumerate();
     members.filter_map(|(member, name)| is_aimed_at(name).then_some(member)).collect()
-}
-
-fn patience(request: &RunRequest<'_>) -> Patience {
-    let (_, settings) = promises(request.scenario, request.design)
-        .into_iter()
-        .find(|(code, _)| code == EXIT)
-        .unwrap_or_default();
-    let within_ns = settings.duration("within").unwrap_or(SERVES_WITHIN_NS);
-    Patience { heal_ns: phases(request.scenario).heal_ns, within_ns }
 }
 
 pub(crate) fn subject<'a>(request: &RunRequest<'a>) -> &'a Subject {

@@ -1,4 +1,4 @@
-//! The errors of a running system: answers with a status from 500 to 599, and exceptions and panics in its logs.
+//! The errors of a running system: answers with a status from 500 to 599, attempts without an answer, and exceptions and panics in its logs.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -70,7 +70,12 @@ pub fn origin(run: &Run, group: &Group, name: fn(&ResolvedFault) -> String) -> S
     let Group { errors, first_ns, members, .. } = group;
     let members = Vec::from_iter(members.iter().map(|node| text::node(run, *node)));
     let (first, at) = (if errors.count > 1 { "first " } else { "" }, text::moment(*first_ns));
-    format!("from {}, {first}at {at} {}", text::list(&members), circumstances(run, *first_ns, name))
+    let preposition = if errors.class == ErrorClass::Unanswered { "at" } else { "from" };
+    format!(
+        "{preposition} {}, {first}at {at} {}",
+        text::list(&members),
+        circumstances(run, *first_ns, name)
+    )
 }
 
 /// `43 error responses`, `1 exception`.
@@ -80,12 +85,13 @@ fn counted(count: u64, class: ErrorClass) -> String {
         ErrorClass::Fatal => "fatal errors",
         ErrorClass::Exception => "exceptions",
         ErrorClass::Logged => "logged errors",
+        ErrorClass::Unanswered => "unanswered attempts",
     };
     text::counted(count, plural)
 }
 
 /// The faults that were active at a time, or else the last one before it.
-fn circumstances(run: &Run, ns: u64, name: fn(&ResolvedFault) -> String) -> String {
+pub(crate) fn circumstances(run: &Run, ns: u64, name: fn(&ResolvedFault) -> String) -> String {
     let active = begun(run, ns).filter(|one| one.healed_ns.is_some_and(|to| ns <= to));
     let active = text::first_few(active.map(name), cause::NAMED_MAX);
     let ended = |one: &&ResolvedFault| one.healed_ns.or(one.injected_ns);

@@ -2,13 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::event::{Event, EventKind, Exit, MemberEvent, refusing};
+use wrack_checkers::EXIT;
+use wrack_history::event::{Event, EventKind, Exit, ExitPolicy, MemberEvent, is_damaged, refusing};
 use wrack_history::{Fact, NodeIndex, Run, SmolStr};
 
-use crate::{disk, text};
+use crate::{disk, errors, fault, text};
 
 /// The number of damaged places, of times of an exit, and of exits with all their lines that a member gets.
 const LISTED_MAX: usize = 5;
+
+/// What a user can do about such [a finding](reported_exits).
+pub const EXIT_ADVICE: &str = "such an exit changes no verdict: set `exits` of the member to \"forbidden\", or to \"accepted\" if it is by design";
 
 /// Something that happened to a member, once or several times.
 pub struct Summary {
@@ -62,6 +66,32 @@ pub fn events(run: &Run) -> Vec<Summary> {
         }
     }
     events
+}
+
+/// The exits that are findings, although they break no guarantee: a member has failed after a fault, and a restart has
+/// covered that up. Of those that are alike, only the first.
+pub fn reported_exits(run: &Run) -> Vec<(&Event, &Exit)> {
+    let mut reported: Vec<(&Event, &Exit)> = Vec::new();
+    for (event, exit) in run.events.iter().filter_map(|event| Some((event, event.exit()?))) {
+        let is_anomaly =
+            run.anomalies().any(|one| one.code == EXIT && one.nodes.contains(&event.node));
+        let is_allowed = exit.status.code == Some(0)
+            || ExitPolicy::of(event.node, &run.events) == ExitPolicy::Accepted
+            || is_damaged(event.node, event.ns, &run.events);
+        let is_known =
+            reported.iter().any(|(first, other)| first.node == event.node && other.is_like(exit));
+        if !(is_anomaly || is_allowed || is_known) {
+            reported.push((event, exit));
+        }
+    }
+    reported
+}
+
+/// `n1 exited with code 1 at 2.200 s after the crash of n1 (…)`.
+pub fn exit_finding(run: &Run, event: &Event, exit: &Exit) -> String {
+    let (name, at) = (text::node(run, event.node), text::moment(event.ns));
+    let faults = errors::circumstances(run, event.ns, fault::in_time);
+    format!("{name} exited with {} at {at} {faults}", exit.status)
 }
 
 fn lives(run: &Run) -> BTreeMap<NodeIndex, Life> {

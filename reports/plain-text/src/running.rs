@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use wrack_checkers::phrase;
 use wrack_history::Run;
-use wrack_history::event::{Event, EventKind, Settling};
+use wrack_history::event::{Event, EventKind, Settling, late_recovery_ns};
 
-use crate::text;
+use crate::{members, text};
 
 /// For each member, how many operations of each function it answered with ok.
 pub fn answers(run: &Run) -> Vec<String> {
@@ -31,7 +32,32 @@ pub fn notes(run: &Run) -> Vec<String> {
         EventKind::Settling(settling) => lateness(settling),
         _ => None,
     });
-    late.chain(run.events.iter().filter_map(note)).collect()
+    let recovery = late_recovery_ns(&run.history, &run.events).map(late_recovery);
+    let waits = recovery.into_iter().chain(lasting_refusal(run)).chain(late);
+    exits(run).into_iter().chain(waits).chain(run.events.iter().filter_map(note)).collect()
+}
+
+fn exits(run: &Run) -> Vec<String> {
+    const LISTED_MAX: usize = 3;
+    let finding = |(event, exit)| format!("finding: {}", members::exit_finding(run, event, exit));
+    let mut lines =
+        text::first_few(members::reported_exits(run).into_iter().map(finding), LISTED_MAX);
+    lines.extend((!lines.is_empty()).then(|| members::EXIT_ADVICE.into()));
+    lines
+}
+
+/// A recovery that ended when the clients had stopped, this long after the last heal.
+pub fn late_recovery(took_ns: u64) -> String {
+    format!("recovered after {}, when the clients had stopped", text::short_duration(took_ns))
+}
+
+/// An operation that the system refused for as long as Wrack repeated it. It breaks no guarantee.
+pub fn lasting_refusal(run: &Run) -> Option<String> {
+    let mut outages = run.events.iter().filter_map(Event::outage);
+    let outage = outages.find(|outage| outage.is_answered && !outage.is_over)?;
+    let operation = run.history.operation(outage.operation)?;
+    let (key, at) = (phrase::place("on", &operation.key), text::moment(outage.failed_ns));
+    Some(format!("{}{key} was still refused at {at}: {}", operation.function, outage.error))
 }
 
 /// How long the final reads waited, if they had to.

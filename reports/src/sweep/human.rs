@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use wrack_plain_text::human::document;
+use wrack_plain_text::members::EXIT_ADVICE;
 
 use super::{Sweep, SweepChange, SweepFinding};
 
@@ -32,6 +33,14 @@ pub fn findings(sweep: &Sweep, folder: &Path) -> String {
 }
 
 fn details(finding: &SweepFinding, folder: &Path) -> Vec<String> {
+    if let Some(lines) = &finding.exit_lines {
+        let lines = lines.iter().map(|line| format!("  | {line}"));
+        return [finding.smallest.clone()]
+            .into_iter()
+            .chain(lines)
+            .chain([EXIT_ADVICE.into()])
+            .collect();
+    }
     let mut lines = Vec::from_iter(finding.with.iter().map(|other| format!("with it: {other}")));
     lines.push(format!("smallest: {}", finding.smallest));
     if let Some(example) = &finding.example {

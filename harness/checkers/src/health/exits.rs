@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{SECOND, seconds};
-use wrack_history::event::{Exit, MemberEvent, refusing};
+use wrack_history::event::{Exit, ExitPolicy, MemberEvent, is_damaged, refusing};
 use wrack_history::{Anomaly, Judgement, NemesisEvent, NodeIndex, Settings};
 
 use crate::profile::{Needs, Profile};
@@ -37,13 +37,16 @@ pub const GUARANTEE: Guarantee = Guarantee {
               Wrack restarts a member that has exited, as a supervisor would. The member cannot \
               stay up if it exits three times or more after the fault phase, and these exits span \
               `within`. With `restart = \"no\"`, one exit keeps it down. Both are anomalies, unless \
-              its files were damaged or its syncs failed: then it may refuse to start.\n\n\
+              its files were damaged or its syncs failed: then it may refuse to start. With \
+              `exits = \"accepted\"` a member may also exit without a fault, and with \
+              `exits = \"forbidden\"` not even after one.\n\n\
               Typical causes of a violation: an unhandled error; a file that a power failure left \
               incomplete, and that the program cannot read; a lock file that outlives its process.",
         parameters: &[ParameterInfo::duration(
             "within",
             15 * SECOND,
-            "Time for which a member may keep exiting after the heal, and for which it must then stay up.",
+            "Time for which a member may keep exiting after the heal, and for which it must then stay up. Unless it \
+             is stated, the member may keep exiting for as long as Wrack waits for a recovery.",
         )],
     },
     judge: Judge::Evidence(judge),
@@ -79,11 +82,21 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     down.retain(|member, _| !refusing.contains_key(member));
     for (member, exits) in &exits {
         let (first_ns, first) = &exits[0];
+        let policy = ExitPolicy::of(*member, evidence.derived.events);
         let (ns, exit, why) = match down.get(member) {
-            _ if last_fault(evidence, *first_ns).is_none() => {
+            _ if policy != ExitPolicy::Accepted && last_fault(evidence, *first_ns).is_none() => {
                 (*first_ns, first, "although no fault preceded it".to_owned())
             }
             Some(event) => stays_down(evidence, exits, event),
+            None if policy == ExitPolicy::Forbidden
+                && !is_damaged(*member, *first_ns, evidence.derived.events) =>
+            {
+                (
+                    *first_ns,
+                    first,
+                    format!("{}which its `exits` forbids", after_fault(evidence, *first_ns)),
+                )
+            }
             None => continue,
         };
         let (name, at, status) = (node(evidence.nodes, *member), seconds(ns), &exit.status);
@@ -109,13 +122,19 @@ fn stays_down<'a>(
 ) -> (u64, &'a Exit, String) {
     let (_, last) = exits.last().expect("it has exited");
     let (ns, exit) = exits.iter().find(|(_, exit)| exit.is_like(last)).expect("the last one is");
-    let fault = last_fault(evidence, *ns).expect("a fault precedes its first exit");
-    let after = format!("after the {} at {}", fault.name, seconds(fault.at.ns));
+
     let end = match event {
         MemberEvent::NotRestarted => "stays down, because of its `restart`".to_owned(),
         _ => format!("cannot stay up after the heal ({} in all)", count(exits.len(), "exit")),
     };
-    (*ns, exit, format!("{after}, and {end}"))
+    (*ns, exit, format!("{}and {end}", after_fault(evidence, *ns)))
+}
+
+/// `after the crash at 1.000 s, `; empty if no fault precedes this time.
+fn after_fault(evidence: &Evidence<'_>, ns: u64) -> String {
+    let after =
+        |fault: &NemesisEvent| format!("after the {} at {}, ", fault.name, seconds(fault.at.ns));
+    last_fault(evidence, ns).map(after).unwrap_or_default()
 }
 
 /// The last injection of a fault before this time.

@@ -34,10 +34,13 @@
 //! Source: TigerBeetle's liveness mode; Alpern and Schneider, "Defining liveness", 1985 (a bound
 //! makes a liveness property a safety property, which a finite run can contradict).
 
+mod waits;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::event::late_recovery_ns;
 use wrack_history::gate::Unit;
 use wrack_history::served::{Recovery, longest_recovery};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Verdict, duration};
@@ -58,6 +61,10 @@ pub const GUARANTEE: Guarantee = Guarantee {
               ok or fail. Of the operations invoked in the last quarter of the quiet phase, some \
               complete with ok. A design may refuse service while faults last: that reduces \
               availability, which is an objective and not a guarantee.\n\n\
+              A running system also violates it if a function keeps failing on a key for the \
+              bound, or if an attempt stays unanswered for the bound although no fault explains \
+              that. Unless the bound is stated, it is the time for which Wrack waits: 5 minutes \
+              in virtual time.\n\n\
               Typical causes of a violation: elections that never end; a lease whose holder has \
               crashed and that no other node takes over; a shard without an owner; a queue that \
               retries keep full; a relay that has crashed.",
@@ -114,9 +121,10 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
     let after = invoked_from(&operations, heal_ns);
     judgement.examine("operations", after.len() as u64);
     if after.is_empty() {
+        waits::judge(&mut judgement, evidence, within_ns);
         return doubted(judgement, "no operation was invoked after the heal");
     }
-    let is_served = after.iter().any(|one| one.is_ok());
+    let is_served = after.iter().any(|one| one.is_ok()) || waits::has_recovered(evidence);
     let mut periods = fault_free.periods.clone();
     periods.retain(|period| period.end - period.start >= within_ns);
     let too_short = periods.is_empty() && !fault_free.has_phases;
@@ -125,11 +133,15 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
             ResponseCheck { period, within_ns, has_phases: fault_free.has_phases, is_strict };
         judge_period(&mut judgement, evidence, &operations, &check);
     }
+    waits::judge(&mut judgement, evidence, within_ns);
     if judgement.anomalies.is_empty() && (!is_served || too_short) {
         judgement.doubt("the run ended before the bound had passed");
     }
     judge_last(&mut judgement, &fault_free, after, within_ns);
-    if let Some(recovery) = longest_recovery(evidence.history, evidence.derived.clients) {
+    if let Some(took_ns) = late_recovery_ns(evidence.history, evidence.derived.events) {
+        judgement.observed =
+            Some(format!("recovery {} after the heal", duration::seconds(took_ns)));
+    } else if let Some(recovery) = longest_recovery(evidence.history, evidence.derived.clients) {
         tell(&mut judgement, recovery, within_ns);
     }
     judgement

@@ -1,7 +1,8 @@
 //! The released form of each part of an event, as the value of a fact.
 
 use wrack_history::event::{
-    Assertion, Damage, ErrorClass, Errors, Exit, ExitStatus, Mention, Row, Sampled, Settling,
+    Assertion, Damage, ErrorClass, Errors, Exit, ExitPolicy, ExitStatus, Mention, Outage, Row,
+    Sampled, Settling, UnansweredAttempt,
 };
 use wrack_history::served::{Backlog, Demand, Pacing, Patience, Unstarted};
 use wrack_history::stack::{Act, FaultBacktrace, Frame, Hit, MissingFrames, Passed, Stack};
@@ -38,11 +39,13 @@ structs! {
     Exit { status, reason, lines }
     Frame { function, file, line, code, is_own }
     Mention { subject, to, text, is_repeated, is_error }
+    Outage { operation, since_ns, failed_probes, failed_ns, error, is_answered, is_over }
     Passed { id, act, count, words }
     Patience { timeout_ns, deadline_ns }
     Row { invariant, values, names }
     Sampled { name, samples, unanswered, holds, settling }
     Settling { unfinished_ns, finished_ns }
+    UnansweredAttempt { operation, sent_ns }
     Unstarted { client, due_ns, function, count }
 }
 
@@ -66,7 +69,8 @@ macro_rules! enums {
 
 enums! {
     Act { Sync = "sync", Rename = "rename", Remove = "removal", Truncate = "truncation", Write = "write", Send = "send" }
-    ErrorClass { Status = "status", Fatal = "fatal", Exception = "exception", Logged = "logged" }
+    ErrorClass { Status = "status", Fatal = "fatal", Exception = "exception", Logged = "logged", Unanswered = "unanswered" }
+    ExitPolicy { Reported = "reported", Accepted = "accepted", Forbidden = "forbidden" }
     Hit { Crash = "crash", PowerFailure = "power failure", Pause = "pause", Stall = "stall" }
     Pacing { Open = "open", TooFast = "too-fast", Closed = "closed" }
 }

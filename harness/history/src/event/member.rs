@@ -6,7 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
-use super::{Damage, Event};
+use super::{Damage, Event, EventKind};
 use crate::NodeIndex;
 
 /// An event in the life of a member.
@@ -43,6 +43,30 @@ pub struct ExitStatus {
     pub signal: Option<SmolStr>,
 }
 
+/// What it means if a member exits, and stays up after a restart.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ExitPolicy {
+    /// An anomaly before the first fault. After it, a finding that changes no verdict.
+    #[default]
+    Reported,
+    /// A part of its design.
+    Accepted,
+    /// Always an anomaly.
+    Forbidden,
+}
+
+impl ExitPolicy {
+    /// That of a member which has exited in a run with these events.
+    pub fn of(member: NodeIndex, events: &[Event]) -> Self {
+        let policy = |event: &Event| match event.kind {
+            EventKind::ExitPolicy(policy) if event.node == member => Some(policy),
+            _ => None,
+        };
+        events.iter().find_map(policy).unwrap_or_default()
+    }
+}
+
 impl MemberEvent {
     /// Whether the member is down from now on.
     pub fn is_final(&self) -> bool {
@@ -75,6 +99,11 @@ impl fmt::Display for ExitStatus {
             (None, None) => to.write_str("an unknown status"),
         }
     }
+}
+
+/// Whether the disk of a member was damaged at this time, so that it may refuse to go on.
+pub fn is_damaged(member: NodeIndex, ns: u64, events: &[Event]) -> bool {
+    events.iter().any(|event| event.node == member && event.ns <= ns && event.damage().is_some())
 }
 
 /// The members that stay down after damage to their disks, as they may. Each has the time of its first damage.

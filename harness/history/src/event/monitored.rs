@@ -41,6 +41,15 @@ pub enum ErrorClass {
     Exception,
     /// A line of a log with the level of errors.
     Logged,
+    /// An attempt of a client that timed out, or whose connection broke.
+    Unanswered,
+}
+
+impl ErrorClass {
+    /// Whether such errors come from the log of a member, and not from its clients.
+    pub fn is_logged(self) -> bool {
+        !matches!(self, Self::Status | Self::Unanswered)
+    }
 }
 
 /// How often an invariant was evaluated.

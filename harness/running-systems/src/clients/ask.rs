@@ -116,6 +116,9 @@ pub(crate) trait Ask: Send {
     /// Begins what would make the first question slow.
     fn prepare(&mut self) {}
 
+    /// Lets a client program see the end of its input, and gives it a moment to exit.
+    fn close(&mut self) {}
+
     /// Sends an operation to a member once.
     fn ask(&mut self, member: usize, question: Question<'_>, transcript: &mut Transcript)
     -> Answer;
@@ -125,7 +128,7 @@ pub(crate) trait Ask: Send {
         Value::Nil
     }
 
-    /// The last answer, if it had a status from 500 to 599.
+    /// The error of the last attempt, if it had a status from 500 to 599, or no answer.
     fn take_server_error(&mut self) -> Option<ServerError> {
         None
     }
@@ -154,18 +157,31 @@ impl Line {
         self.ask.prepare();
     }
 
+    /// See [`Ask::close`].
+    pub fn close(mut self) {
+        self.ask.close();
+    }
+
     /// See [`Ask::kept`].
     pub fn kept(&self, function: &str) -> Value {
         self.ask.kept(function)
     }
 
-    /// The last answer, if it had a status from 500 to 599.
-    pub fn take_server_error(&mut self) -> Option<ServerError> {
-        self.ask.take_server_error()
-    }
-
     /// Sends an operation to a member once. A message that it receives is acknowledged, unless its argument says not to.
     pub fn ask(&mut self, member: usize, question: Question<'_>) -> Answer {
+        self.attempt(member, question).0
+    }
+
+    /// The same, with the [error of the server](Ask::take_server_error).
+    pub fn attempt(
+        &mut self,
+        member: usize,
+        question: Question<'_>,
+    ) -> (Answer, Option<ServerError>) {
+        (self.ask_and_acknowledge(member, question), self.ask.take_server_error())
+    }
+
+    fn ask_and_acknowledge(&mut self, member: usize, question: Question<'_>) -> Answer {
         let answer = self.ask.ask(member, question, &mut self.transcript);
         if let ("receive", Value::Nil, Answer::Ok(message, _)) =
             (question.function, question.argument, &answer)

@@ -148,6 +148,7 @@ impl Running<'_, '_> {
                 Some(ClientTimer::Timeout) | None => {}
             }
         }
+        self.sessions.finish();
     }
 
     /// Skips operations that are overdue, so that the client meets the others on the keys of their generation.

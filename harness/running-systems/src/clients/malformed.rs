@@ -9,10 +9,6 @@ use crate::clients::response::Ending;
 use crate::clients::values::text;
 use crate::context::SystemContext;
 
-/// Words by which a server says that it is in trouble, or has no value.
-const WORDS: &str = "busy denied down empty err error exception fail failed failure found leader \
-                     loading maintenance missing moved nil none null ready recovering refused retry \
-                     starting timeout unavailable undefined unknown";
 /// The number of characters of the data that a message shows.
 const SHOWN_MAX: usize = 60;
 
@@ -45,7 +41,7 @@ impl Malformed {
         let body = match body {
             None => String::new(),
             Some(Json::Number(number)) => number.to_string(),
-            Some(Json::String(body)) if is_broken(body) || !is_prose(body) => body.clone(),
+            Some(Json::String(body)) => body.clone(),
             Some(_) => return None,
         };
         let may_be_absence = body.is_empty();
@@ -56,21 +52,28 @@ impl Malformed {
 /// Whether a text is empty, a part of a document, or has bytes that are no text.
 pub(crate) fn is_broken(text: &str) -> bool {
     let is_layout = |letter: char| letter.is_whitespace() || letter == '\x1b';
-    let is_noise = |c: char| c.is_control() && !is_layout(c) || c == char::REPLACEMENT_CHARACTER;
-    // A line of a log can begin with a bracket, too.
-    let is_cut = text.starts_with('{') || text.starts_with('[') && !is_prose(text);
-    text.is_empty() || is_cut || text.contains(is_noise)
+    let has_noise = text.contains(|c: char| c.is_control() && !is_layout(c));
+    // A sentence can have another encoding, and a line of a log can begin with a bracket.
+    let is_invalid = text.contains(char::REPLACEMENT_CHARACTER) && !is_prose(text);
+    let is_tagged =
+        text.split_once(']').is_some_and(|(tag, _)| has_word(tag) && !tag.contains('"'));
+    let is_cut = text.starts_with('{') || text.starts_with('[') && !is_prose(text) && !is_tagged;
+    text.is_empty() || is_cut || is_invalid || has_noise
 }
 
-/// Whether a text is a page, or says that there is no answer.
+/// Whether a text in the place of a number says something, in whatever language.
 pub(crate) fn is_message(text: &str) -> bool {
-    let is_known = |word: &str| WORDS.split(' ').any(|known| known.eq_ignore_ascii_case(word));
-    let is_page = text.starts_with('<') && text.contains('>');
-    !is_broken(text) && (is_page || text.split(|c: char| !c.is_alphabetic()).any(is_known))
+    !is_broken(text) && has_word(text)
+}
+
+/// A flipped bit turns a digit into one letter of ASCII at most.
+fn has_word(text: &str) -> bool {
+    text.chars().filter(|c| c.is_alphabetic() || !c.is_ascii()).map(char::len_utf8).sum::<usize>()
+        > 1
 }
 
 /// Whether it has two words or more.
-fn is_prose(text: &str) -> bool {
+pub(crate) fn is_prose(text: &str) -> bool {
     let words = text.split_whitespace().map(|word| word.trim_end_matches(['.', ',', ':', '!']));
     words.filter(|word| word.len() > 1 && word.chars().all(char::is_alphabetic)).count() > 1
 }
@@ -131,7 +134,10 @@ mod tests {
         assert!(!body("{\"rosebud").unwrap().shown.contains("rosebud"));
         assert!(body(&"\0".repeat(512)).unwrap().shown.ends_with("\"… of 512 characters"));
         let pages = ["<h1>503</h1>", "try again later", "LOADING", "(nil)", "[warn] no quorum"];
-        for text in pages.into_iter().chain(["{}", "{\"state\": \"syncing\"}", "[]"]) {
+        let others =
+            ["overloaded", "ausgelastet", "忙", "[busy]", "N/A", "bitte sp\u{fffd}ter versuchen"];
+        for text in pages.into_iter().chain(others).chain(["{}", "{\"state\": \"syncing\"}", "[]"])
+        {
             assert_eq!(body(text), None, "{text}");
         }
         let value = |shape, json| Malformed::value(shape, &json, &context).map(|one| one.shown);

@@ -7,6 +7,7 @@ pub(crate) mod kept;
 pub(crate) mod malformed;
 pub(crate) mod program;
 pub(crate) mod protocol;
+pub(crate) mod read_fields;
 pub(crate) mod recovery;
 pub(crate) mod requests;
 pub(crate) mod response;

@@ -8,10 +8,10 @@
 //! output go to its log. If an answer repeats `line`, it cannot be taken for that of another operation.
 
 use std::io::{self, BufRead, BufReader, Write};
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value as Json, json};
 use wrack_history::Value;
@@ -19,22 +19,27 @@ use wrack_scenario::system::{Shape, own};
 
 use crate::clients::ask::{Answer, Ask, Gap, Question, Transcript};
 use crate::clients::malformed::Malformed;
+use crate::clients::protocol::TIMEOUT;
 use crate::clients::shapes::value;
 use crate::clients::values::text;
 use crate::cluster::log::Log;
+use crate::cluster::ready::PAUSE;
 use crate::context::SystemContext;
+use crate::observe::server_errors::ServerError;
 
 const OUTCOMES: [&str; 3] = ["ok", "fail", "info"];
+const EXITS_WITHIN: Duration = Duration::from_secs(2);
 
 pub(crate) struct Program {
     context: SystemContext,
     argv: Vec<String>,
     running: Option<Running>,
+    has_timed_out: bool,
 }
 
 struct Running {
     child: Child,
-    to: ChildStdin,
+
     answers: Receiver<Json>,
     /// The number of lines that the program was sent, and that of the last one that it answered.
     sent: u64,
@@ -52,7 +57,7 @@ impl Drop for Running {
 impl Program {
     pub fn new(context: SystemContext, command: &str) -> Self {
         let argv = context.argv(0, command);
-        Self { context, argv, running: None }
+        Self { context, argv, running: None, has_timed_out: false }
     }
 
     /// Starts the program on the host of this thread.
@@ -65,7 +70,6 @@ impl Program {
             .stdout(Stdio::piped())
             .stderr(others.try_clone()?)
             .spawn()?;
-        let to = child.stdin.take().expect("it is piped");
         let from = BufReader::new(child.stdout.take().expect("it is piped"));
         let (sender, answers) = channel();
         thread::spawn(move || {
@@ -78,7 +82,7 @@ impl Program {
                 }
             }
         });
-        Ok(Running { child, to, answers, sent: 0, answered: 0, log })
+        Ok(Running { child, answers, sent: 0, answered: 0, log })
     }
 
     fn meaning(&self, json: &Json, member: usize, question: Question<'_>) -> Answer {
@@ -105,6 +109,20 @@ impl Program {
 }
 
 impl Ask for Program {
+    fn close(&mut self) {
+        let Some(mut running) = self.running.take() else { return };
+        running.child.stdin = None;
+        let until = Instant::now() + EXITS_WITHIN;
+        while Instant::now() < until && matches!(running.child.try_wait(), Ok(None)) {
+            thread::sleep(PAUSE);
+        }
+    }
+
+    fn take_server_error(&mut self) -> Option<ServerError> {
+        let error = || ServerError { status: None, text: TIMEOUT.into(), late: None };
+        std::mem::take(&mut self.has_timed_out).then(error)
+    }
+
     fn prepare(&mut self) {
         // The first question tries again, and reports the error.
         self.running = self.start().ok();
@@ -138,7 +156,8 @@ impl Ask for Program {
             line["offset"] = offset.into();
         }
         transcript.note("sent", || line.to_string());
-        let written = running.to.write_all(format!("{line}\n").as_bytes());
+        let to = running.child.stdin.as_mut().expect("it is piped");
+        let written = to.write_all(format!("{line}\n").as_bytes());
         let answer = written.map_err(|_| RecvTimeoutError::Disconnected);
         match answer.and_then(|()| running.answer(Instant::now() + within)) {
             Ok(json) => {
@@ -148,7 +167,8 @@ impl Ask for Program {
             }
             Err(RecvTimeoutError::Timeout) => {
                 self.running = Some(running);
-                Answer::Doubt("timeout".into())
+                self.has_timed_out = true;
+                Answer::Doubt(TIMEOUT.into())
             }
             Err(RecvTimeoutError::Disconnected) => {
                 let last = running.log.log_tail().lines.pop().unwrap_or_default();

@@ -5,6 +5,7 @@
 
 pub(crate) mod command;
 mod http;
+pub(crate) mod late;
 #[cfg(feature = "mysql")]
 mod mysql;
 #[cfg(feature = "postgresql")]
@@ -26,8 +27,12 @@ use wrack_scenario::System;
 use wrack_scenario::system::{Call, protocol};
 
 use crate::clients::ask::Transcript;
+use crate::clients::protocol::late::LateAnswer;
 use crate::clients::response::Response;
 use crate::clients::values::Values;
+
+/// The error of an attempt whose time has run out.
+pub(crate) const TIMEOUT: &str = "timeout";
 
 /// The connection of one client to one server.
 pub(crate) trait Protocol: Send {
@@ -82,6 +87,8 @@ pub(crate) enum RequestError {
     Code(SmolStr, String, ErrorCategory),
     /// The request may have been executed: its outcome is unknown.
     Doubt(String),
+    /// The request has timed out, or its connection broke. Its outcome is unknown, unless its transaction can never commit.
+    Unanswered { why: String, is_undone: bool, late: Option<LateAnswer> },
 }
 
 /// What the specification of a protocol says about an error.
@@ -96,6 +103,14 @@ pub(crate) enum ErrorCategory {
 }
 
 impl RequestError {
+    fn timeout(late: LateAnswer) -> Self {
+        Self::Unanswered { why: TIMEOUT.into(), is_undone: false, late: Some(late) }
+    }
+
+    fn broken(why: impl ToString) -> Self {
+        Self::Unanswered { why: why.to_string(), is_undone: false, late: None }
+    }
+
     /// What this error means in a transaction that will never commit.
     #[allow(dead_code, reason = "a build can lack the protocols that have transactions")]
     fn undone(self) -> Self {
@@ -104,13 +119,17 @@ impl RequestError {
                 Self::Code(code, why, ErrorCategory::Undone)
             }
             Self::Doubt(why) => Self::NotSent(why),
+            Self::Unanswered { why, late, .. } => Self::Unanswered { why, is_undone: true, late },
             other => other,
         }
     }
 
     pub fn text(self) -> String {
         match self {
-            Self::NotSent(why) | Self::Code(_, why, _) | Self::Doubt(why) => why,
+            Self::NotSent(why)
+            | Self::Code(_, why, _)
+            | Self::Doubt(why)
+            | Self::Unanswered { why, .. } => why,
         }
     }
 }
@@ -185,7 +204,8 @@ impl Connections {
             Err(
                 RequestError::NotSent(why)
                 | RequestError::Code(_, why, _)
-                | RequestError::Doubt(why),
+                | RequestError::Doubt(why)
+                | RequestError::Unanswered { why, .. },
             ) => why.clone(),
         });
         answer

@@ -4,9 +4,11 @@
 //! steps may have changed data has an unknown outcome, unless the protocol knows that the change is undone.
 
 mod ended;
+mod pages;
 mod result;
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 use std::time::Instant;
 
 use serde_json::{Value as Json, json};
@@ -26,6 +28,9 @@ use crate::observe::server_errors::ServerError;
 
 /// The status of a request without valid credentials. It was not applied (RFC 9110, 15.5.2).
 const UNAUTHORIZED: &str = "401";
+
+/// Stands for a request whose errors the description gives no meaning.
+static UNDESCRIBED: LazyLock<Call> = LazyLock::new(Call::default);
 
 /// Sends the operations of a client.
 pub(crate) struct Requests {
@@ -81,9 +86,9 @@ impl Ask for Requests {
         attempt.data =
             if question.function == ACKNOWLEDGE { std::mem::take(last) } else { Data::new() };
         attempt.data.extend(logins.get(&member).cloned().unwrap_or_default());
-        let done = attempt.operation(question);
-        if let Err(End::Error(_, RequestError::Code(code, why, _))) = &done {
-            *server_error = ServerError::from_answer(code, why);
+        let mut done = attempt.operation(question);
+        if let Err(End::Error(_, error)) = &mut done {
+            *server_error = ServerError::take_from(error);
         }
         let answer = match attempt.finish(done) {
             Ok(result) => Answer::Ok(result, attempt.by),
@@ -251,7 +256,6 @@ impl<'a> Attempt<'a> {
 
     /// Sends a request that the description does not contain.
     fn control(&mut self, call: &Call) -> Result<(), End<'a>> {
-        static UNDESCRIBED: std::sync::LazyLock<Call> = std::sync::LazyLock::new(Call::default);
         self.send(call).map(drop).map_err(|error| End::Error(&UNDESCRIBED, error))
     }
 

@@ -8,15 +8,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use wrack_history::event::UnansweredAttempt;
 use wrack_history::load::RetryPolicy;
 use wrack_history::{Operation, SmolStr, Value};
-use wrack_scenario::system::Carrier;
+use wrack_scenario::system::Access;
 use wrack_sim::{Reply, Request};
 
 use crate::clients::ask::{Line, Question};
 use crate::clients::client::next_offset;
 use crate::clients::kept::{Party, lack};
 use crate::clients::sessions::Attempt;
+use crate::observe::hangs;
 use crate::observe::server_errors::Attempted;
 use crate::shared::Shared;
 
@@ -67,8 +69,15 @@ impl<'a> Route<'a> {
 
     /// Closes its connections until the next attempt. A client program stays: it can have state, and is slow to start.
     pub fn disconnect(&mut self) {
-        if matches!(self.line.context.system.client.by, Carrier::Requests { .. }) {
+        if !self.line.context.system.client.is_program() {
             self.take_line();
+        }
+    }
+
+    /// Ends the session with this index. Its client program lives on: it may hold changes that it has yet to send.
+    pub fn finish(self, session: usize) {
+        if self.line.context.system.client.is_program() {
+            self.shared.programs().insert((self.client, session), self.line);
         }
     }
 
@@ -85,12 +94,8 @@ impl<'a> Route<'a> {
     pub fn carry(&mut self, &Attempt { to: home, operation, ref request }: &Attempt) -> Carried {
         let Request { function, key, argument, number, idempotency, .. } = &**request;
         let ends = |reply| Carried { reply, may_repeat: false, duplicate: None };
-        // Systems differ in how a cas treats a missing key, so a cas that expects one is not sent.
-        if function == "cas" && argument.as_pair().is_some_and(|(expected, _)| expected.is_nil()) {
-            return ends(Reply::Fail("the client has not observed a value yet".into()));
-        }
         let context = self.line.context.clone();
-        if let Some(why) = lack(&context.system.client, function, argument) {
+        if let Some(why) = unsendable(&context.system.client, function, argument) {
             return ends(Reply::Fail(why.into()));
         }
         let (to, is_read) =
@@ -112,9 +117,18 @@ impl<'a> Route<'a> {
         let mut why = SmolStr::default();
         for _ in 0..if is_read { self.policy.attempts_max as usize } else { to.len() } {
             let member = to[(first + moved) % to.len()];
-            let answer = self.line.ask(member, question);
+            let sent_ns = self.shared.now_ns();
+            let (answer, mut server_error) = self.line.attempt(member, question);
             self.shared.tally().add((operation, question), member, &answer);
-            let (ns, server_error) = (self.shared.now_ns(), self.line.take_server_error());
+            if let Some(late) = server_error.as_mut().and_then(|error| error.late.take()) {
+                hangs::watch(
+                    self.shared,
+                    (member, function),
+                    UnansweredAttempt { operation, sent_ns },
+                    late,
+                );
+            }
+            let ns = self.shared.now_ns();
             let attempted = Attempted { ns, member, function, answer: &answer, server_error };
             self.shared.errors().add(attempted);
             let (is_unknown, duplicate) =
@@ -153,5 +167,14 @@ impl<'a> Route<'a> {
             }
         }
         ends(Reply::Fail(why))
+    }
+}
+
+/// Why a client does not send an operation, if it does not.
+pub(crate) fn unsendable(client: &Access, function: &str, argument: &Value) -> Option<String> {
+    // Systems differ in how a cas treats a missing key.
+    match function == "cas" && argument.as_pair().is_some_and(|(expected, _)| expected.is_nil()) {
+        true => Some("the client has not observed a value yet".into()),
+        false => lack(client, function, argument),
     }
 }

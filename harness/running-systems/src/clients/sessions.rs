@@ -58,6 +58,13 @@ impl<'scope, 'a> Sessions<'scope, 'a> {
         }
     }
 
+    /// Ends all sessions.
+    pub fn finish(self) {
+        if self.threads.is_empty() {
+            self.route.finish(0);
+        }
+    }
+
     fn note_delay(&self, delay: Duration) {
         if delay > DELAY_MAX {
             self.route.shared.observe(0, EventKind::LateStart);
@@ -75,8 +82,7 @@ impl<'scope, 'a> Sessions<'scope, 'a> {
                 if session == 0 { (self.route.take_line(), Duration::ZERO) } else { spares.take() };
             self.note_delay(delay);
             let (host, route, (sender, attempts)) = (self.host, self.route.beside(line), channel());
-            self.scope
-                .spawn(move || work(host, route, &attempts, (session > 0).then_some(IDLE_MAX)));
+            self.scope.spawn(move || work(host, route, &attempts, session));
             self.threads.push(sender);
         }
         self.threads[session].send(attempt).expect("the thread ends after the client");
@@ -85,17 +91,15 @@ impl<'scope, 'a> Sessions<'scope, 'a> {
 }
 
 /// Makes the attempts of one session until its client has ended.
-fn work(
-    host: &Host,
-    mut route: Route<'_>,
-    attempts: &Receiver<Attempt>,
-    idle_max: Option<Duration>,
-) {
+fn work(host: &Host, mut route: Route<'_>, attempts: &Receiver<Attempt>, session: usize) {
     host.enter();
+    let idle_max = (session > 0).then_some(IDLE_MAX);
     loop {
         let soon = idle_max
             .and_then(|idle| attempts.recv_timeout(idle).inspect_err(|_| route.disconnect()).ok());
-        let Some(attempt) = soon.or_else(|| attempts.recv().ok()) else { return };
+        let Some(attempt) = soon.or_else(|| attempts.recv().ok()) else {
+            return route.finish(session);
+        };
         let carried = route.carry(&attempt);
         // The run may have ended early.
         let _ = host.inbox.send(Input::Answer(attempt, carried));

@@ -4,6 +4,7 @@
 //! not the system. The smoke test uses a key of its own if the requests have keys. Otherwise its changes enter the history.
 
 mod own;
+mod pages;
 
 use std::fmt::Write;
 use std::thread;
@@ -11,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use wrack_history::{Outcome, SmolStr, Value};
 use wrack_scenario::System;
-use wrack_scenario::system::{Carrier, PREPARE, Shape};
+use wrack_scenario::system::{PREPARE, Shape};
 use wrack_sim::NodeId;
 
 use crate::Workload;
@@ -25,6 +26,9 @@ use wrack_driver::Refusal;
 /// The keys of the smoke test, which no workload uses. If one shows no change, the system may have lost it, so the next
 /// one is tried before the description is blamed.
 pub(crate) const KEYS: [&str; 3] = ["wrack-ready", "wrack-ready-2", "wrack-ready-3"];
+const UNWRITTEN_KEY: &str = "wrack-ready-none";
+/// The values of changes that are sent again begin here.
+const RETRIED: i64 = 120_000_000;
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// How long a system that has just started may give an error that the description does not explain, or lack a change.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -125,6 +129,7 @@ impl<'a> SmokeTest<'a> {
     }
 
     fn conclude(mut self) -> Result<Progress, Refusal> {
+        self.learn_absence();
         self.own_operations().and_then(|()| self.invariants())?;
         Ok(Progress { is_complete: true, ..self.progress })
     }
@@ -183,7 +188,16 @@ impl<'a> SmokeTest<'a> {
             };
             let wanted = (function == "cas").then(|| done.iter().any(is_written));
             let result = self.attempt(to[0], change, &|result| as_wanted(result, wanted))?;
-            done.extend(result.ok().map(|result| (argument.clone(), result)));
+            match result {
+                Ok(result) => done.push((argument.clone(), result)),
+                Err(_) if self.progress.results.iter().any(|(served, _)| served == function) => {}
+                // Until its first change, a system may still be starting.
+                Err(_) => done.push(self.insist(
+                    to[0],
+                    change,
+                    if nth == 0 { self.until } else { Instant::now() + SHORT_PATIENCE },
+                )?),
+            }
         }
         done.retain(|(_, result)| *result != false.into());
         let Some(read) = read.filter(|_| !done.is_empty()) else { return Ok(()) };
@@ -229,6 +243,68 @@ impl<'a> SmokeTest<'a> {
         Ok(self.members.are_running()?)
     }
 
+    /// Sends an operation once. Also returns its exchanges, for people.
+    fn send(&mut self, member: usize, (function, argument): (&str, &Value)) -> (Answer, String) {
+        let context = self.context;
+        self.progress.count += 1;
+        let (id, within) = (
+            &context.id(u32::MAX, self.progress.count),
+            ANSWER_WITHIN.max(context.workload.timeout()),
+        );
+        let question = Question { function, key: &self.key, argument, id, offset: 0, within };
+        self.line.transcript = Transcript(Some(Vec::new()));
+        let answer = self.members.net.on(self.host, || self.line.ask(member, question));
+        let what = format!("{function}{} at {}", spaced(argument), context.names[member]);
+        (
+            answer.unwrap_or_else(|why| Answer::NotSent(why.into())),
+            exchanges(context, &what, &mut self.line.transcript),
+        )
+    }
+
+    /// Sends a change that has failed with other values, until it succeeds. Returns its argument and its result.
+    fn insist(
+        &mut self,
+        member: usize,
+        (function, argument): (&str, &Value),
+        until: Instant,
+    ) -> Result<(Value, Value), Refusal> {
+        let began = Instant::now();
+        loop {
+            let (argument, told) = (
+                renewed(function, argument, RETRIED + 100 * self.progress.count as i64),
+                self.progress.told.len(),
+            );
+            match self.attempt(member, (function, &argument), &|_| Ok(()))? {
+                Ok(result) => return Ok((argument, result)),
+                Err(why) if Instant::now() > until => {
+                    return Err(never_succeeds(&self.progress.told[told..], function, &why));
+                }
+                // Each failure can enter the history.
+                Err(_) => thread::sleep(PAUSE.max(began.elapsed()).min(PATIENCE)),
+            }
+        }
+    }
+
+    /// Reads a key that nobody has written, if only that shows [how the system says so](crate::clients::read_fields).
+    fn learn_absence(&mut self) {
+        let client = &self.context.system.client;
+        let mut steps = client.procedures_of("read").flat_map(|procedure| &procedure.steps);
+        let may_leave_out = steps.any(|call| !call.value.is_empty() && call.absent.is_none());
+        if !may_leave_out
+            || self.context.workload.read.as_ref().is_none_or(|(read, _)| read != "read")
+        {
+            return;
+        }
+        let key = std::mem::replace(&mut self.key, UNWRITTEN_KEY.into());
+        if !self.is_own
+            || matches!(self.send(client.to[0], ("read", &Value::Nil)).0, Answer::Ok(..))
+                && !self.context.system.has(PREPARE)
+        {
+            self.context.read_fields().close();
+        }
+        self.key = key;
+    }
+
     /// Like [`attempt`](Self::attempt), but the system is not ready before the operation succeeds.
     fn succeed(
         &mut self,
@@ -271,14 +347,7 @@ impl<'a> SmokeTest<'a> {
             !self.is_own && function != PREPARE && (!is_read || function == "receive");
         let (began, mut gaps_since, mut unknown) = (Instant::now(), None, 0);
         loop {
-            self.progress.count += 1;
-            let (id, key) = (&context.id(u32::MAX, self.progress.count), self.key.clone());
-            let within = ANSWER_WITHIN.max(context.workload.timeout());
-            let question = Question { function, key: &key, argument, id, offset: 0, within };
-            self.line.transcript = Transcript(Some(Vec::new()));
-            let answer = self.members.net.on(self.host, || self.line.ask(member, question))?;
-            let what = format!("{function}{} at {}", spaced(argument), context.names[member]);
-            let exchanges = exchanges(context, &what, &mut self.line.transcript);
+            let (answer, exchanges) = self.send(member, (function, argument));
             let had_effect = answer.is_unknown() || matches!(answer, Answer::Ok(..));
             if is_recorded && had_effect {
                 let outcome = if answer.is_unknown() { Outcome::Info } else { Outcome::Ok };
@@ -288,7 +357,7 @@ impl<'a> SmokeTest<'a> {
                     answer.clone().result().unwrap_or_default(),
                 );
                 self.progress.recorded.push(SmokeOperation {
-                    key,
+                    key: self.key.clone(),
                     function,
                     argument,
                     outcome,
@@ -360,11 +429,27 @@ fn is_repeatable(function: &str) -> bool {
     matches!(function, "buy" | "charge" | "generate" | "increment" | "transfer")
 }
 
+/// The argument of a change with other unique values, from this one on.
+pub(crate) fn renewed(function: &str, argument: &Value, unique: i64) -> Value {
+    let micro = |(unique, micro): (i64, &Value)| match micro.as_list() {
+        Some([kind, object, Value::Integer(_)]) => {
+            Value::list([kind.clone(), object.clone(), unique.into()])
+        }
+        _ => micro.clone(),
+    };
+    match (function, argument.as_list()) {
+        ("add" | "append" | "publish" | "write", _) => unique.into(),
+        ("cas", Some([expected, _])) => Value::pair(expected.clone(), unique.into()),
+        ("txn", Some(micros)) => Value::list((unique..).zip(micros).map(micro)),
+        _ => argument.clone(),
+    }
+}
+
 /// Whether operations on a key that the workload does not use have objects of their own.
 pub(crate) fn has_own_key(workload: &Workload, system: &System) -> bool {
     let client = &system.client;
     let mut all = workload.changes.iter().chain(&workload.read);
-    let is_program = matches!(client.by, Carrier::Command { .. });
+    let is_program = client.is_program();
     // A program finds the objects of a transaction in its argument.
     all.all(|(function, _)| client.has_keys(function) && !(is_program && function == "txn"))
         && (workload.initial.is_nil() || system.has(PREPARE))
@@ -392,6 +477,14 @@ fn unfit(exchanges: &str, what: &str, gap: &Gap) -> Refusal {
         "{exchanges}  {:<10}{}\n  {:<10}in {what}, {}",
         "but", gap.why, "to do", gap.advice
     ))
+}
+
+fn never_succeeds(exchanges: &str, function: &str, why: &str) -> Refusal {
+    let gap = Gap::lasting(
+        format!("it never succeeds, although nothing fails: {why}"),
+        "correct the request, or look for the error in the log of the member",
+    );
+    unfit(exchanges, &format!("`{function}`"), &gap)
 }
 
 fn wrong(why: String, advice: &str) -> Result<(), Gap> {

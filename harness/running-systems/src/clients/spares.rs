@@ -5,7 +5,6 @@ use std::collections::VecDeque;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use wrack_scenario::system::Carrier;
 use wrack_sim::client::Operations;
 
 use crate::clients::ask::Line;
@@ -28,7 +27,7 @@ impl Spares {
     pub fn new(context: SystemContext, start_up: Duration, operations: &Operations) -> Self {
         let sessions_max = operations.sessions_max() as usize;
         let mut spares = Self { sessions_max, context, start_up, lines: VecDeque::new() };
-        if matches!(spares.context.system.client.by, Carrier::Command { .. }) {
+        if spares.context.system.client.is_program() {
             let due =
                 operations.iter().take_while(|one| Duration::from_nanos(one.due_ns) < start_up);
             let count = (due.count() + 2).min(PROGRAMS_MAX).min(sessions_max);

@@ -2,9 +2,10 @@
 
 use wrack_history::Fact;
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::event::{EventKind, MemberEvent};
+use wrack_history::event::{EventKind, ExitPolicy, MemberEvent, is_damaged};
 use wrack_sim::world::World;
 
+use crate::Patience;
 use crate::cluster::members::Ended;
 use crate::testbed::Testbed;
 
@@ -14,18 +15,9 @@ const DELAY_NS_MAX: u64 = 2 * SECOND;
 /// The number of exits after the heal before a member can be given up.
 const EXITS_MIN: usize = 3;
 
-/// How long members may keep exiting.
-#[derive(Clone, Copy, Debug)]
-pub struct Patience {
-    /// The end of the fault phase. No member is given up before it.
-    pub heal_ns: u64,
-    /// The time for which a member may then keep exiting, and for which it must run to count as up.
-    pub within_ns: u64,
-}
-
 /// The restarts of all members.
 pub(crate) struct Restarts {
-    patience: Patience,
+    pub patience: Patience,
     members: Vec<RestartState>,
     /// When Wrack last saw which members run.
     looked_ns: u64,
@@ -60,17 +52,24 @@ impl Restarts {
     }
 
     /// Plans the restart after an exit. Returns false if the member is given up instead.
-    fn plan(&mut self, member: usize, ns: u64) -> bool {
-        let (Patience { heal_ns, within_ns }, state) = (self.patience, &mut self.members[member]);
+    /// One with a damaged disk is not expected to recover.
+    fn plan(&mut self, member: usize, ns: u64, is_damaged: bool) -> bool {
+        let (Patience { heal_ns, stays_up_ns, exits_ns, .. }, state) =
+            (self.patience, &mut self.members[member]);
         state.late_exits_ns.extend((ns >= heal_ns).then_some(ns));
-        let exits_ns = &state.late_exits_ns;
-        if exits_ns.len() >= EXITS_MIN && ns - exits_ns[0] >= within_ns {
+        let exiting_ns = state.late_exits_ns.first().map_or(0, |first_ns| ns - first_ns);
+        if state.late_exits_ns.len() >= EXITS_MIN
+            && exiting_ns >= if is_damaged { stays_up_ns } else { exits_ns }
+        {
             return false;
         }
         let had_recovered =
-            !matches!(state.stage, Stage::OnTrial { since_ns } if ns < since_ns + within_ns);
+            !matches!(state.stage, Stage::OnTrial { since_ns } if ns < since_ns + stays_up_ns);
         let doubled_ns = if had_recovered { 0 } else { 2 * state.delay_ns };
-        state.delay_ns = doubled_ns.clamp(DELAY_NS_FIRST, DELAY_NS_MAX);
+        // A long wait needs few starts.
+        let delay_ns_max =
+            if exiting_ns > stays_up_ns { DELAY_NS_MAX.max(exiting_ns / 5) } else { DELAY_NS_MAX };
+        state.delay_ns = doubled_ns.clamp(DELAY_NS_FIRST, delay_ns_max);
         state.stage = Stage::Waits { until_ns: ns + state.delay_ns };
         true
     }
@@ -108,11 +107,16 @@ impl Restarts {
         self.members[member].stage == Stage::Down
     }
 
+    /// Whether a member is down for good, so that no recovery can be expected.
+    pub fn has_lost_member(&self) -> bool {
+        self.members.iter().any(|state| state.stage == Stage::Down)
+    }
+
     /// Whether it is still open if this member stays up.
     fn is_undecided(&self, member: usize, now_ns: u64) -> bool {
         match self.members[member].stage {
             Stage::Waits { .. } => true,
-            Stage::OnTrial { since_ns } => now_ns < since_ns + self.patience.within_ns,
+            Stage::OnTrial { since_ns } => now_ns < since_ns + self.patience.stays_up_ns,
             Stage::Steady | Stage::Down => false,
         }
     }
@@ -147,10 +151,14 @@ impl Testbed {
 
     fn plan_restart(&mut self, member: usize, ns: u64, has_succeeded: bool) {
         let kind = self.context.system.kind_of(member);
+        if kind.exits != ExitPolicy::of(member as u16, &self.shared.events()) {
+            self.shared.observe_at(ns, member, EventKind::ExitPolicy(kind.exits));
+        }
+        let is_damaged = is_damaged(member as u16, ns, &self.shared.events());
         let is_wanted = kind.start.policy.is_none_or(|policy| policy.restarts(has_succeeded));
         let event = if !(kind.is_restarted() && is_wanted) {
             MemberEvent::NotRestarted
-        } else if !self.restarts.plan(member, ns) {
+        } else if !self.restarts.plan(member, ns, is_damaged) {
             MemberEvent::GivenUp
         } else {
             return;
@@ -178,10 +186,17 @@ mod tests {
 
     /// The times of the exits of a member that always runs this long, in a run that heals at 5 s. It has at most 50.
     fn exits_ms(runs_ms: u64) -> Vec<u64> {
-        let mut restarts =
-            Restarts::new(Patience { heal_ns: 5 * SECOND, within_ns: 3 * SECOND }, 1);
+        let mut restarts = Restarts::new(
+            Patience {
+                heal_ns: 5 * SECOND,
+                stays_up_ns: 3 * SECOND,
+                exits_ns: 3 * SECOND,
+                ..Patience::default()
+            },
+            1,
+        );
         let mut exits_ns = vec![runs_ms * MILLISECOND];
-        while exits_ns.len() < 50 && restarts.plan(0, exits_ns[exits_ns.len() - 1]) {
+        while exits_ns.len() < 50 && restarts.plan(0, exits_ns[exits_ns.len() - 1], false) {
             let Stage::Waits { until_ns } = restarts.members[0].stage else { panic!("it waits") };
             assert!(restarts.may_start(0, until_ns) && restarts.is_undecided(0, until_ns));
             assert!(!restarts.is_undecided(0, until_ns + 3 * SECOND));

@@ -6,7 +6,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use wrack_driver::Doubt;
 use wrack_history::duration::SECOND;
@@ -29,7 +29,11 @@ const BETWEEN_ROUNDS: Duration = Duration::from_millis(200);
 const FINAL_ROUNDS_MAX: usize = 10;
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
-/// The final readers. Each member to which clients send requests has its own.
+/// A system may shed a read, so a reader tries again after this pause, which doubles, for that long.
+const RETRY_AFTER: Duration = Duration::from_millis(20);
+const RETRY_FOR: Duration = Duration::from_millis(1_500);
+
+/// The final readers. Each member to which clients send requests has its own, and so has each replica in a client program.
 pub(crate) struct Readers {
     all: Vec<Reader>,
     net: Net,
@@ -47,10 +51,14 @@ struct Reader {
     host: NodeId,
     member: usize,
     line: Line,
+    /// The client whose program it reads, if that holds a replica.
+    replica: Option<u32>,
     shared: Arc<Shared>,
     /// Its next operation, without key and times.
     next: Operation,
     sessions: u32,
+    /// Whether a read of this round has failed for good. Its other reads are then not repeated.
+    is_unserved: bool,
 }
 
 impl Readers {
@@ -59,16 +67,18 @@ impl Readers {
         let (net, context) = (members.net.clone(), members.context.clone());
         let read = context.workload.read.as_ref().filter(|_| !hosts.is_empty())?;
         let session = |host: u16| u32::from(host) - context.names.len() as u32;
-        let sessions = session(hosts.end);
+        let (first, sessions) = (hosts.start, session(hosts.end));
         let reader = |(host, member): (u16, &usize)| Reader {
             host: NodeId(host),
             member: *member,
+            replica: context.workload.has_replicas_in_clients.then(|| (host - first).into()),
             line: Line::new(context.clone()),
             shared: Arc::clone(shared),
             next: operation(session(host).into(), session(host), read.clone()),
             sessions,
+            is_unserved: false,
         };
-        let all = hosts.zip(&context.system.client.to).map(reader).collect();
+        let all = hosts.zip(context.system.client.to.iter().cycle()).map(reader).collect();
         let (parts, drains) = (context.workload.parts.clone(), read.0 == "receive");
         Some(Self {
             all,
@@ -101,12 +111,23 @@ impl Readers {
         self.context.workload.settles_within_ns
     }
 
+    /// Ends the programs of the clients, unless the readers need them. Returns whether there were any.
+    pub fn close_programs(&self) -> bool {
+        !self.context.workload.has_replicas_in_clients && self.shared.close_programs()
+    }
+
+    /// The time for which they wait until replicas agree, if these must do so only in the end.
+    pub fn convergence_ns(&self) -> Option<u64> {
+        self.context.workload.converges_within_ns
+    }
+
     /// Reads every key through every member, and records nothing.
     pub fn look(&mut self) -> Result<Look, Doubt> {
         let round = self.round(false)?;
         let is_complete = self.is_complete(&round);
         self.was_complete = is_complete == Some(true);
-        Ok(Look { round, is_complete })
+        let is_unserved = self.all.iter().any(|reader| reader.is_unserved);
+        Ok(Look { round, is_unserved, is_complete })
     }
 
     /// As in [`Look`].
@@ -174,8 +195,8 @@ impl Readers {
         let redelivery_ns =
             self.context.workload.settings.duration("redelivery").unwrap_or_default();
         let (shared, bound_ns) = (Arc::clone(&self.shared), self.bound_ns().unwrap_or(0));
-        let Quiet { stopped_ns, since_ns } = shared.quieten();
-        let until_ns = shared.now_ns() + WHOLE_WITHIN_NS + redelivery_ns.max(bound_ns);
+        let Quiet { stopped_ns, mut since_ns } = shared.quieten();
+        let mut until_ns = shared.now_ns() + WHOLE_WITHIN_NS + redelivery_ns.max(bound_ns);
         let (mut empty_since, mut settling) = (None, Settling::default());
         loop {
             let began_ns = shared.now_ns();
@@ -188,6 +209,11 @@ impl Readers {
                 false => _ = settling.finished_ns.get_or_insert(shared.now_ns() - stopped_ns),
             }
             empty_since = empty_since.or(Some(began_ns)).filter(|_| is_empty);
+            // A client program may hold messages that it has yet to publish, or those that return only when it ends.
+            if is_owed && began_ns - since_ns >= bound_ns && shared.close_programs() {
+                (empty_since, since_ns) = (None, began_ns);
+                until_ns += bound_ns;
+            }
             let has_waited = |ns| began_ns - ns >= redelivery_ns && began_ns - since_ns >= bound_ns;
             if empty_since.is_some_and(|ns| !is_owed || has_waited(ns)) {
                 self.bound_ns().inspect(|_| settling::record(settling, &shared));
@@ -231,7 +257,11 @@ impl Readers {
         let read_all = |reader: &mut Reader| {
             net.enter(reader.host).map_err(|error| Doubt::Mishap(error.to_string()))?;
             crate::observe::assertions::start_on(reader.host);
-            Ok(parts.iter().map(|part| reader.read(part, is_recorded)).collect())
+            reader.is_unserved = false;
+            reader.swap_line();
+            let answers = parts.iter().map(|part| reader.read(part, is_recorded)).collect();
+            reader.swap_line();
+            Ok(answers)
         };
         thread::scope(|scope| {
             let threads =
@@ -242,6 +272,34 @@ impl Readers {
 }
 
 impl Reader {
+    /// Borrows the program with its replica, or gives that back.
+    fn swap_line(&mut self) {
+        let mut programs = self.shared.programs();
+        if let Some(line) = self.replica.and_then(|client| programs.get_mut(&(client, 0))) {
+            std::mem::swap(line, &mut self.line);
+        }
+    }
+
+    /// Repeats a read that fails for a moment.
+    fn ask(&mut self, question: Question<'_>) -> Answer {
+        let (began, mut pause) = (Instant::now(), RETRY_AFTER);
+        loop {
+            let answer = self.line.ask(self.member, question);
+            if matches!(answer, Answer::Ok(..))
+                || answer.malformed().is_some()
+                || question.function == "receive"
+            {
+                return answer;
+            }
+            self.is_unserved |= pause > RETRY_AFTER && began.elapsed() + pause > RETRY_FOR;
+            if self.is_unserved {
+                return answer;
+            }
+            thread::sleep(pause);
+            pause *= 2;
+        }
+    }
+
     fn read(
         &mut self,
         (key, argument): &(SmolStr, Value),
@@ -259,7 +317,7 @@ impl Reader {
         let question = Question { function, key, argument, id, offset: 0, within };
         let answer = match function.as_str() {
             "poll" => self.pages(question),
-            _ => self.line.ask(self.member, question),
+            _ => self.ask(question),
         };
         if is_recorded {
             self.shared.tally().add((*number, question), self.member, &answer);
@@ -292,7 +350,7 @@ impl Reader {
         let until_ns = self.shared.now_ns() + WHOLE_WITHIN_NS;
         while self.shared.now_ns() < until_ns {
             let question = Question { argument: &offset.into(), offset, ..first };
-            let (page, by) = match self.line.ask(self.member, question) {
+            let (page, by) = match self.ask(question) {
                 Answer::Ok(page, by) => (page, by),
                 other => return other,
             };

@@ -1,4 +1,4 @@
-//! Counts the answers to clients that are errors.
+//! Counts the attempts of clients that end in an error of the server, or without an answer.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +7,17 @@ use wrack_history::SmolStr;
 use wrack_history::event::{ErrorClass, Errors, Event, EventKind};
 
 use crate::clients::ask::Answer;
+use crate::clients::protocol::RequestError;
+use crate::clients::protocol::late::LateAnswer;
 
 /// The number of groups beyond which errors are told apart only by their status.
 const GROUPS_MAX: usize = 30;
+/// A system that sheds most of a high load is tested if it serves this many attempts at a function.
+const SERVED_ENOUGH: u64 = 20;
 
 #[derive(Default)]
 pub(crate) struct ServerErrors {
-    /// The answers with a status from 500 to 599, by member and shape, with the time of the first one.
+    /// The errors by member and shape, with the time of the first one.
     groups: BTreeMap<(usize, String), (u64, Errors)>,
     functions: BTreeMap<SmolStr, Share>,
 }
@@ -35,18 +39,30 @@ pub(crate) struct Attempted<'a> {
     pub server_error: Option<ServerError>,
 }
 
-/// An answer with a status from 500 to 599.
+/// An answer with a status from 500 to 599, or the lack of any answer.
 pub(crate) struct ServerError {
-    pub status: SmolStr,
-    /// The status with the beginning of the body.
+    /// `None` without an answer.
+    pub status: Option<SmolStr>,
+    /// The status with the beginning of the body, or why there is no answer.
     pub text: String,
+    /// The answer, if it can still come.
+    pub late: Option<LateAnswer>,
 }
 
 impl ServerError {
-    /// The error with this code of any protocol, if it is such a status. Exit codes are smaller, and SQLSTATEs longer.
-    pub fn from_answer(code: &SmolStr, text: &str) -> Option<Self> {
-        let is_it = code.len() == 3 && matches!(code.parse(), Ok(500..=599));
-        is_it.then(|| Self { status: code.clone(), text: text.into() })
+    /// The error of a request, if it is of these sorts. Exit codes are smaller than statuses, and SQLSTATEs longer.
+    pub fn take_from(error: &mut RequestError) -> Option<Self> {
+        match error {
+            RequestError::Code(code, why, _)
+                if code.len() == 3 && matches!(code.parse(), Ok(500..=599)) =>
+            {
+                Some(Self { status: Some(code.clone()), text: why.clone(), late: None })
+            }
+            RequestError::Unanswered { why, late, .. } => {
+                Some(Self { status: None, text: why.clone(), late: late.take() })
+            }
+            _ => None,
+        }
     }
 }
 
@@ -62,12 +78,14 @@ impl ServerErrors {
                 share.first = why;
             }
         }
-        let Some(ServerError { status, text }) = server_error else { return };
-        let (class, text) = (ErrorClass::Status, Vec::from_iter(text.split_whitespace()).join(" "));
+        let Some(ServerError { status, text, .. }) = server_error else { return };
+        let class = if status.is_some() { ErrorClass::Status } else { ErrorClass::Unanswered };
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
         let mut title = format!("{text} (to {function})");
         let key = |title: &str| (member, Errors::shape(class, title));
         if self.groups.len() >= GROUPS_MAX && !self.groups.contains_key(&key(&title)) {
-            title = format!("status {status} (various others)");
+            let sort = status.map_or("no answer".into(), |status| format!("status {status}"));
+            title = format!("{sort} (various others)");
         }
         let first = Errors { class, title: (&title).into(), lines: vec![], count: 0, last_ns: ns };
         let (_, group) = self.groups.entry(key(&title)).or_insert((ns, first));
@@ -84,7 +102,10 @@ impl ServerErrors {
 
     /// Names the functions that mostly ended in errors. In a run without faults, little of them was tested.
     pub fn doubts(&self) -> impl Iterator<Item = Doubt> {
-        let failing = self.functions.iter().filter(|(_, one)| 2 * one.errors > one.attempts);
+        let failing = self
+            .functions
+            .iter()
+            .filter(|(_, one)| one.attempts - one.errors < one.errors.min(SERVED_ENOUGH));
         failing.map(|(function, Share { attempts, errors, first })| {
             Doubt::Untested(format!(
                 "without any fault, {errors} of {attempts} attempts at {function} ended in an error; the first: {first}"

@@ -1,17 +1,17 @@
 //! Decides when the final reads can begin: late work is not lost work.
 //!
 //! A queue may still hold an acknowledged change when the clients stop, and a replica may lag behind. So the readers look
-//! again and again, until no change is missing or the bound has passed, and then until all members agree.
+//! again and again, until all members answer, no change is missing, and all members agree. Each of these has its bound.
 
 use wrack_checkers::{Derived, Evidence, by_code};
-use wrack_driver::Pending;
-use wrack_history::duration::MILLISECOND;
+use wrack_driver::{Doubt, Pending};
+use wrack_history::duration::{MILLISECOND, seconds};
 use wrack_history::event::{EventKind, Settling};
 use wrack_history::{History, Moment, Operation, Outcome, Settings, SmolStr, Value, Verdict};
 
 use crate::Workload;
 use crate::observe::final_reads::{Readers, operation};
-use crate::shared::Shared;
+use crate::shared::{Quiet, Shared};
 
 /// The shortest time between two looks.
 const PAUSE_NS_MIN: u64 = 100 * MILLISECOND;
@@ -27,13 +27,20 @@ pub(crate) struct Wait {
     settling: Settling,
     /// When the next look is due.
     due_ns: u64,
+    /// When a look last found a member that had yet to recover. Bounds count from there.
+    unserved_ns: u64,
+    /// Since when all looks have had a key that no member returned.
+    pub unreadable_since_ns: Option<u64>,
+    /// Why the wait has ended without a final state.
+    doubt: Option<Doubt>,
 }
 
 impl Wait {
-    /// The work that is pending now. `is_held` says that the final reads cannot begin anyway.
-    pub fn pending(&mut self, readers: &mut Readers, is_held: bool) -> Pending {
+    /// The work that is pending now. `is_held` says that the final reads cannot begin anyway. Members that do not
+    /// answer get `recovery_ns` from the end of the clients.
+    pub fn pending(&mut self, readers: &mut Readers, is_held: bool, recovery_ns: u64) -> Pending {
         let (shared, bound_ns) = (readers.shared.clone(), readers.bound_ns());
-        let (began_ns, quiet_ns) = (shared.now_ns(), shared.quieten().since_ns);
+        let (began_ns, Quiet { stopped_ns, since_ns }) = (shared.now_ns(), shared.quieten());
         let is_awaited = bound_ns.is_some() && self.settling.finished_ns.is_none();
         if began_ns < self.due_ns || is_held && !is_awaited {
             return Pending::Bounded;
@@ -43,18 +50,49 @@ impl Wait {
             Err(doubt) => return Pending::Open(doubt),
         };
         self.note(&look, began_ns, readers);
-        let until_ns = quiet_ns.saturating_add(bound_ns.unwrap_or(0));
-        let due_ns = shared.now_ns() + pause_ns(began_ns - quiet_ns);
+        let may_recover = look.is_unserved && began_ns - stopped_ns < recovery_ns;
+        if may_recover {
+            self.unserved_ns = began_ns;
+        }
+        let served_ns = since_ns.max(self.unserved_ns);
+        let until_ns = served_ns.saturating_add(bound_ns.unwrap_or(0));
+        let due_ns = shared.now_ns() + pause_ns(began_ns - since_ns);
         self.due_ns = match look.is_complete {
             Some(false) if began_ns < until_ns => due_ns.min(until_ns),
-            _ if is_held => due_ns,
-            _ => return readers.compare(&look).err().map_or(Pending::Nothing, Pending::Open),
+            // A client program may send its last batch only when it ends.
+            Some(false) if readers.close_programs() => due_ns,
+            _ if is_held || may_recover => due_ns,
+            _ => match self.compare(readers, &look, began_ns - served_ns) {
+                Pending::Bounded => due_ns,
+                other => return other,
+            },
         };
         Pending::Bounded
     }
 
+    /// Whether members agree, after they have had this time for it.
+    fn compare(&mut self, readers: &mut Readers, look: &Look, waited_ns: u64) -> Pending {
+        let Err(doubt) = readers.compare(look) else { return Pending::Nothing };
+        if look.is_unserved {
+            self.doubt = Some(doubt);
+            return Pending::Nothing;
+        }
+        match readers.convergence_ns().filter(|_| look.round.iter().flatten().all(Result::is_ok)) {
+            Some(bound_ns) if waited_ns < bound_ns => Pending::Bounded,
+            // Replicas that stay apart are the final state, and break their promise.
+            Some(_) if readers.look().is_ok_and(|again| again.round == look.round) => {
+                Pending::Nothing
+            }
+            _ => Pending::Open(doubt),
+        }
+    }
+
     fn note(&mut self, look: &Look, began_ns: u64, readers: &mut Readers) {
         let (now_ns, stopped_ns) = (readers.shared.now_ns(), readers.shared.quieten().stopped_ns);
+        let is_unreadable = |key: usize| look.round.iter().all(|answers| answers[key].is_err());
+        let has_unreadable = (0..look.round[0].len()).any(is_unreadable);
+        self.unreadable_since_ns =
+            self.unreadable_since_ns.or(Some(began_ns)).filter(|_| has_unreadable);
         match look.is_complete {
             Some(true) => _ = self.settling.finished_ns.get_or_insert(now_ns - stopped_ns),
             Some(false) => {
@@ -70,8 +108,18 @@ impl Wait {
     }
 
     /// Records how long it took, if changes were awaited.
-    pub fn finish(&self, shared: &Shared) {
+    ///
+    /// Errors: a member has not recovered.
+    pub fn finish(&mut self, shared: &Shared) -> Result<(), Doubt> {
         record(self.settling, shared);
+        if self.unserved_ns > 0 && self.doubt.is_none() {
+            let note = format!(
+                "the final reads waited until {} for a member to recover",
+                seconds(shared.now_ns())
+            );
+            shared.observe(0, EventKind::Note(note.into()));
+        }
+        self.doubt.take().map_or(Ok(()), Err)
     }
 }
 
@@ -88,6 +136,8 @@ pub(crate) type Round = Vec<Vec<Result<Value, SmolStr>>>;
 /// A round of reads that is not recorded.
 pub(crate) struct Look {
     pub round: Round,
+    /// Whether a read has failed, other than with malformed data.
+    pub is_unserved: bool,
     /// Whether it shows every acknowledged change; `None` if that is not asked, or not known because a read failed.
     pub is_complete: Option<bool>,
 }

@@ -162,6 +162,8 @@ struct Kind {
     /// The command that restarts a member after a crash or an exit; `command` if absent. With `no`, a member that exits by
     /// itself stays down.
     restart: Option<PlainWords>,
+    /// What it means if a member exits by itself after a fault: a finding (the default), a part of its design, or an anomaly.
+    exits: Option<ExitPolicy>,
     /// The faults of disks that a search may draw for these members.
     tolerates: Option<Vec<DiskFault>>,
     /// The command of another version. The fault `upgrade` restarts members with it, one after the other.
@@ -207,6 +209,15 @@ enum Build {
         /// The values of `ARG`.
         args: Option<BTreeMap<String, String>>,
     },
+}
+
+/// What it means if a member exits by itself.
+#[derive(JsonSchema)]
+#[schemars(rename = "exit_policy", rename_all = "kebab-case")]
+enum ExitPolicy {
+    Reported,
+    Accepted,
+    Forbidden,
 }
 
 /// A fault that a search draws only on request.
@@ -404,6 +415,22 @@ struct Step {
     absent: Option<Code>,
     /// The status or error code of an operation that the system declined, such as a cas with another value.
     mismatch: Option<Code>,
+    /// For a `read` over HTTP whose list has pages: how to get the next one.
+    next_page: Option<NextPage>,
+}
+
+/// How to get the next page of a list: by `link`, by `cursor` with `parameter`, or by `offset`.
+#[derive(JsonSchema)]
+#[schemars(rename = "next_page", deny_unknown_fields)]
+struct NextPage {
+    /// The path of its URL in the response, or `header:Link`.
+    link: Option<PlainWords>,
+    /// The path of its cursor in the response.
+    cursor: Option<PlainWords>,
+    /// The query parameter that takes the cursor.
+    parameter: Option<PlainWords>,
+    /// The query parameter that takes the number of elements so far.
+    offset: Option<PlainWords>,
 }
 
 /// A text, or a list of texts.

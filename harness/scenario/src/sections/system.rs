@@ -44,8 +44,8 @@ const SERVICES_START_WITHIN_NS: u64 = 180 * SECOND;
 /// Placeholders for properties of members. The name of a kind stands for the addresses of its members.
 const OF_MEMBERS: [&str; 7] = ["host", "address", "advertised", "data", "first", "peers", "here"];
 /// Keys that describe how a kind of members is started.
-const KIND_KEYS: [&str; 7] =
-    ["command", "nodes", "restart", "tolerates", "upgrade", "files", "ports"];
+const KIND_KEYS: [&str; 8] =
+    ["command", "nodes", "restart", "exits", "tolerates", "upgrade", "files", "ports"];
 
 /// Reads the section in a scenario, where it replaces the design.
 pub(crate) fn in_place(

@@ -107,6 +107,24 @@ pub struct Call {
     pub mismatch: Option<SmolStr>,
     /// The statuses which mean that the request was executed; if empty, those of a success that is complete.
     pub ok: Vec<SmolStr>,
+    /// Set if the response is the first page of a list. Only for HTTP.
+    pub next_page: Option<NextPage>,
+}
+
+/// How a client gets from one page of a list to the next.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NextPage {
+    /// The response has the URL at this path.
+    Link(String),
+    /// The response has a value, which the next request passes on.
+    Cursor {
+        /// Its path in the response.
+        path: String,
+        /// The query parameter that takes it.
+        parameter: String,
+    },
+    /// This query parameter takes the number of elements so far.
+    Offset(String),
 }
 
 /// What the value of a response is compared with. The texts can contain placeholders.
@@ -167,6 +185,11 @@ pub(crate) fn uses(text: &str, name: &str) -> bool {
 }
 
 impl Access {
+    /// Whether a client program sends the operations.
+    pub fn is_program(&self) -> bool {
+        matches!(self.by, Carrier::Command { .. })
+    }
+
     /// The requests of this name, if the file describes them.
     pub fn procedure(&self, name: &str) -> Option<&Procedure> {
         self.procedures().find(|(known, _)| *known == name).map(|(_, procedure)| procedure)

@@ -42,7 +42,12 @@ impl SweepErrors {
                 ErrorTally { title, first, seed: run.whole_seed(), runs: 1, count, unprovoked },
             )
         };
-        let all = errors::groups(run).into_iter().map(seen);
+        let refused = wrack_plain_text::running::lasting_refusal(run).map(|first| {
+            let (title, seed) =
+                ("a function was refused until the end".to_owned(), run.whole_seed());
+            (title.clone(), ErrorTally { title, first, seed, runs: 1, count: 1, unprovoked: 0 })
+        });
+        let all = errors::groups(run).into_iter().map(seen).chain(refused);
         #[cfg(feature = "systems")]
         let all = all.chain(warnings(run));
         Self(all.collect())

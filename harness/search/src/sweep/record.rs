@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wrack_coverage::FunctionCoverage;
+use wrack_history::event::late_recovery_ns;
 use wrack_history::figure::Figure;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::{Run, Seed, SmolStr, Verdict};
@@ -16,6 +17,7 @@ use super::{Caveat, Sighting, Signature};
 use crate::group::Outcome;
 use crate::sweep::call_sites::SweepCallSites;
 use crate::sweep::errors::SweepErrors;
+use crate::sweep::exits::SweepExits;
 
 /// The result of one run in a sweep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -70,6 +72,12 @@ pub struct SweepRecord {
     /// The errors of a running system.
     #[serde(default, skip_serializing_if = "SweepErrors::is_empty")]
     pub errors: SweepErrors,
+    /// The exits of its members that are findings, and break no guarantee.
+    #[serde(default, skip_serializing_if = "SweepExits::is_empty")]
+    pub exits: SweepExits,
+    /// The time from the last heal to its recovery, if that came when the clients had stopped.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub late_recovery_ns: Option<u64>,
     /// The places that its members passed.
     #[serde(default, skip_serializing_if = "SweepCallSites::is_empty")]
     pub places: SweepCallSites,
@@ -140,6 +148,8 @@ impl SweepRecord {
             sometimes: run.sometimes.keys().cloned().collect(),
             unreached: asserted::unreached(run).collect(),
             errors: SweepErrors::from_run(run),
+            exits: SweepExits::from_run(run),
+            late_recovery_ns: late_recovery_ns(&run.history, &run.events),
             places: SweepCallSites::from_events(&run.events),
             cells: if swarm { swarm::cells(run) } else { BTreeSet::new() },
             faults: effects(run),

@@ -8,7 +8,7 @@ use wrack_explain::narrator::Timeline;
 use wrack_explain::narrator::cause::suspects::{self, Suspect};
 use wrack_history::event::{Event, Exit};
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{Anomaly, Run, SmolStr};
+use wrack_history::{Anomaly, NodeIndex, Run, SmolStr};
 use wrack_plain_text::{asserted, summary, text};
 
 use super::Signature;
@@ -178,11 +178,15 @@ fn is_in_one_place(one: &Anomaly, other: &Anomaly) -> bool {
 fn exit(run: &Run, anomaly: &Anomaly) -> Option<SmolStr> {
     let node = *anomaly.nodes.first().filter(|_| anomaly.code == EXIT)?;
     let mut own = run.events.iter().filter(|one| one.node == node && Some(one.ns) == anomaly.at_ns);
-    let exit = own.find_map(Event::exit)?;
+    Some(exit_name(run, node, own.find_map(Event::exit)?))
+}
+
+/// `web exits with code 1, KeyError: …`.
+pub(super) fn exit_name(run: &Run, node: NodeIndex, exit: &Exit) -> SmolStr {
     let name = text::node(run, node);
     let kind = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '-');
     let member = if kind == "n" { "a member" } else { kind };
-    Some(text::clip(&format!("{member} exits with {}", ending(exit)), NAME_CHARS_MAX).into())
+    text::clip(&format!("{member} exits with {}", ending(exit)), NAME_CHARS_MAX).into()
 }
 
 /// The status and the error, without words that differ between runs: times, ids, paths and quoted values.

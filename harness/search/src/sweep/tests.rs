@@ -26,6 +26,8 @@ fn record(seed: u64, verdict: Verdict) -> SweepRecord {
         sometimes: seed.is_multiple_of(2).then_some("even".into()).into_iter().collect(),
         unreached: BTreeSet::new(),
         errors: SweepErrors::default(),
+        exits: SweepExits::default(),
+        late_recovery_ns: None,
         places: SweepCallSites::default(),
         cells: BTreeSet::new(),
         states: Vec::new(),

@@ -48,7 +48,7 @@ pub(super) enum Task {
     /// The answer is a [`Ran`].
     Run,
     /// The answer is the text of the exchanges.
-    SmokeTest,
+    SmokeTest { elements: usize },
     /// The answer is a [`Visited`](wrack_running_systems::Visited).
     Visit { at_ns: u64, command: String },
 }
@@ -123,7 +123,9 @@ fn direct(catalogue: &Catalogue) -> Result<i32, Box<dyn Error>> {
         Task::Run => {
             serde_json::to_vec(&Ok::<_, Refusal>(run(request, earlier, &logs.unwrap_or_default())))?
         }
-        Task::SmokeTest => serde_json::to_vec(&system::smoke_test_here(request, earlier))?,
+        Task::SmokeTest { elements } => {
+            serde_json::to_vec(&system::smoke_test_here(request, earlier, elements))?
+        }
         Task::Visit { at_ns, command } => {
             serde_json::to_vec(&system::visit_here(request, earlier, at_ns, &command))?
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::event::{Errors, Event, EventKind};
+use wrack_history::event::{ErrorClass, Errors, Event, EventKind};
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 use wrack_redaction::Redactor;
 use wrack_runner::Record;
@@ -68,7 +68,10 @@ fn limited(mut groups: Vec<(u64, Errors)>) -> Vec<(u64, Errors)> {
 fn violation(text: &str, record: &Record) -> Option<FactRecord> {
     let Record { events, logs, redactor, .. } = record;
     let is_any = text == ANY_ERROR;
-    let errors = events.iter().filter_map(|one| Some((one.ns, one.node, &one.errors()?.title)));
+    let errors = events.iter().filter_map(|one| {
+        let errors = one.errors().filter(|errors| errors.class != ErrorClass::Unanswered)?;
+        Some((one.ns, one.node, &errors.title))
+    });
     let lines = logs.iter().filter_map(|one| Some((one.ns, one.node, one.output()?)));
     let all = errors.chain(lines.filter(|_| !is_any));
     let found = all.filter(|(.., line)| is_any || line.contains(text));

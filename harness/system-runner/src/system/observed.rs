@@ -87,6 +87,10 @@ pub(crate) fn name_members(record: &mut Record, judgements: &mut [Judgement]) {
         })
     };
     for anomaly in judgements.iter_mut().flat_map(|judgement| &mut judgement.anomalies) {
+        // The member that answered a retry is not the one that hangs.
+        if anomaly.code == "LIVE" && !anomaly.nodes.is_empty() {
+            continue;
+        }
         let mut all: Vec<String> = anomaly.operations.iter().filter_map(told).collect();
         all.dedup();
         all.truncate(NAMED_MAX);

@@ -7,9 +7,6 @@ use wrack_plain_text::text::short_duration;
 use wrack_runner::RunRequest;
 use wrack_runner::judge::promises;
 
-/// The bound without `settles_within`. Queues hand out the job of a dead worker again after a minute or a few.
-const IN_VIRTUAL_TIME_NS: u64 = 300 * SECOND;
-const IN_REAL_TIME_NS: u64 = 30 * SECOND;
 /// The bound for a system that promises that each change is visible at once. Its verdict does not depend on the wait.
 const IF_LINEARIZABLE_NS: u64 = 10 * SECOND;
 
@@ -24,12 +21,20 @@ pub(super) fn bound_ns(request: &RunRequest<'_>) -> Option<u64> {
         AWAITING.contains(&code.as_str())
             && settings.choice("delivery").as_deref() != Some("at-most-once")
     });
-    let usual_ns = match system.is_supervised {
-        _ if promised.iter().any(|(code, _)| code == "LIN") => IF_LINEARIZABLE_NS,
-        true => IN_VIRTUAL_TIME_NS,
-        false => IN_REAL_TIME_NS,
+    let usual_ns = match promised.iter().any(|(code, _)| code == "LIN") {
+        true => IF_LINEARIZABLE_NS,
+        false => super::patience::cheap_wait_ns(system),
     };
     system.settles_within_ns.or(is_awaited.then_some(usual_ns))
+}
+
+/// The time in which replicas must agree; `None` if they need not, or must do so at once.
+pub(super) fn convergence_ns(request: &RunRequest<'_>) -> Option<u64> {
+    let (system, promised) =
+        (&super::subject(request).system, promises(request.scenario, request.design));
+    let has = |wanted: &str| promised.iter().any(|(code, _)| code == wanted);
+    let bound_ns = system.settles_within_ns.unwrap_or(super::patience::cheap_wait_ns(system));
+    (has("CONV") && !has("LIN")).then_some(bound_ns)
 }
 
 /// Adds the time waited to the anomalies that a longer wait might have avoided.

@@ -64,6 +64,7 @@ pub(super) fn from_request(request: &RunRequest<'_>, system: &System) -> Workloa
         scenario.guarantees.iter().filter_map(|promise| promise.settings.duration("bound"));
     let named = scenario.guarantees.iter().map(|promise| &promise.code);
     let mut codes = system.promises.iter().flatten().chain(named);
+    let converges_within_ns = super::settling::convergence_ns(request);
     Workload {
         model: entry.info.model.into(),
         settings: settings.clone(),
@@ -85,6 +86,8 @@ pub(super) fn from_request(request: &RunRequest<'_>, system: &System) -> Workloa
         timeout_ns: scenario.client.timeout_ns,
         staleness_ns: bounds.max().unwrap_or(0),
         settles_within_ns: super::settling::bound_ns(request),
+        converges_within_ns,
+        has_replicas_in_clients: converges_within_ns.is_some() && system.client.is_program(),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
+use wrack_history::event::late_recovery_ns;
 use wrack_history::gameday::Standing;
 use wrack_history::served::{Demand, Pacing};
 use wrack_history::{Run, Verdict};
@@ -14,6 +15,8 @@ use wrack_runner::{Case, Catalogue, lack_of_memory};
 use wrack_scenario::Scenario;
 use wrack_search::group::{Group, GroupSummary};
 use wrack_search::sweep::errors::SweepErrors;
+use wrack_search::sweep::exits::SweepExits;
+use wrack_search::sweep::recoveries::LateRecoveries;
 
 use super::system::{Placement, smoke_test};
 use super::work::{self, SharedCase, Terms, Work, unless_interrupted};
@@ -159,11 +162,13 @@ struct ResultStore<'a> {
     /// A line about the first run whose clients could not keep the rate.
     too_fast: Option<String>,
     errors: SweepErrors,
+    exits: SweepExits,
+    late_recoveries: LateRecoveries,
 }
 
 impl<'a> ResultStore<'a> {
     fn new(options: &'a cli::Run, case: Case<'a>, is_single: bool) -> Self {
-        let (example, written, text, too_fast, errors) = Default::default();
+        let (example, written, text, too_fast, errors, exits, late_recoveries) = Default::default();
         let worst = (Standing::AsExpected, true);
         Self {
             options,
@@ -177,6 +182,8 @@ impl<'a> ResultStore<'a> {
             text,
             too_fast,
             errors,
+            exits,
+            late_recoveries,
         }
     }
 
@@ -184,6 +191,8 @@ impl<'a> ResultStore<'a> {
     fn add(&mut self, mut run: Run, standing: Standing, index: usize) -> Result<(), Failure> {
         self.too_fast = self.too_fast.take().or_else(|| too_fast(&run));
         self.errors.add(&SweepErrors::from_run(&run));
+        self.exits.add(&SweepExits::from_run(&run));
+        self.late_recoveries.add(late_recovery_ns(&run.history, &run.events), &run.whole_seed());
         let result = (standing, run.verdict == Verdict::Invalid);
         let is_worst = result > self.worst;
         self.worst = self.worst.max(result);
@@ -254,7 +263,9 @@ impl<'a> ResultStore<'a> {
     /// What is printed for the group of these runs.
     fn text_of(self, group: &Group) -> String {
         let (line, text) = (group_line(group, self.case), self.text.unwrap_or_default());
-        let notes = self.too_fast.unwrap_or_default() + &self.errors.text();
+        let late = String::from_iter(self.late_recoveries.line().map(|line| format!("  {line}\n")));
+        let notes =
+            self.too_fast.unwrap_or_default() + &self.exits.text() + &late + &self.errors.text();
         match (self.is_single, group.standing, group.share_standing()) {
             (true, standing, Standing::AsExpected) if standing == self.worst.0 => text,
             // The text of a run does not know what only all seeds together can show.

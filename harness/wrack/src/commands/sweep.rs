@@ -74,8 +74,12 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     }
     let json = options.format == Format::Json;
     let is_interrupted = signal::has_arrived();
-    let is_cut =
-        plan.absent(&mut tallies) > 0 || is_interrupted || is_found && plan.runs().is_none();
+    // An exit fails no command by itself, so neither do the seeds that were left out for it.
+    let is_at_exit = is_found && tallies.iter().all(|tally| tally.sightings().is_empty());
+    let is_cut = is_at_exit
+        || plan.absent(&mut tallies) > 0
+        || is_interrupted
+        || is_found && plan.runs().is_none();
     let advice = |group: &GroupReport| {
         let mut general = cases.iter().filter(|case| is_general(case.scenario));
         let case = general.find(|case| case.scenario.name == group.summary.scenario)?;
@@ -184,7 +188,7 @@ struct Schedule<'a> {
 /// The result of a run in a sweep.
 struct Swept {
     record: SweepRecord,
-    /// The whole run if it has an anomaly: it may be the first of its kind.
+    /// The whole run if it has a finding: it may be the first of its kind.
     run: Option<Box<Run>>,
 }
 
@@ -220,7 +224,8 @@ impl<'a> Schedule<'a> {
                 figures,
                 ..SweepRecord::new(group as u32, &run, scenario.swarm.is_some())
             };
-            Swept { run: (!record.signatures.is_empty()).then(|| Box::new(run)), record }
+            let has_finding = !record.signatures.is_empty() || !record.exits.is_empty();
+            Swept { run: has_finding.then(|| Box::new(run)), record }
         })
     }
 }
@@ -280,6 +285,12 @@ impl Store<'_> {
         runs: &mut Runs<'_, '_>,
     ) -> Result<(), Failure> {
         let group = record.group as usize;
+        let exits = Vec::from_iter(
+            record.exits.0.iter().filter(|one| !self.tallies[group].exits().has(one)),
+        );
+        if let Some(run) = run.as_ref().filter(|_| !exits.is_empty()) {
+            self.examples.add_exits((runs.tasks.cases[group], run), &exits, runs.work)?;
+        }
         let known = self.tallies[group].sightings();
         if let Some(run) = run.filter(|_| record.sightings.iter().any(|one| known.is_new(one))) {
             let may_break = runs.tasks.plan.may_break(group);

@@ -7,6 +7,7 @@ use wrack_history::{Run, Seed};
 use wrack_plain_text::{cause, summary, text};
 use wrack_reports::{SweepExample, SweepFinding};
 use wrack_search::group::GroupSummary;
+use wrack_search::sweep::exits::ExitTally;
 use wrack_search::sweep::{Finding, GroupReport, Report, Sighting};
 
 use super::Plan;
@@ -20,8 +21,11 @@ pub fn all(folder: &Path, report: &Report, plan: &Plan) -> Vec<SweepFinding> {
             expected: finding.expected || plan.may_break(index),
             ..told(folder, group, finding)
         }));
+        all.extend(group.exits.0.iter().map(|exit| of_exit(group, exit)));
     }
-    all.sort_by_key(|finding| (finding.expected, Reverse(finding.seeds.len())));
+    all.sort_by_key(|finding| {
+        (finding.expected, finding.exit_lines.is_some(), Reverse(finding.seeds.len()))
+    });
     all
 }
 
@@ -71,8 +75,24 @@ fn told(folder: &Path, group: &GroupReport, finding: &Finding) -> SweepFinding {
         seeds_run: *seeds,
         with: finding.with.iter().map(|other| companion(other, finding)).collect(),
         smallest: smallest(finding),
+        exit_lines: None,
         command: own.as_ref().and_then(command).or_else(|| command(&any_run()?)),
         example: own.and_then(|(run, result)| example(&run, result, finding)),
+    }
+}
+
+fn of_exit(group: &GroupReport, exit: &ExitTally) -> SweepFinding {
+    let seed = exit.first_seed();
+    SweepFinding {
+        scenario: group.summary.scenario.clone(),
+        variant: group.summary.variant.clone(),
+        title: exit.name.to_string(),
+        seeds: exit.seeds.iter().cloned().collect(),
+        seeds_run: group.summary.seeds,
+        smallest: format!("in seed {seed}, {}", exit.first),
+        command: group.command.as_ref().map(|command| format!("{command} --seed {seed}")),
+        exit_lines: Some(exit.lines.iter().map(ToString::to_string).collect()),
+        ..SweepFinding::default()
     }
 }
 

@@ -119,7 +119,7 @@ fn group_data(group: &GroupReport) -> SweepGroup {
         reasons: [&summary.reasons[..], &group.missing].concat(),
         objectives: summary.objectives.iter().map(objective_data).collect(),
         metrics: group.metrics.clone(),
-        caveats: group.caveats.clone(),
+        caveats: group.caveats.iter().cloned().chain(group.late_recoveries.line()).collect(),
         errors: group.errors.lines(),
         places: group.places.lines(),
     }
@@ -172,6 +172,7 @@ fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> St
         for caveat in group.caveats.iter().filter(|_| is_whole) {
             text += &format!("  note on the figures: {caveat}\n");
         }
+        text.extend(group.late_recoveries.line().map(|line| format!("  {line}\n")));
         for missing in &group.missing {
             text += &format!("  {missing}\n");
         }

@@ -1,11 +1,12 @@
 //! Runs a program for each request. Its output is the response.
 
 use std::io::{self, Read};
-use std::process::{ExitStatus, Stdio};
+use std::process::{Child, ExitStatus, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use super::late::LateAnswer;
 use super::{ErrorCategory, Protocol, RequestError, Sending};
 use crate::clients::response::{Ending, Response};
 use crate::clients::values::parsed;
@@ -22,14 +23,18 @@ impl Protocol for Command {
         let words = sending.values.words(&sending.call.request);
         sending.transcript.note("ran", || words.join(" "));
         let variable = crate::observe::assertions::variable_of_client(sending.values.context);
-        let Ended { status, out, err, is_complete } =
-            match run_with(&words, Some(variable), sending.until) {
-                Ok(ended) => ended,
-                Err(error) if error.kind() == io::ErrorKind::TimedOut => {
-                    return Err(RequestError::Doubt("timeout".into()));
-                }
-                Err(error) => return Err(RequestError::NotSent(error.to_string())),
-            };
+        let mut running = Running::start(&words, Some(variable))
+            .map_err(|error| RequestError::NotSent(error.to_string()))?;
+        let Ended { status, out, err, is_complete } = match running.wait(sending.until) {
+            Ok(ended) => ended,
+            Err(error) if error.kind() == io::ErrorKind::TimedOut => {
+                return Err(RequestError::timeout(LateAnswer::new(move |time| {
+                    thread::sleep(time);
+                    !matches!(running.child.try_wait(), Ok(None))
+                })));
+            }
+            Err(error) => return Err(RequestError::broken(error)),
+        };
         let (code, call) = (status.code().unwrap_or(-1).to_string(), sending.call);
         if (status.success() || call.ok.iter().any(|ok| *ok == code)) && !sending.explains(&code) {
             let body = (!out.is_empty()).then(|| parsed(&out));
@@ -69,34 +74,51 @@ pub(crate) struct Ended {
 ///
 /// Errors: it cannot be started; `TimedOut` if it has not ended in time, and was killed.
 pub(crate) fn run(words: &[String], until: Instant) -> io::Result<Ended> {
-    run_with(words, None, until)
+    Running::start(words, None)?.wait(until)
 }
 
-fn run_with(
-    words: &[String],
-    variable: Option<(String, String)>,
-    until: Instant,
-) -> io::Result<Ended> {
-    let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
-    let mut command = std::process::Command::new(program);
-    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    command.envs(variable);
-    let named = |error: io::Error| io::Error::new(error.kind(), format!("{program}: {error}"));
-    let mut child = command.spawn().map_err(named)?;
-    let (out, err) = (collect(child.stdout.take()), collect(child.stderr.take()));
-    let status = loop {
-        match child.try_wait()? {
-            Some(status) => break status,
-            None if Instant::now() < until => thread::sleep(LOOK_EVERY),
-            None => {
-                child.kill().and_then(|()| child.wait())?;
-                return Err(io::ErrorKind::TimedOut.into());
+/// A program that is killed when it is dropped.
+struct Running {
+    child: Child,
+    out: Receiver<String>,
+    err: Receiver<String>,
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let _ = self.child.kill().and_then(|()| self.child.wait());
+    }
+}
+
+impl Running {
+    fn start(words: &[String], variable: Option<(String, String)>) -> io::Result<Self> {
+        let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
+        let mut command = std::process::Command::new(program);
+        command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command.envs(variable);
+        let named = |error: io::Error| io::Error::new(error.kind(), format!("{program}: {error}"));
+        let mut child = command.spawn().map_err(named)?;
+        let (out, err) = (collect(child.stdout.take()), collect(child.stderr.take()));
+        Ok(Self { child, out, err })
+    }
+
+    fn wait(&mut self, until: Instant) -> io::Result<Ended> {
+        let status = loop {
+            match self.child.try_wait()? {
+                Some(status) => break status,
+                None if Instant::now() < until => thread::sleep(LOOK_EVERY),
+                None => return Err(io::ErrorKind::TimedOut.into()),
             }
-        }
-    };
-    let [out, err] = [out, err].map(|text| text.recv_timeout(COMPLETE_WITHIN));
-    let is_complete = out.is_ok();
-    Ok(Ended { status, out: out.unwrap_or_default(), err: err.unwrap_or_default(), is_complete })
+        };
+        let [out, err] = [&self.out, &self.err].map(|text| text.recv_timeout(COMPLETE_WITHIN));
+        let is_complete = out.is_ok();
+        Ok(Ended {
+            status,
+            out: out.unwrap_or_default(),
+            err: err.unwrap_or_default(),
+            is_complete,
+        })
+    }
 }
 
 fn collect(pipe: Option<impl Read + Send + 'static>) -> Receiver<String> {

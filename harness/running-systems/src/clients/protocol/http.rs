@@ -5,6 +5,9 @@
 //! Source: RFC 9110, section 15, for the meaning of statuses.
 
 use std::fmt::Display;
+use std::mem;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -25,6 +28,7 @@ use tokio::runtime::Runtime;
 use tokio::time::timeout_at;
 use wrack_scenario::system::{Call, UrlParts};
 
+use super::late::LateAnswer;
 use super::{ErrorCategory, Protocol, RequestError, Sending, runtime};
 use crate::clients::response::{Ending, HEADER, Response};
 use crate::clients::values::{Values, parsed};
@@ -106,14 +110,18 @@ impl Protocol for Http {
         for (name, text) in &call.headers {
             sending.transcript.note("", || format!("{name}: {}", values.plain(text)));
         }
-        let server = Server { uri: &uri, call, values };
-        let (mut sender, mut is_sent) = (self.sender.take(), false);
+        let certificates = call.certificates.as_ref().map(|path| values.plain(path));
+        let (server, is_sent) = (Server { uri: uri.clone(), certificates }, Arc::default());
         let request = request.map(|body| Full::new(body.into()));
-        let exchange = exchange(&mut sender, &server, request, &mut is_sent);
-        let (head, body) =
-            match self.runtime.block_on(async { timeout_at(until.into(), exchange).await }) {
+        let mut exchange =
+            Box::pin(exchange(self.sender.take(), server, request, Arc::clone(&is_sent)));
+        let (sender, head, body) =
+            match self.runtime.block_on(async { timeout_at(until.into(), &mut exchange).await }) {
                 Ok(answer) => answer?,
-                Err(_) if is_sent => return Err(RequestError::Doubt("timeout".into())),
+                Err(_) if is_sent.load(Ordering::Relaxed) => {
+                    let runtime = mem::replace(&mut self.runtime, runtime());
+                    return Err(RequestError::timeout(LateAnswer::of_future(exchange, runtime)));
+                }
                 Err(_) => return Err(RequestError::NotSent("the connection timed out".into())),
             };
         // A connection is not reused after a failure, because a late response could still arrive on it.
@@ -196,52 +204,51 @@ fn words_of_page(page: &str) -> String {
 }
 
 /// What is needed to connect.
-struct Server<'a> {
-    uri: &'a Uri,
-    #[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "it names certificates"))]
-    call: &'a Call,
-    #[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "they fill in their path"))]
-    values: Values<'a>,
+struct Server {
+    uri: Uri,
+    #[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "only HTTPS needs them"))]
+    certificates: Option<String>,
 }
 
 async fn exchange(
-    sender: &mut Option<Sender>,
-    server: &Server<'_>,
+    mut sender: Option<Sender>,
+    server: Server,
     mut request: Request<Full<Bytes>>,
-    is_sent: &mut bool,
-) -> Result<(Parts, Bytes), RequestError> {
+    is_sent: Arc<AtomicBool>,
+) -> Result<(Option<Sender>, Parts, Bytes), RequestError> {
     // Lets the connection's task detect that the server has closed the connection.
     tokio::task::yield_now().await;
     loop {
-        let is_old = match sender {
+        let is_old = match &mut sender {
             Some(open) => !open.is_closed() && open.ready().await.is_ok(),
             None => false,
         };
         if !is_old {
-            *sender = Some(connect(server).await?);
+            sender = Some(connect(&server).await?);
         }
         let open = sender.as_mut().expect("it was connected above");
-        *is_sent = true;
+        is_sent.store(true, Ordering::Relaxed);
         match open.try_send_request(request).await {
             Ok(response) => {
                 let (head, body) = response.into_parts();
                 let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
-                let body = body.map_err(|error| RequestError::Doubt(error.to_string()))?;
-                return Ok((head, body.to_bytes()));
+                let body = body.map_err(RequestError::broken)?;
+                return Ok((sender, head, body.to_bytes()));
             }
             Err(mut error) => match error.take_message() {
                 // The request was returned unsent, because the server had already closed the reused connection.
                 Some(unsent) if is_old => {
-                    (request, *sender, *is_sent) = (unsent, None, false);
+                    (request, sender) = (unsent, None);
+                    is_sent.store(false, Ordering::Relaxed);
                 }
                 Some(_) => return Err(not_sent(error.error())),
-                None => return Err(RequestError::Doubt(error.error().to_string())),
+                None => return Err(RequestError::broken(error.error())),
             },
         }
     }
 }
 
-async fn connect(server: &Server<'_>) -> Result<Sender, RequestError> {
+async fn connect(server: &Server) -> Result<Sender, RequestError> {
     let is_secure = server.uri.scheme_str() == Some("https");
     let host = server.uri.host().unwrap_or_default().trim_matches(['[', ']']);
     let port = server.uri.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
@@ -249,8 +256,8 @@ async fn connect(server: &Server<'_>) -> Result<Sender, RequestError> {
     stream.set_nodelay(true).map_err(not_sent)?;
     #[cfg(feature = "tls")]
     if is_secure {
-        let file = server.call.certificates.as_ref().map(|path| server.values.plain(path));
-        return begin(super::tls::connect(stream, host, file.as_deref()).await?).await;
+        return begin(super::tls::connect(stream, host, server.certificates.as_deref()).await?)
+            .await;
     }
     begin(stream).await
 }

@@ -10,6 +10,7 @@ use tokio::runtime::Runtime;
 use tokio::time::timeout_at;
 use wrack_scenario::system::UrlParts;
 
+use super::late::LateAnswer;
 use super::sql::{self, Dialect, Driver, Statement, Table};
 use super::{ErrorCategory, RequestError, runtime};
 use crate::clients::values::{parsed, text};
@@ -80,20 +81,26 @@ impl Driver for MySql {
     }
 
     fn execute(&mut self, statement: &Statement, until: Instant) -> Result<Table, RequestError> {
-        let (connection, runtime) = self
+        let (mut connection, runtime) = self
             .session
-            .as_mut()
+            .take()
             .ok_or_else(|| RequestError::NotSent("the connection has closed".into()))?;
         let parameters: Vec<Value> = statement.parameters.iter().map(parameter).collect();
-        let rows = async {
-            match parameters.is_empty() {
-                true => connection.query(&statement.text).await,
-                false => connection.exec(&statement.text, parameters).await,
-            }
+        let text = statement.text.clone();
+        let mut query = Box::pin(async move {
+            let rows: Result<Vec<Row>, _> = match parameters.is_empty() {
+                true => connection.query(text).await,
+                false => connection.exec(text, parameters).await,
+            };
+            (rows, connection)
+        });
+        let Ok((rows, connection)) =
+            runtime.block_on(async { timeout_at(until.into(), &mut query).await })
+        else {
+            return Err(RequestError::timeout(LateAnswer::of_future(query, runtime)));
         };
-        let rows = runtime.block_on(async { timeout_at(until.into(), rows).await });
-        let rows: Vec<Row> =
-            rows.map_err(|_| RequestError::Doubt("timeout".into()))?.map_err(request_error)?;
+        let (connection, _) = self.session.insert((connection, runtime));
+        let rows = rows.map_err(request_error)?;
         let columns = rows.first().map_or(&[][..], Row::columns_ref).iter();
         let columns = columns.map(|column| column.name_str().into_owned()).collect();
         let count = connection.affected_rows().max(rows.len() as u64);
@@ -122,7 +129,7 @@ impl Driver for MySql {
 fn request_error(error: Error) -> RequestError {
     match error {
         Error::Server(error) => sql::error(&error.state, error.message),
-        other => RequestError::Doubt(other.to_string()),
+        other => RequestError::broken(other),
     }
 }
 

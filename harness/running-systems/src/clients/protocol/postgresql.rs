@@ -18,6 +18,7 @@ use tokio_postgres::types::{Format, FromSql, IsNull, Kind, ToSql, Type, to_sql_c
 use tokio_postgres::{AsyncMessage, Client, Config, Error, NoTls, SimpleQueryMessage};
 use wrack_scenario::system::UrlParts;
 
+use super::late::LateAnswer;
 use super::sql::{self, Dialect, Driver, Statement, Table};
 use super::{ErrorCategory, RequestError, runtime};
 use crate::clients::values::{parsed, text};
@@ -104,7 +105,12 @@ impl Driver for PostgreSql {
             }
         };
         let table = runtime.block_on(async { timeout_at(until.into(), table).await });
-        let table = table.map_err(|_| RequestError::Doubt("timeout".into()))?;
+        let Ok(table) = table else {
+            let Session { client, runtime, .. } = self.session.take().expect("it is open");
+            // The server answers an empty query after the statement before it.
+            let behind = async move { client.simple_query("").await };
+            return Err(RequestError::timeout(LateAnswer::of_future(behind, runtime)));
+        };
         let table = table.map_err(|error| request_error(&error))?;
         // PostgreSQL reports a commit that no replica has confirmed as a success with a warning.
         take_warning().map_or(Ok(table), |warning| Err(RequestError::Doubt(warning)))
@@ -114,7 +120,7 @@ impl Driver for PostgreSql {
 fn request_error(error: &Error) -> RequestError {
     match error.as_db_error() {
         Some(error) => sql::error(error.code().code(), error.message().to_owned()),
-        None => RequestError::Doubt(told(error)),
+        None => RequestError::broken(told(error)),
     }
 }
 

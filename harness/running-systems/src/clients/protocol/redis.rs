@@ -19,6 +19,7 @@ use redis::{Client, Cmd, Connection, ConnectionLike, ErrorKind, RedisError, Valu
 use serde_json::Value as Json;
 use wrack_scenario::system::UrlParts;
 
+use super::late::LateAnswer;
 use super::{ErrorCategory, Protocol, Remains, RequestError, Sending};
 use crate::clients::response::Response;
 use crate::clients::values::{parsed, text};
@@ -262,8 +263,12 @@ impl Server {
             command.arg(word.as_ref());
         }
         let reply = open.req_command(&command).and_then(Value::extract_error);
+        if reply.as_ref().is_err_and(RedisError::is_timeout) {
+            return Err(RequestError::timeout(late_answer(open)));
+        }
         let reply = reply.map(|reply| json(&reply)).map_err(|error| request_error(&error));
-        self.connection = Some(open).filter(|_| !matches!(reply, Err(RequestError::Doubt(_))));
+        self.connection =
+            Some(open).filter(|_| !matches!(reply, Err(RequestError::Unanswered { .. })));
         reply
     }
 }
@@ -275,13 +280,19 @@ impl Sending<'_> {
     }
 }
 
+/// The library skips the replies to commands that have timed out, so only a further command shows that they have come.
+fn late_answer(mut connection: Connection) -> LateAnswer {
+    LateAnswer::new(move |time| {
+        let reply = connection
+            .set_read_timeout(Some(time))
+            .and_then(|()| connection.req_command(&redis::cmd("PING")));
+        !reply.is_err_and(|error| error.is_timeout())
+    })
+}
+
 fn request_error(error: &RedisError) -> RequestError {
     let Some(code) = error.code() else {
-        return RequestError::Doubt(if error.is_timeout() {
-            "timeout".into()
-        } else {
-            error.to_string()
-        });
+        return RequestError::broken(error);
     };
     let is_unexplained =
         matches!(code, "ERR" | "NOAUTH" | "NOGROUP" | "NOPERM" | "WRONGTYPE" | "CROSSSLOT");
@@ -357,7 +368,7 @@ mod tests {
     fn a_command_is_sent_once_and_only_a_reply_is_definite() {
         assert_eq!(send(":1\r\n").unwrap(), json!(1));
         assert_eq!(send("*2\r\n$2\r\n17\r\n$1\r\na\r\n").unwrap(), json!([17, "a"]));
-        assert!(matches!(send(""), Err(RequestError::Doubt(_))));
+        assert!(matches!(send(""), Err(RequestError::Unanswered { .. })));
         let refused = send("-READONLY You can't write against a read only replica.\r\n");
         assert!(
             matches!(&refused, Err(RequestError::Code(code, ..)) if code == "READONLY"),

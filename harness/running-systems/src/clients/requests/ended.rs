@@ -19,7 +19,10 @@ impl Attempt<'_> {
             End::Gap(gap) => Answer::Unexplained(gap),
             End::Condition(_) if shape == Shape::Success => declined(),
             End::Condition(found) => Answer::Refused(format!("a step returned {found}").into()),
-            End::Error(_, RequestError::NotSent(why)) => Answer::NotSent(why.into()),
+            End::Error(
+                _,
+                RequestError::NotSent(why) | RequestError::Unanswered { why, is_undone: true, .. },
+            ) => Answer::NotSent(why.into()),
             End::Error(call, RequestError::Code(code, why, class)) => match Some(&code) {
                 code if code == call.mismatch.as_ref() && shape == Shape::Success => declined(),
                 code if code == call.absent.as_ref() => {
@@ -39,7 +42,9 @@ impl Attempt<'_> {
                 _ if class == ErrorCategory::Undone => Answer::Refused(why.into()),
                 _ => Answer::Doubt(why.into()),
             },
-            End::Error(_, RequestError::Doubt(why)) => Answer::Doubt(why.into()),
+            End::Error(_, RequestError::Doubt(why) | RequestError::Unanswered { why, .. }) => {
+                Answer::Doubt(why.into())
+            }
         };
         match answer {
             answer if !self.has_effect || answer.is_unknown() => answer,

@@ -6,14 +6,14 @@ use wrack_scenario::system::{Call, Shape};
 
 use super::{Attempt, End, found, gap, missing};
 use crate::clients::ask::{Gap, Question};
-use crate::clients::malformed::{Malformed, is_broken, is_message};
+use crate::clients::malformed::{Malformed, is_broken, is_message, is_prose};
 use crate::clients::response::{HEADER, Response};
 use crate::clients::shapes::value;
 
 impl<'a> Attempt<'a> {
     /// The result of the operation in a response.
     pub(super) fn result(
-        &self,
+        &mut self,
         call: &Call,
         response: &Response,
         question: Question<'_>,
@@ -42,7 +42,10 @@ impl<'a> Attempt<'a> {
                 json!(true)
             }
             Shape::Success if !has_path && let Some(count) = response.changed => json!(count > 0),
-            _ => self.data_in(call, response, shape)?,
+            Shape::Elements | Shape::Balances if let Some(next) = &call.next_page => {
+                self.all_pages((call, next), response, question)?
+            }
+            _ => self.data_in(call, response, question)?,
         };
         let wrong = || {
             let (function, found) = (question.function, self.context.shown(&json.to_string()));
@@ -50,12 +53,12 @@ impl<'a> Attempt<'a> {
             let gap = Gap::lasting(why, "set `value` to the path of the result");
             suspect(gap, Malformed::value(shape, &json, self.context), response)
         };
-        // Clients write numbers, so a page in the place of a value is no value.
-        let is_bare = !has_path && (response.status.is_some() || call.is_program);
-        if is_bare
+        // Clients write numbers, so a message is no value. A single word at the path of values can be that of another request.
+        let is_said = |text: &str| is_message(text) && (!has_path || is_prose(text));
+        if (response.status.is_some() || call.is_program)
             && shape == Shape::Value
             && !reading.has_texts
-            && json.as_str().is_some_and(is_message)
+            && json.as_str().is_some_and(is_said)
         {
             return Err(wrong());
         }
@@ -71,7 +74,13 @@ impl<'a> Attempt<'a> {
     }
 
     /// What the paths of a request lead to.
-    fn data_in(&self, call: &Call, response: &Response, shape: Shape) -> Result<Json, End<'a>> {
+    pub(super) fn data_in(
+        &self,
+        call: &Call,
+        response: &Response,
+        question: Question<'_>,
+    ) -> Result<Json, End<'a>> {
+        let (shape, _) = question.reading(self.context);
         let is_list = matches!(shape, Shape::Elements | Shape::Balances | Shape::Entries);
         let may_lack_it = match &response.body {
             Some(Json::Object(_) | Json::Array(_)) => true,
@@ -81,6 +90,13 @@ impl<'a> Attempt<'a> {
         // Some services leave out what is empty or false. Those with a status for that do not.
         let is_left_out = may_lack_it && call.absent.is_none() && call.mismatch.is_none();
         let found = found(call, response, self.values(), is_list);
+        if is_left_out
+            && question.function == "read"
+            && let Some(Json::Object(fields)) = &response.body
+            && !self.context.read_fields().admits(fields, found.is_some())
+        {
+            return Err(End::Gap(Gap { may_pass: true, ..missing(call) }));
+        }
         found.or(is_left_out.then_some(Json::Null)).ok_or_else(|| {
             let is_in_body = !call.value.iter().any(|path| path.starts_with(HEADER));
             let malformed = Malformed::body(shape, response.body.as_ref(), self.context);

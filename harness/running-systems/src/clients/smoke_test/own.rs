@@ -6,8 +6,8 @@ use std::time::Instant;
 use wrack_driver::Refusal;
 use wrack_history::Value;
 
-use super::{ANSWER_WITHIN, PATIENCE, SmokeTest, exchanges, spaced, unfit};
-use crate::clients::ask::{Answer, Question, Transcript};
+use super::{PATIENCE, SmokeTest, never_succeeds, spaced, unfit};
+use crate::clients::ask::Answer;
 use crate::clients::kept::{Kept, Party, lack};
 
 /// The values of `{value}` begin here, above those of the run and of the other functions of the smoke test.
@@ -37,8 +37,9 @@ impl SmokeTest<'_> {
     /// The first value of each range and list, and what the operation needs.
     fn argument(&self, function: &str, kept: &Kept) -> Result<Value, String> {
         let client = &self.context.system.client;
-        let drawn =
-            client.draw(function, UNIQUE + self.progress.count as i64, |_| 0).unwrap_or_default();
+        let drawn = client
+            .draw(function, UNIQUE + 1 + self.progress.count as i64, |_| 0)
+            .unwrap_or_default();
         let argument = kept.complete(self.party(function), &drawn);
         lack(client, function, &argument).map_or(Ok(argument), Err)
     }
@@ -57,15 +58,8 @@ impl SmokeTest<'_> {
     ) -> Result<(), Refusal> {
         let (context, began) = (self.context, Instant::now());
         loop {
-            self.progress.count += 1;
-            let (argument, id) =
-                (&self.argument(function, kept)?, &context.id(u32::MAX, self.progress.count));
-            let within = ANSWER_WITHIN.max(context.workload.timeout());
-            let question = Question { function, key: &self.key, argument, id, offset: 0, within };
-            self.line.transcript = Transcript(Some(Vec::new()));
-            let answer = self.members.net.on(self.host, || self.line.ask(member, question))?;
-            let what = format!("{function}{} at {}", spaced(argument), context.names[member]);
-            let exchanges = exchanges(context, &what, &mut self.line.transcript);
+            let argument = &self.argument(function, kept)?;
+            let (answer, exchanges) = self.send(member, (function, argument));
             let is_late = began.elapsed() > PATIENCE;
             let meaning = match (&answer, answer.clone().result()) {
                 (_, Ok(Value::Bool(false))) => "declined".to_owned(),
@@ -81,7 +75,11 @@ impl SmokeTest<'_> {
                     let late = format!("{name} was not ready within `starts_within`");
                     return Err(format!("{late}: {function} failed: {why}").into());
                 }
-                (_, Err(why)) if is_late && !is_first => format!("no result: {why}"),
+                // The system may refuse the first values of ranges and lists.
+                (Answer::Refused(why), _) if is_late && !is_first => format!("no result: {why}"),
+                (_, Err(why)) if is_late && !is_first => {
+                    return Err(never_succeeds(&exchanges, function, &why));
+                }
                 _ => {
                     self.pause()?;
                     continue;

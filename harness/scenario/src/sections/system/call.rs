@@ -10,7 +10,7 @@ use crate::fields::{Fields, Item};
 use crate::parse_error::ParseError;
 use crate::secret::is_placeholder;
 use crate::suggestion::position;
-use crate::system::{Call, Condition, PROTOCOLS, protocol};
+use crate::system::{Call, Condition, NextPage, PROTOCOLS, protocol};
 use crate::value;
 
 const STATUSES: RangeInclusive<i64> = 100..=599;
@@ -60,7 +60,41 @@ pub(super) fn step(fields: &mut Fields, base: Call, names: &[&str]) -> Option<Ca
         |item: &Item| code(item, if is_program { STATUSES_AND_EXIT_CODES } else { STATUSES });
     let (absent, mismatch) = (fields.read("absent", code), fields.read("mismatch", code));
     let (keep, condition) = (kept(fields), condition(fields, names));
-    Some(Call { keep, condition, absent, mismatch, ..call? })
+    let next_page = fields.get("next_page").and_then(|item| {
+        fields.keep("next_page", judge_paged(call.as_ref()?, item))?;
+        let mut section = fields.section("next_page");
+        let next_page = next_page(&mut section);
+        section.finish();
+        next_page
+    });
+    Some(Call { keep, condition, absent, mismatch, next_page, ..call? })
+}
+
+fn next_page(fields: &mut Fields) -> Option<NextPage> {
+    let (key, item) = fields.one_of(&["link", "cursor", "offset"])?;
+    let text = fields.keep(key, value::words(item))?;
+    Some(match key {
+        "link" => NextPage::Link(text),
+        "offset" => NextPage::Offset(text),
+        _ => NextPage::Cursor {
+            path: text,
+            parameter: fields.read_required("parameter", value::words)?,
+        },
+    })
+}
+
+fn judge_paged(call: &Call, item: &Item) -> Result<(), ParseError> {
+    let is_http =
+        !call.is_program && !call.url.is_empty() && protocol(&call.url).starts_with("http");
+    if is_http && call.request.contains(" /") {
+        return Ok(());
+    }
+    let mistake = ParseError::new(
+        item.span(),
+        "pages need HTTP",
+        "needs a `url`, and a `request` with a path",
+    );
+    Err(mistake.help("for other protocols, let a command or a client program read all pages"))
 }
 
 /// Reads `is` or `at_least`.

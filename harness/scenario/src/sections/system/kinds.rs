@@ -1,6 +1,7 @@
 //! Reads how members are started: `[system.kinds]`, or `[system]` itself. A kind with the name of a service adds to that.
 
 use wrack_history::SmolStr;
+use wrack_history::event::ExitPolicy;
 
 use super::{KIND_KEYS, NODES, container, exclude, filled, provider, texts_of};
 use crate::diagnostic::Span;
@@ -35,7 +36,7 @@ pub(super) fn read(
         return Kinds { of_members: Vec::from_iter(kind), jobs: Vec::new() };
     };
     let why = ("belongs in a kind", "describes all members");
-    exclude(fields, &[KIND_KEYS, container::KEYS].concat(), item, why);
+    exclude(fields, &[&KIND_KEYS[..], &container::KEYS].concat(), item, why);
     let (mut section, before) = (fields.section("kinds"), fields.findings.count());
     let mut kinds = named(&mut section, services, &shared, names);
     kinds.find_hosts_of_jobs();
@@ -204,6 +205,7 @@ fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
     let tolerates = fields.read("tolerates", |item| {
         value::list(item, "a list of faults", |item| value::choice(item, ON_REQUEST))
     });
+    let exits = fields.read("exits", exit_policy).unwrap_or_default();
     let upgrade = fields.read(UPGRADE, of_member);
     let ports = fields.read("ports", ports).unwrap_or_default();
     let files = kind.files.into_iter().chain(texts_of(fields.section("files"), names)).collect();
@@ -211,6 +213,7 @@ fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
         members: 0..count as usize,
         command: command?,
         restart: restart.or(kind.restart),
+        exits,
         upgrade,
         ports,
         files,
@@ -250,6 +253,14 @@ fn restart(item: &Item, names: &[&str]) -> Result<String, ParseError> {
         );
     }
     Ok(text)
+}
+
+fn exit_policy(item: &Item) -> Result<ExitPolicy, ParseError> {
+    Ok(match value::choice(item, &["reported", "accepted", "forbidden"])?.as_str() {
+        "accepted" => ExitPolicy::Accepted,
+        "forbidden" => ExitPolicy::Forbidden,
+        _ => ExitPolicy::Reported,
+    })
 }
 
 fn ports(item: &Item) -> Result<Vec<u16>, ParseError> {

@@ -178,6 +178,13 @@ impl Reader {
         let mut add = |name: &str, fields: &mut Fields, outer: &Call| {
             let parts = if self.own.contains_key(name) { &[] } else { parts(name) };
             let steps = steps(fields, outer, &[names, parts].concat());
+            if name != "read" && steps.iter().any(|call| call.next_page.is_some()) {
+                let key = if fields.get("steps").is_some() { "steps" } else { "next_page" };
+                let place = fields.place_of(key);
+                let mistake =
+                    ParseError::new(place, "only `read` can have `next_page`", "remove it");
+                fields.report(mistake.help("a `poll` gets its pages by `{offset}`"));
+            }
             self.procedures.insert(name.into(), Procedure { steps, isolation: isolation.clone() });
         };
         let micro = |part: &'static str| Some((part, fields.get(part)?));

@@ -3,14 +3,18 @@
 use wrack_checkers::profile::Needs;
 use wrack_checkers::{EXIT, Judge};
 use wrack_history::catalogue::defaults;
-use wrack_history::{Setting, SmolStr};
+use wrack_history::duration::SECOND;
+use wrack_history::{Setting, Settings, SmolStr};
 use wrack_plain_text::text::name_of;
 use wrack_scenario::Promise;
 use wrack_scenario::system::own::OWN;
 use wrack_scenario::system::{ACKNOWLEDGE, TRANSACTION, promised, protocol};
 
 use super::Fitting;
-use crate::system::SERVES_WITHIN_NS;
+use crate::system::patience;
+
+/// The default bound of the guarantee LIVE for programs on a simulated network, for which no run waits.
+const SERVES_WITHIN_NS: u64 = 15 * SECOND;
 
 /// The guarantee that finds the violations of another one in a workload with this model.
 fn replacement(code: &str, model: &str) -> Option<&'static str> {
@@ -65,6 +69,9 @@ impl Fitting<'_> {
         promises.sort();
         promises.dedup();
         self.name_unjudged(&promises);
+        if system.programs.is_none() {
+            self.allow_slow_recovery(&promises);
+        }
         self.set_bounds(&promises);
         promises
     }
@@ -105,6 +112,18 @@ impl Fitting<'_> {
         if !others.is_empty() {
             let what = "guarantees of the design that the system is not judged by";
             self.left_out.add(format!("{what}: {others}"));
+        }
+    }
+
+    /// Unless the scenario states a bound for LIVE, that is the time for which a run waits. It stays a default.
+    fn allow_slow_recovery(&mut self, promises: &[SmolStr]) {
+        let settings = Settings::default()
+            .with("within", Setting::Duration(patience::recovery_ns(self.system)));
+        let unstated = Promise { code: "LIVE".into(), defaults: settings.clone(), settings };
+        match self.scenario.guarantees.iter_mut().find(|promise| promise.code == unstated.code) {
+            Some(named) if !named.defaults.0.is_empty() => *named = unstated,
+            None if promises.contains(&unstated.code) => self.scenario.guarantees.push(unstated),
+            _ => {}
         }
     }
 

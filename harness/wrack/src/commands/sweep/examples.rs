@@ -13,6 +13,7 @@ use wrack_plain_text::human::document;
 use wrack_plain_text::{cause, text};
 use wrack_runner::Case;
 use wrack_scenario::Abilities;
+use wrack_search::sweep::exits::ExitTally;
 use wrack_search::sweep::{Sighting, Sightings, Tally};
 
 use super::findings::Finding;
@@ -83,6 +84,20 @@ impl<'a> Examples<'a> {
             self.awaited.push_back(awaited);
         }
         Ok(())
+    }
+
+    /// Announces exits that are findings, and that no earlier run has shown.
+    pub fn add_exits(
+        &mut self,
+        (case, run): (Case<'_>, &Run),
+        new: &[&ExitTally],
+        work: &mut Work,
+    ) -> Result<(), Failure> {
+        let Awaited { name, command, .. } = Awaited::new(case, &run.whole_seed());
+        let finding = Finding::of_exits(run, new, &command, work.spent());
+        work.tell(&finding.text(&name));
+        self.has_found = true;
+        finding.append_in(&self.options.out)
     }
 
     /// Runs and explains the smallest seed of each finding, unless it is stored. Of costly runs, any stored seed is enough.

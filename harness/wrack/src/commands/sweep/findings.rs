@@ -8,6 +8,7 @@ use serde::Serialize;
 use wrack_history::{Anomaly, Run, Seed, SmolStr};
 use wrack_plain_text::human::document;
 use wrack_plain_text::summary;
+use wrack_search::sweep::exits::ExitTally;
 
 use crate::commands::work::Spent;
 use crate::exit::Failure;
@@ -23,6 +24,8 @@ pub struct Finding<'a> {
     /// These two have an entry for each finding that no earlier run has shown.
     codes: Vec<&'a SmolStr>,
     anomalies: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    exits: Vec<String>,
     command: &'a str,
     #[serde(flatten)]
     spent: Spent,
@@ -36,15 +39,24 @@ impl<'a> Finding<'a> {
             seed: run.whole_seed(),
             codes: new.iter().map(|anomaly| &anomaly.code).collect(),
             anomalies: new.iter().map(|anomaly| summary::finding(anomaly)).collect(),
+            exits: Vec::new(),
             command,
             spent,
+        }
+    }
+
+    /// For exits that break no guarantee, so that they have no codes.
+    pub fn of_exits(run: &'a Run, new: &[&ExitTally], command: &'a str, spent: Spent) -> Self {
+        Self {
+            exits: new.iter().map(|exit| exit.first.clone()).collect(),
+            ..Self::new(run, &[], command, spent)
         }
     }
 
     /// The lines for people, about the run with this name.
     pub fn text(&self, name: &str) -> String {
         let mut lines = vec![format!("found: {name}, after {}", self.spent)];
-        lines.extend(self.anomalies.iter().map(|anomaly| format!("  {anomaly}")));
+        lines.extend(self.anomalies.iter().chain(&self.exits).map(|found| format!("  {found}")));
         lines.push(format!("  run it: {}", self.command));
         document(lines)
     }

@@ -8,7 +8,7 @@ use super::without_code;
 use crate::program::{root, run};
 
 /// Each table of the schema, with the sections of the page that list its keys.
-const TABLES: [(&str, &[&str]); 12] = [
+const TABLES: [(&str, &[&str]); 13] = [
     ("system", &["`[system]`", "Members", "Programs for Maelstrom"]),
     ("named_kind", &["`[system.kinds.NAME]`", "Members"]),
     ("build", &["`build`"]),
@@ -18,6 +18,7 @@ const TABLES: [(&str, &[&str]); 12] = [
     ("system_client", &["`[system.client]`"]),
     ("query", &["Requests"]),
     ("step", &["Steps", "Requests"]),
+    ("next_page", &["`next_page`"]),
     ("call", &["Functions", "Steps", "Requests"]),
     ("leader", &["`[system.leader]`", "Requests"]),
     ("invariant", &["`[[system.invariant]]`", "Requests"]),

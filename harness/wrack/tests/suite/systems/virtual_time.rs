@@ -12,6 +12,7 @@ mod snapshots;
 mod spins;
 mod stacks;
 mod surroundings;
+mod verdicts;
 
 use std::fs;
 use std::path::Path;

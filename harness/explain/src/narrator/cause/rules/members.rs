@@ -1,7 +1,7 @@
 //! What the faults that an anomaly needs did to the members of a running system.
 
 use wrack_history::NodeIndex;
-use wrack_history::event::{ErrorClass, Event, LostChange};
+use wrack_history::event::{Event, LostChange};
 use wrack_history::fault::ResolvedFault;
 use wrack_plain_text::disk;
 use wrack_plain_text::text::{clip, moment};
@@ -75,7 +75,7 @@ pub fn first_error(
     is_wanted: impl Fn(&Event) -> bool,
 ) -> Option<(u64, Sentence)> {
     let errors = context.timeline.run.events.iter().filter_map(|event| {
-        Some((event, event.errors().filter(|errors| errors.class != ErrorClass::Status)?))
+        Some((event, event.errors().filter(|errors| errors.class.is_logged())?))
     });
     let wanted = errors.filter(|(record, _)| record.ns <= context.at_ns && is_wanted(record));
     let (record, errors) = wanted.min_by_key(|(record, errors)| (errors.class, record.ns))?;

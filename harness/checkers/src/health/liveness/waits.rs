@@ -1,0 +1,100 @@
+//! Judges what the history of a running system does not show: outages that outlast its clients, and attempts that a
+//! timeout has ended.
+
+use wrack_history::duration::{SECOND, format, seconds};
+use wrack_history::event::{Event, EventKind, Outage, UnansweredAttempt};
+use wrack_history::{Anomaly, Judgement, Operation};
+
+use crate::support::anomaly::named_key;
+use crate::support::words::{count, node};
+use crate::{Evidence, phrase};
+
+/// Whether the system has served an operation that Wrack repeated.
+pub(super) fn has_recovered(evidence: &Evidence<'_>) -> bool {
+    evidence.derived.events.iter().filter_map(Event::outage).any(|outage| outage.is_over)
+}
+
+/// Adds the first hang, and the first outage unless the history has shown one.
+pub(super) fn judge(judgement: &mut Judgement, evidence: &Evidence<'_>, within_ns: u64) {
+    let is_served = |one: &Operation| one.is_ok() && one.invoke.ns >= evidence.phases.heal_ns;
+    let serves_others =
+        evidence.history.operations.iter().any(is_served) || has_recovered(evidence);
+    let outages = evidence.derived.events.iter().filter_map(Event::outage);
+    for outage in outages.filter(|outage| !(outage.is_answered && serves_others)) {
+        let Some(operation) = evidence.history.operation(outage.operation) else { continue };
+        let is_long = outage.failed_probes >= Outage::PROBES_MIN
+            && outage.failed_ns.saturating_sub(outage.since_ns) >= within_ns;
+        if !judgement.anomalies.is_empty() {
+            break;
+        } else if is_long {
+            judgement.contradict(of_outage(outage, operation));
+        } else if !outage.is_over {
+            judgement.doubt(format!(
+                "{} still failed when the run ended: {}",
+                subject(operation),
+                outage.error
+            ));
+        }
+    }
+    let hangs =
+        Vec::from_iter(evidence.derived.events.iter().filter_map(|event| match event.kind {
+            EventKind::Unanswered(attempt) if event.ns - attempt.sent_ns >= within_ns => {
+                Some((event, attempt))
+            }
+            _ => None,
+        }));
+    if let Some(anomaly) = of_hangs(&hangs, evidence) {
+        judgement.contradict(anomaly);
+    }
+}
+
+/// `read on k0`.
+fn subject(operation: &Operation) -> String {
+    format!("{}{}", operation.function, phrase::place("on", &operation.key))
+}
+
+fn whole_seconds(ns: u64) -> String {
+    format(if ns < SECOND { ns } else { ns / SECOND * SECOND })
+}
+
+fn of_outage(outage: &Outage, operation: &Operation) -> Anomaly {
+    let Outage { since_ns, failed_ns, error, .. } = outage;
+    Anomaly {
+        explanation: format!(
+            "{} kept failing from {} on, for {} without any fault: {error}",
+            subject(operation),
+            seconds(*since_ns),
+            whole_seconds(failed_ns - since_ns),
+        ),
+        operations: vec![operation.id],
+        key: named_key(&operation.key),
+        at_ns: Some(*failed_ns),
+        ..Anomaly::default()
+    }
+}
+
+fn of_hangs(hangs: &[(&Event, UnansweredAttempt)], evidence: &Evidence<'_>) -> Option<Anomaly> {
+    let (event, attempt) = hangs.iter().min_by_key(|(_, attempt)| attempt.sent_ns)?;
+    let operation = evidence.history.operation(attempt.operation)?;
+    let mut explanation = format!(
+        "{} never answered {}, sent at {}, although its connection stayed open for {} without any fault",
+        node(evidence.nodes, event.node),
+        phrase::request(operation),
+        seconds(attempt.sent_ns),
+        whole_seconds(event.ns - attempt.sent_ns),
+    );
+    if operation.is_ok() {
+        explanation += "; a retry succeeded";
+    }
+    if hangs.len() > 1 {
+        explanation += &format!("; at least {} hung, too", count(hangs.len() - 1, "other attempt"));
+    }
+    Some(Anomaly {
+        explanation,
+        operations: vec![operation.id],
+        key: named_key(&operation.key),
+        nodes: vec![event.node],
+        at_ns: Some(event.ns),
+        ..Anomaly::default()
+    })
+}
