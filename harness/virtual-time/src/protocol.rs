@@ -179,7 +179,7 @@ pub enum Request {
     StepClock(NodeId, i64),
     /// Sets how much faster a fault makes the clocks of a host run, in parts per million.
     Drift(FaultHandle, NodeId, i32),
-    /// Sets the trouble that a fault causes to the syncs of a host.
+    /// Sets the trouble that a fault causes to the disk of a host.
     Trouble(FaultHandle, NodeId, Option<DiskFault>),
     /// Sets a trap at one of the [`failpoints`](wrack_history::fault::failpoints).
     SetTrap(FaultHandle, Trap, Impact),
@@ -289,6 +289,8 @@ pub struct PowerFailure {
     pub host: NodeId,
     /// The changes that its disk has lost, the latest first.
     pub taken_back: Vec<LostChange>,
+    /// The files outside its disk that had unsynced changes, and that it read afterwards, by its own paths.
+    pub spared: Vec<String>,
 }
 
 /// A thread was held back before a system call.

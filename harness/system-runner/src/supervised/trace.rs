@@ -46,7 +46,7 @@ pub(super) fn from_report(report: &Report, hosts: usize, redactor: &Redactor) ->
         let node = host.checked_sub(1).filter(|node| usize::from(*node) < hosts)?;
         Some((of_disk(TraceKind::Synced, *ns, node)?, EventContent::Sync(Ok(()))))
     }));
-    for PowerFailure { ns, host, taken_back } in &report.power_failures {
+    for PowerFailure { ns, host, taken_back, .. } in &report.power_failures {
         let event = of_disk(TraceKind::Crash, *ns, host.0);
         events.extend(taken_back.iter().filter_map(|lost| {
             let mut lost = Box::new(lost.clone());

@@ -4,6 +4,7 @@
 //! lets a thread wait in the kernel.
 
 mod about;
+mod accesses;
 mod addresses;
 mod arguments;
 mod children;

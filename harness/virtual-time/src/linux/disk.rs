@@ -5,6 +5,7 @@
 //! [`names`] in a journal. `docs/power-failures.md` has the rules and their sources.
 
 mod contents;
+mod elsewhere;
 mod failure;
 mod names;
 mod pages;
@@ -12,6 +13,7 @@ mod syncs;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod watches;
 mod write_survival;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -22,14 +24,15 @@ use std::path::PathBuf;
 
 use rustc_hash::FxHashMap;
 use rustix::fs::Stat;
-use wrack_history::duration::SECOND;
+use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_sim::chance::Stream;
 
 use super::calls::PendingPowerFailure;
-use super::snapshot::Renumbered;
+use super::snapshot::{FileId, Renumbered};
 use crate::DiskModel;
 use contents::Contents;
 pub use contents::Edit;
+use elsewhere::Elsewhere;
 use names::Journal;
 pub use names::{Entry, NameChange, Verb};
 pub use pages::{PAGE, WHOLE};
@@ -37,18 +40,26 @@ use pages::{Pieces, Shadow};
 use syncs::Syncs;
 pub use syncs::{Descriptor, Scope, Sync};
 pub use tree::Remains;
+use watches::Watches;
+pub use watches::{Access, nearest_folder};
 
 /// The defaults of `vm.dirty_expire_centisecs` and `vm.dirty_writeback_centisecs`.
 const EXPIRES_AFTER_NS: u64 = 30 * SECOND;
 const WRITES_BACK_EVERY_NS: u64 = 5 * SECOND;
+/// The times of files advance in these steps, with the lowest `CONFIG_HZ`.
+const JIFFY_NS: u64 = 10 * MILLISECOND;
 
 type Inode = u64;
 
-fn renumber_keys<M, T>(map: &mut M, new: impl Fn(Inode) -> Inode)
+pub fn id_of(stat: &Stat) -> FileId {
+    (stat.st_dev, stat.st_ino)
+}
+
+fn renumber_keys<M, K, T>(map: &mut M, new: impl Fn(K) -> K)
 where
-    M: Default + IntoIterator<Item = (Inode, T)> + FromIterator<(Inode, T)>,
+    M: Default + IntoIterator<Item = (K, T)> + FromIterator<(K, T)>,
 {
-    *map = std::mem::take(map).into_iter().map(|(inode, value)| (new(inode), value)).collect();
+    *map = std::mem::take(map).into_iter().map(|(key, value)| (new(key), value)).collect();
 }
 
 /// When something happened on a disk.
@@ -77,6 +88,8 @@ pub struct Disk {
     rounds: VecDeque<Moment>,
     next_round_ns: u64,
     syncs: Syncs,
+    elsewhere: Elsewhere,
+    pub watches: Watches,
     /// Why the disk has lost track of a change.
     tracking_error: Option<io::Error>,
     /// The true time of its last power failure.
@@ -112,6 +125,8 @@ struct Commits {
     /// Of those without which its data cannot be read.
     for_data: u64,
     for_all: u64,
+    /// Until this time of the run, a write leaves the times of the file as they are.
+    stamped_until_ns: u64,
 }
 
 /// An edit that is about to happen, with what it replaces.
@@ -134,6 +149,8 @@ impl Disk {
             rounds,
             next_round_ns,
             syncs,
+            elsewhere: Elsewhere::default(),
+            watches: Watches::default(),
             tracking_error,
             cut_ns,
             pending_failure,
@@ -175,6 +192,14 @@ impl Disk {
         *ever_mapped = ever_mapped.iter().copied().map(new).collect();
         journal.renumber(new);
         self.syncs.renumber(new);
+        self.elsewhere.renumber(renumbered);
+        self.watches.renumber(renumbered);
+    }
+
+    /// A new file system has this device, such as the `/tmp` of a member that starts.
+    pub fn forget(&mut self, device: u64) {
+        self.elsewhere.forget(device);
+        self.watches.forget(device);
     }
 
     pub fn begin(&mut self, now: u64) {
@@ -228,7 +253,8 @@ impl Disk {
         let (inode, size) = (stat.st_ino, stat.st_size as u64);
         let bytes = edit.bytes(size);
         self.observe(inode, bytes.clone());
-        let replaced = self.or_note_error(pages::read(file, bytes.start..bytes.end.min(size)))?;
+        let read = if let Edit::Write(_) = edit { pages::read_allocated } else { pages::read };
+        let replaced = self.or_note_error(read(file, bytes.start..bytes.end.min(size)))?;
         Some(Prepared { inode, size, edit, replaced })
     }
 
@@ -236,8 +262,10 @@ impl Disk {
         let (inode, bytes) = (prepared.inode, prepared.edit.bytes(prepared.size));
         self.set_time(now);
         let contents = self.state.files.entry(inode).or_default();
-        let is_journaled = contents.record(prepared, &mut self.now);
-        self.note_inode(inode, is_journaled);
+        match contents.record(prepared, &mut self.now) {
+            true => self.note_inode(inode, true),
+            false => self.note_overwrite(inode, self.now.tick),
+        }
         if let Some(refreshed) = self.state.mapped.get_mut(&inode).map(|one| one.refresh(bytes)) {
             self.or_note_error(refreshed);
         }
@@ -246,8 +274,18 @@ impl Disk {
     fn note_inode(&mut self, inode: Inode, is_for_data: bool) {
         let commits = self.state.commits.entry(inode).or_default();
         commits.for_all = self.now.tick;
+        commits.stamped_until_ns = (self.now.ns + 1).next_multiple_of(JIFFY_NS);
         if is_for_data {
             commits.for_data = self.now.tick;
+        }
+    }
+
+    /// An overwrite reaches the journal only if it changes the times of its file.
+    fn note_overwrite(&mut self, inode: Inode, tick: u64) {
+        let commits = self.state.commits.entry(inode).or_default();
+        if self.now.ns >= commits.stamped_until_ns {
+            commits.for_all = commits.for_all.max(tick);
+            commits.stamped_until_ns = (self.now.ns + 1).next_multiple_of(JIFFY_NS);
         }
     }
 
@@ -280,7 +318,7 @@ impl Disk {
         if self.is_on(stat.st_dev)
             && self.state.ever_mapped.insert(stat.st_ino)
             && !self.state.journal.has_removed(stat.st_ino)
-            && let Some(shadow) = self.or_note_error(Shadow::of(file))
+            && let Some(shadow) = self.or_note_error(Shadow::of(file, self.now.tick))
         {
             self.state.mapped.insert(stat.st_ino, shadow);
         }
@@ -289,11 +327,19 @@ impl Disk {
     /// Records the stores into these bytes of a mapped file.
     fn observe(&mut self, inode: Inode, bytes: Range<u64>) {
         let Some(shadow) = self.state.mapped.get_mut(&inode) else { return };
+        let earliest = shadow.compared;
+        if bytes == WHOLE {
+            shadow.compared = self.now.tick;
+        }
         let replaced = shadow.refresh(bytes);
         for (start, page) in self.or_note_error(replaced).unwrap_or_default() {
-            let (at, allocates) = (self.now.next(), page.is_empty());
+            let allocates = page.is_empty() && self.state.mapped[&inode].was_hole(start);
+            let at = self.now.next();
             self.state.files.entry(inode).or_default().record_store(at, start, page);
-            self.note_inode(inode, allocates);
+            match allocates {
+                true => self.note_inode(inode, true),
+                false => self.note_overwrite(inode, earliest),
+            }
         }
     }
 
@@ -322,6 +368,7 @@ impl Disk {
         }
         while let Some(old) = self.rounds.pop_front_if(|old| old.ns + EXPIRES_AFTER_NS <= now_ns) {
             self.make_durable(old.tick);
+            self.elsewhere.sync_all(old.tick);
         }
     }
 
@@ -331,7 +378,9 @@ impl Disk {
             contents.sync(WHOLE, tick);
             !contents.is_empty()
         });
-        self.state.commits.retain(|_, commits| commits.for_all > tick);
+        self.state
+            .commits
+            .retain(|_, commits| commits.for_all > tick || commits.stamped_until_ns > self.now.ns);
         self.commit(|at, _| at <= tick);
     }
 

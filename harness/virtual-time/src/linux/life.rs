@@ -226,7 +226,10 @@ impl Machine {
         let was_wrack = thread.is_wrack;
         thread.is_wrack &= path == Path::new(WRACK);
         if was_wrack && !thread.is_wrack && thread.own_id() != pid.0 {
-            devices_of_host(pid)?.into_iter().for_each(|device| self.file_status.forget(device));
+            for device in devices_of_host(pid)? {
+                self.file_status.forget(device);
+                self.hosts.disks().for_each(|disk| disk.forget(device));
+            }
         }
         (thread.program, thread.cleared) = (self.record.intern(name.into_owned()), 0);
         thread.spin = Spin::default();

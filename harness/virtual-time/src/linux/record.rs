@@ -103,6 +103,10 @@ impl Record {
         self.report.power_failures.push(failure);
     }
 
+    pub fn power_failures(&mut self) -> &mut [PowerFailure] {
+        &mut self.report.power_failures
+    }
+
     pub fn note_input(&mut self, input: Input) {
         if !self.report.inputs.contains(&input) {
             self.report.inputs.push(input);

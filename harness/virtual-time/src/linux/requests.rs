@@ -129,7 +129,9 @@ impl Machine {
             Vec::new()
         });
         *self.net.touched.entry(fault).or_default() += taken_back.len() as u64;
-        self.record.note_power_failure(PowerFailure { ns: self.now, host: node, taken_back });
+        self.hosts[host].disk.watch(self.record.power_failures().len(), &taken_back);
+        let failure = PowerFailure { ns: self.now, host: node, taken_back, spared: Vec::new() };
+        self.record.note_power_failure(failure);
         self.net.power_off(host, self.now);
     }
 

@@ -2,9 +2,10 @@
 
 use std::os::fd::OwnedFd;
 
-use rustix::fs::{FileType, OFlags, SeekFrom, Stat, fcntl_getfl, fstat, seek};
-use rustix::io::Result;
+use rustix::fs::{FileType, OFlags, SeekFrom, Stat, fcntl_getfl, fstat, fstatvfs, seek};
+use rustix::io::{Errno, Result};
 use syscalls::Sysno;
+use wrack_history::event::FileAccess;
 use wrack_history::stack::Act;
 
 use super::arguments::{LockCommand, LockFlags, Span};
@@ -13,7 +14,7 @@ use super::stat::kind;
 use super::table::{Lock, Map, Resize, Semaphores, Splice, Transfer};
 use super::times::note_change;
 use super::{Caller, Outcome, Step, syncs};
-use crate::linux::disk::{Edit, WHOLE};
+use crate::linux::disk::{Edit, WHOLE, id_of};
 
 /// Linux writes no more in one call.
 const WRITE_MAX: u64 = 0x7fff_f000;
@@ -46,7 +47,8 @@ pub fn write(caller: &mut Caller<'_>, call: Transfer, file: &OwnedFd, stat: &Sta
         return Ok(Step::Retry);
     }
     note_change(caller, stat);
-    if !is_synced(flags) && !caller.host().disk.holds(stat) {
+    if !is_synced(flags) && !caller.host().disk.holds(stat) && !is_limited(caller, stat) {
+        caller.host().disk.write_elsewhere(file, stat);
         return Ok(Step::Kernel);
     }
     let start = match is_placed {
@@ -56,6 +58,9 @@ pub fn write(caller: &mut Caller<'_>, call: Transfer, file: &OwnedFd, stat: &Sta
     };
     let buffers = call.message()?.buffers;
     let edit = write_at(start, buffers.length() as u64);
+    if start == 0 && buffers.length() as i64 >= stat.st_size && !flags.contains(OFlags::APPEND) {
+        caller.host().disk.watches.note_replaced(id_of(stat));
+    }
     if is_synced(flags) && buffers.length() > 0 {
         // The thread has to wait afterwards, so it stays before its call.
         let bytes = buffers.gather(0, WRITE_MAX as usize)?;
@@ -67,7 +72,7 @@ pub fn write(caller: &mut Caller<'_>, call: Transfer, file: &OwnedFd, stat: &Sta
         syncs::begin_for_write(caller, stat, start..start + written as u64, flags);
         return syncs::await_end(caller, Some(call.fd));
     }
-    if caller.host().disk.is_mapped(stat.st_ino) {
+    if caller.host().disk.is_mapped(stat.st_ino) || is_limited(caller, stat) {
         return edit_file(caller, file, edit, |caller| caller.execute(call)).map(Step::Return);
     }
     // To wait for the result would take a second stop.
@@ -87,10 +92,23 @@ pub fn edit_file(
 ) -> Result<i64> {
     let stat = fstat(file)?;
     let is_seen = kind(&stat) == FileType::RegularFile && !caller.is_wrack();
+    let empties = matches!(edit, Edit::Resize(0));
+    let wanted = if let Edit::Write(bytes) = &edit { bytes.end - bytes.start } else { 0 };
     let prepared = is_seen.then(|| caller.host().disk.prepare(file, &stat, edit)).flatten();
-    let result = execute(caller)?;
+    let result = execute(caller);
+    if is_seen && is_limited(caller, &stat) && lacked_space(file, result, wanted) {
+        count_refusal(caller);
+    }
+    let result = result?;
     if result >= 0 {
         note_change(caller, &stat);
+    }
+    if is_seen && result >= 0 {
+        let disk = &mut caller.host().disk;
+        disk.write_elsewhere(file, &stat);
+        if empties {
+            disk.watches.note_replaced(id_of(&stat));
+        }
     }
     if let Some(mut prepared) = prepared.filter(|_| result >= 0) {
         if let Edit::Write(bytes) = &mut prepared.edit {
@@ -102,8 +120,32 @@ pub fn edit_file(
     Ok(result)
 }
 
+/// Whether a fault limits the space for a file.
+fn is_limited(caller: &mut Caller<'_>, stat: &Stat) -> bool {
+    let disk = &caller.host().disk;
+    disk.is_on(stat.st_dev) && disk.limits().next().is_some()
+}
+
+/// Whether a full disk has failed a call, or shortened its write of `wanted` bytes.
+fn lacked_space(file: &OwnedFd, result: Result<i64>, wanted: u64) -> bool {
+    match result {
+        Ok(count @ 0..) => {
+            (count as u64) < wanted && fstatvfs(file).is_ok_and(|it| it.f_bavail == 0)
+        }
+        Ok(error) => error == -i64::from(libc::ENOSPC),
+        Err(error) => error == Errno::NOSPC,
+    }
+}
+
+fn count_refusal(caller: &mut Caller<'_>) {
+    for fault in Vec::from_iter(caller.host().disk.limits()) {
+        *caller.net().touched.entry(fault).or_default() += 1;
+    }
+}
+
 /// `copy_file_range`; `sendfile` and `splice`, once they need not wait.
 pub fn splice(caller: &mut Caller<'_>, call: Splice) -> Outcome {
+    caller.note_access(&caller.stat(call.from)?, FileAccess::Read);
     let file = caller.file(call.to)?;
     let stat = fstat(&file)?;
     if kind(&stat) != FileType::RegularFile {
@@ -132,6 +174,10 @@ pub fn resize(caller: &mut Caller<'_>, call: Resize) -> Outcome {
     let edit = match call.mode {
         0 if call.number == Sysno::ftruncate || end > size => Edit::Resize(end),
         mode if mode & libc::FALLOC_FL_PUNCH_HOLE != 0 => Edit::Punch(call.offset..end),
+        0 | libc::FALLOC_FL_KEEP_SIZE if caller.host().disk.holds(&stat) => {
+            let edit = Edit::Reserve(if call.mode == 0 { end } else { 0 });
+            return edit_file(caller, &file, edit, |caller| caller.execute(call)).map(Step::Return);
+        }
         // The file system in memory has no other modes that change what a program reads.
         _ => return Ok(Step::Kernel),
     };
@@ -149,10 +195,12 @@ pub fn resize(caller: &mut Caller<'_>, call: Resize) -> Outcome {
 }
 
 pub fn map_shared(caller: &mut Caller<'_>, Map { access, flags, fd, .. }: Map) -> Outcome {
-    if access.0 & libc::PROT_WRITE != 0 && flags.0 & libc::MAP_ANONYMOUS == 0 {
+    if flags.0 & libc::MAP_ANONYMOUS == 0 {
         let file = caller.file(fd)?;
         let stat = fstat(&file)?;
-        if kind(&stat) == FileType::RegularFile {
+        caller.note_access(&stat, FileAccess::Mapped);
+        if access.0 & libc::PROT_WRITE != 0 && kind(&stat) == FileType::RegularFile {
+            caller.host().disk.map_elsewhere(&file, &stat);
             caller.host().disk.map(file, &stat);
         }
     }

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use rustix::fs::{Dir, DirEntry, FileType, PROC_SUPER_MAGIC, SeekFrom, fstat, fstatfs, seek};
 use rustix::io::{Errno, Result};
+use wrack_history::event::FileAccess;
 use wrack_sim::chance::Digest;
 
 use super::stat::kind;
@@ -32,6 +33,7 @@ pub fn list(caller: &mut Caller<'_>, call: List) -> Outcome {
     if kind(&stat) != FileType::Directory {
         return Ok(Step::Kernel);
     }
+    caller.note_access(&stat, FileAccess::Listed);
     let of_kernel = proc::locate(caller, call.fd, Path::new(""), false);
     if fstatfs(&folder)?.f_type == PROC_SUPER_MAGIC {
         return of_kernel

@@ -16,7 +16,7 @@ use super::stat::kind;
 use super::table::{ChangeName, Open, Touch};
 use super::times::{note_change, note_creation, note_status};
 use super::{Caller, Outcome, Step};
-use crate::linux::disk::{Edit, Entry, NameChange, Remains, Verb};
+use crate::linux::disk::{Edit, Entry, NameChange, Remains, Verb, id_of};
 
 /// Opens nothing but the place of a file.
 const PLACE: OFlags = OFlags::PATH.union(OFlags::CLOEXEC);
@@ -70,7 +70,11 @@ pub fn create_or_empty(caller: &mut Caller<'_>, call: Open, flags: i32) -> Outco
         }
         Err(Errno::NOENT) => {
             let name = Name::at(caller, call.folder, call.path);
-            change(caller, call, Verb::Creation, name.as_slice())
+            let step = change(caller, call, Verb::Creation, name.as_slice());
+            if let Some(new) = name.filter(|_| flags & libc::O_TRUNC != 0).and_then(|it| it.now()) {
+                caller.host().disk.watches.note_replaced(id_of(&new));
+            }
+            step
         }
         _ => Ok(Step::Kernel),
     }
@@ -92,6 +96,7 @@ pub fn remove(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
 }
 
 pub fn rename(caller: &mut Caller<'_>, call: ChangeName) -> Outcome {
+    caller.note_lookup(call.folder, call.path);
     let old = Name::at(caller, call.folder, call.path);
     match old.zip(Name::at(caller, call.new_folder, call.new_path)) {
         Some((old, new)) => change(caller, call, Verb::Rename, &[old, new]),
@@ -123,6 +128,10 @@ fn change(caller: &mut Caller<'_>, call: impl Arguments, verb: Verb, names: &[Na
         note_change(caller, &name.folder_stat);
         let note = if verb == Verb::Creation { note_creation } else { note_status };
         name.before.iter().chain(&after).for_each(|stat| note(caller, stat));
+        let disk = &mut caller.host().disk;
+        let created = after.as_ref().map(id_of).filter(|_| verb == Verb::Creation);
+        disk.watches.note_name(id_of(&name.folder_stat), &name.name, created);
+        disk.name_elsewhere((&name.folder, &name.folder_stat), &name.name, [name.before, after]);
         let (before, after) = (inode(name.before), inode(after));
         entries.push(Entry { folder, name: name.name.clone(), before, after });
     }

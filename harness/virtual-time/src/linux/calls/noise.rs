@@ -3,6 +3,7 @@
 use rustix::fs::{FileType, Stat, fstat, major, minor};
 use rustix::io::{Errno, Result};
 use syscalls::Sysno;
+use wrack_history::event::FileAccess;
 
 use super::stat::kind;
 use super::table::{ReadAt, Splice};
@@ -17,6 +18,7 @@ pub fn is_random(stat: &Stat) -> bool {
 pub fn read_at(caller: &mut Caller<'_>, call: ReadAt) -> Outcome {
     let file = caller.file(call.fd)?;
     let stat = fstat(&file)?;
+    caller.note_access(&stat, FileAccess::Read);
     if kind(&stat) == FileType::RegularFile && call.offset == 0 {
         proc::renew(caller, call.fd, &file, &stat)?;
     }
@@ -37,9 +39,7 @@ pub fn fill(caller: &mut Caller<'_>, buffers: &Buffers) -> Result<usize> {
 
 /// These devices cannot be spliced, as in Linux 5.10. Programs then read them.
 pub fn splice(caller: &mut Caller<'_>, call: Splice) -> Outcome {
-    if is_random(&caller.stat(call.from)?) {
-        Err(Errno::INVAL)
-    } else {
-        transfer::splice(caller, call)
-    }
+    let source = caller.stat(call.from)?;
+    caller.note_access(&source, FileAccess::Read);
+    if is_random(&source) { Err(Errno::INVAL) } else { transfer::splice(caller, call) }
 }

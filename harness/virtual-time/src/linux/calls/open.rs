@@ -29,6 +29,7 @@ pub fn open(caller: &mut Caller<'_>, call: Open) -> Outcome {
     }
     let changing = libc::O_CREAT | libc::O_TRUNC;
     let flags = if call.number == Sysno::creat { changing } else { call.flags.0 };
+    caller.note_open(call, flags);
     let is_own = path.starts_with(FOLDER) || !INSTALLED.iter().any(|top| path.starts_with(top));
     if is_own {
         let place = caller.reach(call.folder, &path, true);
@@ -67,15 +68,16 @@ pub fn note_program(caller: &mut Caller<'_>, path: &Path) {
 
 /// Notes a file if it existed before the run.
 fn note_input(caller: &mut Caller<'_>, folder: Fd, path: &Path, stat: &Stat, is_program: bool) {
-    if caller.machine.file_status.is_of_this_run(stat) {
-        return;
-    }
+    let version_of = |stat: &Stat| (stat.st_size, stat.st_mtime, stat.st_mtime_nsec);
+    let (version, is_new) = (version_of(stat), caller.machine.file_status.is_of_this_run(stat));
+    let is_copy_of =
+        |path: &Path| rustix::fs::stat(path).is_ok_and(|it| version_of(&it) == version);
     let path = match caller.origin(folder, path) {
         // Its digest stands for all its files.
         Some(Origin::Image(_)) => return,
-        Some(Origin::Bound(path)) => path,
-        None => caller.absolute(folder, path),
+        Some(Origin::Bound(path)) if !is_new || is_copy_of(&path) => path,
+        None if !is_new => caller.absolute(folder, path),
+        _ => return,
     };
-    let version = (stat.st_size, stat.st_mtime, stat.st_mtime_nsec);
     caller.machine.record.note_input(Input { path, is_program, version });
 }

@@ -59,6 +59,7 @@ pub fn open(caller: &mut Caller<'_>, call: Open, path: &Path) -> Result<Option<S
 pub fn look_up(caller: &mut Caller<'_>, call: LookUp) -> Outcome {
     let follows = call.flags.0 & libc::AT_SYMLINK_NOFOLLOW == 0
         && !matches!(call.number, Sysno::lgetxattr | Sysno::llistxattr);
+    caller.note_lookup(call.folder, call.path);
     verify_shown(caller, call.folder, call.path, follows).map(|()| Step::Kernel)
 }
 
@@ -106,6 +107,7 @@ fn stands_for(name: &Path) -> Option<String> {
 
 /// Links such as `socket:[1234]` get the number that `stat` shows.
 pub fn read_link(caller: &mut Caller<'_>, call: ReadLink) -> Outcome {
+    caller.note_lookup(call.folder, call.path);
     if caller.is_wrack() {
         return Ok(Step::Kernel);
     }

@@ -177,6 +177,7 @@ pub fn stat(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
         false => {
             let follows =
                 call.number != Sysno::lstat && call.flags.0 & libc::AT_SYMLINK_NOFOLLOW == 0;
+            caller.note_lookup(call.fd, call.path);
             proc::verify_shown(caller, call.fd, call.path, follows)?;
             match caller.execute(call)? {
                 0 => call.status.bytes(layout.length)?,

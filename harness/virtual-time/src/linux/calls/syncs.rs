@@ -17,7 +17,7 @@ use super::arguments::Fd;
 use super::stat::kind;
 use super::table::{Advise, SyncFiles};
 use super::{Caller, Outcome, Step};
-use crate::linux::disk::{Descriptor, PAGE, Scope, WHOLE};
+use crate::linux::disk::{Descriptor, PAGE, Scope, WHOLE, id_of};
 use crate::linux::host::Clock;
 use crate::linux::machine::Machine;
 
@@ -44,8 +44,12 @@ pub fn sync_all(caller: &mut Caller<'_>, call: SyncFiles) -> Outcome {
         if caller.stops_at(Act::Sync) {
             return Ok(Step::Retry);
         }
-        let is_covered = device.is_none_or(|stat| caller.host().disk.is_on(stat.st_dev));
-        begin(caller, Vec::from_iter(is_covered.then_some(Scope::Disk)));
+        let scopes = match device.map(|stat| caller.host().disk.is_on(stat.st_dev)) {
+            Some(true) => vec![Scope::Disk],
+            Some(false) => vec![Scope::Elsewhere(None)],
+            None => vec![Scope::Disk, Scope::Elsewhere(None)],
+        };
+        begin(caller, scopes);
         if device.is_none() {
             caller.wait().sync = caller.wait().sync.take().map(|sync| sync.without_failure());
         }
@@ -95,9 +99,11 @@ pub fn begin_for_write(caller: &mut Caller<'_>, stat: &Stat, bytes: Range<u64>, 
 }
 
 fn begin_for_file(caller: &mut Caller<'_>, stat: &Stat, bytes: Range<u64>, is_data_only: bool) {
-    let is_covered = caller.host().disk.is_on(stat.st_dev);
-    let scope = Scope::File { inode: stat.st_ino, bytes, is_data_only };
-    begin(caller, Vec::from_iter(is_covered.then_some(scope)));
+    let scope = match caller.host().disk.is_on(stat.st_dev) {
+        true => Scope::File { inode: stat.st_ino, bytes, is_data_only },
+        false => Scope::Elsewhere(Some(id_of(stat))),
+    };
+    begin(caller, vec![scope]);
 }
 
 fn begin(caller: &mut Caller<'_>, scopes: Vec<Scope>) {

@@ -10,6 +10,7 @@ use rustix::io::{Errno, Result, ioctl_fionread};
 use rustix::net::sockopt::{self, Timeout};
 use rustix::net::{RecvFlags, SendFlags, SocketType};
 use syscalls::Sysno;
+use wrack_history::event::FileAccess;
 
 use super::addresses::put_address;
 use super::arguments::MessageFlags;
@@ -134,6 +135,7 @@ pub fn receive(caller: &mut Caller<'_>, call: Transfer) -> Outcome {
             return call.finish(noise::fill(caller, &call.message()?.buffers)?);
         }
         FileType::RegularFile => {
+            caller.note_access(&stat, FileAccess::Read);
             return proc::renew(caller, call.fd, &file, &stat).and(Ok(Step::Kernel));
         }
         FileType::Directory | FileType::CharacterDevice => return Ok(Step::Kernel),

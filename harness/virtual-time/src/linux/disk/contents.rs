@@ -9,7 +9,7 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
-use super::pages::{PAGE, split, start_of_page};
+use super::pages::{PAGE, Pieces, split, start_of_page};
 use super::write_survival::WriteSurvival;
 use super::{Moment, Prepared};
 
@@ -22,6 +22,8 @@ pub enum Edit {
     Resize(u64),
     /// Makes a hole.
     Punch(Range<u64>),
+    /// `fallocate` up to an offset within the file.
+    Reserve(u64),
 }
 
 impl Edit {
@@ -31,6 +33,7 @@ impl Edit {
             Self::Write(bytes) => bytes.clone(),
             Self::Resize(length) => size.min(*length)..size,
             Self::Punch(bytes) => bytes.start.min(size)..bytes.end.min(size),
+            Self::Reserve(_) => 0..0,
         }
     }
 }
@@ -60,6 +63,8 @@ struct Change {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Source {
     Overwrite,
+    /// A write into a hole. It needs a new block, which only the journal makes a part of the file.
+    Fill,
     Append,
     Store,
     Cut,
@@ -80,6 +85,15 @@ enum Cause {
     Cut(Range<u64>),
 }
 
+/// What a power failure has left of a journal that persists in order.
+#[derive(Clone, Copy)]
+pub struct JournalState {
+    /// The tick up to which syncs have committed it.
+    pub committed: u64,
+    /// The tick of the first change that it has lost.
+    pub end: u64,
+}
+
 /// What a power failure took back in a file: the earliest change of each kind.
 #[derive(Default)]
 pub struct Lost {
@@ -93,11 +107,6 @@ pub struct Lost {
 }
 
 impl Change {
-    /// Whether it may have needed a new block, which only the journal makes a part of the file.
-    fn allocates(&self) -> bool {
-        self.replaced.is_empty() && matches!(self.source, Source::Overwrite | Source::Store)
-    }
-
     fn part(&self, bytes: Range<u64>) -> Option<Self> {
         let bytes = bytes.start.max(self.bytes.start)..bytes.end.min(self.bytes.end);
         let place = |offset: u64| ((offset - self.bytes.start) as usize).min(self.replaced.len());
@@ -176,36 +185,67 @@ impl Contents {
 
     /// Returns whether the edit cannot be durable without the journal.
     pub fn record(&mut self, prepared: Prepared, now: &mut Moment) -> bool {
-        let Prepared { mut size, edit, mut replaced, .. } = prepared;
+        let Prepared { size, edit, replaced, .. } = prepared;
         self.correct_length(size);
-        let Edit::Write(written) = edit else {
-            let (at, cut) = (now.next(), edit.bytes(size));
-            let after = if let Edit::Resize(length) = edit { length } else { size };
-            if cut.is_empty() && after == size {
+        let bytes = edit.bytes(size);
+        let (cut, after) = match edit {
+            Edit::Write(_) => return self.record_write(bytes, size, replaced, now),
+            Edit::Reserve(end) => {
+                self.split_append(end);
                 return false;
             }
-            for (start, replaced) in replaced {
-                let bytes = start..start + replaced.len() as u64;
-                self.push(Change { at, bytes, replaced, source: Source::Cut });
+            Edit::Resize(length) => (bytes, length),
+            // Parts of pages are only overwritten with zeros.
+            Edit::Punch(hole) => {
+                (bytes.start.next_multiple_of(PAGE)..start_of_page(hole.end).min(size), size)
             }
-            self.steps.push(Step { at, before: size, after, cause: Cause::Cut(cut) });
-            return true;
         };
+        let is_journaled = after != size || replaced.keys().any(|start| cut.contains(start));
+        let at = now.next();
+        for (start, replaced) in replaced {
+            let bytes = start..start + replaced.len() as u64;
+            self.push(Change { at, bytes, replaced, source: Source::Cut });
+        }
+        if is_journaled {
+            self.steps.push(Step { at, before: size, after, cause: Cause::Cut(cut) });
+        }
+        is_journaled
+    }
+
+    fn record_write(
+        &mut self,
+        written: Range<u64>,
+        mut size: u64,
+        mut replaced: Pieces,
+        now: &mut Moment,
+    ) -> bool {
         let mut is_journaled = false;
         for bytes in split(written.clone(), PAGE) {
-            let (at, mut source) = (now.next(), Source::Overwrite);
+            let (at, replaced) = (now.next(), replaced.remove(&bytes.start));
+            let mut source = if replaced.is_some() { Source::Overwrite } else { Source::Fill };
             if bytes.end > size {
                 let cause = Cause::Append { continues: bytes.end < written.end };
                 self.steps.push(Step { at, before: size, after: bytes.end, cause });
                 (size, source) = (bytes.end, Source::Append);
             }
-            let mut replaced = replaced.remove(&bytes.start).unwrap_or_default();
+            let mut replaced = replaced.unwrap_or_default();
             replaced.truncate((bytes.end - bytes.start) as usize);
-            let change = Change { at, bytes, replaced, source };
-            is_journaled |= source == Source::Append || change.allocates();
-            self.push(change);
+            is_journaled |= source != Source::Overwrite;
+            self.push(Change { at, bytes, replaced, source });
         }
         is_journaled
+    }
+
+    /// Lets the file end within an append: ext4 stores the end of an `fallocate` as its length.
+    fn split_append(&mut self, length: u64) {
+        let spans =
+            |step: &Step| step.cut().is_none() && step.before < length && length < step.after;
+        if let Some(place) = self.steps.iter().rposition(spans) {
+            let (at, before) = (self.steps[place].at, self.steps[place].before);
+            self.steps[place].before = length;
+            let cause = Cause::Append { continues: false };
+            self.steps.insert(place, Step { at, before, after: length, cause });
+        }
     }
 
     pub fn record_store(&mut self, at: Moment, start: u64, replaced: Vec<u8>) {
@@ -273,16 +313,16 @@ impl Contents {
         dropped.try_for_each(|(start, page)| undo(file, start, &page.changes, length).map(drop))
     }
 
-    /// Undoes the changes that do not survive. If the file system has a journal, `journal_end` is
-    /// the tick of the first change that this has lost.
+    /// Undoes the changes that do not survive. `journal` is absent if changes have no order.
     pub fn take_back(
         mut self,
         file: &File,
-        journal_end: Option<u64>,
+        journal: Option<JournalState>,
         survival: &mut WriteSurvival<'_>,
     ) -> io::Result<Lost> {
         let size = file.metadata()?.len();
         self.correct_length(size);
+        let journal_end = journal.map(|journal| journal.end);
         if let Some(end) = journal_end {
             self.commit(end - 1);
         }
@@ -298,18 +338,24 @@ impl Contents {
         };
         for (start, mut page) in std::mem::take(&mut self.pages) {
             let (mut least, mut most) = (0, if page.is_dropped { 0 } else { page.changes.len() });
-            if let Some(end) = journal_end.filter(|_| !page.is_dropped) {
-                // What follows a lost cut went to other blocks.
-                let cut = cuts.iter().find(|(_, cut)| cut.start < start + PAGE && start < cut.end);
+            if let Some(JournalState { committed, end }) = journal.filter(|_| !page.is_dropped) {
+                // What follows a lost cut went to another block, if the cut had freed this one.
+                let cut = cuts.iter().find(|(_, cut)| cut.contains(&start));
                 let is_out_of_reach = |change: &Change| {
                     cut.is_some_and(|(at, _)| change.at.tick >= at.tick)
-                        || change.at.tick >= end && change.allocates()
+                        || change.at.tick >= end && change.source == Source::Fill
                 };
                 most = page.changes.iter().position(is_out_of_reach).unwrap_or(most);
-                least = page.changes.iter().rposition(appended).map_or(0, |last| last + 1);
+                // A length gets ahead of its data by a commit, or while pages are being written.
+                let precedes_length = |change: &Change| {
+                    !survival.tears && change.at.tick > committed && appended(change)
+                };
+                least = page.changes.iter().rposition(precedes_length).map_or(0, |last| last + 1);
             }
-            let kept =
-                survival.kept(page.changes.iter().map(|one| one.at.tick)).min(most).max(least);
+            let kept = survival
+                .kept_of_page(page.changes.iter().map(|one| one.at.tick))
+                .min(most)
+                .max(least);
             if survival.tears && kept < most && survival.chance.below(2) == 0 {
                 page.tear(kept, survival);
             }
@@ -340,7 +386,14 @@ impl Contents {
             {
                 return (kept, Some(survival.chance.between(*before, *after)));
             }
-            Some(Step { cause: Cause::Append { continues: true }, .. }) => kept += 1,
+            Some(Step { before, after, cause: Cause::Append { continues }, .. }) => {
+                let last = (after - u64::from(!continues)) / PAGE;
+                let page = survival.chance.between(before / PAGE, last);
+                if page * PAGE < *after {
+                    return (kept, Some(*before.max(&(page * PAGE))));
+                }
+                kept += 1;
+            }
             _ => {}
         }
         (kept, self.steps.get(kept).map(|step| step.before))
@@ -350,7 +403,7 @@ impl Contents {
 impl Lost {
     fn note(&mut self, change: &Change) {
         let first = match change.source {
-            Source::Overwrite | Source::Append => {
+            Source::Overwrite | Source::Fill | Source::Append => {
                 self.bytes += change.bytes.end - change.bytes.start;
                 &mut self.write
             }

@@ -7,7 +7,7 @@ use wrack_history::SmolStr;
 use wrack_history::event::{DiskChange, FileLength, LossReason, LostChange};
 use wrack_sim::world::TailChance;
 
-use super::contents::Lost;
+use super::contents::{JournalState, Lost};
 use super::names::{Entry, NameChange, Verb};
 use super::syncs::Syncs;
 use super::tree::{Paths, Remains, Tree};
@@ -32,7 +32,7 @@ impl Disk {
             let files = state.files.values().flat_map(|contents| contents.ticks());
             let ticks = files.chain(state.journal.changes.iter().map(|(at, _)| at.tick));
             let mut survival = WriteSurvival::draw(&mut self.chance, tail, ticks.collect());
-            let journal_end = state.draw_names(mount, &mut survival)?;
+            let journal = state.draw_names(mount, &mut survival)?;
             let tree = Tree::new(&mount.folder, state.journal.removed.values())?;
             let describer =
                 LossDescriber { root: &mount.folder, paths: &tree.paths, syncs: &self.syncs };
@@ -41,8 +41,7 @@ impl Disk {
             for (inode, contents) in state.files {
                 let Some(path) = tree.paths.get(&inode) else { continue };
                 let was_dropped = contents.has_dropped_pages();
-                let lost =
-                    contents.take_back(&super::tree::open(path)?, journal_end, &mut survival)?;
+                let lost = contents.take_back(&super::tree::open(path)?, journal, &mut survival)?;
                 if let Some(name) = describer.name_of(inode, names) {
                     losses.extend(describer.of_contents(inode, &name, &lost, was_dropped));
                 }
@@ -59,12 +58,12 @@ impl Disk {
 
 impl Volatile {
     /// Leaves the changes of names in the journal that do not survive. If they persist in order,
-    /// returns the tick of the first change that is lost, which can also be the cut of a file.
+    /// returns where it ends. The first change that is lost can also be the cut of a file.
     fn draw_names(
         &mut self,
         mount: &Mount,
         survival: &mut WriteSurvival<'_>,
-    ) -> io::Result<Option<u64>> {
+    ) -> io::Result<Option<JournalState>> {
         // A file system commits its journal when it needs the blocks of removed files.
         let space = rustix::fs::statvfs(&mount.folder)?;
         let needed: u64 = self.journal.removed.values().map(Remains::bytes).sum();
@@ -80,7 +79,7 @@ impl Volatile {
         let first_lost = ticks.get(survival.kept(ticks.iter().copied())).filter(|_| !is_full);
         let end = first_lost.copied().unwrap_or(u64::MAX);
         self.journal.commit(|tick, _| tick < end);
-        Ok(Some(end))
+        Ok(Some(JournalState { committed: self.journal.committed, end }))
     }
 }
 

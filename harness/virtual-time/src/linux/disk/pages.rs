@@ -45,12 +45,34 @@ pub fn read(file: impl AsFd, bytes: Range<u64>) -> io::Result<Pieces> {
     if is_short && read_into(&mut pieces, &file, bytes.clone()).is_ok() {
         return Ok(pieces);
     }
-    let (file, mut next) = (reopen(file)?, bytes.start);
-    while let Ok(start) = seek(&file, SeekFrom::Data(next))
+    let file = reopen(file)?;
+    for extent in extents(&file, bytes)? {
+        read_into(&mut pieces, &file, extent)?;
+    }
+    Ok(pieces)
+}
+
+/// The parts of a range that are no holes. What `fallocate` has only reserved is a hole.
+fn extents(file: &File, bytes: Range<u64>) -> io::Result<Vec<Range<u64>>> {
+    let (mut extents, mut next) = (Vec::new(), bytes.start);
+    while let Ok(start) = seek(file, SeekFrom::Data(next))
         && start < bytes.end
     {
-        next = seek(&file, SeekFrom::Hole(start))?;
-        read_into(&mut pieces, &file, start..next.min(bytes.end))?;
+        next = seek(file, SeekFrom::Hole(start))?;
+        extents.push(start..next.min(bytes.end));
+    }
+    Ok(extents)
+}
+
+/// As [`read`], with an empty piece for zeros that are no hole.
+pub fn read_allocated(file: impl AsFd, bytes: Range<u64>) -> io::Result<Pieces> {
+    let mut pieces = read(&file, bytes.clone())?;
+    let starts = split(bytes, PAGE).map(|piece| piece.start);
+    let zeros = Vec::from_iter(starts.filter(|start| !pieces.contains_key(start)));
+    if !zeros.is_empty() {
+        let file = reopen(file)?;
+        let is_data = |start: &u64| seek(&file, SeekFrom::Data(*start)) == Ok(*start);
+        pieces.extend(zeros.into_iter().filter(is_data).map(|start| (start, Vec::new())));
     }
     Ok(pieces)
 }
@@ -73,12 +95,22 @@ fn read_into(pieces: &mut Pieces, file: impl AsFd, bytes: Range<u64>) -> io::Res
 pub struct Shadow {
     file: OwnedFd,
     pages: Pieces,
+    /// What was no hole when the file was mapped. Later, a load fills a hole in memory, too.
+    allocated: Vec<Range<u64>>,
+    /// The stores that it has not seen are later than this tick.
+    pub compared: u64,
 }
 
 impl Shadow {
-    pub fn of(file: impl AsFd) -> io::Result<Self> {
-        let mut shadow = Self { file: reopen(file)?.into(), pages: Pieces::new() };
+    pub fn of(file: impl AsFd, compared: u64) -> io::Result<Self> {
+        let file = reopen(file)?;
+        let allocated = extents(&file, WHOLE)?;
+        let mut shadow = Self { file: file.into(), pages: Pieces::new(), allocated, compared };
         shadow.refresh(WHOLE).map(|_| shadow)
+    }
+
+    pub fn was_hole(&self, offset: u64) -> bool {
+        !self.allocated.iter().any(|extent| extent.contains(&offset))
     }
 
     /// The descriptor of the file, for snapshots.

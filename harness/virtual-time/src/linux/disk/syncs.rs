@@ -14,11 +14,14 @@ use super::pages::whole_pages;
 use super::{Disk, Inode, Moment, renumber_keys};
 use crate::DiskModel;
 use crate::linux::net::Touched;
+use crate::linux::snapshot::FileId;
 
 /// What a program asks a sync to make durable.
 #[derive(Clone, Debug)]
 pub enum Scope {
     Disk,
+    /// A file or folder that is not on the disk, or all of them.
+    Elsewhere(Option<FileId>),
     /// `is_data_only` for `fdatasync`, `O_DSYNC` and `msync`.
     File {
         inode: Inode,
@@ -73,7 +76,7 @@ impl Sync {
     pub fn inodes(&self) -> impl Iterator<Item = Inode> {
         self.scopes.iter().filter_map(|(scope, _)| match scope {
             Scope::File { inode, .. } => Some(*inode),
-            Scope::Disk => None,
+            Scope::Disk | Scope::Elsewhere(_) => None,
         })
     }
 
@@ -89,6 +92,13 @@ impl Disk {
         self.syncs.troubles.extend(trouble.map(|trouble| (fault, trouble)));
     }
 
+    /// The faults that limit its space.
+    pub fn limits(&self) -> impl Iterator<Item = FaultHandle> {
+        let all = self.syncs.troubles.iter();
+        all.filter(|(_, it)| matches!(it.trouble, DiskTrouble::Full { .. }))
+            .map(|(fault, _)| *fault)
+    }
+
     /// Draws how long a sync takes and what it does, and counts the faults that affect it.
     pub fn begin_sync(
         &mut self,
@@ -98,7 +108,7 @@ impl Disk {
     ) -> Sync {
         let (mut ns, mut outcome) = (self.chance.delay(latency), SyncOutcome::Honest);
         for (fault, DiskFault { per_million, trouble, .. }) in &self.syncs.troubles {
-            if self.chance.chance(*per_million) {
+            if !matches!(trouble, DiskTrouble::Full { .. }) && self.chance.chance(*per_million) {
                 *touched.entry(*fault).or_default() += 1;
                 match trouble {
                     DiskTrouble::Slow(delay) => ns += self.chance.delay(delay),
@@ -117,7 +127,9 @@ impl Disk {
     /// What a sync that begins now covers, and how far it commits the journal.
     fn cover(&mut self, scope: Scope) -> (Scope, u64) {
         let Scope::File { inode, mut bytes, is_data_only } = scope else {
-            self.observe_all();
+            if let Scope::Disk = scope {
+                self.observe_all();
+            }
             return (scope, self.now.tick);
         };
         if self.model() == DiskModel::Linux {
@@ -144,7 +156,12 @@ impl Disk {
                 (Scope::File { inode, bytes, .. }, SyncOutcome::Failing) => {
                     self.drop_pages(inode, bytes, sync.tick);
                 }
-                (Scope::Disk, SyncOutcome::Failing) | (_, SyncOutcome::Lying) => {}
+                (Scope::Elsewhere(None), SyncOutcome::Honest) => self.elsewhere.sync_all(sync.tick),
+                (Scope::Elsewhere(Some(file)), SyncOutcome::Honest) => {
+                    self.elsewhere.sync(file, sync.tick, self.model());
+                }
+                (Scope::Disk | Scope::Elsewhere(_), SyncOutcome::Failing)
+                | (_, SyncOutcome::Lying) => {}
             }
         }
         if has_failed { Err(Errno::IO) } else { Ok(()) }

@@ -1,20 +1,23 @@
 //! Compares the disk with a naive oracle, which copies the whole file system after each step.
 
+mod calibration;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
+use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use proptest::collection::vec;
 use proptest::prelude::*;
-use rustix::fs::fstat;
+use rustix::fs::{FallocateFlags, fallocate, fstat};
 use tempfile::TempDir;
 use wrack_history::duration::SECOND;
 use wrack_history::setting::Delay;
 use wrack_sim::chance::{Purpose, Stream};
 use wrack_sim::world::{DiskFault, DiskTrouble, TailChance};
 
-use super::{Disk, Edit, Entry, Inode, NameChange, Scope, Sync, Verb, WHOLE, tree};
+use super::{Disk, Edit, Entry, Inode, JIFFY_NS, NameChange, Scope, Sync, Verb, WHOLE, tree};
 use crate::DiskModel::{self, Linux, Posix};
 
 const NAMES: [&str; 7] = ["a", "b", "c", "d", "e", "d/a", "d/e"];
@@ -32,7 +35,10 @@ enum Step {
     Write(&'static str, Option<u64>, u64),
     Store(&'static str, u64),
     Resize(&'static str, u64),
+    Allocate(&'static str, u64),
+    Punch(&'static str, u64, u64),
     Sync(&'static str),
+    SyncData(&'static str, Range<u64>),
 }
 
 #[derive(Clone, Default)]
@@ -63,6 +69,8 @@ impl Copy {
 struct Bench {
     root: TempDir,
     disk: Disk,
+    /// The time between two steps.
+    step_ns: u64,
     /// The oracle: a copy after each step, and positions among these.
     copies: Vec<Copy>,
     synced: BTreeMap<Inode, usize>,
@@ -81,7 +89,11 @@ impl Bench {
         disk.mount(root.path().into(), model).unwrap();
         disk.begin(0);
         let (copies, (synced, touched, committed)) = (vec![Copy::of(root.path())], <_>::default());
-        Self { root, disk, copies, synced, touched, committed }
+        Self { root, disk, step_ns: JIFFY_NS, copies, synced, touched, committed }
+    }
+
+    fn now(&self) -> u64 {
+        self.copies.len() as u64 * self.step_ns
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -128,6 +140,28 @@ impl Bench {
             Step::Resize(name, length) => {
                 self.edit(name, Edit::Resize(length), |file| file.set_len(length).unwrap())
             }
+            Step::Allocate(name, end) => {
+                let grows = end > fs::metadata(at(name)).ok()?.len();
+                let edit = if grows { Edit::Resize(end) } else { Edit::Reserve(end) };
+                self.edit(name, edit, |file| {
+                    fallocate(file, FallocateFlags::empty(), 0, end).unwrap()
+                })
+            }
+            Step::Punch(name, start, length) => {
+                let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+                let punch = |file: &File| fallocate(file, mode, start, length).unwrap();
+                self.edit(name, Edit::Punch(start..start + length), punch)
+            }
+            Step::SyncData(name, ref bytes) => {
+                let scope = Scope::File {
+                    inode: self.inode(name)?,
+                    bytes: bytes.clone(),
+                    is_data_only: true,
+                };
+                let sync =
+                    self.disk.begin_sync(vec![scope], &Delay::constant(0), &mut <_>::default());
+                self.disk.finish_sync(&sync, None).ok()
+            }
             Step::Store(name, offset) => {
                 let file = tree::open(&at(name)).ok()?;
                 self.disk.map(&file, &fstat(&file).unwrap());
@@ -142,7 +176,7 @@ impl Bench {
         }
     }
 
-    fn begin_sync(&mut self, name: &str, bytes: std::ops::Range<u64>) -> Option<Sync> {
+    fn begin_sync(&mut self, name: &str, bytes: Range<u64>) -> Option<Sync> {
         let scope = Scope::File { inode: self.inode(name)?, bytes, is_data_only: false };
         Some(self.disk.begin_sync(vec![scope], &Delay::constant(0), &mut <_>::default()))
     }
@@ -152,7 +186,7 @@ impl Bench {
         let stat = fstat(&file).unwrap();
         let prepared = self.disk.prepare(&file, &stat, edit).unwrap();
         execute(&file);
-        self.disk.record(prepared, 0);
+        self.disk.record(prepared, self.now());
         self.touched.insert(stat.st_ino, self.copies.len());
         Some(())
     }
@@ -178,7 +212,7 @@ impl Bench {
         }
         remains.into_iter().for_each(|remains| self.disk.note_removal(remains));
         let moves_folder = is_folder && entries[0].folder != entries[names.len() - 1].folder;
-        self.disk.change_names(NameChange { verb, entries, moves_folder }, 0);
+        self.disk.change_names(NameChange { verb, entries, moves_folder }, self.now());
         Some(())
     }
 
@@ -229,6 +263,8 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
             .prop_map(|(name, offset, length)| Step::Write(name, offset, length)),
         1 => (file(), 0..12_000_u64).prop_map(|(name, offset)| Step::Store(name, offset)),
         1 => (file(), 0..12_000_u64).prop_map(|(name, length)| Step::Resize(name, length)),
+        1 => (file(), 0..12_000_u64, 1..9_000_u64)
+            .prop_map(|(name, offset, length)| Step::Punch(name, offset, length)),
         2 => prop_oneof![file(), Just("")].prop_map(Step::Sync),
     ];
     vec(step, 1..16)
@@ -288,10 +324,27 @@ fn check(model: DiskModel, steps: &[Step], name: &str, expected: &[&str]) {
 }
 
 #[test]
-fn only_posix_keeps_a_length_without_its_data() {
+fn without_tears_linux_keeps_a_length_without_its_data_only_after_a_commit() {
     let steps = [Step::Write("b", None, 5)];
     check(Linux, &steps, "b", &["201x10", "201x10 1x5"]);
     check(Posix, &steps, "b", &["201x10", "201x10 0x5", "201x10 1x5"]);
+    let steps = [Step::Write("b", None, 5), Step::Write("a", None, 5), Step::Sync("a")];
+    check(Linux, &steps, "b", &["201x10", "201x10 0x5", "201x10 1x5"]);
+}
+
+#[test]
+fn fdatasync_commits_names_for_a_filled_hole_but_not_for_an_overwrite() {
+    let steps = |offset| {
+        [
+            Step::Resize("a", 20_000),
+            Step::Sync("a"),
+            Step::Remove("b"),
+            Step::Write("a", Some(offset), 5),
+            Step::SyncData("a", WHOLE),
+        ]
+    };
+    check(Linux, &steps(15_000), "b", &["missing"]);
+    check(Linux, &steps(10_000), "b", &["201x10", "missing"]);
 }
 
 #[test]
