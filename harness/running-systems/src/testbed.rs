@@ -8,7 +8,6 @@ use std::time::Duration;
 use wrack_driver::Doubt;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, FactRecord, SmolStr};
-use wrack_isolated_hosts::Disk;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::world::World;
 use wrack_sim::{Control, NodeId};
@@ -22,6 +21,7 @@ use crate::context::SystemContext;
 use crate::faults::damage::Damages;
 use crate::faults::dns::Outages;
 use crate::faults::failpoints::ArmedFailpoints;
+use crate::faults::full_disks::Counted;
 use crate::faults::stops::Stops;
 use crate::faults::upgrade::Upgrades;
 use crate::observe::leaders::Claim;
@@ -53,7 +53,7 @@ pub(crate) struct Testbed {
     /// Active pauses, and for each the time up to which its milliseconds were counted.
     pub pauses: BTreeMap<FaultHandle, u64>,
     /// Disks that faults fill up, and for each the time up to which its milliseconds were counted.
-    pub full: BTreeMap<(FaultHandle, usize), u64>,
+    pub full: BTreeMap<(FaultHandle, usize), Counted>,
     /// Wrong clocks, and for each the time up to which its milliseconds were counted.
     pub wrong: BTreeMap<(FaultHandle, usize), u64>,
     /// For each member, how far its wall clock is ahead.
@@ -144,16 +144,13 @@ impl Testbed {
     /// Counts the effects of faults since the last call: affected frames, or milliseconds in which a member was paused, its
     /// disk was full or its clock was wrong.
     pub fn count(&mut self) {
-        let pauses = self.pauses.iter_mut().map(|(fault, until_ns)| (*fault, until_ns, true));
-        let members = &self.members;
-        let full = self.full.iter_mut().map(|((fault, member), until_ns)| {
-            (*fault, until_ns, members.disk(*member).is_some_and(Disk::is_full))
-        });
-        let wrong = self.wrong.iter_mut().map(|((fault, _), until_ns)| (*fault, until_ns, true));
-        for (fault, until_ns, is_affected) in pauses.chain(full).chain(wrong) {
+        self.count_full_disks();
+        let pauses = self.pauses.iter_mut().map(|(fault, until_ns)| (*fault, until_ns));
+        let wrong = self.wrong.iter_mut().map(|((fault, _), until_ns)| (*fault, until_ns));
+        for (fault, until_ns) in pauses.chain(wrong) {
             self.shared.record(|recorder, now| {
                 let passed_ms = (now - *until_ns) / MILLISECOND;
-                recorder.touch(fault, if is_affected { passed_ms } else { 0 }, now);
+                recorder.touch(fault, passed_ms, now);
                 *until_ns += passed_ms * MILLISECOND;
             });
         }

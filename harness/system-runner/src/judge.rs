@@ -28,6 +28,7 @@ fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, bo
         system::judge_assertions(system, &judged.record, &mut judged.judgements);
         system::excuse(system, &mut judged.record, &mut judged.judgements);
         if let Some(report) = &report {
+            power_failures::doubt_spared(request, report, &mut judged);
             power_failures::explain(request, report, &judged.judgements, &mut judged.record);
             if judged.is_invalid() && repeats_anomaly {
                 witness::repeat(request, report, &mut judged.record);

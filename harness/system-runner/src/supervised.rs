@@ -170,6 +170,8 @@ fn perform<T: DeserializeOwned>(
             input.path.to_str().map_or(input.path.clone(), |it| layout.recognisable(it).into());
     }
     report.unmodelled.iter_mut().for_each(|gap| *gap = layout.recognisable(gap));
+    let spared = report.power_failures.iter_mut().flat_map(|failure| &mut failure.spared);
+    spared.for_each(|path| *path = layout.recognisable(path));
     let mut straces = std::mem::take(&mut report.straces);
     straces.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
     if let Some(folder) = members_folder(request).filter(|_| matches!(task, Task::Run)) {

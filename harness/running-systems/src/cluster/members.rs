@@ -3,6 +3,7 @@
 mod binds;
 mod containers;
 mod health;
+mod own_binds;
 mod start;
 
 use std::collections::BTreeMap;
@@ -161,9 +162,10 @@ impl Members {
         }
     }
 
-    /// The data of a member, without the files of its description.
+    /// The data of a member, without the files of its description and the unchanged ones of binds.
     pub fn sectors(&self, member: usize) -> io::Result<Sectors> {
-        let described = Vec::from_iter(self.files(member).map(|(path, _)| path));
+        let mut described = Vec::from_iter(self.files(member).map(|(path, _)| path));
+        described.extend(self.containers.unchanged_copies());
         Sectors::read(&self.context.folder_of(member), &described)
     }
 

@@ -5,6 +5,7 @@ pub(crate) mod bit_rot;
 pub(crate) mod damage;
 pub(crate) mod dns;
 pub(crate) mod failpoints;
+pub(crate) mod full_disks;
 pub(crate) mod relay;
 pub(crate) mod stops;
 pub(crate) mod upgrade;

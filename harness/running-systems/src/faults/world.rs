@@ -16,6 +16,7 @@ use wrack_virtual_time::Request;
 
 use crate::clients::client::Input;
 use crate::cluster::members::command;
+use crate::faults::full_disks::Counted;
 use crate::testbed::{ROLES, Testbed};
 
 /// Wrack does not know the records of a program, and chooses the places of bit rot itself. This only limits their number.
@@ -262,23 +263,24 @@ impl World for Testbed {
         }
         let member = node.index();
         let (DiskTrouble::Full { spare_bytes }, Some(disk)) =
-            (what.trouble, self.members.disk(member))
+            (what.trouble.clone(), self.members.disk(member))
         else {
             return self.cannot("a disk fault");
         };
         if let Err(error) = disk.fill(spare_bytes as u64) {
             return self.failed(member, "given a full disk", &error);
         }
-        self.full.insert((fault, member), self.now_ns());
+        self.net.intervene(&Request::Trouble(fault, node, Some(what)));
+        let counted = Counted { until_ns: self.now_ns(), refusals: self.net.touched(fault) };
+        self.full.insert((fault, member), counted);
     }
 
     fn remove_disk_fault(&mut self, fault: FaultHandle, node: NodeId) {
         self.count();
         let member = node.index();
-        if self.full.remove(&(fault, member)).is_none()
-            && self.is_member(node)
-            && self.net.intervene(&Request::Trouble(fault, node, None))
-        {
+        let is_told =
+            self.is_member(node) && self.net.intervene(&Request::Trouble(fault, node, None));
+        if self.full.remove(&(fault, member)).is_none() && is_told {
             return;
         }
         if self.full.keys().any(|(_, other)| *other == member) {

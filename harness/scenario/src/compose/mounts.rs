@@ -220,7 +220,7 @@ impl<'a> Reader<'_, 'a> {
             return Ok(Some(Content::Mounted(Mounted::Volume(Some(name)))));
         };
         if found.is_dir() && !written.is_read_only {
-            let why = "each member writes to its own copy, which faults of disks do not meet";
+            let why = "members write to a copy";
             leave_out("changes of the bind", why);
         }
         Ok(Some(Content::Mounted(Mounted::Bind(shown))))

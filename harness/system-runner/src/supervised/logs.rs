@@ -11,6 +11,8 @@ use wrack_running_systems::with_lines;
 use wrack_scenario::Secrets;
 use wrack_virtual_time::Report;
 
+use super::power_failures::most_relevant;
+
 /// The number of lost changes that a log has for one power failure.
 const CHANGES_MAX: usize = 100;
 
@@ -27,7 +29,7 @@ pub(super) fn of_supervisor(report: &Report, secrets: &Secrets) -> Vec<LogLine> 
     let mut lines =
         Vec::from_iter((0..report.stalls.len()).filter_map(|index| stall(report, index)));
     for failure in &report.power_failures {
-        lines.extend(failure.taken_back.iter().take(CHANGES_MAX).map(|lost| LogLine {
+        lines.extend(most_relevant(failure, CHANGES_MAX).map(|lost| LogLine {
             ns: failure.ns.saturating_sub(report.span_ns.0),
             node: failure.host.0,
             entry: LogEntry::LostChange(Box::new(lost.clone())),

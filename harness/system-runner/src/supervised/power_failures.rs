@@ -1,9 +1,14 @@
-//! Says what power failures have taken back.
+//! Says what power failures have taken back, and what they have spared.
 
+use std::cmp::Reverse;
+
+use wrack_checkers::{EXIT, profile};
+use wrack_driver::Doubt;
 use wrack_history::duration::seconds;
-use wrack_history::event::EventKind;
+use wrack_history::event::{EventKind, LostChange};
 use wrack_history::{Judgement, Verdict};
 use wrack_plain_text::disk;
+use wrack_runner::judge::JudgedRecord;
 use wrack_runner::{Record, RunRequest};
 use wrack_scenario::{self as scenario, Scenario};
 use wrack_virtual_time::{DiskModel, PowerFailure, Report};
@@ -47,11 +52,50 @@ pub(crate) fn explain(
             0 => None,
             count => Some(format!("{count} more, which members/{member}.log lists")),
         };
-        let shown = changes.iter().take(CHANGES_SHOWN).map(disk::lost_change).chain(more);
+        let shown = most_relevant(failure, CHANGES_SHOWN).map(disk::lost_change).chain(more);
         notes.extend(shown.map(|what| format!("{subject} lost {what}")));
     }
     let secrets = &subject(request).system.secrets;
     record.note(notes.iter().map(|note| EventKind::Note(secrets.mask(note).into())));
+}
+
+/// Some lost changes, the latest first. Those that the member read afterwards are preferred.
+pub(super) fn most_relevant(
+    failure: &PowerFailure,
+    count: usize,
+) -> impl Iterator<Item = &LostChange> {
+    let mut changes = Vec::from_iter(failure.taken_back.iter().enumerate());
+    changes.sort_by_key(|(_, lost)| Reverse(lost.read.map(|read| read.access)));
+    changes.truncate(count);
+    changes.sort_by_key(|(place, _)| *place);
+    changes.into_iter().map(|(_, lost)| lost)
+}
+
+/// If a member has read data that a power failure should have put at risk, no guarantee about data is known to hold.
+pub(crate) fn doubt_spared(request: &RunRequest<'_>, report: &Report, judged: &mut JudgedRecord) {
+    let Some(failure) = report.power_failures.iter().find(|it| !it.spared.is_empty()) else {
+        return;
+    };
+    let (system, member) = (&subject(request).system, &judged.record.names[failure.host.index()]);
+    let mut paths = failure.spared[..failure.spared.len().min(CHANGES_SHOWN)].join(", ");
+    if failure.spared.len() > CHANGES_SHOWN {
+        paths += &format!(" and {} more", failure.spared.len() - CHANGES_SHOWN);
+    }
+    let remedy = match system.kind_of(failure.host.index()).container {
+        Some(_) => "mount a volume there that no other member uses, or `tmpfs` for scratch files",
+        None => "keep data in `{data}`, and scratch files in /tmp",
+    };
+    judged.record.doubts.push(Doubt::Untested(system.secrets.mask(&format!(
+        "the power failure of {member} spared unsynced changes outside its disk, which {member} \
+         then read: {paths}; {remedy}"
+    ))));
+    for judgement in judged.judgements.iter_mut().filter(|it| it.verdict == Verdict::Valid) {
+        if judgement.code != EXIT && !profile(&judgement.code).is_liveness {
+            // It then stays unknown if the stored history is judged again.
+            judgement.examined.clear();
+            judgement.doubt("a power failure spared unsynced data");
+        }
+    }
 }
 
 fn model_in_words(scenario: &Scenario, has_lost_nothing: bool) -> String {

@@ -49,7 +49,11 @@ pub(super) fn spared(system: &System, scenario: &Scenario) -> Option<EventKind> 
             let shared = volume.filter(|volume| system.users_of_volume(volume).len() > 1);
             spared.extend(shared.map(|volume| format!("the shared volume {volume}")));
         }
-        spared.extend((!has_volume).then(|| format!("the files of {name} (no volume)")));
+        let binds =
+            container.mounts.iter().any(|it| matches!(it.of, Mounted::Bind(_)) && !it.is_read_only);
+        let which =
+            if binds { "outside the small folders that it alone binds" } else { "(no volume)" };
+        spared.extend((!has_volume).then(|| format!("the files of {name} {which}")));
     }
     let spared = Vec::from_iter(spared).join(", ");
     (!spared.is_empty()).then(|| EventKind::Note(format!("faults of disks spare {spared}").into()))

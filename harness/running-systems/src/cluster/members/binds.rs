@@ -6,6 +6,7 @@ use std::{fs, io};
 
 use wrack_isolated_hosts::{Disk, overlay};
 
+use super::own_binds::OwnBind;
 use crate::context::SystemContext;
 
 #[derive(Default)]
@@ -14,9 +15,17 @@ pub(super) struct Binds {
     disk: Option<Disk>,
     /// By the paths of their originals.
     copies: BTreeMap<PathBuf, PathBuf>,
+    /// Those of them that are on the disks of members.
+    pub own: Vec<OwnBind>,
 }
 
 impl Binds {
+    pub fn new(context: &SystemContext) -> Self {
+        let own = OwnBind::all(context);
+        let copies = own.iter().map(|bind| (bind.origin.clone(), bind.copy.clone())).collect();
+        Self { disk: None, copies, own }
+    }
+
     /// The path of the copy of a file or folder.
     pub fn copy_of(&mut self, origin: &Path, context: &SystemContext) -> io::Result<PathBuf> {
         if let Some(copy) = self.copies.get(origin) {

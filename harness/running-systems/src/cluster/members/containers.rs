@@ -1,7 +1,7 @@
 //! The containers of members and jobs whose programs come from images.
 //!
 //! Each has a disk of its own in memory, its *site*, for what it writes outside its volumes and binds. That lasts as long as the
-//! run. Volumes are in the data folder of a member, so faults of its disk meet them.
+//! run. The volumes and binds of one member alone are in its data folder, so faults of its disk meet them.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,6 +12,7 @@ use wrack_isolated_hosts::{self as hosts, Disk, Shown, User, overlay, resolve};
 use wrack_scenario::system::{Container, Image, Kind, Mount, Mounted};
 
 use super::binds::Binds;
+use super::own_binds::OwnBind;
 use super::{Task, write};
 use crate::context::SystemContext;
 
@@ -48,7 +49,7 @@ impl Containers {
         let members =
             (0..context.names.len()).map(|one| (system.kind_of(one), one, &context.names[one]));
         let jobs = system.jobs.iter().map(|job| (job, job.members.start, &job.name));
-        let mut all = Self::default();
+        let mut all = Self { sites: BTreeMap::new(), binds: Binds::new(context) };
         for (kind, member, name) in
             members.chain(jobs).filter(|(kind, ..)| kind.container.is_some())
         {
@@ -58,6 +59,11 @@ impl Containers {
             all.sites.insert((kind.name.clone(), member), site);
         }
         Ok(all)
+    }
+
+    /// The files on the disks of members that are as the user has bound them.
+    pub fn unchanged_copies(&self) -> impl Iterator<Item = PathBuf> {
+        self.binds.own.iter().flat_map(OwnBind::unchanged)
     }
 
     /// Prepares a start; `None` if the kind has no image. A task with another name than that of the member or job runs beside
@@ -71,6 +77,9 @@ impl Containers {
         let Some(site) = self.sites.get(&(kind.name.clone(), member)) else { return Ok(None) };
         let (container, image) = parts(kind)?;
         let is_main = name == site.name;
+        let is_mounted = |bind: &&OwnBind| site.mounts.iter().any(|(_, it)| it.real == bind.copy);
+        let binds = self.binds.own.iter().filter(is_mounted);
+        binds.filter(|bind| !bind.copy.exists()).try_for_each(OwnBind::fill)?;
         site.mounts.iter().try_for_each(|mount| fill(mount, image, is_main))?;
         let words = |text: &str| if text.is_empty() { vec![] } else { context.argv(member, text) };
         let argv = match &container.entrypoint {

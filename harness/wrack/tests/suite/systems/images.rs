@@ -193,6 +193,26 @@ fn a_power_failure_takes_back_what_a_volume_has_not_synced() {
     project.run(&[]).prints("faults of disks spare the shared volume all");
 }
 
+#[test]
+fn a_power_failure_meets_a_bind_of_one_member_and_a_shared_one_makes_the_run_unknown() {
+    if lacks(&[Need::Namespaces, Need::Busybox]) {
+        return;
+    }
+    let project = of_store(false);
+    project.write("state/seed", "of the user\n");
+    project.describe("image = 'oci:image'", "kind = 'power-failure'\nlucky = '0%'\ntorn = '0%'");
+    let bound = project.read("system.toml").replace("volumes = [", "volumes = ['./state:/data', ");
+    project.write("system.toml", &bound);
+    project.run(&[]).exits(1).prints("data/key-");
+    assert!(project.stored("members/n1.log").contains("volume: of the user"));
+    assert!(project.stored("result.json").contains("state/seed"));
+
+    project.write("system.toml", &bound.replace("nodes = 1", "nodes = 2"));
+    project.write("faults.toml", &project.read("faults.toml").replace("keys = 2", "keys = 8"));
+    project.run(&[]).exits(2).prints("which n1 then read: /data/key-");
+    assert_eq!(fs::read_dir(project.path("state")).unwrap().count(), 1);
+}
+
 /// A job with its own user fills a volume and a bind of the member, beside a member without an image.
 const WITH_JOB: &str = r#"
 [system.kinds]

@@ -1,6 +1,7 @@
 //! Running systems in virtual time: the page `docs/virtual-time.md`, and what the supervisor promises.
 
 mod causes;
+mod disks;
 mod functions;
 mod kernel;
 mod power;
