@@ -6,21 +6,24 @@ use wrack_history::event::EventKind;
 use wrack_runner::RunRequest;
 use wrack_runner::judge::{JudgedRecord, judge_record};
 use wrack_sim::TraceLevel;
+use wrack_virtual_time::Report;
 
 use crate::supervised::{power_failures, witness};
 use crate::system::{self, SystemRecord};
 
 pub(crate) fn execute_and_judge(request: &RunRequest<'_>) -> JudgedRecord {
     let repeats_anomaly = request.trace == TraceLevel::Hash && !request.is_one_of_many;
-    let (judged, is_restored) = execute(request, repeats_anomaly);
-    if is_restored && !request.is_trial && !confirm::findings(&judged).is_empty() {
-        return confirm::from_cold_start(request, &judged);
+    let (judged, report) = execute(request, repeats_anomaly);
+    if let Some(Report { snapshot: Some(_), spoiled, .. }) = report
+        && !request.is_trial
+        && !confirm::findings(&judged).is_empty()
+    {
+        return confirm::from_cold_start(request, &judged, spoiled);
     }
     judged
 }
 
-/// Also returns whether the run has continued from a snapshot.
-fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, bool) {
+fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, Option<Report>) {
     let SystemRecord { record, report } = system::execute(request);
     let mut judged = judge_record(request, record);
     if !judged.record.is_void() {
@@ -40,7 +43,7 @@ fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, bo
     if !confirm::findings(&judged).is_empty() {
         judged.record.note(relay_note(request));
     }
-    (judged, report.is_some_and(|report| report.snapshot.is_some()))
+    (judged, report)
 }
 
 /// What the members can notice of their relays, apart from the faults.

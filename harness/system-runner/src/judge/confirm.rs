@@ -26,7 +26,12 @@ pub(super) fn findings(judged: &JudgedRecord) -> BTreeSet<Finding<'_>> {
 }
 
 /// Returns the run from a cold start. If that differs, a second one tells whether the snapshot is the reason.
-pub(super) fn from_cold_start(request: &RunRequest<'_>, restored: &JudgedRecord) -> JudgedRecord {
+/// `spoiled` is a change by the restored run that may outlast it.
+pub(super) fn from_cold_start(
+    request: &RunRequest<'_>,
+    restored: &JudgedRecord,
+    spoiled: Option<String>,
+) -> JudgedRecord {
     let run = || execute(&RunRequest { is_one_of_many: false, ..*request }, false).0;
     let hash = |judged: &JudgedRecord| judged.record.recording.trace_hash;
     let mut cold = run();
@@ -39,9 +44,12 @@ pub(super) fn from_cold_start(request: &RunRequest<'_>, restored: &JudgedRecord)
         true => format!("seed {seed} took another course after a restore than from a cold start"),
         false => format!("seed {seed} had a finding only after a restore, which does not count"),
     };
-    let why = match hash(&run()) == hash(&cold) {
-        true => format!("{difference}: this is a bug in Wrack's snapshots"),
-        false => {
+    let why = match spoiled {
+        Some(change) => format!("{difference}; {change}"),
+        None if hash(&run()) == hash(&cold) => {
+            format!("{difference}: this is a bug in Wrack's snapshots")
+        }
+        None => {
             format!("{difference}: the system is NOT deterministic, two cold starts differ too")
         }
     };

@@ -3,8 +3,12 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
+use std::mem::MaybeUninit;
 
 use rustix::fs::{XattrFlags, fgetxattr, flistxattr, fremovexattr, fsetxattr};
+
+/// The limit of Linux for a value, and for the list of names.
+const BYTES_MAX: usize = 64 << 10;
 
 /// Values by their names.
 #[derive(PartialEq, Eq)]
@@ -15,22 +19,15 @@ fn is_of_programs(name: &[u8]) -> bool {
         || name.starts_with(b"system.posix_acl_")
 }
 
-/// The result of a call that returns the length of that when it gets no room.
-fn read(call: impl Fn(&mut [u8]) -> rustix::io::Result<usize>) -> io::Result<Vec<u8>> {
-    let mut bytes = vec![0; call(&mut [])?];
-    if !bytes.is_empty() {
-        let length = call(&mut bytes)?;
-        bytes.truncate(length);
-    }
-    Ok(bytes)
-}
-
 impl Attributes {
     pub fn of(file: &File) -> io::Result<Self> {
+        let mut room = [MaybeUninit::uninit(); BYTES_MAX];
         // Some file systems have none.
-        let names = read(|room| flistxattr(file, room)).unwrap_or_default();
+        let names =
+            flistxattr(file, &mut room).map(|(names, _)| names.to_vec()).unwrap_or_default();
         let names = names.split(|byte| *byte == 0).filter(|name| is_of_programs(name));
-        let all = names.map(|name| Ok((name.to_vec(), read(|room| fgetxattr(file, name, room))?)));
+        let all =
+            names.map(|name| Ok((name.to_vec(), fgetxattr(file, name, &mut room)?.0.to_vec())));
         all.collect::<io::Result<_>>().map(Self)
     }
 

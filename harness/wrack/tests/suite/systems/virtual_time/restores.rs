@@ -1,7 +1,7 @@
 //! No verdict rests on a restore: `docs/snapshots.md`.
 
 use super::super::needs::{Need, lacks};
-use super::{check, of_python, store_in_python};
+use super::{RESULT, RUN, check, of_python, store_in_python};
 
 /// Sweeps a store that runs `start` first, and `later` at its 40th request. If that fails, so does the run.
 #[track_caller]
@@ -74,4 +74,20 @@ def change():
     assert near.recv(1, socket.MSG_DONTWAIT) == b''
     os.write(writer, b'x'); assert signal.sigpending()";
     is_valid_and_tells(start, "change()", "3 runs continued from 1 snapshot");
+}
+
+#[test]
+fn the_result_of_shrink_fails_from_a_cold_start() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // Clients read a wrong value after 2 s, but after a restore at once.
+    let start = "import socket, time\npair, began = socket.socketpair(), time.time()\n";
+    let wrong = "b'77777' if key == 'k0' and time.time() - began > \
+        (2 if pair[0].getsockopt(1, socket.SO_PEERCRED) == os.getpid() else 0.6) else values.get(";
+    let folder =
+        of_python(&(start.to_owned() + &store_in_python().replace("values.get(", wrong)), "");
+    check(folder.path(), &RUN, 1, "77777");
+    check(folder.path(), &["shrink", RESULT, "--out", "small.toml"], 0, "bug in Wrack");
+    check(folder.path(), &["run", "./small.toml"], 1, "77777");
 }
