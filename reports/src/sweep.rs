@@ -10,6 +10,7 @@ use std::ops::Range;
 use wrack_history::comparison::Comparison;
 use wrack_history::figure::MetricSummary;
 use wrack_history::gameday::Standing;
+use wrack_history::picture::CauseAccount;
 use wrack_history::{Seed, SmolStr};
 
 use crate::{plain, text};
@@ -151,8 +152,8 @@ impl SweepFinding {
         format!("{} of {} ({percent}%)", text::count(seeds), text::counted(all, "seeds"))
     }
 
-    pub(crate) fn cause(&self) -> Option<&str> {
-        self.example.as_ref()?.cause.as_deref()
+    pub(crate) fn cause(&self) -> Option<&CauseAccount> {
+        self.example.as_ref()?.cause.as_ref()
     }
 }
 
@@ -164,7 +165,7 @@ pub struct SweepExample {
     /// The anomaly in words.
     pub anomaly: String,
     /// The cause, unless the sweep ended before it was known.
-    pub cause: Option<String>,
+    pub cause: Option<CauseAccount>,
     /// The folder of the result, relative to that of the sweep.
     pub result: String,
 }

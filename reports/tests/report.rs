@@ -146,7 +146,7 @@ fn hostile_picture() -> Picture {
         objectives: Vec::new(),
         why: vec![wrack_history::picture::Cause {
             anomalies: vec![0],
-            text: HOSTILE.into(),
+            account: hostile_cause(),
             faults: vec![],
         }],
         causes: Some(Causes {
@@ -289,7 +289,7 @@ fn a_sweep_has_findings_gaps_a_seed_map_and_coverage() {
         seeds_run: 1_000,
         command: Some(HOSTILE.into()),
         example: Some(SweepExample {
-            cause: Some(HOSTILE.into()),
+            cause: Some(hostile_cause()),
             result: result.into(),
             ..SweepExample::default()
         }),
@@ -767,4 +767,10 @@ fn an_empty_run_has_reports() {
         html(&invalid).contains("INVALID")
             && human(&invalid, &Links::default()).starts_with("INVALID")
     );
+}
+
+fn hostile_cause() -> wrack_history::picture::CauseAccount {
+    use wrack_history::picture::{CauseAccount, CauseStep};
+    let steps = vec![CauseStep { text: HOSTILE.into(), frames: vec![HOSTILE.into()] }];
+    CauseAccount { summary: HOSTILE.into(), steps, remarks: vec![HOSTILE.into()] }
 }

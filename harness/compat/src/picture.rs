@@ -1,9 +1,9 @@
 //! Pictures in their released form, which has log lines and syncs as marks with a text.
 
 use wrack_history::event::{LogEntry, LogLine, Stall};
-use wrack_history::picture::{DiskSync, Mark, Message};
+use wrack_history::picture::{Cause, DiskSync, Mark, Message};
 use wrack_history::{Picture, duration};
-use wrack_plain_text::log;
+use wrack_plain_text::{cause, log};
 
 use crate::{objectives, released};
 
@@ -27,7 +27,7 @@ impl From<Picture> for released::Picture {
             budget: picture.budget,
             stories: picture.stories,
             causes: picture.causes,
-            why: picture.why,
+            why: picture.why.into_iter().map(Into::into).collect(),
         }
     }
 }
@@ -51,8 +51,20 @@ impl From<released::Picture> for Picture {
             budget: picture.budget,
             stories: picture.stories,
             causes: picture.causes,
-            why: picture.why,
+            why: picture.why.into_iter().map(Into::into).collect(),
         }
+    }
+}
+
+impl From<Cause> for released::Cause {
+    fn from(Cause { anomalies, account, faults }: Cause) -> Self {
+        Self { anomalies, text: cause::paragraph(&account), faults }
+    }
+}
+
+impl From<released::Cause> for Cause {
+    fn from(released::Cause { anomalies, text, faults }: released::Cause) -> Self {
+        Self { anomalies, account: text.into(), faults }
     }
 }
 

@@ -7,7 +7,7 @@ use wrack_history::alert::Alert;
 use wrack_history::certificate::{Linearization, Order};
 use wrack_history::check::{Assumption, has_times};
 use wrack_history::history::Counts;
-use wrack_history::picture::{Budget, Cause, Causes, Mark, Metric, Series, SpaceTime, Story};
+use wrack_history::picture::{Budget, Causes, Mark, Metric, Series, SpaceTime, Story};
 use wrack_history::run::{Phases, Pooled, Slo};
 use wrack_history::{
     Anomaly, Branch, FactRecord, History, Judgement, Seed, Settings, SmolStr, Trace, TracedMessage,
@@ -194,6 +194,17 @@ pub struct Picture {
     /// Why the anomalies happened, beginning with the first reported one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub why: Vec<Cause>,
+}
+
+/// The cause of one or more anomalies of a guarantee.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cause {
+    /// The indices of the anomalies among all of the run. The text tells the first one.
+    pub anomalies: Vec<u32>,
+    /// What went wrong, in a few sentences.
+    pub text: String,
+    /// The indices of the faults that the text names.
+    pub faults: Vec<u32>,
 }
 
 impl Picture {

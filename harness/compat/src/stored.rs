@@ -8,7 +8,7 @@ use wrack_history::event::{Event, LogLine};
 use wrack_history::fault_detail::FaultDetail;
 use wrack_history::function::Functions;
 use wrack_history::objective_chart::ObjectiveChart;
-use wrack_history::picture::DiskSync;
+use wrack_history::picture::{Cause, DiskSync};
 use wrack_history::refusal::Refusal;
 use wrack_history::served::Demand;
 use wrack_history::{Picture, Run};
@@ -48,6 +48,7 @@ struct TypedPicture {
     logs: Vec<LogLine>,
     syncs: Vec<DiskSync>,
     objectives: Vec<ObjectiveChart>,
+    why: Option<Vec<Cause>>,
 }
 
 /// The content of `result.json`. The run is the same afterwards; its history, picture and trace are not copied.
@@ -100,6 +101,7 @@ pub fn picture_json(picture: &Picture) -> String {
         logs: picture.logs.clone(),
         syncs: picture.syncs.clone(),
         objectives: picture.objectives.clone(),
+        why: Some(picture.why.clone()),
     };
     let stored = Stored { released: released::Picture::from(picture.clone()), typed };
     serde_json::to_string(&stored).expect("a picture is plain data")
@@ -111,8 +113,8 @@ pub fn picture_json(picture: &Picture) -> String {
 pub fn read_picture(text: &str) -> serde_json::Result<Picture> {
     let picture = Picture::from(serde_json::from_str::<released::Picture>(text)?);
     Ok(match readable(text) {
-        Some(TypedPicture { logs, syncs, objectives }) => {
-            Picture { logs, syncs, objectives, ..picture }
+        Some(TypedPicture { logs, syncs, objectives, why }) => {
+            Picture { logs, syncs, objectives, why: why.unwrap_or(picture.why), ..picture }
         }
         None => picture,
     })

@@ -42,12 +42,38 @@ pub struct Picture {
 /// The cause of one or more anomalies of a guarantee.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cause {
-    /// The indices of the anomalies among all of the run. The text tells the first one.
+    /// The indices of the anomalies among all of the run. The account tells the first one.
     pub anomalies: Vec<u32>,
-    /// What went wrong, in a few sentences.
-    pub text: String,
-    /// The indices of the faults that the text names.
+    /// What went wrong.
+    pub account: CauseAccount,
+    /// The indices of the faults that the account names.
     pub faults: Vec<u32>,
+}
+
+/// A cause in words.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CauseAccount {
+    /// The decisive statement.
+    pub summary: String,
+    /// What happened, in order of time.
+    pub steps: Vec<CauseStep>,
+    /// What reruns have shown, and what is not known.
+    pub remarks: Vec<String>,
+}
+
+/// One step towards an anomaly.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CauseStep {
+    /// What happened.
+    pub text: String,
+    /// The stack that belongs to it, the innermost frame first.
+    pub frames: Vec<String>,
+}
+
+impl From<String> for CauseAccount {
+    fn from(summary: String) -> Self {
+        Self { summary, ..Self::default() }
+    }
 }
 
 /// When an anomaly became likely: the share of continuations of a run that end in it.

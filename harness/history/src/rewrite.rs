@@ -8,7 +8,7 @@ use smol_str::SmolStr;
 
 use crate::event::{
     Assertion, Damage, Errors, Event, EventKind, Exit, HttpFault, LogEntry, LogLine, LostChange,
-    MemberEvent, Mention, Row, Sampled, Stall,
+    MemberEvent, Mention, Row, Sampled, ShortWrite, Stall,
 };
 use crate::stack::{FaultBacktrace, Frame, MissingFrames, Passed, Stack};
 use crate::term::Term;
@@ -119,7 +119,13 @@ impl Rewrite for LostChange {
 impl Rewrite for FaultBacktrace {
     fn rewrite(&mut self, change: Change<'_>) {
         let Self { hit: _, place: _, passed_ns: _, stack } = self;
-        let Stack { program, call: _, frames, missing } = stack;
+        stack.rewrite(change);
+    }
+}
+
+impl Rewrite for Stack {
+    fn rewrite(&mut self, change: Change<'_>) {
+        let Self { program, call: _, frames, missing } = self;
         program.rewrite(change);
         for Frame { function, file, line: _, code, is_own: _ } in frames {
             rewrite!(change: function, file, code);
@@ -140,6 +146,10 @@ impl Rewrite for LogLine {
                 rewrite!(change: program, call_site);
             }
             LogEntry::LostChange(lost) => lost.rewrite(change),
+            LogEntry::ShortWrite(write) => {
+                let ShortWrite { file, length: _, written: _, call_site } = &mut **write;
+                rewrite!(change: file, call_site);
+            }
             LogEntry::HttpFault(fault) => {
                 let HttpFault { method, path, action: _ } = &mut **fault;
                 rewrite!(change: method, path);

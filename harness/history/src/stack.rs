@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::NodeIndex;
+
 /// Identifies a *place*: a distinct stack at which a member does an [`Act`]. It is the same in every
 /// run of a program, and is written as eight hexadecimal digits.
 pub type PlaceId = u32;
@@ -143,4 +145,17 @@ pub struct Passed {
     pub count: u64,
     /// Its name for people: the innermost functions of its stack.
     pub words: SmolStr,
+}
+
+/// Threads of a member that had the same stack when the run ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ThreadGroup {
+    /// The member.
+    pub node: NodeIndex,
+    /// When each of them began its system call, in nanoseconds since the run began; the earliest first.
+    pub since_ns: Vec<u64>,
+    /// Whether a thread had this stack when the run began, before any operation.
+    pub is_idle: bool,
+    /// The stack.
+    pub stack: Stack,
 }

@@ -9,8 +9,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
-use crate::event::LostChange;
+use crate::event::{LogLine, LostChange};
 use crate::picture::DiskSync;
+use crate::stack::ThreadGroup;
 use crate::term::{Compound, Field, PackedTerm, Serialised, Shape, Term};
 use crate::{
     Fact, NemesisEvent, NodeIndex, Outcome, Settings, Trace, TraceEvent, TraceKind, TracedMessage,
@@ -29,6 +30,10 @@ pub struct TypedTrace {
     pub messages: BTreeMap<u64, TracedMessage>,
     /// The failpoints at which a node crashed or was paused: time, node and name.
     pub failpoints: Vec<(u64, NodeIndex, SmolStr)>,
+    /// In virtual time: the lines that the supervisor adds to the logs of members, in order of time.
+    pub logs: Vec<LogLine>,
+    /// In virtual time: where the threads of members stood when the run ended.
+    pub threads: Vec<ThreadGroup>,
 }
 
 /// What a [`TraceEvent`] does not say by itself.

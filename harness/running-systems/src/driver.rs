@@ -315,6 +315,7 @@ impl Driver for RunningSystem {
         } = *self;
         let (net, context, shared) =
             (testbed.net.clone(), testbed.context.clone(), testbed.shared.clone());
+        net.intervene(&Request::End);
         drop(readers);
         let quiet_ns = shared.quieten().since_ns;
         shared.finish_reads();

@@ -89,6 +89,9 @@ pub struct Subject {
     pub left_out: Vec<String>,
     /// Those of them without which a run cannot be valid.
     pub missed: Vec<String>,
+    /// In virtual time: from this time of the run on, threads stall only at failpoints. It tests whether an anomaly needs a stall.
+    #[serde(skip)]
+    pub stalls_until_ns: Option<u64>,
 }
 
 impl Subject {
@@ -102,6 +105,7 @@ impl Subject {
             folder,
             left_out: Vec::new(),
             missed: Vec::new(),
+            stalls_until_ns: None,
         }
     }
 

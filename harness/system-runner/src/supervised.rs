@@ -88,6 +88,9 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
     stacks::keep(&mut record, &report, &layout, &system.secrets);
     let lines = logs::of_supervisor(&report, &system.secrets);
+    if request.trace == TraceLevel::Texts {
+        record.recording.trace.logs.clone_from(&lines);
+    }
     let added = logs::Added { events: &record.events, lines: &lines, hosts: &record.names };
     let saved = members_folder(request).map(|folder| logs::save(&folder, &files, &added));
     if let Some(Err(error)) = saved {
@@ -214,6 +217,9 @@ fn input(
     let job = Job { scenario: for_director(request, &layout), seed, is_traced, task: task.clone() };
     let inside = &RunRequest { scenario: &job.scenario, ..*request };
     let prepared = setup_of(inside);
+    let stalls_until_ns = subject(request).stalls_until_ns;
+    // A snapshot can have stalls behind it that this run is not to have.
+    let has_budget = has_budget && stalls_until_ns.is_none();
     let script = prepared.as_ref().filter(|_| has_budget && request.is_one_of_many);
     let script = script.map(|prepared| Script::new(&job, prepared, &scenario.branches));
     let mut startup = prepared.map(startup);
@@ -235,6 +241,7 @@ fn input(
         environment: scenario.environment.clone(),
         disk_model: power_failures::model(scenario),
         is_traced,
+        stalls_until_ns,
         job: serde_json::to_string(&job).map_err(|error| error.to_string())?,
         saves_before_ns: None,
         core: None,

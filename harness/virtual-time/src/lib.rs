@@ -26,7 +26,7 @@ mod protocol;
 pub use data::Data;
 pub use protocol::{
     Call, DiskModel, Input, Loop, Measured, Place, PowerFailure, Report, Request, Restored,
-    ResumeConfig, Segment, Setup, Stacks, Stall, Struck, Trapped,
+    ResumeConfig, Segment, Setup, ShortWrite, Stacks, Stall, Struck, Trapped,
 };
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

@@ -9,7 +9,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::event::LostChange;
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
-use wrack_history::stack::{Act, FaultBacktrace, PlaceId, Stack};
+use wrack_history::stack::{Act, FaultBacktrace, PlaceId, Stack, ThreadGroup};
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule};
 use wrack_sim::world::{DiskFault, FailpointAction, Impact, TailChance, Trap};
@@ -48,6 +48,8 @@ pub struct ResumeConfig {
     pub disk_model: DiskModel,
     /// Whether the report contains what hosts sent to each other.
     pub is_traced: bool,
+    /// The time of the run from which the scheduler stalls no thread.
+    pub stalls_until_ns: Option<u64>,
     /// The text of the file [`JOB`](crate::JOB).
     pub job: String,
     /// A time of the run shortly before which a further snapshot is wanted, if that pays.
@@ -69,6 +71,7 @@ impl ResumeConfig {
             environment,
             disk_model,
             is_traced,
+            stalls_until_ns: None,
             job,
             saves_before_ns: None,
             core: None,
@@ -154,6 +157,8 @@ pub enum Request {
     Started,
     /// The clients are ready, and the time of the run begins.
     Begin,
+    /// The run is over, and the members and the connections of the clients still exist.
+    End,
     /// The nemesis has woken, and done nothing yet. The answer is whether another [`ResumeConfig`] goes on from here, a `bool`.
     Awake,
     /// Adds a rule to links. The answer is its number, a `u32`.
@@ -239,6 +244,8 @@ pub struct Report {
     pub syncs: Vec<(u64, u16)>,
     /// The power failures, in order.
     pub power_failures: Vec<PowerFailure>,
+    /// The first writes of members for which their disks had too little space.
+    pub short_writes: Vec<ShortWrite>,
     /// The stalls of threads.
     pub stalls: Vec<Stall>,
     /// When in the run members first passed each place, or first entered each function, with its id.
@@ -293,6 +300,23 @@ pub struct PowerFailure {
     pub spared: Vec<String>,
 }
 
+/// A full disk has taken only a part of a write, or nothing.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ShortWrite {
+    /// The virtual time since the director started, in nanoseconds.
+    pub ns: u64,
+    /// The host.
+    pub host: NodeId,
+    /// The file.
+    pub file: SmolStr,
+    /// The number of bytes of the write.
+    pub length: u64,
+    /// The number of those that the disk took.
+    pub written: u64,
+    /// Its place, if it is one.
+    pub place: Option<PlaceId>,
+}
+
 /// A thread was held back before a system call.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Stall {
@@ -313,6 +337,8 @@ pub struct Stacks {
     pub struck: Vec<Struck>,
     /// For each of [`Report::stalls`], the innermost frames of the program's own code.
     pub stalls: Vec<Stack>,
+    /// With a trace: where their threads stood at [`Request::End`].
+    pub threads: Vec<ThreadGroup>,
 }
 
 /// A distinct stack at which members do something that a failure can cut short.

@@ -240,10 +240,10 @@ pub mod history {
 
     /// The picture of a run: data for the charts and diagrams of a report.
     pub mod picture {
-        pub use wrack_compat::released::Picture;
+        pub use wrack_compat::released::{Cause, Picture};
         pub use wrack_history::picture::{
-            Budget, Burn, Cause, Causes, Continued, Decisive, Mark, Meaning, Message, Metric,
-            Series, SpaceTime, Step, StepKind, Story, series,
+            Budget, Burn, Causes, Continued, Decisive, Mark, Meaning, Message, Metric, Series,
+            SpaceTime, Step, StepKind, Story, series,
         };
     }
 

@@ -2,7 +2,7 @@
 //!
 //! A run has its causes in its picture. Without one, only its faults are known.
 
-use wrack_history::picture::{Cause, Story};
+use wrack_history::picture::{Cause, CauseAccount, Story};
 use wrack_history::{Anomaly, Run};
 
 use crate::{asserted, fault, objective, summary, text, trail};
@@ -25,18 +25,45 @@ pub fn story<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Story> {
 }
 
 /// The cause of the first reported anomaly, or else what is known about it.
-pub fn cause(run: &Run) -> Option<String> {
+pub fn cause(run: &Run) -> Option<CauseAccount> {
     let first = summary::first_anomaly(run)?;
     if let Some(cause) = of(run, first) {
-        return Some(cause.text.clone());
+        return Some(cause.account.clone());
     }
     let active = active_faults(run, first);
-    (!active.is_empty()).then(|| format!("{NOT_FOUND}. {}.", untested(run, &active)))
+    (!active.is_empty()).then(|| format!("{NOT_FOUND}. {}.", untested(run, &active)).into())
 }
 
 /// The cause of what the headline tells: the first anomaly, or else a missed objective.
-pub fn leading(run: &Run) -> Option<String> {
-    cause(run).or_else(|| objective::cause(run, objective::leading_miss(run)?))
+pub fn leading(run: &Run) -> Option<CauseAccount> {
+    cause(run).or_else(|| objective::cause(run, objective::leading_miss(run)?).map(Into::into))
+}
+
+/// `cause:` with the decisive statement, and the steps and remarks below it.
+pub fn lines(account: &CauseAccount) -> Vec<String> {
+    [vec![format!("cause: {}", account.summary)], details(account)].concat()
+}
+
+/// The decisive statement with its steps and remarks, and line feeds between them.
+pub fn in_lines(account: &CauseAccount) -> String {
+    [vec![account.summary.clone()], details(account)].concat().join("\n")
+}
+
+/// The numbered steps with their stacks, and the remarks: one a line, and indented.
+fn details(account: &CauseAccount) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (number, step) in (1..).zip(&account.steps) {
+        lines.push(format!("  {number}. {}", step.text));
+        lines.extend(step.frames.iter().map(|frame| format!("       {frame}")));
+    }
+    lines.extend(account.remarks.iter().map(|remark| format!("  {remark}")));
+    lines
+}
+
+/// A cause without its stacks, for formats that have one text for it.
+pub fn paragraph(CauseAccount { summary, steps, remarks }: &CauseAccount) -> String {
+    let all = [summary].into_iter().chain(steps.iter().map(|step| &step.text)).chain(remarks);
+    Vec::from_iter(all.map(String::as_str)).join(" ")
 }
 
 /// The anomalies with one cause, or of one guarantee where no cause is known; each assertion has its own group.
@@ -104,11 +131,11 @@ mod tests {
         assert_eq!((grouped(&run).len(), cause(&run)), (1, None));
         let why = |anomalies: &[u32], text: &str| Cause {
             anomalies: anomalies.into(),
-            text: text.into(),
+            account: text.to_owned().into(),
             faults: vec![],
         };
         run.picture.why = vec![why(&[0, 2], "One."), why(&[1], "Another.")];
         assert_eq!(grouped(&run).iter().map(Vec::len).collect::<Vec<_>>(), [2, 1]);
-        assert_eq!(cause(&run).as_deref(), Some("One."));
+        assert_eq!(cause(&run).unwrap().summary, "One.");
     }
 }

@@ -1,7 +1,9 @@
 //! What disks do and lose, in words.
 
 use wrack_history::duration::seconds;
-use wrack_history::event::{Damage, DiskChange, FileLength, LossReason, LostChange, SyncOutcome};
+use wrack_history::event::{
+    Damage, DiskChange, FileLength, LossReason, LostChange, ShortWrite, SyncOutcome,
+};
 
 /// A sync without its node: `syncs its disk`.
 pub fn sync(has_failed: bool) -> &'static str {
@@ -31,6 +33,15 @@ pub fn damage(damage: &Damage) -> String {
         Damage::FailedSyncs => "has a disk on which syncs have failed".into(),
         Damage::FalseSyncs => "has a disk on which syncs have made nothing durable".into(),
         Damage::Stored(words) => words.to_string(),
+    }
+}
+
+/// What a full disk did: `took only 10 of 96 bytes of a write to log, in save (db.py:12)`.
+pub fn short_write(ShortWrite { file, length, written, call_site }: &ShortWrite) -> String {
+    let place = call_site.as_ref().map(|name| format!(", {name}")).unwrap_or_default();
+    match written {
+        0 => format!("refused a write of {length} bytes to {file}{place}"),
+        _ => format!("took only {written} of {length} bytes of a write to {file}{place}"),
     }
 }
 

@@ -40,7 +40,7 @@ pub fn brief(run: &Run, links: &Links<'_>) -> String {
 pub fn of_group(run: &Run, links: &Links<'_>) -> String {
     let is_foreign = |anomaly: &&Anomaly| run.foreign.contains(&anomaly.code);
     let mut lines = vec![format!("seed {}: {}", run.whole_seed(), first_line(run))];
-    lines.extend(cause::leading(run).map(|cause| format!("cause: {cause}")));
+    lines.extend(cause::leading(run).iter().flat_map(cause::lines));
     if !summary::first_anomaly(run).is_some_and(|first| is_foreign(&first)) {
         let foreign = summary::anomalies(run).into_iter().find(is_foreign);
         lines.extend(foreign.map(|one| format!("first unexpected: {}", summary::finding(one))));
@@ -131,7 +131,7 @@ fn notes(run: &Run) -> Vec<String> {
     if run.not_deterministic {
         notes.push(format!("  engine {} is not deterministic: another run may differ", run.engine));
     }
-    notes.extend(cause::leading(run).map(|cause| format!("  cause: {cause}")));
+    notes.extend(cause::leading(run).iter().flat_map(cause::lines).map(|line| format!("  {line}")));
     if Headline::of(run) != Headline::Valid {
         notes.push(format!("  {}", summary::evidence(run)));
     }
@@ -213,7 +213,8 @@ pub fn anomalies(run: &Run) -> Vec<String> {
 fn others(run: &Run, group: &[&Anomaly], same_cause: &str, alike: &str) -> Option<String> {
     let others = group.get(1..).filter(|others| !others.is_empty())?;
     let keys = summary::keys(run, group).map(|keys| format!("; {keys}")).unwrap_or_default();
-    let why = cause::of(run, group[0]).filter(|why| !why.text.starts_with(cause::NOT_FOUND));
+    let why =
+        cause::of(run, group[0]).filter(|why| !why.account.summary.starts_with(cause::NOT_FOUND));
     let how = if why.is_some() { format!("with {same_cause}") } else { alike.into() };
     Some(format!("{} more {how}{keys}", others.len()))
 }

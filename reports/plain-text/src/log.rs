@@ -14,6 +14,7 @@ pub fn line(entry: &LogEntry) -> String {
         LogEntry::LostChange(lost) => {
             format!("the power failure loses {}", disk::lost_change(lost))
         }
+        LogEntry::ShortWrite(write) => format!("the full disk {}", disk::short_write(write)),
         LogEntry::HttpFault(fault) => http_fault(fault),
     };
     format!("wrack: {note}")

@@ -2,10 +2,13 @@
 
 use wrack_history::stack::{FaultBacktrace, Frame, MissingFrames, Stack};
 
-use crate::text::{clip, short_duration};
+use crate::text::{clip, first_few, short_duration};
 
 /// A sentence names this many callers.
 const CALLERS_SHOWN: usize = 2;
+/// An excerpt has this many frames of the program, and of the libraries that it has called.
+const EXCERPT_FRAMES: usize = 4;
+const EXCERPT_LIBRARY_FRAMES: usize = 12;
 const NAME_CHARS_MAX: usize = 80;
 
 /// What follows "n1 lost power at 2.104 s": `in wal.(*WAL).sync (wal.go:803), called from
@@ -107,6 +110,19 @@ pub fn lines(stack: &Stack) -> Vec<String> {
     };
     let lack = stack.missing.as_ref().map(|why| format!("({})", missing_with_remedy(why)));
     stack.frames.iter().map(line).chain(lack).map(|line| printable(&line)).collect()
+}
+
+/// The innermost frames of the program's own code, after those with a source that they have called; with short names.
+pub fn excerpt(stack: &Stack) -> Vec<String> {
+    let line = |frame: &Frame| {
+        let source = source(frame, file_name(&frame.file)).map(|source| format!(" ({source})"));
+        function(frame) + &source.unwrap_or_default()
+    };
+    let called = stack.frames.iter().take_while(|frame| !frame.is_own);
+    let called = called.filter(|frame| !frame.file.is_empty()).map(line);
+    let own = stack.frames.iter().filter(|frame| frame.is_own).take(EXCERPT_FRAMES).map(line);
+    let lack = stack.missing.as_ref().map(|why| format!("({})", missing(why)));
+    first_few(called, EXCERPT_LIBRARY_FRAMES).into_iter().chain(own).chain(lack).collect()
 }
 
 /// Why a stack lacks frames or their names.

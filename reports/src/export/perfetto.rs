@@ -102,7 +102,14 @@ fn slice(run: &Run, event: &Event) -> Slice {
         .with("text", if words == name { "" } else { words })
         .with("details", event.lines.join("\n"))
         .with("operations", operations.join(", "))
-        .with("cause", first.and_then(|_| crate::cause::cause(run)).unwrap_or_default())
+        .with(
+            "cause",
+            first
+                .and_then(|_| crate::cause::cause(run))
+                .as_ref()
+                .map(crate::cause::paragraph)
+                .unwrap_or_default(),
+        )
 }
 
 fn syncs(run: &Run) -> impl Iterator<Item = Event> {

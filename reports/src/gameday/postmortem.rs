@@ -97,7 +97,7 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
         ("Scenario", html::name(run)),
         ("Result", headline::statement(run)),
         ("All seeds", overview::found(step)),
-        ("Cause", cause::leading(run).unwrap_or_else(unknown)),
+        ("Cause", cause::leading(run).as_ref().map_or_else(unknown, cause::in_lines)),
         ("First fault", first_fault.map_or("none was injected".into(), text::moment)),
         ("First anomaly", diverged(run, after)),
         ("Last fault healed", healed.map_or("–".into(), after)),

@@ -37,7 +37,7 @@ impl<'a> Reveal<'a> {
             ("Scenario", html::name(run)),
             ("Result", format!("{} The step is {}.", headline::statement(run), done.standing)),
         ];
-        about.extend(cause::leading(run).map(|cause| ("Cause", cause)));
+        about.extend(cause::leading(run).map(|cause| ("Cause", cause::in_lines(&cause))));
         Self {
             number: runs.index + 1,
             title: &done.title,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use askama::Template;
+use wrack_history::picture::CauseAccount;
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Operation, Run};
 
@@ -36,7 +37,7 @@ struct Drawn<'a> {
 /// What the first screen and the timeline show of the first anomaly, and this panel of the others.
 struct Account<'a> {
     explanation: String,
-    cause: Option<&'a str>,
+    cause: Option<&'a CauseAccount>,
     bars: Option<bars::Figure>,
     steps: Option<Steps>,
 }
@@ -99,7 +100,7 @@ fn draw<'a>(context: &RunContext<'a>, number: usize, group: &[&'a Anomaly]) -> D
         about: about(context, group),
         account: (number > 1).then(|| Account {
             explanation: text::full_sentence(&anomaly.explanation),
-            cause: cause::of(run, anomaly).map(|cause| cause.text.as_str()),
+            cause: cause::of(run, anomaly).map(|cause| &cause.account),
             bars: bars::figure(context, anomaly, number),
             steps: Steps::of(run, anomaly),
         }),

@@ -2,6 +2,7 @@
 
 use askama::Template;
 use wrack_history::check::Check;
+use wrack_history::picture::CauseAccount;
 use wrack_history::{Run, Verdict};
 use wrack_plain_text::objective;
 
@@ -31,7 +32,7 @@ struct Banner<'a> {
     findings: Vec<String>,
     remarks: Vec<String>,
     /// A heading and its text.
-    cause: Option<(&'static str, String)>,
+    cause: Option<(&'static str, CauseAccount)>,
     bars: Option<bars::Figure>,
     /// The name and the chart of a missed objective.
     missed: Option<(&'a str, String)>,
@@ -55,7 +56,8 @@ pub(crate) fn of_check(context: &RunContext<'_>, check: &Check) -> Panel {
         subtitle: "recorded history".into(),
         expectation: None,
         remarks: Vec::new(),
-        cause: under.map(|under| ("Active faults", format!("The anomaly occurred {under}."))),
+        cause: under
+            .map(|under| ("Active faults", format!("The anomaly occurred {under}.").into())),
         evidence: summary::examined_of(run),
         ..Banner::of(context)
     };

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use wrack_plain_text::cause;
 use wrack_plain_text::human::document;
 use wrack_plain_text::members::EXIT_ADVICE;
 
@@ -46,7 +47,7 @@ fn details(finding: &SweepFinding, folder: &Path) -> Vec<String> {
     if let Some(example) = &finding.example {
         let seed = example.other_seed.as_ref().map(|seed| format!("in seed {seed}, "));
         lines.push(seed.unwrap_or_default() + &example.anomaly);
-        lines.extend(example.cause.iter().map(|cause| format!("cause: {cause}")));
+        lines.extend(example.cause.iter().flat_map(cause::lines));
         lines.push(format!("result: {}", folder.join(&example.result).display()));
     }
     lines

@@ -1,7 +1,8 @@
 //! What the record of a running system shows. Its messages do not name operations, so only their times tie them to one.
 
 use wrack_history::duration::MILLISECOND;
-use wrack_history::event::LostChange;
+use wrack_history::event::{LogEntry, LogLine, LostChange, ShortWrite};
+use wrack_history::fault::ResolvedFault;
 use wrack_history::typed_trace::EventContent;
 use wrack_history::{NodeIndex, Operation, TraceKind};
 
@@ -34,6 +35,20 @@ impl<'a> Timeline<'a> {
             caller,
             asked_ns: request.map_or(from_ns, |one| one.ns),
             sent_ns: answer.map_or(to_ns, |one| self.sent_ns(one)),
+        })
+    }
+
+    /// The writes that a fault cut short or refused, in order of time.
+    pub(super) fn short_writes(
+        &self,
+        fault: &ResolvedFault,
+    ) -> impl Iterator<Item = (&'a LogLine, &'a ShortWrite)> {
+        self.trace.logs.iter().filter_map(move |line| {
+            let LogEntry::ShortWrite(write) = &line.entry else { return None };
+            let is_aimed = fault.nodes.contains(self.run.nodes.get(usize::from(line.node))?);
+            let span = fault.injected_ns?..=fault.healed_ns.unwrap_or(u64::MAX);
+            (fault.kind == "disk-full" && is_aimed && span.contains(&line.ns))
+                .then_some((line, &**write))
         })
     }
 

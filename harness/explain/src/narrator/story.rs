@@ -41,7 +41,9 @@ pub fn whole(run: &Run, anomaly: &Anomaly) -> String {
         lines.push(format!("… and {}.", counted((steps.len() - STEPS_MAX) as u64, "more steps")));
     }
     lines.push(summary::finding(anomaly));
-    lines.extend(cause::of(run, anomaly).map(|cause| format!("Cause: {}", cause.text)));
+    lines.extend(
+        cause::of(run, anomaly).map(|one| format!("Cause: {}", cause::in_lines(&one.account))),
+    );
     lines.join("\n")
 }
 

@@ -27,6 +27,8 @@ pub enum LogEntry {
     Stall(Box<Stall>),
     /// A power failure took back a change.
     LostChange(Box<LostChange>),
+    /// A full disk took only a part of a write, or nothing.
+    ShortWrite(Box<ShortWrite>),
     /// A fault hit a request to the member.
     HttpFault(Box<HttpFault>),
     /// A line of Wrack in a result of an earlier release, which has only its words.
@@ -45,6 +47,19 @@ pub struct Stall {
     /// The call that it was about to make.
     pub next_call: SmolStr,
     /// The name of its call site, as [`Passed`](crate::stack::Passed) has it; `None` outside the program's own code.
+    pub call_site: Option<SmolStr>,
+}
+
+/// A write for which the disk had too little space.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShortWrite {
+    /// The name that its file had then.
+    pub file: SmolStr,
+    /// The number of bytes that the program wanted to write.
+    pub length: u64,
+    /// The number that the call returned; 0 if it failed.
+    pub written: u64,
+    /// The name of its call site, as for a [`Stall`].
     pub call_site: Option<SmolStr>,
 }
 

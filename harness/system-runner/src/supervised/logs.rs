@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{fs, io};
 
-use wrack_history::event::{Event, LogEntry, LogLine, Stall};
+use wrack_history::event::{Event, LogEntry, LogLine, ShortWrite, Stall};
 use wrack_history::rewrite::Rewrite;
 use wrack_history::{NodeIndex, SmolStr};
 use wrack_plain_text::{log, stack};
@@ -24,10 +24,11 @@ pub(super) struct Added<'a> {
     pub hosts: &'a [SmolStr],
 }
 
-/// The stalls and the lost changes, in order of time.
+/// The stalls, the short writes and the lost changes, in order of time.
 pub(super) fn of_supervisor(report: &Report, secrets: &Secrets) -> Vec<LogLine> {
     let mut lines =
         Vec::from_iter((0..report.stalls.len()).filter_map(|index| stall(report, index)));
+    lines.extend(report.short_writes.iter().map(|write| short_write(report, write)));
     for failure in &report.power_failures {
         lines.extend(most_relevant(failure, CHANGES_MAX).map(|lost| LogLine {
             ns: failure.ns.saturating_sub(report.span_ns.0),
@@ -38,6 +39,17 @@ pub(super) fn of_supervisor(report: &Report, secrets: &Secrets) -> Vec<LogLine> 
     lines.rewrite(&|text| secrets.mask(text));
     lines.sort_by_key(|line| line.ns);
     lines
+}
+
+fn short_write(report: &Report, write: &wrack_virtual_time::ShortWrite) -> LogLine {
+    let wrack_virtual_time::ShortWrite { ns, host, file, length, written, place } = write.clone();
+    let place = report.stacks.places.iter().find(|one| Some(one.id) == place);
+    let call_site = place.map(|place| stack::words(&place.stack).into());
+    LogLine {
+        ns: ns.saturating_sub(report.span_ns.0),
+        node: host.0,
+        entry: LogEntry::ShortWrite(Box::new(ShortWrite { file, length, written, call_site })),
+    }
 }
 
 /// `None` if the thread is on no host.

@@ -15,7 +15,7 @@ use super::layout::Layout;
 /// The words for a place tell it from at most this many others.
 const TWINS_MAX: usize = 32;
 
-/// Adds where faults hit members, the call sites that members passed, and a note on each reason why frames are missing.
+/// Adds where faults hit members, where their threads stood at the end, the call sites that members passed, and a note on each reason why frames are missing.
 pub(super) fn keep(record: &mut Record, report: &Report, layout: &Layout, secrets: &Secrets) {
     let shown = |text: &str| secrets.mask(&layout.recognisable(text));
     let mut reasons = BTreeSet::new();
@@ -28,6 +28,9 @@ pub(super) fn keep(record: &mut Record, report: &Report, layout: &Layout, secret
         let event = Event { ns, node: host.0, kind: EventKind::Stack(backtrace) };
         record.events.insert(later.unwrap_or(record.events.len()), event);
     }
+    let threads = &mut record.recording.trace.threads;
+    threads.clone_from(&report.stacks.threads);
+    threads.iter_mut().for_each(|group| group.stack.rewrite(&shown));
     record.note(reasons.iter().map(|why| EventKind::Note(format!("stacks: {why}").into())));
     let passed = |Place { id, act, count, stack }: &Place| {
         let is_alike = |other: &&Place| {

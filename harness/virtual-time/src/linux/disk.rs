@@ -167,6 +167,12 @@ impl Disk {
         Ok(())
     }
 
+    /// A path without the folder of the disk.
+    pub fn relative(&self, path: &std::path::Path) -> wrack_history::SmolStr {
+        let inner = self.mount.as_ref().and_then(|mount| path.strip_prefix(&mount.folder).ok());
+        inner.unwrap_or(path).to_string_lossy().into()
+    }
+
     pub fn set_model(&mut self, model: DiskModel) {
         self.mount.iter_mut().for_each(|mount| mount.model = model);
     }

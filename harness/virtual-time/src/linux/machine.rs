@@ -181,6 +181,7 @@ impl Machine {
         self.net.begin(self.now);
         self.scheduler.begin();
         self.traps.begin();
+        self.note_idle_stacks();
     }
 
     pub fn has_begun(&self) -> bool {
@@ -367,12 +368,16 @@ impl Machine {
         self.now += CALL_NS;
         self.threads.charge(tid, CALL_NS);
         self.end_spin(tid);
+        self.threads[tid].wait.since_ns = self.run_ns();
         let thread = &self.threads[tid];
         self.record.note_call(thread, self.now, self.net.digest(thread.host))
     }
 
     /// Returns whether the thread stalls before this call.
     fn try_stall(&mut self, tid: Tid, call: Call) -> bool {
+        if self.resume_config.stalls_until_ns.is_some_and(|ns| ns <= self.run_ns()) {
+            return false;
+        }
         let stall = self.scheduler.stall(&mut self.threads[tid], &mut self.hosts, call);
         let Some(stall) = stall else { return false };
         self.record.note_stall(stall);

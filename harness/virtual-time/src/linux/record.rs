@@ -9,12 +9,13 @@ use wrack_history::duration::SECOND;
 
 use super::calls::name_of;
 use super::thread::Thread;
-use crate::{Call, Input, LINKS, Loop, PowerFailure, Report, Stall};
+use crate::{Call, Input, LINKS, Loop, PowerFailure, Report, ShortWrite, Stall};
 
 /// A run is given up if programs make this many system calls in each of several virtual seconds,
 /// or Wrack itself at one instant.
 const BUSY_CALLS: usize = 500_000;
 const BUSY_SECONDS: u64 = 4;
+const SHORT_WRITES_MAX: usize = 1_000;
 
 #[derive(Default)]
 pub struct Record {
@@ -35,6 +36,12 @@ impl Record {
             names.push(name);
             names.len() - 1
         }) as u16
+    }
+
+    pub fn note_short_write(&mut self, write: ShortWrite) {
+        if self.report.short_writes.len() < SHORT_WRITES_MAX {
+            self.report.short_writes.push(write);
+        }
     }
 
     pub fn names(&self) -> &[String] {

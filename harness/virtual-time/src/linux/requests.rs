@@ -83,6 +83,7 @@ impl Machine {
             }
             Request::Started => {}
             Request::Begin => self.begin(),
+            Request::End => self.note_last_stacks(),
             Request::Divert(node, port) => self.net.divert(host_of(node), port),
             Request::Refuse(rule) => self.net.refuse(rule),
             Request::RemoveRule(rule) => self.net.remove_rule(rule, now),

@@ -14,6 +14,7 @@ mod python;
 mod reader;
 mod scripts;
 mod space;
+mod waits;
 mod walk;
 
 use std::collections::BTreeMap;
@@ -34,6 +35,7 @@ pub use places::Passing;
 use reader::Reader;
 use scripts::Scripts;
 pub use space::Space;
+use waits::Waits;
 use walk::Walk;
 
 /// Unwinds the stacks of members, and keeps those of places, faults and stalls.
@@ -48,6 +50,7 @@ pub struct Unwinder {
     fault_hits: Vec<FaultHit>,
     /// The stack of each stall of the scheduler.
     stalls: Vec<Trace>,
+    waits: Waits,
 }
 
 /// A stack without names.
@@ -107,7 +110,7 @@ impl Machine {
 
     /// The stacks of the run, with names.
     pub fn stacks(&self) -> Stacks {
-        let Unwinder { modules, scripts, places, fault_hits, stalls, .. } = &self.unwinder;
+        let Unwinder { modules, scripts, places, fault_hits, stalls, waits, .. } = &self.unwinder;
         let mut names = Names::new(modules, scripts, self.record.names());
         let place = |(id, Known { act, count, trace }): (&PlaceId, &Known)| Place {
             id: *id,
@@ -122,6 +125,7 @@ impl Machine {
             backtrace: fault_hit.backtrace(names.whole(&fault_hit.location.trace)),
         };
         let struck = fault_hits.iter().map(struck).collect();
-        Stacks { places, struck, stalls: stalls.iter().map(|trace| names.brief(trace)).collect() }
+        let stalls = stalls.iter().map(|trace| names.brief(trace)).collect();
+        Stacks { places, struck, stalls, threads: waits.named(&mut names) }
     }
 }

@@ -87,6 +87,8 @@ pub struct Usage {
 /// The state of a system call over all its tries.
 #[derive(Default)]
 pub struct Wait {
+    /// The time of the run at which a program began it.
+    pub since_ns: u64,
     /// Its timeout, once that was read.
     pub until: Option<Option<Time>>,
     /// Copies of the descriptors whose readiness wakes it.

@@ -164,9 +164,10 @@ fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failur
         for anomaly in summary::anomalies(run) {
             writeln!(to, "{}", summary::finding(anomaly))?;
         }
-        let told = anomaly.and_then(|anomaly| cause::of(run, anomaly)).map(|one| one.text.clone());
-        if let Some(cause) = told.or_else(|| cause::cause(run)) {
-            writeln!(to, "cause: {cause}")?;
+        let told =
+            anomaly.and_then(|anomaly| cause::of(run, anomaly)).map(|one| one.account.clone());
+        for line in told.or_else(|| cause::cause(run)).iter().flat_map(cause::lines) {
+            writeln!(to, "{line}")?;
         }
         writeln!(to)?;
         lines.iter().try_for_each(|line| writeln!(to, "{line}"))

@@ -126,7 +126,7 @@ fn example(run: &Run, result: String, finding: &Finding) -> Option<SweepExample>
     Some(SweepExample {
         other_seed: Some(run.whole_seed()).filter(|seed| *seed != finding.smallest),
         anomaly: summary::finding(anomaly),
-        cause: cause::of(run, anomaly).map(|cause| cause.text.clone()),
+        cause: cause::of(run, anomaly).map(|cause| cause.account.clone()),
         result,
     })
 }

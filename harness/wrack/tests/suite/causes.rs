@@ -62,15 +62,16 @@ fn each_broken_variant_has_a_cause_on_the_page() {
         );
         for why in &run.picture.why {
             assert!(
-                !why.text.starts_with(cause::NOT_FOUND),
+                !why.account.summary.starts_with(cause::NOT_FOUND),
                 "{design} {}: {}",
                 variant.name,
-                why.text
+                cause::in_lines(&why.account)
             );
         }
         let first = summary::first_anomaly(&run).unwrap();
-        let told = &cause::of(&run, first).expect("it has a cause").text;
-        format!("| `{}`: {} | {} |\n", variant.name, cell(variant.doc), cell(told))
+        let told = cause::in_lines(&cause::of(&run, first).expect("it has a cause").account);
+        let told = Vec::from_iter(told.lines().map(|line| cell(line.trim()))).join("<br>");
+        format!("| `{}`: {} | {told} |\n", variant.name, cell(variant.doc))
     });
     let (mut page, mut last) = (HEAD.to_owned(), "");
     for ((design, _), row) in broken.iter().zip(rows) {
@@ -131,14 +132,22 @@ fn with_only(case: Case<'_>, run: &Run, stays: impl Fn(&ResolvedFault) -> bool) 
 fn check_faults(case: Case<'_>, run: &Run) -> usize {
     let first = summary::first_anomaly(run).unwrap();
     let why = cause::of(run, first).expect("it has a cause");
-    let said = format!("{}\n{}", run.replay, why.text);
+    let text = cause::paragraph(&why.account);
+    let said = format!("{}\n{text}", run.replay);
     let has_it = |other: &Run| other.anomalies().any(|one| one == first);
     let named = Vec::from_iter(why.faults.iter().map(|number| &run.faults[*number as usize - 1]));
     for fault in &named {
-        assert!(why.text.contains(&wrack_plain_text::fault::in_time(fault)), "{said}");
+        assert!(
+            text.contains(&wrack_plain_text::fault::in_time(fault)) || text.contains("also hit"),
+            "{said}"
+        );
+        if text.contains("only with") && !text.contains("also hit") {
+            let without = with_only(case, run, |other| other != *fault);
+            assert!(without.anomalies().all(|one| one.code != first.code), "{said}");
+        }
         let earlier = with_only(case, run, |other| other.injected_ns < fault.injected_ns);
         assert!(!has_it(&earlier), "the harm was done before {fault:?}: {said}");
-        if !why.text.contains("No single fault") {
+        if !text.contains("No single fault") {
             assert!(
                 !has_it(&with_only(case, run, |other| other != *fault)),
                 "it does not need {fault:?}: {said}"
@@ -147,13 +156,13 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
     }
     if ["It also occurs without faults", "without faults, at another"]
         .iter()
-        .any(|it| why.text.contains(it))
+        .any(|it| text.contains(it))
     {
         let calm = with_only(case, run, |_| false);
-        assert!(named.is_empty() && calm.anomalies().any(|one| one.code == first.code), "{said}");
+        assert!(calm.anomalies().any(|one| one.code == first.code), "{said}");
     }
     // Each stop of the story lies within a fault of the last sentence.
-    for (before, after) in why.text.match_indices(" s").map(|(at, _)| why.text.split_at(at)) {
+    for (before, after) in text.match_indices(" s").map(|(at, _)| text.split_at(at)) {
         let Some((words, time)) = before.rsplit_once(" at ") else { continue };
         let is_stop =
             ["crashed", "paused", "cut off", "`"].iter().any(|verb| words.ends_with(verb));
@@ -201,8 +210,15 @@ fn printed(scenario: &str, flags: &[&str]) -> String {
     std::fs::write(&path, format!("{head}{scenario}")).unwrap();
     let ran =
         run(&[&["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()], flags].concat());
-    let cause = ran.out.lines().find_map(|line| line.strip_prefix("  cause: "));
-    cause.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err)).into()
+    cause_in(&ran.out)
+}
+
+/// The lines of the first cause in an output, without their indentation.
+#[track_caller]
+pub(crate) fn cause_in(out: &str) -> String {
+    let (_, rest) = out.split_once("\n  cause: ").unwrap_or_else(|| panic!("no cause: {out}"));
+    let details = rest.lines().skip(1).take_while(|line| line.starts_with("    "));
+    Vec::from_iter(rest.lines().take(1).chain(details).map(str::trim)).join("\n")
 }
 
 #[test]
@@ -220,7 +236,10 @@ fn of_a_repeated_crash_the_cause_names_the_one_that_lost_the_write() {
     "#;
     let cause = printed(scenario, &["--variant", "async_audit"]);
     assert!(
-        cause.ends_with("It occurs only with the crash of trail (1.000 s to 1.300 s)."),
+        cause.ends_with(
+            "It occurs with the crash of trail (1.000 s to 1.300 s).\n\
+             Without that, the remaining faults violate the guarantee elsewhere."
+        ),
         "{cause}"
     );
     assert!(cause.contains("sends `Log"), "{cause}");
@@ -235,7 +254,8 @@ fn a_wrong_merge_is_told_with_its_message() {
     let scenario = all.iter().find(|one| one.name == "crdt/removed-item-returns").unwrap();
     let run = shown(&catalogue, scenario, "naive_set_remove");
     let first = summary::first_anomaly(&run).unwrap();
-    let (told, key) = (&cause::of(&run, first).unwrap().text, first.key.as_ref().unwrap());
+    let (told, key) =
+        (cause::paragraph(&cause::of(&run, first).unwrap().account), first.key.as_ref().unwrap());
     let (_, merge) = told.rsplit_once(": at ").unwrap();
     assert!(
         merge.contains("sync for `Shipment")
@@ -259,7 +279,7 @@ fn without_a_reference_that_holds_the_cause_is_the_step_that_a_checker_saw_or_is
         let case = Case { scenario, design: &design, variant };
         let mut run = case.run(0);
         run.picture = picture::draw(case, &run);
-        cause::cause(&run).unwrap()
+        cause::paragraph(&cause::cause(&run).unwrap())
     };
     let seen = told("projection/old-event-comes-again", "unordered_apply");
     assert!(seen.contains("first goes wrong") && seen.contains("receives `Event"), "{seen}");

@@ -1,4 +1,4 @@
-//! The last sentence of a cause, which names the faults.
+//! The last sentences of a cause, which name the faults.
 
 use wrack_history::duration::SECOND;
 use wrack_history::fault::failpoints::NEW_PLACE;
@@ -6,9 +6,11 @@ use wrack_plain_text::{cause, fault, text};
 
 use super::context::AnomalyContext;
 use super::needed::Blame;
+use super::rerun::Seen;
+use super::targets;
 use super::trials::{Doubt, Shown};
 
-const BREAKS_ANYWAY: &str = "The guarantee is also violated without faults, but this anomaly";
+const BREAKS_ANYWAY: &str = "The guarantee is also violated without faults, at another time";
 
 /// The faults that change only what happens to messages.
 const OF_MESSAGES: [&str; 10] = [
@@ -57,12 +59,12 @@ fn nearest(context: &AnomalyContext<'_>, all: &[usize], told: &[usize]) -> Vec<u
     named
 }
 
-/// The sentence, and the places of the faults that it names. The story has told the faults in `told`.
-pub(super) fn sentence(
+/// The sentences, and the places of the faults that they name. The story has told the faults in `told`.
+pub(super) fn remarks(
     context: &AnomalyContext<'_>,
     blame: &Blame,
     told: &[usize],
-) -> (String, Vec<usize>) {
+) -> (Vec<String>, Vec<usize>) {
     let (run, all) = (context.timeline.run, blame.faults());
     let named = nearest(context, all, told);
     let list = list(context, &named);
@@ -74,9 +76,7 @@ pub(super) fn sentence(
         Blame::Tried(shown) => return (tried(context, shown), shown.needed.clone()),
         Blame::Suspected(_) => format!("It was not tested whether it needs {list}"),
         Blame::None { is_same: true } => "It also occurs without faults".into(),
-        Blame::None { is_same: false } => {
-            "The guarantee is also violated without faults, at another time".into()
-        }
+        Blame::None { is_same: false } => BREAKS_ANYWAY.into(),
         Blame::Each { is_complete, breaks_anyway, .. } => {
             let others = match (all.len() - named.len(), is_complete) {
                 (0, true) => String::new(),
@@ -86,11 +86,9 @@ pub(super) fn sentence(
                     text::counted(count as u64, "other faults")
                 ),
             };
-            let subject = match breaks_anyway {
-                true => BREAKS_ANYWAY,
-                false => "It",
-            };
-            format!("{subject} occurs only with {list}{others}")
+            let mut all = necessity(context, &(list + &others), *breaks_anyway);
+            all.extend(members(context, &named));
+            return (all, named);
         }
         Blame::Several { enough: Some(_) } => {
             format!("No single fault is needed: {list} is enough, but so are others")
@@ -101,7 +99,7 @@ pub(super) fn sentence(
         }
         Blame::NotRepeated { active } => {
             return (
-                cause::untested(run, active),
+                vec![cause::untested(run, active)],
                 active[..active.len().min(cause::NAMED_MAX)].to_vec(),
             );
         }
@@ -109,12 +107,13 @@ pub(super) fn sentence(
             "The limit of reruns was reached before the faults that it needs were found".into()
         }
     };
-    (words, named)
+    (vec![words], named)
 }
 
 fn list(context: &AnomalyContext<'_>, faults: &[usize]) -> String {
     let words = |at: &usize| {
-        let usual = || fault::in_time(&context.timeline.run.faults[*at]);
+        let spared = &context.confirmed.spared;
+        let usual = || fault::in_time(&targets::narrowed(context.timeline, *at, spared));
         triggered(context, *at).unwrap_or_else(usual)
     };
     text::list(&Vec::from_iter(faults.iter().map(words)))
@@ -129,38 +128,74 @@ fn triggered(context: &AnomalyContext<'_>, at: usize) -> Option<String> {
     Some(format!("the {hit} of {names} at {} (failpoint {point})", text::moment(stop.ns)))
 }
 
-/// The last sentences for a costly run.
-fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> String {
-    let Shown { needed, doubt, breaks_anyway, others, near, are_others_tested } = shown;
-    let mut faults = list(context, needed);
-    if needed.iter().any(|at| context.timeline.run.faults[*at].effect == 0) {
-        faults += ", which acted while no operation was open";
-    }
-    let words = match (doubt, breaks_anyway) {
-        (None, false) => format!("It occurs only with {faults}"),
-        (None, true) => {
-            format!("{BREAKS_ANYWAY} occurs only with {faults}")
+/// It says "only with" if the guarantee holds in the whole run without each one of the faults.
+fn necessity(context: &AnomalyContext<'_>, faults: &str, breaks_anyway: bool) -> Vec<String> {
+    let that = if context.needed().count() == 1 { "that" } else { "one of these" };
+    let rest = match context.confirmed.without {
+        _ if breaks_anyway => BREAKS_ANYWAY.into(),
+        Some(Seen::Nothing) => return vec![format!("It occurs only with {faults}")],
+        Some(Seen::Unknown) => format!("Without {that}, it is unknown whether the guarantee holds"),
+        Some(Seen::Elsewhere | Seen::Like) => {
+            format!("Without {that}, the remaining faults violate the guarantee elsewhere")
         }
-        (Some(Doubt::Timing), _) => format!(
-            "It disappears without {faults}. That fault may only affect timing: it also \
-             disappears with other random draws after the fault"
-        ),
-        (Some(Doubt::Untested), _) => format!(
-            "It disappears without {faults}. It was not tested whether that fault only affects \
-             timing"
-        ),
+        Some(Seen::Same) => format!("Without {that}, the remaining faults lead to it, too"),
+        None => format!("It was not tested whether the guarantee holds without {that}"),
     };
+    vec![format!("It occurs with {faults}"), rest]
+}
+
+/// What is known about the members of these faults.
+fn members(context: &AnomalyContext<'_>, faults: &[usize]) -> Vec<String> {
+    let mut remarks = Vec::new();
+    for at in faults {
+        let kind = &context.timeline.run.faults[*at].kind;
+        let spared = context.confirmed.spared.iter().filter(|(fault, _)| fault == at);
+        let names = context.names(spared.map(|(_, node)| *node));
+        if !names.is_empty() {
+            remarks.push(format!("The {kind} fault also hit {names}, which is not needed"));
+        }
+        if context.confirmed.untested.contains(at) {
+            remarks.push(format!(
+                "It was not tested whether the {kind} fault needs all these members"
+            ));
+        }
+    }
+    remarks
+}
+
+/// The last sentences for a costly run.
+fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> Vec<String> {
+    let faults = list(context, &shown.needed);
+    let mut remarks = match (shown.doubt, context.confirmed.without) {
+        (Some(_), Some(Seen::Nothing)) => vec![format!("It disappears without {faults}")],
+        _ => necessity(context, &faults, shown.breaks_anyway),
+    };
+    let doubt = |doubt| match doubt {
+        Doubt::Timing => {
+            "That fault may only affect timing: the anomaly disappears with other random draws after it"
+        }
+        Doubt::Untested => "It was not tested whether that fault only affects timing",
+    };
+    remarks.extend(shown.doubt.map(doubt).map(String::from));
+    remarks.extend(members(context, &shown.needed));
+    remarks.extend(earlier(context, shown));
+    remarks
+}
+
+/// The earlier faults that were shown neither to be needed nor not to be.
+fn earlier(context: &AnomalyContext<'_>, shown: &Shown) -> Option<String> {
+    let Shown { others, near, are_others_tested, .. } = shown;
     let (earlier, they) = match (others, &near[..]) {
-        (0, _) => return words,
+        (0, _) => return None,
         (1, [_]) => (list(context, near), "that"),
         (1, _) => ("one earlier fault".to_owned(), "that"),
         (_, []) => (format!("the {others} earlier faults"), "they"),
         _ => (format!("the {others} earlier faults, such as {}", list(context, near)), "they"),
     };
-    match are_others_tested {
+    Some(match are_others_tested {
         true => format!(
-            "{words}. It also disappears without {earlier}, but {they} may only affect timing"
+            "This anomaly did not recur without {earlier}, but {they} may only affect timing"
         ),
-        false => format!("{words}. It was not tested without {earlier}"),
-    }
+        false => format!("It was not tested without {earlier}"),
+    })
 }

@@ -10,7 +10,9 @@ use wrack_history::{Anomaly, Fact, NodeIndex, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::operation::{self, request, result};
 use wrack_plain_text::text::{self, moment};
 
+use super::confirm::Confirmed;
 use super::needed::Blame;
+use super::stalled::Race;
 use super::steps::Step;
 use super::stop::Stop;
 use super::suspects::Reach;
@@ -46,7 +48,10 @@ pub(super) struct AnomalyContext<'a> {
     needed: &'a [usize],
     /// Whether it is known which they are.
     pub is_tested: bool,
-    /// The stops by these faults, in order of time.
+    pub confirmed: &'a Confirmed,
+    /// The stall of a thread that it needs.
+    pub race: Option<Race<'a>>,
+    /// The stops of the needed members by these faults, in order of time.
     stops: Vec<Stop<'a>>,
     /// Its operations, in order of invocation.
     pub named: Vec<&'a Operation>,
@@ -55,16 +60,27 @@ pub(super) struct AnomalyContext<'a> {
     pub read: Option<&'a Operation>,
 }
 
-/// A sentence of a cause, without its full stop.
+/// A step of a cause, without its full stop.
+#[derive(Clone, Default)]
 pub(super) struct Sentence {
     pub words: String,
+    /// When it happened. Without a time, it stays behind the sentence before it.
+    pub ns: Option<u64>,
     /// The time of the stop, or of the beginning of the fault, that it tells.
     pub fault_ns: Option<u64>,
+    /// The lines of a stack.
+    pub frames: Vec<String>,
+}
+
+impl Sentence {
+    pub fn at(ns: u64, words: String) -> Self {
+        Self { ns: Some(ns), ..words.into() }
+    }
 }
 
 impl From<String> for Sentence {
     fn from(words: String) -> Self {
-        Self { words, fault_ns: None }
+        Self { words, ..Self::default() }
     }
 }
 
@@ -73,7 +89,7 @@ impl<'a> AnomalyContext<'a> {
         timeline: &'a Timeline<'a>,
         steps: &'a [Step<'a>],
         anomaly: &'a Anomaly,
-        blame: &'a Blame,
+        (blame, confirmed): (&'a Blame, &'a Confirmed),
     ) -> Self {
         let needed = blame.needed();
         let is_tested = !matches!(blame, Blame::Untested | Blame::NotRepeated { .. });
@@ -82,9 +98,23 @@ impl<'a> AnomalyContext<'a> {
         let (reads, changes): (Vec<&Operation>, Vec<_>) =
             named.iter().copied().partition(|one| timeline.run.functions.only_reads(one));
         let read = reads.into_iter().filter(|one| one.is_ok()).max_by_key(|one| one.complete.ns);
-        let stops = Stop::all(timeline, needed);
+        let mut stops = Stop::all(timeline, needed);
+        stops.retain(|stop| !confirmed.spared.contains(&(stop.fault, stop.node)));
         let at_ns = time_of(timeline.run, anomaly);
-        Self { timeline, steps, anomaly, at_ns, needed, is_tested, stops, named, changes, read }
+        Self {
+            timeline,
+            steps,
+            anomaly,
+            at_ns,
+            needed,
+            is_tested,
+            confirmed,
+            race: None,
+            stops,
+            named,
+            changes,
+            read,
+        }
     }
 
     /// The faults that the anomaly needs, with their places.
@@ -186,6 +216,11 @@ impl<'a> AnomalyContext<'a> {
         changes.filter(move |one| one.is_ok() && one.result != false.into() && !is_shown(one))
     }
 
+    /// Whether clients waited in vain.
+    pub fn is_outage(&self) -> bool {
+        wrack_checkers::profile(&self.anomaly.code).is_liveness
+    }
+
     /// Whether the operation asks for no change.
     pub fn only_reads(&self, operation: &Operation) -> bool {
         self.timeline.run.functions.only_reads(operation)
@@ -203,17 +238,17 @@ impl<'a> AnomalyContext<'a> {
     /// `n1 became leader at 1.000 s`
     pub fn became(&self, role: Role<'_>) -> Sentence {
         let (name, at) = (self.name(role.node), moment(role.since_ns));
-        format!("{name} became {} at {at}", text::label(role.name)).into()
+        Sentence::at(role.since_ns, format!("{name} became {} at {at}", text::label(role.name)))
     }
 
     /// The last crash of a node within a time.
     pub fn last_crash(&self, node: NodeIndex, time: RangeInclusive<u64>) -> Option<Sentence> {
         let crash = self.crashes(node, time).next_back()?;
-        Some(crash.within(format!("{} had {crash}", self.name(node))))
+        Some(self.stopped(crash))
     }
 
     /// Who answered an operation, when, and on what basis.
-    pub fn answered(&self, operation: &Operation) -> Option<(Answer, String)> {
+    pub fn answered(&self, operation: &Operation) -> Option<(Answer, Sentence)> {
         let answer = self.timeline.origin(operation)?;
         let cached = self
             .timeline
@@ -248,7 +283,7 @@ impl<'a> AnomalyContext<'a> {
             }
             (false, _) => format!("{name} answered {what} at {at}{how}: {}", result(operation)),
         };
-        Some((answer, words))
+        Some((answer, Sentence::at(answer.sent_ns, words)))
     }
 
     /// Until when a stop of a node that has had an operation since this time can be what went wrong with it.

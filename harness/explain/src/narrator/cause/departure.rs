@@ -11,9 +11,10 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::UpdateName;
 use wrack_history::{Fact, Run, TraceKind};
 
-use super::context::AnomalyContext;
+use super::context::{AnomalyContext, Sentence};
 use super::difference::Difference;
 use super::relevance::{Relevance, closest, relevance};
+use super::rules::Explanation;
 use super::steps::{self, Act, Step};
 use super::wording::Wording;
 
@@ -74,21 +75,22 @@ impl<'s> Comparison<'s> {
     }
 
     /// The faulty step on the way to an anomaly. Where none is found, the first difference.
-    pub fn tell(&self, context: &AnomalyContext<'_>) -> Vec<String> {
+    pub fn tell(&self, context: &AnomalyContext<'_>) -> Explanation {
         // What is left undone is dated by the operation, and goes wrong later.
         let until_ns = if self.first_ns() > context.at_ns { u64::MAX } else { context.until_ns() };
         let steps = &self.own[..self.own.partition_point(|step| step.ns() <= until_ns)];
         let wording =
             Wording { context, own: self.own, reference: self.reference, name: &self.name };
         let relevant = self.relevant_differences(context, steps, until_ns);
-        let habit = self.habit(context, steps).map(|habit| wording.habit(habit));
+        let habit = self.habit(context, steps).map(|it| (it.0.ns(), wording.habit(it)));
         // Nodes that start differently do so after every crash, whatever that has to do with the anomaly.
         let is_start =
             self.first_ns() == 0 && self.first.step().trigger.event.kind == TraceKind::Boot;
         if (!is_start || habit.is_none())
             && let Some(step) = self.faulty_step(&wording, steps, &relevant)
         {
-            return vec![format!("The faulty step: {step}")];
+            let summary = Some(format!("The faulty step: {step}"));
+            return Explanation { summary, ..Explanation::default() };
         }
 
         let is_clear = wording.is_clear(&self.first);
@@ -97,14 +99,17 @@ impl<'s> Comparison<'s> {
         let later = self
             .later_difference(&wording, &relevant, until_ns)
             .or(habit)
-            .or_else(|| witness.map(|step| wording.step(step)));
-        let mut sentences = Vec::new();
-        if is_clear || later.is_none() && wording.differing_label(&self.first).is_some() {
-            let difference = wording.difference(&self.first);
-            sentences.push(format!("The first difference from the {}: {difference}", self.name));
-        }
-        sentences.extend(later.map(|step| format!("Leading up to the anomaly: {step}")));
-        sentences
+            .or_else(|| witness.map(|step| (step.ns(), wording.step(step))));
+        let mut later =
+            later.map(|(ns, step)| Sentence::at(ns, format!("Leading up to the anomaly: {step}")));
+        let summary =
+            if is_clear || later.is_none() && wording.differing_label(&self.first).is_some() {
+                let difference = wording.difference(&self.first);
+                Some(format!("The first difference from the {}: {difference}", self.name))
+            } else {
+                later.take().map(|step| step.words)
+            };
+        Explanation { summary, sentences: Vec::from_iter(later), ..Explanation::default() }
     }
 
     /// The differences up to a time that have to do with the anomaly, in order of time.
@@ -156,13 +161,13 @@ impl<'s> Comparison<'s> {
         }
     }
 
-    /// A relevant difference that shows how the first one leads to the anomaly, in words.
+    /// A relevant difference that shows how the first one leads to the anomaly: its time and its words.
     fn later_difference(
         &self,
         wording: &Wording<'_>,
         relevant: &[(Relevance, Difference<'s>)],
         until_ns: u64,
-    ) -> Option<String> {
+    ) -> Option<(u64, String)> {
         let mut differences = relevant.iter().map(|(_, one)| one);
         let mut found = differences.clone().find(|one| is_noted(one) || self.merges(one));
         if found.is_none() && !wording.is_clear(&self.first) {
@@ -174,7 +179,8 @@ impl<'s> Comparison<'s> {
                     && !one.is_shifted()
             });
         }
-        Some(wording.difference(&self.first_merge(*found?)))
+        let found = self.first_merge(*found?);
+        Some((found.step().ns(), wording.difference(&found)))
     }
 
     /// The steps in which a node gets an operation of the anomaly as in the first difference, each beside the step in

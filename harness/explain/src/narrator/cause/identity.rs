@@ -2,7 +2,7 @@
 
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{Anomaly, Run};
+use wrack_history::{Anomaly, Run, SmolStr};
 
 use crate::narrator::named;
 
@@ -52,6 +52,10 @@ impl<'a> Identity<'a> {
             .min()
             .filter(|ns| *ns < run.phases.quiet_end_ns);
         Self { anomaly, marks, begin_ns, origin_ns: origin_ns(anomaly, run) }
+    }
+
+    pub fn code(&self) -> &SmolStr {
+        &self.anomaly.code
     }
 
     pub fn is_among(&self, shown: &[Trail]) -> bool {

@@ -11,7 +11,10 @@ use wrack_runner::Case;
 use wrack_scenario::Scenario;
 
 use super::identity::{Identity, Trail};
+use super::rerun::{Judged, Reruns, Seen, Trial};
+use super::targets;
 use super::trials::Shown;
+use crate::narrator::{Timeline, time_of};
 use crate::resolve;
 
 /// Bounds of the number of repetitions. Between them, all repetitions together send about `MESSAGES_MAX` messages.
@@ -78,26 +81,34 @@ pub(crate) fn occurrences(
 pub(super) struct Needed<'a> {
     case: Case<'a>,
     run: &'a Run,
+    timeline: &'a Timeline<'a>,
     /// Each occurrence that was injected, in order of time, with its place in the run.
     injected: Vec<(usize, ScheduledFault)>,
-    /// The anomalies of each repetition, by the places in `injected` of its faults.
-    shown: BTreeMap<Vec<usize>, Vec<Trail>>,
+    shown: BTreeMap<Trial, Judged>,
     repeats_max: usize,
 }
 
+impl Reruns for Needed<'_> {
+    fn blame(&mut self, anomaly: &Anomaly) -> Blame {
+        let this = Identity::from_anomaly(anomaly, self.run);
+        self.tested(&this, time_of(self.run, anomaly)).unwrap_or(Blame::Untested)
+    }
+
+    fn seen(&mut self, trial: &Trial, this: &Identity<'_>) -> Option<Seen> {
+        Some(self.judged(trial)?.seen(this))
+    }
+}
+
 impl<'a> Needed<'a> {
-    pub fn new(case: Case<'a>, run: &'a Run) -> Self {
+    pub fn new(case: Case<'a>, timeline: &'a Timeline<'a>) -> Self {
+        let run = timeline.run;
         let injected = |(at, one): (Option<usize>, _)| Some((at?, one));
         let mut injected = Vec::from_iter(occurrences(case, run).filter_map(injected));
         injected.sort_by_key(|(at, _)| run.faults[*at].injected_ns);
-        let shown = BTreeMap::from([((0..injected.len()).collect(), Trail::all(run))]);
+        let shown = BTreeMap::from([(Trial::whole(run), Judged::from_run(run))]);
         let repeats_max =
             (MESSAGES_MAX / run.messages.max(1)).clamp(REPEATS_MIN, REPEATS_MAX) as usize;
-        Self { case, run, injected, shown, repeats_max }
-    }
-
-    pub fn blame(&mut self, anomaly: &Anomaly, at_ns: u64) -> Blame {
-        self.tested(&Identity::from_anomaly(anomaly, self.run), at_ns).unwrap_or(Blame::Untested)
+        Self { case, run, timeline, injected, shown, repeats_max }
     }
 
     fn tested(&mut self, this: &Identity<'_>, at_ns: u64) -> Option<Blame> {
@@ -170,14 +181,19 @@ impl<'a> Needed<'a> {
 
     /// The anomalies of the run with only the faults that stay.
     fn with(&mut self, stays: impl Fn(usize) -> bool) -> Option<&[Trail]> {
-        let kept = Vec::from_iter((0..self.injected.len()).filter(|place| stays(*place)));
-        if !self.shown.contains_key(&kept) {
-            (self.shown.len() <= self.repeats_max).then_some(())?;
-            let faults = kept.iter().map(|place| self.injected[*place].1.clone()).collect();
-            let scenario = Scenario { faults, ..self.case.scenario.clone() };
+        let kept = (0..self.injected.len()).filter(|place| stays(*place));
+        let trial = Trial::with(kept.map(|place| self.injected[place].0));
+        Some(&self.judged(&trial)?.anomalies)
+    }
+
+    fn judged(&mut self, trial: &Trial) -> Option<&Judged> {
+        if !self.shown.contains_key(trial) && self.shown.len() <= self.repeats_max {
+            let kept = self.injected.iter().filter(|(at, _)| trial.faults.contains(at)).cloned();
+            let faults = kept.map(|one| targets::sparing(self.timeline, one, &trial.spared));
+            let scenario = Scenario { faults: faults.collect(), ..self.case.scenario.clone() };
             let run = Case { scenario: &scenario, ..self.case }.run(self.run.seed);
-            self.shown.insert(kept.clone(), Trail::all(&run));
+            self.shown.insert(trial.clone(), Judged::from_run(&run));
         }
-        Some(&self.shown[&kept])
+        self.shown.get(trial)
     }
 }

@@ -4,28 +4,55 @@
 
 mod answers;
 mod changes;
+mod disks;
+mod hang;
 mod members;
 mod nodes;
 mod outage;
 mod race;
 mod repeated;
 mod served;
+mod stall;
 mod trails;
 
 use super::context::{AnomalyContext, Sentence};
 
 #[derive(Default)]
 pub(super) struct Explanation {
+    /// The decisive statement, if there is one.
+    pub summary: Option<String>,
     pub sentences: Vec<Sentence>,
+    /// What is no step: what was tested, or is not known.
+    pub remarks: Vec<String>,
     /// Whether they say what went wrong, and not only what happened before.
     pub explains: bool,
 }
 
+impl Explanation {
+    /// Steps that explain nothing by themselves.
+    fn from_steps(sentences: impl IntoIterator<Item = Sentence>) -> Self {
+        Self { sentences: sentences.into_iter().collect(), ..Self::default() }
+    }
+
+    /// Both together. The summary of this one has priority.
+    fn and(mut self, other: Self) -> Self {
+        self.sentences.extend(other.sentences);
+        self.remarks.extend(other.remarks);
+        let explains = self.explains || other.explains;
+        Self { summary: self.summary.or(other.summary), explains, ..self }
+    }
+}
+
 fn explanation(sentences: impl IntoIterator<Item = Option<Sentence>>) -> Option<Explanation> {
-    Some(Explanation { sentences: sentences.into_iter().flatten().collect(), explains: true })
+    Some(Explanation { explains: true, ..Explanation::from_steps(sentences.into_iter().flatten()) })
 }
 
 /// A sentence that tells of no fault.
+fn timed(ns: u64, words: String) -> Option<Sentence> {
+    Some(Sentence::at(ns, words))
+}
+
+/// One that continues the sentence before it.
 fn plain(words: String) -> Option<Sentence> {
     Some(words.into())
 }
@@ -53,8 +80,8 @@ const RULES: [Rule; 17] = [
 ];
 
 /// The others follow operations through messages, which those of a running system do not name.
-const OF_SYSTEMS: [Rule; 4] =
-    [nodes::exit, trails::repeated_request, trails::last_trace, served::operations];
+const OF_SYSTEMS: [Rule; 5] =
+    [nodes::exit, trails::repeated_request, stall::race, trails::last_trace, served::operations];
 
 /// The number of the rule that applies, and what it tells.
 pub(super) fn explain(context: &AnomalyContext<'_>) -> (Option<usize>, Explanation) {
@@ -77,5 +104,5 @@ fn interrupted(context: &AnomalyContext<'_>) -> Option<Explanation> {
             }
         }));
     sentences.dedup_by(|one, other| one.words == other.words);
-    Some(Explanation { sentences, explains: false })
+    Some(Explanation::from_steps(sentences))
 }

@@ -116,7 +116,7 @@ impl<'a> Stop<'a> {
 
     /// A sentence that tells of it.
     pub fn within(self, words: String) -> Sentence {
-        Sentence { words, fault_ns: Some(self.ns) }
+        Sentence { fault_ns: Some(self.ns), ..Sentence::at(self.ns, words) }
     }
 
     /// The failpoint of the place at which a member stood.

@@ -34,7 +34,7 @@ pub struct Likelihood {
     pub has_effect: bool,
     /// It acted between the first change of the anomaly and the moment when that showed, or was over only just before.
     pub is_near: bool,
-    /// It took data from a disk.
+    /// It took data from a disk that was read afterwards, or cut a write short.
     pub is_lossy: bool,
     /// It concerns a node of the anomaly.
     pub is_aimed: bool,
@@ -85,7 +85,7 @@ pub(super) struct Reach {
     /// When its first change began, or the first message with its value was sent.
     from_ns: Option<u64>,
     /// No later fault can have led to it.
-    until_ns: u64,
+    pub until_ns: u64,
     nodes: BTreeSet<NodeIndex>,
 }
 
@@ -121,6 +121,12 @@ impl Reach {
         })
     }
 
+    /// How much a member that a fault hit has to do with the anomaly.
+    pub fn involvement(&self, timeline: &Timeline<'_>, fault: usize, node: NodeIndex) -> [bool; 2] {
+        let mut stops = Stop::all(timeline, &[fault]).into_iter();
+        [self.nodes.contains(&node), stops.any(|it| it.node == node && is_lossy(timeline, it))]
+    }
+
     fn likelihood(
         &self,
         timeline: &Timeline<'_>,
@@ -132,7 +138,8 @@ impl Reach {
             None => fault.nodes.contains(&timeline.run.nodes[usize::from(*node)]),
         };
         let is_damage = matches!(fault.kind.as_str(), "bit-rot" | "disk-loss");
-        let is_lossy = is_damage || stop.is_some_and(|stop| is_lossy(timeline, stop));
+        let has_cut = timeline.short_writes(fault).any(|(_, write)| write.written > 0);
+        let is_lossy = is_damage || has_cut || stop.is_some_and(|stop| is_lossy(timeline, stop));
         let over_ns = match (stop, fault.settings.duration("down")) {
             // What was lost before a change began is not that change.
             (Some(_), _) if is_lossy && self.from_ns > Some(harm_ns) => None,
@@ -162,5 +169,5 @@ impl Reach {
 fn is_lossy(timeline: &Timeline<'_>, stop: Stop<'_>) -> bool {
     let is_known = !timeline.trace.events.is_empty();
     stop.hit == Hit::PowerFailure
-        && !(is_known && timeline.taken_back(stop.node, stop.ns).is_empty())
+        && !(is_known && timeline.taken_back(stop.node, stop.ns).iter().all(|it| it.read.is_none()))
 }

@@ -12,68 +12,87 @@ use wrack_history::{Anomaly, Branch, Run, ScheduledFault, SmolStr, When};
 use wrack_runner::Case;
 use wrack_scenario::Scenario;
 
-use super::identity::{Identity, Trail};
+use super::identity::Identity;
 use super::needed::{Blame, occurrences};
-use super::suspects;
+use super::rerun::{Judged, Reruns, Seen, Trial};
+use super::{suspects, targets};
 use crate::narrator::Timeline;
 use crate::resolve;
 pub(super) use search::{Doubt, Shown};
-use search::{Seen, Trial};
 
-/// The number of runs that all anomalies of a run share.
-const RUNS_MAX: usize = 10;
+/// The number of runs that all anomalies of a run share to find their faults, and with those that test members and stalls.
+const SEARCH_RUNS_MAX: usize = 10;
+const RUNS_MAX: usize = 16;
 
 pub(super) struct Trials<'a> {
     case: Case<'a>,
     timeline: &'a Timeline<'a>,
     is_over: &'a dyn Fn() -> bool,
-    /// The anomalies of each trial that was run.
-    shown: BTreeMap<Trial, Option<Vec<Trail>>>,
+    shown: BTreeMap<Trial, Judged>,
     codes: BTreeSet<SmolStr>,
+    /// Whether the current anomaly may start runs.
+    may_run: bool,
+}
+
+impl Reruns for Trials<'_> {
+    fn blame(&mut self, anomaly: &Anomaly) -> Blame {
+        let this = Identity::from_anomaly(anomaly, self.timeline.run);
+        self.may_run = self.codes.insert(anomaly.code.clone());
+        search::blame(&suspects::find_all(self.timeline, anomaly), &mut |trial| {
+            Some(self.judged(trial, SEARCH_RUNS_MAX)?.seen(&this))
+        })
+    }
+
+    fn seen(&mut self, trial: &Trial, this: &Identity<'_>) -> Option<Seen> {
+        Some(self.judged(trial, RUNS_MAX)?.seen(this))
+    }
 }
 
 impl<'a> Trials<'a> {
     pub fn new(case: Case<'a>, timeline: &'a Timeline<'a>, is_over: &'a dyn Fn() -> bool) -> Self {
-        Self { case, timeline, is_over, shown: BTreeMap::new(), codes: BTreeSet::new() }
+        let (shown, codes, may_run) = Default::default();
+        Self { case, timeline, is_over, shown, codes, may_run }
     }
 
-    pub fn blame(&mut self, anomaly: &Anomaly) -> Blame {
-        let this = Identity::from_anomaly(anomaly, self.timeline.run);
-        let may_run = self.codes.insert(anomaly.code.clone());
-        search::blame(&suspects::find_all(self.timeline, anomaly), &mut |trial| {
-            let has_time = may_run && self.shown.len() < RUNS_MAX && !(self.is_over)();
-            if has_time && !self.shown.contains_key(trial) {
-                // A run that was not judged shows nothing, not even that the anomaly is gone.
-                let run = Some(self.run(trial)).filter(|run| !run.judgements.is_empty());
-                self.shown.insert(trial.clone(), run.as_ref().map(Trail::all));
+    fn judged(&mut self, trial: &Trial, runs_max: usize) -> Option<&Judged> {
+        let has_time = self.may_run && self.shown.len() < runs_max && !(self.is_over)();
+        if has_time && !self.shown.contains_key(trial) {
+            self.shown.insert(trial.clone(), Judged::from_run(&self.run(trial)));
+        }
+        self.shown.get(trial)
+    }
+
+    /// The kinds of faults of a scenario decide how its members are set up. So those that are left out or replaced stay, and
+    /// are never due: the run is then the same until the first of them would have acted.
+    fn faults(&self, trial: &Trial) -> Vec<ScheduledFault> {
+        let (run, mut faults) = (self.timeline.run, Vec::new());
+        let free_id = self.case.scenario.faults.iter().map(|one| one.id + 1).max().unwrap_or(0);
+        for (at, one) in occurrences(self.case, run) {
+            let when = When::At(run.phases.heal_ns);
+            let never = ScheduledFault { when, jitter_ns: 0, ..one.clone() };
+            let kept = at.filter(|at| trial.faults.contains(at)).map(|at| {
+                targets::sparing(self.timeline, (at, resolve::at_place(one, run)), &trial.spared)
+            });
+            match kept {
+                Some(one) if one.fault.kind == never.fault.kind => faults.push(one),
+                Some(one) => faults.extend([never, ScheduledFault { id: free_id + one.id, ..one }]),
+                None => faults.push(never),
             }
-            let shown = self.shown.get(trial)?.as_ref()?;
-            Some(match shown {
-                _ if this.is_among(shown) => Seen::Same,
-                _ if this.has_like_among(shown) => Seen::Like,
-                _ if this.has_code_among(shown) => Seen::Elsewhere,
-                _ => Seen::Nothing,
-            })
-        })
+        }
+        faults
     }
 
-    fn run(&self, Trial { faults, retimed_ns }: &Trial) -> Run {
+    fn run(&self, trial: &Trial) -> Run {
         let (case, run) = (self.case, self.timeline.run);
-        // The kinds of faults of a scenario decide how its members are set up. So those that are left out stay, and are
-        // never due: the run is then the same until the first of them would have acted.
-        let fault = |(at, one): (Option<usize>, ScheduledFault)| match at {
-            Some(at) if faults.contains(&at) => resolve::at_place(one, run),
-            _ => ScheduledFault { when: When::At(run.phases.heal_ns), jitter_ns: 0, ..one },
-        };
-        let faults = occurrences(case, run).map(fault).collect();
-        let mut scenario = Scenario { faults, ..case.scenario.clone() };
-        if let Some(at_ns) = *retimed_ns {
+        let mut scenario = Scenario { faults: self.faults(trial), ..case.scenario.clone() };
+        if let Some(at_ns) = trial.retimed_ns {
             scenario.branches.retain(|branch| branch.at_ns < at_ns);
             scenario.branches.push(Branch { at_ns, seed: !run.seed });
         }
-        // Its logs would replace those of the run.
-        if let Some(subject) = &mut scenario.subject {
-            Arc::make_mut(subject).folder = PathBuf::new();
+        if let Some(subject) = scenario.subject.as_mut().map(Arc::make_mut) {
+            // Its logs would replace those of the run.
+            subject.folder = PathBuf::new();
+            subject.stalls_until_ns = trial.stalls_until_ns;
         }
         Case { scenario: &scenario, ..case }.tried(run.seed)
     }

@@ -1,6 +1,6 @@
 //! Changes of the contents of files, and locks.
 
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 
 use rustix::fs::{FileType, OFlags, SeekFrom, Stat, fcntl_getfl, fstat, fstatvfs, seek};
 use rustix::io::{Errno, Result};
@@ -14,7 +14,10 @@ use super::stat::kind;
 use super::table::{Lock, Map, Resize, Semaphores, Splice, Transfer};
 use super::times::note_change;
 use super::{Caller, Outcome, Step, syncs};
+use crate::ShortWrite;
 use crate::linux::disk::{Edit, WHOLE, id_of};
+use crate::linux::host::node_of;
+use crate::linux::stacks::Passing;
 
 /// Linux writes no more in one call.
 const WRITE_MAX: u64 = 0x7fff_f000;
@@ -98,6 +101,9 @@ pub fn edit_file(
     let result = execute(caller);
     if is_seen && is_limited(caller, &stat) && lacked_space(file, result, wanted) {
         count_refusal(caller);
+        if wanted > 0 {
+            note_short_write(caller, file, wanted, result);
+        }
     }
     let result = result?;
     if result >= 0 {
@@ -135,6 +141,19 @@ fn lacked_space(file: &OwnedFd, result: Result<i64>, wanted: u64) -> bool {
         Ok(error) => error == -i64::from(libc::ENOSPC),
         Err(error) => error == Errno::NOSPC,
     }
+}
+
+fn note_short_write(caller: &mut Caller<'_>, file: &OwnedFd, length: u64, result: Result<i64>) {
+    let path = std::fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()));
+    let write = ShortWrite {
+        ns: caller.machine.now,
+        host: node_of(caller.thread().host),
+        file: caller.host().disk.relative(&path.unwrap_or_default()),
+        length,
+        written: result.unwrap_or(0).max(0) as u64,
+        place: caller.wait().passing.as_ref().map(Passing::id),
+    };
+    caller.machine.record.note_short_write(write);
 }
 
 fn count_refusal(caller: &mut Caller<'_>) {

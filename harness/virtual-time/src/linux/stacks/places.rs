@@ -32,6 +32,12 @@ pub struct Passing {
     pub(super) ns: u64,
 }
 
+impl Passing {
+    pub fn id(&self) -> PlaceId {
+        self.place.0
+    }
+}
+
 impl Unwinder {
     /// Only names of files, positions in them and lines of scripts count, because they are the same
     /// in every process. A frame that recurs counts once.

@@ -153,12 +153,13 @@ impl<'a> Examples<'a> {
         let Awaited { name, announced, .. } = self.awaited.pop_front().expect("each task has one");
         let (said, mut run) = match explained {
             Explained::Whole(run) => (announced.and_then(|one| cause_of(&run, &one)), run),
-            Explained::NotRepeated(run) => (Some(NOT_REPEATED.into()), run),
+            Explained::NotRepeated(run) => (Some(vec![NOT_REPEATED.into()]), run),
         };
         let report = self.store(&mut run)?.join("report.html");
         if let Some(said) = said {
             let report = format!("  report: {}", report.display());
-            work.tell(&document(vec![format!("explained: {name}"), format!("  {said}"), report]));
+            let said = said.iter().map(|line| format!("  {line}")).collect();
+            work.tell(&document([vec![format!("explained: {name}")], said, vec![report]].concat()));
         }
         Ok(())
     }
@@ -209,10 +210,10 @@ fn new_anomalies<'a>(run: &'a Run, known: &Sightings) -> Vec<&'a Anomaly> {
 }
 
 /// A run that was stopped early can have other anomalies than the whole one.
-fn cause_of(run: &Run, announced: &Anomaly) -> Option<String> {
+fn cause_of(run: &Run, announced: &Anomaly) -> Option<Vec<String>> {
     let alike = run.anomalies().filter(|anomaly| anomaly.code == announced.code);
     let anomaly = alike.min_by_key(|anomaly| *anomaly != announced)?;
-    Some(format!("cause: {}", cause::of(run, anomaly)?.text))
+    Some(cause::lines(&cause::of(run, anomaly)?.account))
 }
 
 /// Runs a case, and writes the logs of its members below this output folder.

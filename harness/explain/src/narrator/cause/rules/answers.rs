@@ -4,7 +4,7 @@ use wrack_history::{NodeIndex, Operation};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
-use super::{Explanation, explanation, plain};
+use super::{Explanation, explanation, timed};
 use crate::narrator::Role;
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::paths::Answer;
@@ -16,7 +16,13 @@ pub fn replaced_leader(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let answers = context.named.iter().rev().flat_map(|one| {
         let passed_on = |by: Answer| {
             let (name, what) = (context.name(by.node), request(one));
-            (by, format!("{name} answered {what} at {}", moment(by.sent_ns)))
+            (
+                by,
+                Sentence::at(
+                    by.sent_ns,
+                    format!("{name} answered {what} at {}", moment(by.sent_ns)),
+                ),
+            )
         };
         context.answered(one).into_iter().chain(timeline.answer(one).map(passed_on))
     });
@@ -25,31 +31,25 @@ pub fn replaced_leader(context: &AnomalyContext<'_>) -> Option<Explanation> {
         let successor = timeline.takeovers(own.since_ns..=ns).find(|other| {
             other.node != node && other.name == own.name && other.epoch > own.epoch
         })?;
-        let (fault_ns, why) = absence(context, own, successor.since_ns).unzip();
-        let (role, name, why) =
-            (text::label(own.name), context.name(node), why.unwrap_or_default());
-        let words = format!("{name} {why}still considered itself {role} at {}", moment(ns));
-        let (other, since) = (context.name(successor.node), moment(successor.since_ns));
-        let replaced = format!("{other} had been {role} since {since}");
-        explanation([Some(Sentence { words, fault_ns }), plain(replaced), plain(act)])
+        let (role, name) = (text::label(own.name), context.name(node));
+        let words = format!("{name} still considered itself {role} at {}", moment(ns));
+        let absence = absence(context, own, successor.since_ns);
+        explanation([absence, Some(context.became(successor)), timed(ns, words), Some(act)])
     })
 }
 
-/// When and why a node missed that it was replaced: `was cut off at 1.000 s and `.
-fn absence(
-    context: &AnomalyContext<'_>,
-    role: Role<'_>,
-    replaced_ns: u64,
-) -> Option<(u64, String)> {
+/// When and why a node missed that it was replaced: `n1 was cut off at 1.000 s`.
+fn absence(context: &AnomalyContext<'_>, role: Role<'_>, replaced_ns: u64) -> Option<Sentence> {
     let name = &context.timeline.run.nodes[usize::from(role.node)];
     let cuts = context.needed().filter(|(_, fault)| {
         fault.kind == "partition" && fault.nodes.contains(name) && is_active(fault, replaced_ns)
     });
     if let Some(ns) = cuts.filter_map(|(_, fault)| fault.injected_ns).max() {
-        return Some((ns, format!("was cut off at {} and ", moment(ns))));
+        let words = format!("{name} was cut off at {}", moment(ns));
+        return Some(Sentence { fault_ns: Some(ns), ..Sentence::at(ns, words) });
     }
     let stop = context.stop(role.node, role.since_ns..=replaced_ns)?;
-    Some((stop.ns, format!("{stop} and ")))
+    Some(context.stopped(stop))
 }
 
 /// A read did not show a change that had been acknowledged before it began.
@@ -71,7 +71,7 @@ pub fn outdated_answer(context: &AnomalyContext<'_>) -> Option<Explanation> {
         .takeovers(writer.sent_ns..=reader.sent_ns)
         .find(|role| role.node == reader.node && role.node != writer.node);
     let takeover = takeover.map(|role| context.became(role));
-    explanation([plain(written), knows.and_then(plain), restart, takeover, plain(answered)])
+    explanation([Some(written), knows, restart, takeover, Some(answered)])
 }
 
 /// What a node had of a change when it served a read.
@@ -81,8 +81,8 @@ fn knowledge(
     writer: Answer,
     node: NodeIndex,
     read_ns: u64,
-) -> Option<String> {
-    let (timeline, name) = (context.timeline, context.name(node));
+) -> Option<Sentence> {
+    let (timeline, name, what) = (context.timeline, context.name(node), request(change));
     let arrivals = |one| {
         timeline.path(one).filter(|hop| hop.to == node).flat_map(|hop| &hop.arrived_ns).copied()
     };
@@ -91,14 +91,17 @@ fn knowledge(
             .heard(node, 0..=read_ns)
             .rfind(|one| one.peer == writer.node)
             .filter(|last| last.ns < writer.asked_ns)?;
-        return Some(format!(
-            "{name} had last heard from {} at {}",
-            context.name(writer.node),
-            moment(last.ns)
-        ));
+        return timed(
+            read_ns,
+            format!(
+                "{name} had last heard from {} at {}",
+                context.name(writer.node),
+                moment(last.ns)
+            ),
+        );
     };
     if ns > read_ns {
-        return Some(format!("The change reached {name} only at {}", moment(ns)));
+        return timed(ns, format!("{name} received {what} only at {}", moment(ns)));
     }
     let is_older = |other: &&Operation| {
         other.key == change.key && other.precedes(change) && !context.only_reads(other)
@@ -108,11 +111,12 @@ fn knowledge(
     };
     let mut older = timeline.run.history.operations.iter().filter(is_older);
     match older.find_map(|other| Some((other, arrivals(other).filter(is_late).max()?))) {
-        Some((other, ns)) => {
-            Some(format!("The older {} reached {name} after it, at {}", request(other), moment(ns)))
-        }
+        Some((other, ns)) => timed(
+            ns,
+            format!("The older {} reached {name} after {what}, at {}", request(other), moment(ns)),
+        ),
         // A node that only passed the request on has not learned its outcome by that.
         None => (ns > writer.asked_ns)
-            .then(|| format!("The change had reached {name} at {}", moment(ns))),
+            .then(|| Sentence::at(ns, format!("{name} received {what} at {}", moment(ns)))),
     }
 }

@@ -5,7 +5,7 @@ use wrack_history::{Operation, TraceKind};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
-use super::{Explanation, explanation, plain};
+use super::{Explanation, explanation, plain, timed};
 use crate::narrator::cause::context::AnomalyContext;
 use crate::narrator::paths::{Answer, Hop};
 
@@ -24,7 +24,7 @@ pub fn acknowledged_before_sync(context: &AnomalyContext<'_>) -> Option<Explanat
         (sync.is_none() && timeline.consulted(&answer).is_empty()).then_some(())?;
         let (name, what, at) = (context.name(answer.node), request(one), moment(answer.sent_ns));
         let words = format!("{name} acknowledged {what} at {at} before syncing its disk");
-        explanation([Some(crash.within(format!("{words}, and {crash}")))])
+        explanation([timed(answer.sent_ns, words), Some(context.stopped(crash))])
     })
 }
 
@@ -42,7 +42,7 @@ pub fn stopped_midway(context: &AnomalyContext<'_>) -> Option<Explanation> {
             let until_ns =
                 context.soon_after(ns).min(if has_reported { u64::MAX } else { ns + PASSED_ON_NS });
             // After a pause it would have gone on.
-            Some((took, context.crashes(hop.to, ns..=until_ns).next()?))
+            Some((timed(ns, took), context.crashes(hop.to, ns..=until_ns).next()?))
         })?;
         let (node, kind, to) = (crash.node, next.kind, timeline.kin(next.to));
         timeline.inner_path(one).all(|hop| hop.from != node || hop.kind != kind).then_some(())?;
@@ -52,8 +52,8 @@ pub fn stopped_midway(context: &AnomalyContext<'_>) -> Option<Explanation> {
             }
             _ => "No node did so later".into(),
         };
-        let stopped = format!("{took}, and {crash}, before it sent {kind} to {to}");
-        explanation([Some(crash.within(stopped)), plain(after)])
+        let stopped = format!("{} {crash}, before it sent {kind} to {to}", context.name(node));
+        explanation([took, Some(crash.within(stopped)), plain(after)])
     })
 }
 
@@ -84,8 +84,12 @@ pub fn lost_message(context: &AnomalyContext<'_>) -> Option<Explanation> {
             moment(lost.sent_ns),
             lost.kind
         );
-        let acknowledged = context.answered(one).map(|(_, words)| words.into());
-        explanation([plain(words), acknowledged, reader.clone().map(|(_, words)| words.into())])
+        let acknowledged = context.answered(one).map(|(_, words)| words);
+        explanation([
+            timed(lost.sent_ns, words),
+            acknowledged,
+            reader.clone().map(|(_, words)| words),
+        ])
     })
 }
 
@@ -121,8 +125,8 @@ pub fn not_passed_on(context: &AnomalyContext<'_>) -> Option<Explanation> {
         );
         let receiver_stop = context.stop(next.to, ns.saturating_sub(3 * SECOND)..=context.at_ns);
         let stop = context.interrupted(one).or(receiver_stop.map(|stop| context.stopped(stop)));
-        let read = context.read.and_then(|read| plain(context.answered(read)?.1));
-        explanation([plain(took), plain(words), stop, read])
+        let read = context.read.and_then(|read| Some(context.answered(read)?.1));
+        explanation([timed(ns, took), plain(words), stop, read])
     })
 }
 
@@ -149,7 +153,5 @@ pub fn overtaken(context: &AnomalyContext<'_>) -> Option<Explanation> {
         let (name, what) = (context.name(node), request(one));
         Some((ns, format!("{name} received {what} at {}{by_way}", moment(ns))))
     };
-    let mut ways = [way(one)?, way(other)?];
-    ways.sort();
-    explanation(ways.map(|(_, words)| plain(words)))
+    explanation([way(one)?, way(other)?].map(|(ns, words)| timed(ns, words)))
 }

@@ -6,7 +6,7 @@ use wrack_history::fact::Reported;
 use wrack_history::{Fact, FactRecord, TraceEvent, TraceKind};
 use wrack_plain_text::text::moment;
 
-use super::{Explanation, explanation, members, plain};
+use super::{Explanation, explanation, members, timed};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::cause::stop::Stop;
 
@@ -19,13 +19,15 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let is_restart = |one: &&FactRecord| {
         one.node == node && one.ns <= context.at_ns && matches!(one.fact, Fact::Booted { .. })
     };
-    let since = match context.timeline.facts.iter().rfind(is_restart) {
-        Some(restart) => format!("its restart at {}", moment(restart.ns)),
-        None => "the run began".into(),
+    let (name, at) = (context.name(node), moment(context.at_ns));
+    let words = match context.timeline.facts.iter().rfind(is_restart) {
+        Some(restart) => {
+            format!("{name} exited at {at}, after its restart at {}", moment(restart.ns))
+        }
+        None => format!("{name} exited at {at}, and had been running since the run began"),
     };
-    let words =
-        format!("The process of {} that exited had been running since {since}", context.name(node));
-    Some(members::after_stops(context, vec![words.into()]))
+    let harm = members::harm(context, &members::hits(context));
+    Some(harm.and(Explanation::from_steps(timed(context.at_ns, words))))
 }
 
 /// A resource was created, and never destroyed.
@@ -53,21 +55,22 @@ pub fn orphan(context: &AnomalyContext<'_>) -> Option<Explanation> {
         .max(*first_ns + 50 * MILLISECOND);
     let (name, at) = (context.name(*first), moment(*first_ns));
     let words = format!("{name} created {resource} for {owner} at {at}");
-    let creation = match context.stop(*first, *first_ns..=until_ns) {
-        Some(stop) => stop.within(format!("{words}, and {stop}")),
-        None => words.into(),
-    };
+    let stop = context.stop(*first, *first_ns..=until_ns).map(|stop| context.stopped(stop));
     let fate = match (created.get(1), released_ns) {
-        (Some((ns, second, other)), _) => {
-            format!("{} also created {other} for it at {}", context.name(*second), moment(*ns))
-        }
-        (None, Some(ns)) => format!(
-            "The object was deleted at {}, and no node destroyed {resource} in time",
-            moment(ns)
+        (Some((ns, second, other)), _) => timed(
+            *ns,
+            format!("{} also created {other} for it at {}", context.name(*second), moment(*ns)),
+        ),
+        (None, Some(ns)) => timed(
+            ns,
+            format!(
+                "The object was deleted at {}, and no node destroyed {resource} in time",
+                moment(ns)
+            ),
         ),
         (None, None) => return None,
     };
-    explanation([Some(creation), plain(fate)])
+    explanation([timed(*first_ns, words), stop, fate])
 }
 
 /// The anomaly is in the state of nodes: it tells what happened to them last.
@@ -84,22 +87,19 @@ pub fn of_nodes(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let mut last = Vec::new();
     for &node in &nodes {
         let stop = context.stops(0..=at_ns.saturating_sub(1)).rfind(|stop| stop.node == node);
-        last.extend(stop.map(|stop| (stop.ns, stop_and_return(context, stop))));
+        last.extend(stop.map(|stop| stop_and_return(context, stop)));
         let taken = timeline.takeovers(0..=at_ns).rfind(|role| role.node == node);
-        last.extend(taken.map(|role| (role.since_ns, context.became(role))));
+        last.extend(taken.map(|role| context.became(role)));
     }
-    if last.iter().all(|(ns, _)| ns + SECOND < at_ns) {
+    if last.iter().all(|one| one.ns < Some(at_ns.saturating_sub(SECOND))) {
         last.extend(last_loss(context));
     }
-    last.sort_by_cached_key(|(ns, sentence)| (*ns, sentence.words.clone()));
-    last.dedup_by(|(_, one), (_, other)| one.words == other.words);
+    last.sort_by_cached_key(|sentence| (sentence.ns, sentence.words.clone()));
+    last.dedup_by(|one, other| one.words == other.words);
     let earlier = last.len().saturating_sub(EVENTS_MAX);
-    let sentences = last.into_iter().skip(earlier).map(|(_, sentence)| sentence);
+    let sentences = last.into_iter().skip(earlier);
     let interrupted = context.changes.first().and_then(|one| context.interrupted(one));
-    Some(Explanation {
-        sentences: interrupted.into_iter().chain(sentences).collect(),
-        explains: false,
-    })
+    Some(Explanation::from_steps(interrupted.into_iter().chain(sentences)))
 }
 
 /// A stop, and how its node came back before the anomaly.
@@ -115,8 +115,8 @@ fn stop_and_return(context: &AnomalyContext<'_>, stop: Stop<'_>) -> Sentence {
     stop.within(context.stopped(stop).words + &then)
 }
 
-/// The last message to a node of the anomaly that a needed fault lost, with its time.
-fn last_loss(context: &AnomalyContext<'_>) -> Option<(u64, Sentence)> {
+/// The last message to a node of the anomaly that a needed fault lost.
+fn last_loss(context: &AnomalyContext<'_>) -> Option<Sentence> {
     let timeline = context.timeline;
     let is_it = |one: &&TraceEvent| {
         let is_theirs = timeline.is_server(one.node) && context.anomaly.nodes.contains(&one.peer);
@@ -126,5 +126,5 @@ fn last_loss(context: &AnomalyContext<'_>) -> Option<(u64, Sentence)> {
     let (kind, at) = (&timeline.trace.message(lost)?.kind, moment(lost.ns));
     let [from, to] = [lost.node, lost.peer].map(|node| context.name(node));
     let words = format!("Messages to {to} were lost; the last was {kind} from {from} at {at}");
-    Some((lost.ns, words.into()))
+    timed(lost.ns, words)
 }

@@ -5,40 +5,38 @@ use wrack_history::duration::SECOND;
 use wrack_plain_text::operation::{request, result};
 use wrack_plain_text::text::{self, moment};
 
-use super::{Explanation, explanation, plain};
+use super::{Explanation, explanation, plain, timed};
 use crate::narrator::cause::context::AnomalyContext;
-
-/// Whether clients waited in vain.
-fn is_outage(context: &AnomalyContext<'_>) -> bool {
-    wrack_checkers::profile(&context.anomaly.code).is_liveness
-}
 
 /// Clients waited while no node had the exclusive role that one had before, or while it moved again and again.
 pub fn no_leader(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let (timeline, from_ns) =
-        (context.timeline, context.named.first().filter(|_| is_outage(context))?.invoke.ns);
+        (context.timeline, context.named.first().filter(|_| context.is_outage())?.invoke.ns);
     let last = timeline.takeovers(0..=context.at_ns).next_back()?;
     let (count, role) =
         (timeline.takeovers(from_ns..=context.at_ns).count(), text::label(last.name));
     if count >= 3 {
         let (from, until) = (moment(from_ns), moment(context.at_ns));
         let often = format!("A node became {role} {count} times between {from} and {until}");
-        return explanation([plain(often + ", so none could finish its work")]);
+        return explanation([timed(from_ns, often + ", so none could finish its work")]);
     }
     let leads = |node| timeline.role(node, context.at_ns).is_some_and(|role| role.is_exclusive());
     (count == 0 && !timeline.takeovers(0..=context.at_ns).any(|one| leads(one.node)))
         .then_some(())?;
-    explanation([plain(format!(
-        "No node was {role} while clients waited. The last one was {}, since {}",
-        context.name(last.node),
-        moment(last.since_ns)
-    ))])
+    explanation([timed(
+        from_ns,
+        format!(
+            "No node was {role} while clients waited. The last one was {}, since {}",
+            context.name(last.node),
+            moment(last.since_ns)
+        ),
+    )])
 }
 
 /// Clients waited or were refused: it follows one such operation as far as it got.
 pub fn overload(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let timeline = context.timeline;
-    is_outage(context).then_some(())?;
+    context.is_outage().then_some(())?;
     let failed = |one: &&Operation| {
         !one.is_ok() && one.invoke.ns <= context.at_ns && timeline.path(one).next().is_some()
     };
@@ -80,5 +78,5 @@ pub fn overload(context: &AnomalyContext<'_>) -> Option<Explanation> {
             )
         },
     );
-    explanation([plain(sent), plain(fate), load.and_then(plain)])
+    explanation([timed(last.sent_ns, sent), plain(fate), load.and_then(plain)])
 }

@@ -4,7 +4,7 @@ use wrack_history::Operation;
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::moment;
 
-use super::{Explanation, explanation, plain};
+use super::{Explanation, explanation, timed};
 use crate::narrator::cause::context::AnomalyContext;
 use crate::narrator::paths::Answer;
 
@@ -17,7 +17,10 @@ const RIVALS_MAX: usize = 7;
 pub fn race(context: &AnomalyContext<'_>) -> Option<Explanation> {
     pairs(context).into_iter().find_map(|pair| {
         let words = unaware(context, pair).or_else(|| overlapped(context, pair))?;
-        explanation([plain(words), pair.into_iter().find_map(|one| context.interrupted(one))])
+        explanation([
+            timed(pair[1].invoke.ns, words),
+            pair.into_iter().find_map(|one| context.interrupted(one)),
+        ])
     })
 }
 

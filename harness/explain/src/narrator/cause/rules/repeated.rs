@@ -5,7 +5,7 @@ use wrack_plain_text::operation::request;
 use wrack_plain_text::text::moment;
 
 use super::changes::PASSED_ON_NS;
-use super::{Explanation, explanation, plain};
+use super::{Explanation, explanation, timed};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::cause::stop::Stop;
 use crate::narrator::paths::Hop;
@@ -14,17 +14,15 @@ use crate::narrator::paths::Hop;
 pub fn executed_twice(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let (&[operation], 1) = (&context.changes[..], context.named.len()) else { return None };
     let [first, second] = two_effects(context, operation)?;
-    let again = match first.node == second.node {
-        true => "again".into(),
-        false => format!("{} did so again", context.name(second.node)),
-    };
-    let (name, what) = (context.name(first.node), request(operation));
-    let [first_at, second_at] = [first.ns, second.ns].map(moment);
-    let twice = format!("{name} executed {what} at {first_at}, and {again} at {second_at}");
+    let [once, twice] = [(first, ""), (second, " again")].map(|(effect, again)| {
+        let (name, what) = (context.name(effect.node), request(operation));
+        timed(effect.ns, format!("{name} executed {what}{again} at {}", moment(effect.ns)))
+    });
     let fork = first_fork(context, operation, second);
     let forgot = context.last_crash(second.node, first.ns..=second.ns);
     let forgot = forgot.filter(|_| fork.is_none_or(|fork| fork.subject() != second.node));
-    explanation([plain(twice), fork.map(|fork| fork.sentence(context)), forgot])
+    let stop = fork.and_then(|fork| fork.stop).map(|stop| context.stopped(stop));
+    explanation([once, stop, fork.map(|fork| fork.sentence(context, operation)), forgot, twice])
 }
 
 /// The first effect of an operation, and one at another position of its key, preferably on the same node.
@@ -103,20 +101,17 @@ impl<'a> Fork<'a> {
         self.stop.map_or(node, |stop| stop.node)
     }
 
-    fn sentence(self, context: &AnomalyContext<'_>) -> Sentence {
+    fn sentence(self, context: &AnomalyContext<'_>, operation: &Operation) -> Sentence {
         let (from, to) = (context.name(self.hop.from), context.name(self.hop.to));
         let how = match self.earlier {
             None => {
-                return format!("The network delivered the message from {from} to {to} twice")
-                    .into();
+                let words = format!("The network delivered the message from {from} to {to} twice");
+                return Sentence::at(self.hop.arrived_ns[1], words);
             }
             Some(earlier) if earlier.from == self.hop.from => "again".into(),
             Some(earlier) => format!("as {} had", context.name(earlier.from)),
         };
-        let sent = format!("{from} sent it to {to} {how} at {}", moment(self.hop.sent_ns));
-        match self.stop {
-            Some(stop) => stop.within(format!("{sent}, after {} {stop}", context.name(stop.node))),
-            None => sent.into(),
-        }
+        let (what, ns) = (request(operation), self.hop.sent_ns);
+        Sentence::at(ns, format!("{from} sent {what} to {to} {how} at {}", moment(ns)))
     }
 }

@@ -2,7 +2,7 @@
 
 use wrack_history::event::{Event, Mention};
 use wrack_history::{Fact, NodeIndex};
-use wrack_plain_text::text::{list, moment};
+use wrack_plain_text::text::moment;
 use wrack_plain_text::trail;
 
 use super::{Explanation, members};
@@ -19,16 +19,15 @@ pub fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
     };
     let (_, again) = all.iter().find(|(_, one)| one.is_repeated && is_it(one))?;
     let same = all.iter().filter(|(_, one)| (one.to, &one.text) == (again.to, &again.text));
-    let (to, mut last) = (context.name(again.to?), None);
-    let sends = same.map(|(sent, _)| match last.replace(sent.node) == Some(sent.node) {
-        true => format!("at {}", moment(sent.ns)),
-        false => format!("from {} at {}", context.name(sent.node), moment(sent.ns)),
+    let to = context.name(again.to?);
+    let sends = same.map(|(sent, _)| {
+        let (from, at) = (context.name(sent.node), moment(sent.ns));
+        Sentence::at(sent.ns, format!("{from} sent the request to {to} at {at}"))
     });
-    let sends = list(&Vec::from_iter(sends));
-    let mut sentences =
-        vec![format!("{to} received the same request {sends}: {}", again.text).into()];
-    sentences.extend(members::after_stops(context, Vec::new()).sentences);
-    Some(Explanation { sentences, explains: true })
+    let mut own = Explanation::from_steps(sends);
+    let (count, text) = (own.sentences.len(), &again.text);
+    own.summary = Some(format!("{to} received the same request {count} times: {text}"));
+    Some(own.and(members::harm(context, &members::hits(context))))
 }
 
 /// Tells where a whole trail ends among the members, the error that followed, and the stops that the anomaly needs.
@@ -37,48 +36,42 @@ pub fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let (trail, change) =
         (trail::of(run, context.anomaly), trail::followed(&run.history, context.anomaly));
     // What a disk has lost says more than the last message.
-    let has_lost = change.is_some() && hits.iter().any(|hit| !hit.taken_back.is_empty());
-    (trail.len() < trail::SHOWN_MAX && !has_lost).then_some(())?;
+    let has_lost = change.is_some() && hits.iter().any(|hit| !hit.losses.is_empty());
+    (trail.len() < trail::SHOWN_MAX && !has_lost && !context.is_outage()).then_some(())?;
     let (sent, last) = trail.iter().rfind(|(_, one)| is_inside(context, one))?;
     let subject = change.map_or("its row".into(), trail::subject);
-    let trace =
-        format!("The last trace of {subject} is what {}", describe_mention(context, sent, last));
+    let trace = format!("The last trace of {subject} is what {}", origin(context, sent, last));
     // After a crash, another process has logged it.
     let is_own = |error: &Event| {
         crash(context, error.node, sent.ns).is_none_or(|crash_ns| error.ns <= crash_ns)
     };
     let error = trail.iter().find(|(record, one)| one.is_error && is_own(record));
-    let error =
-        error.map(|(record, one)| (record.ns, describe_mention(context, record, one).into()));
-    let stops = hits.iter().map(|hit| (hit.stop.ns, hit.sentence(context)));
-    let mut around = Vec::from_iter(stops.chain(error));
-    around.sort_by_key(|(ns, _)| (*ns < sent.ns, *ns));
-    let mut sentences = vec![Sentence::from(trace)];
-    sentences.extend(around.into_iter().map(|(ns, Sentence { words, fault_ns })| {
-        let when = if ns < sent.ns { "Earlier," } else { "Then" };
-        Sentence { words: format!("{when} {words}"), fault_ns }
-    }));
+    let error = error.map(|(it, one)| Sentence::at(it.ns, describe_mention(context, it, one)));
     let down = |node| {
         let ns = crash(context, node, sent.ns).filter(|_| !context.is_tested)?;
-        Some(format!("{} went down at {}", context.name(node), moment(ns)))
+        Some(Sentence::at(ns, format!("{} went down at {}", context.name(node), moment(ns))))
     };
-    let crashes = Vec::from_iter(last.to.into_iter().chain([sent.node]).filter_map(down));
-    sentences.extend((!crashes.is_empty()).then(|| format!("Then {}", list(&crashes)).into()));
-    Some(Explanation {
-        explains: sentences.len() > 1 || context.needed().next().is_some(),
-        sentences,
-    })
+    let crashes = last.to.into_iter().chain([sent.node]).filter_map(down);
+    let steps = [Sentence::at(sent.ns, describe_mention(context, sent, last))];
+    let own = Explanation::from_steps(steps.into_iter().chain(error).chain(crashes));
+    let mut all = own.and(members::harm(context, &hits));
+    if all.sentences.len() > 1 || context.needed().next().is_some() {
+        all.summary.get_or_insert(trace);
+    } else {
+        all.remarks.push(trace);
+    }
+    Some(all)
 }
 
 /// The first trace of the value among the members since the read that missed it began.
-pub fn later_trace(context: &AnomalyContext<'_>) -> Option<(u64, Sentence)> {
+pub fn later_trace(context: &AnomalyContext<'_>) -> Option<Sentence> {
     let (from_ns, trail) =
         (context.read?.invoke.ns, trail::of(context.timeline.run, context.anomaly));
     let (sent, one) =
         trail.iter().find(|(sent, one)| sent.ns >= from_ns && is_inside(context, one))?;
-    Some((
+    Some(Sentence::at(
         sent.ns,
-        format!("Its value was still in what {}", describe_mention(context, sent, one)).into(),
+        format!("Its value was still in what {}", describe_mention(context, sent, one)),
     ))
 }
 
@@ -88,9 +81,13 @@ fn is_inside(context: &AnomalyContext<'_>, one: &Mention) -> bool {
 
 /// `web sent to db at 1.000 s: …`
 fn describe_mention(context: &AnomalyContext<'_>, record: &Event, one: &Mention) -> String {
+    format!("{}: {}", origin(context, record, one), one.text.trim_end_matches('.'))
+}
+
+fn origin(context: &AnomalyContext<'_>, record: &Event, one: &Mention) -> String {
     let verb = one.to.map_or("logged".into(), |to| format!("sent to {}", context.name(to)));
     let (from, at) = (context.name(record.node), moment(record.ns));
-    format!("{from} {verb} at {at}: {}", one.text.trim_end_matches('.'))
+    format!("{from} {verb} at {at}")
 }
 
 /// When a member next went down.

@@ -14,30 +14,11 @@
 //! | 6 | the rest | without single earlier ones |
 
 use super::super::needed::Blame;
+use super::super::rerun::{Runner, Seen, Trial};
 use super::super::suspects::{self, Suspect};
 
 /// So many earlier faults are tested one by one, or named.
 const NEAR_MAX: usize = 2;
-
-/// A run with the same seed.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Trial {
-    /// The places of its faults.
-    pub faults: Vec<usize>,
-    /// From when on it has other random draws.
-    pub retimed_ns: Option<u64>,
-}
-
-/// What a trial shows of an anomaly.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Seen {
-    Nothing,
-    /// Its guarantee breaks at another moment.
-    Elsewhere,
-    /// It breaks at about the same time.
-    Like,
-    Same,
-}
 
 /// What the trials have shown. Faults are places in the run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,9 +42,6 @@ pub(in super::super) enum Doubt {
     /// No run was left to try that.
     Untested,
 }
-
-/// Runs a trial; `None` if no run is left.
-type Runner<'a> = &'a mut dyn FnMut(&Trial) -> Option<Seen>;
 
 pub(super) fn blame(suspects: &[Suspect], run: Runner<'_>) -> Blame {
     let Some(guess) = suspects::likeliest(suspects) else { return Blame::EarlierStart };
@@ -89,7 +67,11 @@ impl Search<'_> {
             return Some(Blame::None { is_same: calm == Seen::Same });
         }
         let is_enough = self.suspects.len() > 1 && self.stays(&[guess])?;
-        let kept = if is_enough { vec![guess] } else { Vec::from_iter(0..=self.last(guess)?) };
+        let kept = if is_enough {
+            vec![guess]
+        } else {
+            Vec::from_iter(0..=self.last(guess, breaks_anyway)?)
+        };
         let last = kept[kept.len() - 1];
         let signs = self.suspects[last].likelihood;
         let is_direct = !breaks_anyway && signs.is_near;
@@ -111,15 +93,18 @@ impl Search<'_> {
         Some(Blame::Tried(Shown { breaks_anyway, ..self.one_by_one(kept, doubt) }))
     }
 
-    /// The fault with which the first ones are enough, while they are not without it.
-    fn last(&mut self, guess: usize) -> Option<usize> {
+    /// The fault with which the first ones are enough, while they are not without it. If a fault near the anomaly breaks
+    /// the guarantee without the later ones, these have only moved the violation.
+    fn last(&mut self, guess: usize, breaks_anyway: bool) -> Option<usize> {
         let (mut too_few, mut enough) = (0, self.suspects.len());
         while too_few + 1 < enough {
             let likely = [guess, guess + 1].into_iter().find(|it| too_few < *it && *it < enough);
             let count = likely.unwrap_or(too_few.midpoint(enough));
-            match self.stays(&Vec::from_iter(0..count))? {
-                true => enough = count,
-                false => too_few = count,
+            let may_move = !breaks_anyway && self.suspects[count - 1].likelihood.is_near;
+            match self.seen(&Vec::from_iter(0..count), None)? {
+                Seen::Like | Seen::Same => enough = count,
+                Seen::Elsewhere if may_move => (enough, self.least) = (count, Seen::Elsewhere),
+                _ => too_few = count,
             }
         }
         Some(too_few)
@@ -182,7 +167,7 @@ impl Search<'_> {
     }
 
     fn seen(&mut self, faults: &[usize], retimed_ns: Option<u64>) -> Option<Seen> {
-        let trial = Trial { faults: self.places(faults), retimed_ns };
+        let trial = Trial { retimed_ns, ..Trial::with(self.places(faults)) };
         (self.run)(&trial)
     }
 
@@ -246,6 +231,16 @@ mod tests {
         assert_eq!(doubt(Likelihood { is_stop: true, ..mild }, elsewhere), None);
         assert_eq!(doubt(Likelihood { is_stop: true, ..mild }, None), Some(Doubt::Untested));
         assert_eq!(doubt(Likelihood { is_lossy: true, is_aimed: true, ..mild }, None), None);
+    }
+
+    #[test]
+    fn a_fault_that_only_moves_the_violation_is_not_needed() {
+        let likelihood = Likelihood { has_effect: true, is_near: true, ..Likelihood::default() };
+        let suspects = [0, 1].map(|fault| Suspect { fault, harm_ns: fault as u64, likelihood });
+        let blame = blame(&suspects, &mut |trial| {
+            Some(if trial.faults.contains(&0) { Seen::Elsewhere } else { Seen::Nothing })
+        });
+        assert_eq!(shown(blame).needed, [0]);
     }
 
     proptest! {

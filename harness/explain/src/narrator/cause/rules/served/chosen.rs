@@ -3,8 +3,8 @@
 use wrack_history::{Operation, Outcome, Value};
 
 use super::super::members::FaultHit;
+use super::first_fault_ns;
 use super::outcome::attempts;
-use super::{first_fault_ns, is_outage};
 use crate::narrator::cause::context::AnomalyContext;
 
 /// The number of operations of the anomaly that are told.
@@ -16,7 +16,7 @@ pub fn operations<'s>(
     context: &'s AnomalyContext<'_>,
     hits: &[FaultHit<'_>],
 ) -> Vec<&'s Operation> {
-    if is_outage(context) {
+    if context.is_outage() {
         return Vec::from_iter(context.named.first().copied());
     }
     let missed = context.read.and_then(|read| {
@@ -73,7 +73,7 @@ fn troubled<'s>(context: &'s AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Optio
     let mut changes = all.filter(|one| {
         one.key == read.key && !context.only_reads(one) && one.invoke < read.complete
     });
-    if let Some(hit) = hits.iter().rfind(|hit| !hit.taken_back.is_empty()) {
+    if let Some(hit) = hits.iter().rfind(|hit| !hit.losses.is_empty()) {
         return changes.rfind(|one| one.invoke.ns <= hit.stop.ns);
     }
     let from_ns = first_fault_ns(context)?;

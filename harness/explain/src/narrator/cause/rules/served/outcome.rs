@@ -6,11 +6,17 @@ use wrack_history::{Operation, TraceKind};
 use wrack_plain_text::operation::{answer, result, whole};
 use wrack_plain_text::text::moment;
 
-use crate::narrator::cause::context::AnomalyContext;
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::paths::Answer;
 
+/// What became of an operation, at the time of its answer; without one, at that of its invocation.
+pub fn step(context: &AnomalyContext<'_>, one: &Operation) -> Sentence {
+    let answer = context.timeline.served(one).filter(|_| one.is_ok());
+    Sentence::at(answer.map_or(one.invoke.ns, |by| by.sent_ns), describe(context, one))
+}
+
 /// `n1 acknowledged write(94) on k3 at 2.103 s`, with the members that it heard from meanwhile.
-pub fn describe(context: &AnomalyContext<'_>, one: &Operation) -> String {
+fn describe(context: &AnomalyContext<'_>, one: &Operation) -> String {
     let (what, invoked) = (whole(one), moment(one.invoke.ns));
     let Some(by) = context.timeline.served(one) else {
         return format!("A client invoked {what} at {invoked}: {}", result(one));

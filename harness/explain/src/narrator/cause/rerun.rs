@@ -1,0 +1,85 @@
+//! A run of the same seed with less in it, and what it shows of an anomaly.
+
+use wrack_history::{Anomaly, NodeIndex, Run, SmolStr, Verdict};
+
+use super::identity::{Identity, Trail};
+use super::needed::Blame;
+
+/// A run with the same seed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Trial {
+    /// The places of its faults, in ascending order.
+    pub faults: Vec<usize>,
+    /// The places of faults, each with a member that it does not hit.
+    pub spared: Vec<(usize, NodeIndex)>,
+    /// From when on it has other random draws.
+    pub retimed_ns: Option<u64>,
+    /// From when on no thread stalls.
+    pub stalls_until_ns: Option<u64>,
+}
+
+/// What a trial shows of an anomaly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Seen {
+    /// Its guarantee holds.
+    Nothing,
+    /// It is not known whether its guarantee holds.
+    Unknown,
+    /// Its guarantee breaks at another moment.
+    Elsewhere,
+    /// It breaks at about the same time.
+    Like,
+    Same,
+}
+
+/// Runs a trial; `None` if no run is left.
+pub(super) type Runner<'a> = &'a mut dyn FnMut(&Trial) -> Option<Seen>;
+
+/// Repeats a run for its anomalies, one after the other.
+pub(super) trait Reruns {
+    fn blame(&mut self, anomaly: &Anomaly) -> Blame;
+
+    /// A further trial for the anomaly that was blamed last; `None` if no run is left.
+    fn seen(&mut self, trial: &Trial, this: &Identity<'_>) -> Option<Seen>;
+}
+
+/// The judgements of a trial, without its run.
+pub(super) struct Judged {
+    pub anomalies: Vec<Trail>,
+    /// The codes of the guarantees that are unknown; `None` if the run was not judged.
+    unknown: Option<Vec<SmolStr>>,
+}
+
+impl Trial {
+    pub fn with(faults: impl IntoIterator<Item = usize>) -> Self {
+        let mut faults = Vec::from_iter(faults);
+        faults.sort_unstable();
+        Self { faults, ..Self::default() }
+    }
+
+    /// The run as it was.
+    pub fn whole(run: &Run) -> Self {
+        Self::with((0..run.faults.len()).filter(|at| run.faults[*at].injected_ns.is_some()))
+    }
+}
+
+impl Judged {
+    pub fn from_run(run: &Run) -> Self {
+        let unknown = run.judgements.iter().filter(|one| one.verdict == Verdict::Unknown);
+        let unknown = unknown.map(|one| one.code.clone()).collect();
+        Self {
+            anomalies: Trail::all(run),
+            unknown: (!run.judgements.is_empty()).then_some(unknown),
+        }
+    }
+
+    pub fn seen(&self, this: &Identity<'_>) -> Seen {
+        match &self.anomalies {
+            shown if this.is_among(shown) => Seen::Same,
+            shown if this.has_like_among(shown) => Seen::Like,
+            shown if this.has_code_among(shown) => Seen::Elsewhere,
+            _ if self.unknown.as_ref().is_none_or(|all| all.contains(this.code())) => Seen::Unknown,
+            _ => Seen::Nothing,
+        }
+    }
+}

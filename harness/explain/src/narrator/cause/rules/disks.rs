@@ -1,0 +1,136 @@
+//! What the faults that an anomaly needs did to the files of members.
+
+use std::cmp::Reverse;
+
+use wrack_history::event::{DiskChange, FileAccess, LaterRead, LostChange};
+use wrack_history::fault::ResolvedFault;
+use wrack_plain_text::disk;
+use wrack_plain_text::text::{self, moment};
+
+use super::Explanation;
+use super::members::FaultHit;
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
+use crate::narrator::cause::stop::Stop;
+use crate::narrator::cause::suspects::Reach;
+
+/// The number of further files that are named.
+const FILES_MAX: usize = 3;
+
+/// A change that a power failure took back, in a file that the member read afterwards.
+pub struct Loss<'a> {
+    lost: &'a LostChange,
+    read: LaterRead,
+}
+
+/// The losses of a stop that were read before the anomaly, the likeliest first.
+pub fn losses<'a>(context: &AnomalyContext<'a>, stop: Stop<'_>) -> Vec<Loss<'a>> {
+    let until_ns = Reach::new(context.timeline, context.anomaly).until_ns;
+    let all = context.timeline.taken_back(stop.node, stop.ns).into_iter();
+    let all = all.filter_map(|lost| Some(Loss { lost, read: lost.read? }));
+    let mut all = Vec::from_iter(all.filter(|loss| loss.read.ns <= until_ns));
+    let answered = context.changes.iter().map(|one| one.complete.ns).filter(|ns| *ns <= stop.ns);
+    let answered_ns = answered.max().unwrap_or(stop.ns);
+    let is_key = |word: &str| context.anomaly.key.as_deref() == Some(word);
+    let has_key = |file: &str| file.split(|c: char| !c.is_alphanumeric()).any(is_key);
+    all.sort_by_key(|Loss { lost, read }| {
+        let has_key = lost.files.iter().any(|file| has_key(file));
+        Reverse((has_key, read.access.min(FileAccess::Missed), lost.ns <= answered_ns, read.ns))
+    });
+    all
+}
+
+/// The likeliest loss of a stop, and when the member came upon it.
+pub fn lost(context: &AnomalyContext<'_>, hit: &FaultHit<'_>) -> Option<Explanation> {
+    let (loss, others) = hit.losses.split_first()?;
+    let (name, access) = (context.name(hit.stop.node), loss.access());
+    let sentences = vec![
+        Sentence::at(
+            hit.stop.ns,
+            format!("The disk of {name} lost {}", disk::lost_change(loss.lost)),
+        ),
+        Sentence::at(loss.read.ns, format!("{name} {access} at {}", moment(loss.read.ns))),
+    ];
+    let mut files: Vec<String> = Vec::new();
+    for other in
+        others.iter().filter(|it| it.read.access >= loss.read.access.min(FileAccess::Missed))
+    {
+        if other.file() != loss.file() && files.iter().all(|file| file != other.file()) {
+            files.push(other.file().into());
+        }
+    }
+    let others = (!files.is_empty()).then(|| {
+        let files = text::list(&text::first_few(files, FILES_MAX));
+        format!("{name} also used other files that had lost changes: {files}")
+    });
+    let summary = format!("{name} {access} after a power failure had {}", loss.effect());
+    let summary = Some(summary).filter(|_| loss.read.access >= FileAccess::Mapped);
+    Some(Explanation { summary, sentences, remarks: Vec::from_iter(others), explains: true })
+}
+
+impl Loss<'_> {
+    fn file(&self) -> &str {
+        self.lost.files.last().map_or("a file", |file| file)
+    }
+
+    fn access(&self) -> String {
+        let verb = match self.read.access {
+            FileAccess::Listed => "listed the folder of",
+            FileAccess::Found => "looked up",
+            FileAccess::Mapped => "mapped",
+            FileAccess::Missed => "did not find",
+            FileAccess::Read => "read",
+        };
+        format!("{verb} {}", self.file())
+    }
+
+    fn effect(&self) -> &'static str {
+        match self.lost.change {
+            DiskChange::Write { length, .. } | DiskChange::Resize(length) if length.after == 0 => {
+                "left it empty"
+            }
+            DiskChange::Write { .. } | DiskChange::Store => "lost data that was written to it",
+            DiskChange::Resize(_) => "undone a change of its length",
+            DiskChange::Creation | DiskChange::Link => "undone its creation",
+            DiskChange::Removal => "undone its removal",
+            DiskChange::Rename => "undone the rename to that name",
+        }
+    }
+}
+
+/// What each of the other needed faults did to a disk before the anomaly.
+pub fn damages(context: &AnomalyContext<'_>) -> Vec<Explanation> {
+    let of_fault = |(at, fault)| short_write(context, at, fault).or_else(|| damage(context, fault));
+    context.needed().filter_map(of_fault).collect()
+}
+
+/// The first write that a full disk cut short, or else refused; preferably one during a change of the anomaly.
+fn short_write(
+    context: &AnomalyContext<'_>,
+    at: usize,
+    fault: &ResolvedFault,
+) -> Option<Explanation> {
+    let is_open =
+        |ns| context.changes.iter().any(|it| (it.invoke.ns..=it.complete.ns).contains(&ns));
+    let writes = context.timeline.short_writes(fault).filter(|(line, _)| {
+        line.ns <= context.at_ns && !context.confirmed.spared.contains(&(at, line.node))
+    });
+    let (line, write) =
+        writes.min_by_key(|(line, write)| (!is_open(line.ns), write.written == 0))?;
+    let (name, what) = (context.name(line.node), disk::short_write(write));
+    let result = if write.written == 0 { "failed with ENOSPC" } else { "returned a short count" };
+    let step = format!("The write of {name} to {} {result} at {}", write.file, moment(line.ns));
+    let summary = Some(format!("The full disk of {name} {what}"));
+    Some(Explanation { summary, ..Explanation::from_steps([Sentence::at(line.ns, step)]) })
+}
+
+/// The last damage by a fault.
+fn damage(context: &AnomalyContext<'_>, fault: &ResolvedFault) -> Option<Explanation> {
+    let (from_ns, to_ns) = fault.effect_span_ns.filter(|_| fault.kind != "power-failure")?;
+    context.timeline.run.events.iter().rev().find_map(|one| {
+        let (words, name) = (disk::damage(one.damage()?), context.name(one.node));
+        let is_its = (from_ns..=to_ns.min(context.at_ns)).contains(&one.ns)
+            && fault.nodes.iter().any(|node| *node == name);
+        let step = Sentence::at(one.ns, format!("At {}, {name} {words}", moment(one.ns)));
+        is_its.then(|| Explanation::from_steps([step]))
+    })
+}

@@ -1,0 +1,127 @@
+//! Finds the stall of a thread that opened a race between two operations.
+//!
+//! ```text
+//! held   ├── read ──┤ stall ├── write ──┤
+//! rival               ├───┤
+//! ```
+//! Only times tie a stall to an operation. So the run is repeated without stalls from that one on.
+
+use std::cmp::Reverse;
+
+use wrack_history::duration::MICROSECOND;
+use wrack_history::event::{LogLine, Stall};
+use wrack_history::{NodeIndex, Operation};
+
+use super::context::AnomalyContext;
+use super::rerun::{Runner, Seen, Trial};
+use crate::narrator::paths::Answer;
+
+/// The number of stalls that are tested.
+const TRIALS_MAX: usize = 3;
+/// An answer that is sent so soon after a stall was complete before it.
+const ANSWER_NS: u64 = MICROSECOND;
+
+#[derive(Clone, Copy)]
+pub(super) struct Race<'a> {
+    pub node: NodeIndex,
+    pub ns: u64,
+    pub stall: &'a Stall,
+    /// The operation that was open throughout the stall, and one that went on meanwhile.
+    pub held: Served<'a>,
+    pub rival: Served<'a>,
+    /// What remains of the anomaly without the stall; `None` if that was not tested.
+    pub without: Option<Seen>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Served<'a> {
+    pub operation: &'a Operation,
+    pub by: Answer,
+    is_named: bool,
+    is_change: bool,
+}
+
+pub(super) fn find<'a>(context: &AnomalyContext<'a>, run: Runner<'_>) -> Option<Race<'a>> {
+    let has_crash = context.stops(0..=u64::MAX).any(|stop| stop.is_crash());
+    (!context.is_outage() && !has_crash).then_some(())?;
+    let until_ns = context.named.iter().map(|one| one.complete.ns).max()?;
+    let earlier = context.timeline.trace.logs.iter().filter(|line| line.ns <= until_ns);
+    let mut races = Vec::from_iter(earlier.filter_map(|line| during(context, line)));
+    races.sort_by_key(|race| Reverse((race.has_one_key(), race.ns)));
+    races.into_iter().take(TRIALS_MAX).find_map(|race| {
+        let trial = Trial { stalls_until_ns: Some(race.ns), ..Trial::whole(context.timeline.run) };
+        let without = run(&trial);
+        let is_needed = match without {
+            Some(Seen::Nothing) => true,
+            Some(Seen::Like | Seen::Same) => false,
+            _ => race.is_long() && race.has_one_key() && race.named_count() > 0,
+        };
+        is_needed.then_some(Race { without, ..race })
+    })
+}
+
+/// The two operations around a stall that have most to do with the anomaly.
+fn during<'a>(context: &AnomalyContext<'a>, line: &'a LogLine) -> Option<Race<'a>> {
+    let (stall, LogLine { ns, node, .. }) = (line.stall()?, line);
+    let (ns, node, end_ns) = (*ns, *node, ns + stall.length_ns);
+    let open = open(context, ns, end_ns);
+    let held = open.iter().filter(|it| it.by.asked_ns <= ns && end_ns + ANSWER_NS < it.by.sent_ns);
+    let races = held.flat_map(|&held| {
+        let rivals = open.iter().filter(move |other| other.operation.id != held.operation.id);
+        rivals.map(move |&rival| Race { node, ns, stall, held, rival, without: None })
+    });
+    races.filter(|race| race.can_explain(context)).max_by_key(|race| {
+        let Race { held, rival, .. } = race;
+        let is_within = ns <= rival.by.asked_ns && rival.by.sent_ns <= end_ns;
+        let are_changes = held.is_change && rival.is_change;
+        let nearness = Reverse((ns - held.by.asked_ns, rival.by.sent_ns));
+        (race.has_one_key(), are_changes, race.named_count(), is_within, nearness)
+    })
+}
+
+/// The successful operations that members had at some time within a span.
+fn open<'a>(context: &AnomalyContext<'a>, from_ns: u64, to_ns: u64) -> Vec<Served<'a>> {
+    let all = context.timeline.run.history.operations.iter();
+    let open = all.filter(|one| one.is_ok() && one.invoke.ns < to_ns && from_ns < one.complete.ns);
+    let served = |operation: &'a Operation| {
+        let by = context.timeline.served(operation)?;
+        let is_named = context.anomaly.operations.contains(&operation.id);
+        let is_change = !context.only_reads(operation) && operation.result != false.into();
+        (by.asked_ns < to_ns && from_ns < by.sent_ns).then_some(Served {
+            operation,
+            by,
+            is_named,
+            is_change,
+        })
+    };
+    open.filter_map(served).collect()
+}
+
+impl Race<'_> {
+    /// One of the two is a change, and the anomaly names one. A wrong total does not show which changes it lacks, so any
+    /// two of its key can explain that.
+    fn can_explain(&self, context: &AnomalyContext<'_>) -> bool {
+        let Self { held, rival, .. } = self;
+        let is_of_key = |one: &Served<'_>| {
+            one.is_change
+                && context.anomaly.key.as_ref().is_none_or(|key| *key == one.operation.key)
+        };
+        let is_total = context.changes.iter().all(|one| one.function == "increment");
+        rival.is_change && self.named_count() > 0
+            || held.is_change && rival.is_named
+            || is_total && is_of_key(held) && is_of_key(rival)
+    }
+
+    fn named_count(&self) -> usize {
+        usize::from(self.held.is_named) + usize::from(self.rival.is_named)
+    }
+
+    fn has_one_key(&self) -> bool {
+        self.held.operation.key == self.rival.operation.key
+    }
+
+    /// Whether the stall accounts for most of the time of the held operation.
+    fn is_long(&self) -> bool {
+        2 * self.stall.length_ns >= self.held.by.sent_ns - self.held.by.asked_ns
+    }
+}
