@@ -19,7 +19,7 @@ pub(super) fn tell(
     rule.sentences
         .extend(failpoint(context, &rule.sentences).filter(|_| blame.needed().len() == 1));
     let (mut remarks, faults) = blame::remarks(context, blame, &context.mentioned(&rule.sentences));
-    let summary = match departure.summary.or(rule.summary).or_else(|| witness(context)) {
+    let summary = match departure.summary.or_else(|| witness(context)).or(rule.summary) {
         Some(summary) => summary,
         None if rule.explains => remarks.remove(0),
         None => NOT_FOUND.into(),

@@ -43,8 +43,12 @@ impl Explanation {
     }
 }
 
-fn explanation(sentences: impl IntoIterator<Item = Option<Sentence>>) -> Option<Explanation> {
-    Some(Explanation { explains: true, ..Explanation::from_steps(sentences.into_iter().flatten()) })
+fn explanation(
+    summary: String,
+    sentences: impl IntoIterator<Item = Option<Sentence>>,
+) -> Option<Explanation> {
+    let steps = Explanation::from_steps(sentences.into_iter().flatten());
+    Some(Explanation { summary: Some(summary), explains: true, ..steps })
 }
 
 /// A sentence that tells of no fault.

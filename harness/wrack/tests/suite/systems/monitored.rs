@@ -135,7 +135,7 @@ fn with_a_bound_only_settled_reads_are_judged_unless_more_is_promised() {
 fn a_lost_element_shows_its_trail_and_the_error_at_its_end() {
     let Some(project) = Project::new("drops", "settles_within = '1s'", "") else { return };
     project.change("body = '{value}'", "body = '{\"item\": {value}}'");
-    let cause = ["cause: The last trace of add ", "sent to web at ", "Then web logged at "];
+    let cause = ["cause: The last trace of add ", "sent to web at ", ". web logged at "];
     let trail = ["⇒ web: POST /k0 {\"item\": ", "web logged: KeyError: 'no stock'"];
     project.check(RUN, 1, &[&cause[..], &trail].concat());
     assert!(project.read(&format!("{RESULT}/report.html")).contains("web logged: KeyError"));
@@ -224,7 +224,7 @@ fn a_broken_invariant_shows_the_requests_with_its_values() {
     let request = "POST /charges {\"order\": 7, \"amount\": 7}";
     let both = [format!("web ⇒ provider: {request}"), format!("web ⇒ provider, again: {request}")];
     for words in [RUN, IN_REAL_TIME] {
-        let cause = "cause: provider received the same request from web at ";
+        let cause = "cause: provider received the same request 2 times: ";
         project.check(words, 1, &[&both[0], &both[1], cause]);
         assert!(project.read(&format!("{RESULT}/report.html")).contains("provider, again"));
     }

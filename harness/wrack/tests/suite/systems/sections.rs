@@ -71,7 +71,7 @@ fn check(kind: &Kind<'_>) {
     let said = format!("{}\n{}{}", kind.command, ran.out, ran.err);
     let after = |label| ran.out.lines().find_map(|line| line.strip_prefix(label)).expect(&said);
     let report = fs::read_to_string(folder.path().join(after("  report  "))).unwrap();
-    assert!(after("  cause: ").contains(kind.faults), "{said}");
+    assert!(crate::causes::cause_in(&ran.out).contains(kind.faults), "{said}");
     for (in_terminal, in_report, is_there) in [
         ("INVALID: ", ">Anomalies<", true),
         ("\n  cause: ", ">Cause</h2>", true),

@@ -34,7 +34,14 @@ pub fn replaced_leader(context: &AnomalyContext<'_>) -> Option<Explanation> {
         let (role, name) = (text::label(own.name), context.name(node));
         let words = format!("{name} still considered itself {role} at {}", moment(ns));
         let absence = absence(context, own, successor.since_ns);
-        explanation([absence, Some(context.became(successor)), timed(ns, words), Some(act)])
+        let summary = format!(
+            "{name} answered as {role} after {} had replaced it",
+            context.name(successor.node)
+        );
+        explanation(
+            summary,
+            [absence, Some(context.became(successor)), timed(ns, words), Some(act)],
+        )
     })
 }
 
@@ -71,7 +78,9 @@ pub fn outdated_answer(context: &AnomalyContext<'_>) -> Option<Explanation> {
         .takeovers(writer.sent_ns..=reader.sent_ns)
         .find(|role| role.node == reader.node && role.node != writer.node);
     let takeover = takeover.map(|role| context.became(role));
-    explanation([Some(written), knows, restart, takeover, Some(answered)])
+    let summary =
+        format!("The answer of {} missed the earlier {}", context.name(reader.node), request(one));
+    explanation(summary, [Some(written), knows, restart, takeover, Some(answered)])
 }
 
 /// What a node had of a change when it served a read.

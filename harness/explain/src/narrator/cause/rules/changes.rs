@@ -24,7 +24,8 @@ pub fn acknowledged_before_sync(context: &AnomalyContext<'_>) -> Option<Explanat
         (sync.is_none() && timeline.consulted(&answer).is_empty()).then_some(())?;
         let (name, what, at) = (context.name(answer.node), request(one), moment(answer.sent_ns));
         let words = format!("{name} acknowledged {what} at {at} before syncing its disk");
-        explanation([timed(answer.sent_ns, words), Some(context.stopped(crash))])
+        let summary = format!("{name} crashed between its answer to {what} and its next sync");
+        explanation(summary, [timed(answer.sent_ns, words), Some(context.stopped(crash))])
     })
 }
 
@@ -53,7 +54,12 @@ pub fn stopped_midway(context: &AnomalyContext<'_>) -> Option<Explanation> {
             _ => "No node did so later".into(),
         };
         let stopped = format!("{} {crash}, before it sent {kind} to {to}", context.name(node));
-        explanation([took, Some(crash.within(stopped)), plain(after)])
+        let summary = format!(
+            "{} crashed while it had {}, and never sent {kind} to {to}",
+            context.name(node),
+            request(one)
+        );
+        explanation(summary, [took, Some(crash.within(stopped)), plain(after)])
     })
 }
 
@@ -85,11 +91,11 @@ pub fn lost_message(context: &AnomalyContext<'_>) -> Option<Explanation> {
             lost.kind
         );
         let acknowledged = context.answered(one).map(|(_, words)| words);
-        explanation([
-            timed(lost.sent_ns, words),
-            acknowledged,
-            reader.clone().map(|(_, words)| words),
-        ])
+        let summary = format!("A message with {} from {from} to {to} was lost", request(one));
+        explanation(
+            summary,
+            [timed(lost.sent_ns, words), acknowledged, reader.clone().map(|(_, words)| words)],
+        )
     })
 }
 
@@ -126,7 +132,8 @@ pub fn not_passed_on(context: &AnomalyContext<'_>) -> Option<Explanation> {
         let receiver_stop = context.stop(next.to, ns.saturating_sub(3 * SECOND)..=context.at_ns);
         let stop = context.interrupted(one).or(receiver_stop.map(|stop| context.stopped(stop)));
         let read = context.read.and_then(|read| Some(context.answered(read)?.1));
-        explanation([timed(ns, took), plain(words), stop, read])
+        let summary = format!("{} was not passed on to {}", request(one), timeline.kin(next.to));
+        explanation(summary, [timed(ns, took), plain(words), stop, read])
     })
 }
 
@@ -153,5 +160,6 @@ pub fn overtaken(context: &AnomalyContext<'_>) -> Option<Explanation> {
         let (name, what) = (context.name(node), request(one));
         Some((ns, format!("{name} received {what} at {}{by_way}", moment(ns))))
     };
-    explanation([way(one)?, way(other)?].map(|(ns, words)| timed(ns, words)))
+    let summary = format!("Two changes reached {} in this order", context.name(node));
+    explanation(summary, [way(one)?, way(other)?].map(|(ns, words)| timed(ns, words)))
 }

@@ -70,7 +70,8 @@ pub fn orphan(context: &AnomalyContext<'_>) -> Option<Explanation> {
         ),
         (None, None) => return None,
     };
-    explanation([timed(*first_ns, words), stop, fate])
+    let summary = format!("A resource of {owner} was created and not destroyed");
+    explanation(summary, [timed(*first_ns, words), stop, fate])
 }
 
 /// The anomaly is in the state of nodes: it tells what happened to them last.

@@ -18,19 +18,12 @@ pub fn no_leader(context: &AnomalyContext<'_>) -> Option<Explanation> {
     if count >= 3 {
         let (from, until) = (moment(from_ns), moment(context.at_ns));
         let often = format!("A node became {role} {count} times between {from} and {until}");
-        return explanation([timed(from_ns, often + ", so none could finish its work")]);
+        return explanation(often + ", so none could finish its work", []);
     }
     let leads = |node| timeline.role(node, context.at_ns).is_some_and(|role| role.is_exclusive());
     (count == 0 && !timeline.takeovers(0..=context.at_ns).any(|one| leads(one.node)))
         .then_some(())?;
-    explanation([timed(
-        from_ns,
-        format!(
-            "No node was {role} while clients waited. The last one was {}, since {}",
-            context.name(last.node),
-            moment(last.since_ns)
-        ),
-    )])
+    explanation(format!("No node was {role} while clients waited"), [Some(context.became(last))])
 }
 
 /// Clients waited or were refused: it follows one such operation as far as it got.
@@ -78,5 +71,6 @@ pub fn overload(context: &AnomalyContext<'_>) -> Option<Explanation> {
             )
         },
     );
-    explanation([timed(last.sent_ns, sent), plain(fate), load.and_then(plain)])
+    let summary = format!("{} failed between {from} and {to}", request(one));
+    explanation(summary, [timed(last.sent_ns, sent), plain(fate), load.and_then(plain)])
 }

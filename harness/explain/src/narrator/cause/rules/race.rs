@@ -17,10 +17,14 @@ const RIVALS_MAX: usize = 7;
 pub fn race(context: &AnomalyContext<'_>) -> Option<Explanation> {
     pairs(context).into_iter().find_map(|pair| {
         let words = unaware(context, pair).or_else(|| overlapped(context, pair))?;
-        explanation([
-            timed(pair[1].invoke.ns, words),
-            pair.into_iter().find_map(|one| context.interrupted(one)),
-        ])
+        let summary = format!("A race between {}", pair.map(request).join(" and "));
+        explanation(
+            summary,
+            [
+                timed(pair[1].invoke.ns, words),
+                pair.into_iter().find_map(|one| context.interrupted(one)),
+            ],
+        )
     })
 }
 

@@ -22,7 +22,11 @@ pub fn executed_twice(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let forgot = context.last_crash(second.node, first.ns..=second.ns);
     let forgot = forgot.filter(|_| fork.is_none_or(|fork| fork.subject() != second.node));
     let stop = fork.and_then(|fork| fork.stop).map(|stop| context.stopped(stop));
-    explanation([once, stop, fork.map(|fork| fork.sentence(context, operation)), forgot, twice])
+    let summary = format!("{} was executed twice", request(operation));
+    explanation(
+        summary,
+        [once, stop, fork.map(|fork| fork.sentence(context, operation)), forgot, twice],
+    )
 }
 
 /// The first effect of an operation, and one at another position of its key, preferably on the same node.

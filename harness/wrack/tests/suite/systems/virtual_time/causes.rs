@@ -6,6 +6,7 @@ use tempfile::TempDir;
 
 use super::super::needs::{Need, lacks};
 use super::{RESULT, RUN, check, fault, of_python, project, store, store_in_python};
+use crate::causes::cause_in;
 
 /// The store of the benchmarks, but it syncs each write only when the next one arrives.
 fn syncs_late() -> String {
@@ -13,6 +14,11 @@ fn syncs_late() -> String {
     let both = |first, second| format!("{first}\n                {second}");
     assert!(store_in_python().contains(&both(write, sync)));
     store_in_python().replace(&both(write, sync), &both(sync, write))
+}
+
+/// The store also appends to a file that it never syncs or reads. Its lines keep their numbers.
+fn with_unread_file(store: &str) -> String {
+    store.replace("self.end_headers()", "self.end_headers(); open('unread', 'ab', 0).write(b'.')")
 }
 
 fn edit(folder: &TempDir, from: &str, to: &str) {
@@ -23,11 +29,11 @@ fn edit(folder: &TempDir, from: &str, to: &str) {
 #[track_caller]
 fn check_cause(folder: &TempDir, parts: &[&str]) -> String {
     let out = check(folder.path(), &RUN, 1, "\n  cause: ").out;
-    let cause = out.lines().find_map(|line| line.strip_prefix("  cause: ")).unwrap();
-    parts.iter().fold(cause, |rest, part| {
+    let cause = cause_in(&out);
+    parts.iter().fold(&*cause, |rest, part| {
         rest.split_once(part).unwrap_or_else(|| panic!("{part}: {out}")).1
     });
-    cause.into()
+    cause
 }
 
 #[test]
@@ -37,23 +43,26 @@ fn a_cause_has_the_line_of_the_one_fault_that_it_needs_and_what_the_disk_lost() 
     }
     let early = |kind, at| fault(kind, "").replace("1500ms", at).replace("1s", "200ms");
     let power = fault("power-failure", "lucky = \"0%\"\ntorn = \"0%\"");
-    let folder =
-        of_python(&syncs_late(), &(early("pause", "100ms") + &early("crash", "400ms") + &power));
+    let folder = of_python(
+        &with_unread_file(&syncs_late()),
+        &(early("pause", "100ms") + &early("crash", "400ms") + &power),
+    );
     edit(&folder, "name = \"register\"", "name = \"register\"\noperations = 50");
     let line = 1 + syncs_late().lines().position(|line| line.contains("wfile.write")).unwrap();
     let cause = check_cause(
         &folder,
         &[
-            "n1 acknowledged write(",
-            ", and lost power at 1.5",
+            "n1 read log after a power failure had lost data that was written to it.\n",
+            "1. n1 acknowledged write(",
+            "\n2. n1 lost power at 1.5",
             &format!("in Handler.do_GET (store.py:{line})"),
             ". The disk of n1 lost ",
             " bytes written to ",
             ". n1 returned ",
-            ". It occurs only with the power failure of n1 (1.5",
+            "\nIt occurs only with the power failure of n1 (1.5",
         ],
     );
-    assert!(!cause.contains("pause") && !cause.contains("crash"), "{cause}");
+    assert!(["pause", "crash", "unread"].iter().all(|it| !cause.contains(it)), "{cause}");
 }
 
 #[test]
@@ -80,8 +89,7 @@ fn a_race_needs_no_fault_and_names_the_operations_that_overlapped() {
     );
     edit(&folder, "name = \"register\"", "name = \"append-set\"");
     edit(&folder, "keys = 8\nrate = \"40/s\"", "keys = 1\nrate = \"400/s\"\noperations = 60");
-    let parts =
-        ["n1 answered read(k0) without the element ", "At their clients, add(", " overlapped add("];
+    let parts = ["add(", " add(", "\n1. ", "n1 answered read(k0) without the element "];
     let cause = check_cause(&folder, &[&parts[..], &[" without faults"]].concat());
     assert!(!cause.contains("pause"), "{cause}");
 }
@@ -116,4 +124,81 @@ fn shrunk_and_kept_scenarios_name_the_place_that_a_failpoint_stood_for() {
         assert!(point == "new-place" || written.matches("function =").count() < 8, "{written}");
         check(folder.path(), &["run", path], 1, "INVALID: ");
     }
+}
+
+#[test]
+fn a_lost_update_names_its_two_operations_and_the_line_of_the_stall() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let racing = store_in_python()
+        .replace("with lock:", "if lock:")
+        .replace("os.write(log,", "old = int(values.get(key, 0)); os.write(log,")
+        .replace("    os.fsync(log)", "    pass")
+        .replace("values[key] = value", "values[key] = str(old + int(value))")
+        .replace("\"null\"", "\"0\"");
+    let system = store("python3 {here}/store.py").replace("write =", "increment =");
+    let folder = project(&system.replace("{value}", "{amount}"), &racing, "");
+    edit(&folder, "\"register\"", "\"counter\"");
+    edit(&folder, "keys = 8\nrate = \"40/s\"", "keys = 1\nrate = \"100/s\"\noperations = 200");
+    let sweep = ["sweep", "./faults.toml", "--system", "system.toml", "--jobs", "1"];
+    let words = [&sweep[..], &["--seeds", "0..16", "--until-found"]].concat();
+    let cause = cause_in(&check(folder.path(), &words, 1, "cause: A race: ").out);
+    let line = 1 + racing.lines().position(|line| line.contains("os.write")).unwrap();
+    let place = format!("stalled in Handler.do_GET (store.py:{line})");
+    for part in [" ran during increment(", &place, "the later ones, the guarantee holds."] {
+        assert!(cause.contains(part), "{part}: {cause}");
+    }
+}
+
+#[test]
+fn a_hang_shows_the_stuck_threads_and_names_only_the_member_that_must_crash() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let stuck = store_in_python().replace("Lock()", "Lock(); lines and lock.acquire()");
+    let system = store("python3 {here}/store.py").replace("nodes = 1\n", "").replace(
+        "command =",
+        "[system.kinds.idle]\nnodes = 1\ncommand = 'sleep 1000'\n[system.kinds.db]\nnodes = 1\ncommand =",
+    );
+    let crash = fault("crash", "").replace("\"n1\"", "[\"idle\", \"db\"]");
+    let promise = "[[guarantee]]\ncode = 'LIVE'\nwithin = '1s'\n";
+    let folder = project(&(system + "to = 'db'\n"), &stuck, &(crash + promise));
+    edit(&folder, "40/s", "10/s");
+    let line = 1 + stuck.lines().position(|line| line.contains("with lock")).unwrap();
+    let frame = format!("Handler.do_GET (store.py:{line})");
+    let cause = check_cause(
+        &folder,
+        &[
+            &format!("threads of db still waited in {frame}"),
+            "\n1. db crashed at ",
+            &format!("\n{frame}\n"),
+            "It occurs only with the crash of db (",
+            "also hit idle, which is not needed",
+        ],
+    );
+    assert!(!cause.contains("serve_forever"), "{cause}");
+}
+
+#[test]
+fn a_write_that_a_full_disk_cut_short_is_named_with_its_file() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // It writes each value to a file, and ignores how much of it was written.
+    let careless = store_in_python().replace(
+        "os.write(log, f\"\\n{key} {value} ;\".encode())",
+        "open(f'{key}.{value}', 'wb', 0).write(value.encode().rjust(9000, b'0')); \
+         value = Path(f'{key}.{value}').read_text().lstrip('0') or 'null'",
+    );
+    let folder = of_python(&careless, &fault("disk-full", "spare = 4096"));
+    edit(&folder, "keys = 8", "keys = 1\noperations = 100");
+    check_cause(
+        &folder,
+        &[
+            "The full disk of n1 took only ",
+            " of 9000 bytes of a write to k0.",
+            "the disk-full fault",
+        ],
+    );
 }
