@@ -531,7 +531,7 @@ pub struct Sweep {
     /// Time limit, in real time: 10m. That is the default for systems in virtual time, unless --seeds is given
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub time_limit: Option<Duration>,
-    /// End the sweep at its first unexpected anomaly
+    /// End the sweep at its first unexpected anomaly or exit of a member
     ///
     /// For a system in virtual time, the further runs for the cause are left out. With --resume, the anomaly must be of
     /// a new kind.

@@ -284,7 +284,14 @@ impl Reader {
     fn ask(&mut self, question: Question<'_>) -> Answer {
         let (began, mut pause) = (Instant::now(), RETRY_AFTER);
         loop {
-            let answer = self.line.ask(self.member, question);
+            let (answer, error) = self.line.attempt(self.member, question);
+            if let Some(error) = error.filter(|error| error.status.is_none()) {
+                self.shared.errors().count(
+                    self.shared.now_ns(),
+                    (self.member, question.function),
+                    error,
+                );
+            }
             if matches!(answer, Answer::Ok(..))
                 || answer.malformed().is_some()
                 || question.function == "receive"

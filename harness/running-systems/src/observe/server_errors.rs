@@ -78,7 +78,18 @@ impl ServerErrors {
                 share.first = why;
             }
         }
-        let Some(ServerError { status, text, .. }) = server_error else { return };
+        if let Some(error) = server_error {
+            self.count(ns, (member, function), error);
+        }
+    }
+
+    /// Adds an error to its group.
+    pub fn count(
+        &mut self,
+        ns: u64,
+        (member, function): (usize, &str),
+        ServerError { status, text, .. }: ServerError,
+    ) {
         let class = if status.is_some() { ErrorClass::Status } else { ErrorClass::Unanswered };
         let text = Vec::from_iter(text.split_whitespace()).join(" ");
         let mut title = format!("{text} (to {function})");
