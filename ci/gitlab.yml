@@ -1,5 +1,7 @@
 # Gate and sweep for GitLab: `include` this file, or copy it into .gitlab-ci.yml. The repository must contain
 # Wrack's ci/ folder.
+# Jobs with running systems need a privileged runner, such as those for Linux on GitLab.com. Your own needs `privileged = true`
+# in [runners.docker] or [runners.kubernetes] of its config.toml.
 stages: [test, merge]
 
 variables:
@@ -50,8 +52,8 @@ wrack:merge:
     when: always
     paths: [wrack-merged]
 
-# Searches the system of a compose file, if the variable SYSTEM names its description. The runner must allow namespaces: in a
-# container, it must be privileged. Without a builder, each service needs an `image` in a registry.
+# Searches the system of a compose file, if the variable SYSTEM names its description.
+# Without a builder, each service needs an `image` in a registry.
 wrack:compose:
   extends: .wrack
   stage: test

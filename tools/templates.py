@@ -76,7 +76,7 @@ def steps(template, job):
 
 def github():
     action = yaml.safe_load((CI / "github/gate/action.yml").read_text())
-    (step,) = action["runs"]["steps"]
+    step = action["runs"]["steps"][-1]
     defaults = {name: given.get("default") for name, given in action["inputs"].items()}
     names = {name: value.strip("${} ").removeprefix("inputs.") for name, value in step["env"].items()}
     environment = {name: defaults[given] for name, given in names.items()}
@@ -101,6 +101,21 @@ def github():
         (step,) = steps(template, "plan")
         code, printed = run(["bash", "-c", step["run"]], GITHUB_OUTPUT=str(output), **given)
         check(f"the plan of {template} is {expected}", output.read_text() == expected + "\n", printed)
+
+
+def namespaces() -> None:
+    """Checks that the jobs which can run systems allow namespaces first. This changes no setting."""
+    action = yaml.safe_load((CI / "github/gate/action.yml").read_text())["runs"]["steps"]
+    for job, command in [
+        (action, '"$WRACK" gate'),
+        (steps("github/sweep.yml", "shard"), "ci/shard.sh"),
+        (steps("github/compose.yml", "search"), "wrack gate"),
+    ]:
+        before, found, _ = "".join(step.get("run", "") for step in job).partition(command)
+        check(f"namespaces are allowed before {command}", found and "apparmor_restrict_unprivileged_userns=0" in before)
+    _, sweep = yaml.safe_load_all((CI / "kubernetes/sweep.yaml").read_text())
+    (container,) = sweep["spec"]["template"]["spec"]["containers"]
+    check("the pods of a sweep can create namespaces", container["securityContext"] == {"privileged": True, "runAsUser": 0})
 
 
 def packages():
@@ -210,6 +225,7 @@ for name, text in [("good", GOOD), ("bad", BAD)]:
 (FOLDER / "gate.toml").write_text('seeds = "0..2"\n')
 (FOLDER / "ci").symlink_to(CI)
 lint()
+namespaces()
 packages()
 release()
 github()

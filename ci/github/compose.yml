@@ -1,5 +1,5 @@
-# Tests the system of a compose file: its kept regressions, and then the general search. The runner's Docker builds the
-# images that have `build`, and Wrack pulls the others.
+# Tests the system of a compose file: its kept regressions, and then the general search. Give the services that a pull
+# request changes `pull_policy: build` if they also have an `image`: otherwise the published image is tested.
 # Copy this file to .github/workflows/wrack-compose.yml. `wrack new compose.yaml` writes the description.
 name: wrack compose
 on: [pull_request]
@@ -16,10 +16,10 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - name: Allow namespaces, and install Wrack
-        run: |
-          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-          pipx install "$WRACK_PACKAGE"
+      - name: Allow the namespaces of running systems
+        if: ${{ runner.environment == 'github-hosted' }}
+        run: sudo sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
+      - run: pipx install "$WRACK_PACKAGE"
       - name: Test
         run: |
           [ ! -d scenarios/regressions ] || wrack gate scenarios/regressions --out wrack-gate

@@ -55,6 +55,9 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: ${{ inputs.install }}
+      - name: Allow the namespaces of running systems
+        if: ${{ runner.environment == 'github-hosted' }}
+        run: sudo sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
       - env:
           SCENARIOS: ${{ inputs.scenarios }}
           SEEDS: ${{ inputs.seeds }}

@@ -1,4 +1,5 @@
 # The image for the Jobs in this folder: Wrack, and the project with its scenarios and Wrack's ci/ folder.
+# Add the programs of your systems, unless they come from a registry or an archive: a pod has no builder.
 #
 #   docker build --file ci/kubernetes/Dockerfile --tag registry.example/wrack:latest .
 FROM python:3.13-slim

@@ -9,6 +9,7 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      nodeSelector: { kubernetes.io/os: linux, kubernetes.io/arch: amd64 }
       containers:
         - name: merge
           image: registry.example/wrack:latest

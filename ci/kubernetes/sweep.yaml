@@ -6,6 +6,13 @@
 #
 # ci/kubernetes/Dockerfile builds the image. Set its name, the scenarios and the parallelism; `completions`
 # and SHARDS must be equal. A lost pod is replaced and continues its shard, which is on the volume.
+#
+# Running systems need a privileged container, which has root's rights on its node. Use nodes that you keep for tests, and a
+# namespace that admits it:
+#
+#   kubectl label namespace NAME pod-security.kubernetes.io/enforce=privileged
+#
+# If all scenarios simulate designs, delete `securityContext`; 512Mi of memory is enough then.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -40,6 +47,8 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      automountServiceAccountToken: false
+      nodeSelector: { kubernetes.io/os: linux, kubernetes.io/arch: amd64 }
       containers:
         - name: shard
           image: registry.example/wrack:latest
@@ -51,9 +60,12 @@ spec:
             - { name: SEEDS, value: 0..10000 }
             - { name: OUT, value: /shards/parts }
             - { name: JOBS, value: "1" }
+            - { name: WRACK_SNAPSHOT_MB, value: "1024" }
+          securityContext: { privileged: true, runAsUser: 0 }
+          # The disks of members and their snapshots are in memory.
           resources:
-            requests: { cpu: "1", memory: 256Mi }
-            limits: { memory: 512Mi }
+            requests: { cpu: "1", memory: 4Gi }
+            limits: { memory: 4Gi }
           volumeMounts:
             - { name: shards, mountPath: /shards }
       volumes:

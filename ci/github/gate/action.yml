@@ -26,6 +26,11 @@ outputs:
 runs:
   using: composite
   steps:
+    # This fails in a job's container. Designs run all the same, and for a system Wrack names the remedy.
+    - name: Allow the namespaces of running systems
+      if: ${{ runner.os == 'Linux' && runner.environment == 'github-hosted' }}
+      shell: bash
+      run: sudo sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0 || true
     - id: gate
       shell: bash
       env:
