@@ -146,7 +146,8 @@ pub(crate) fn begin() -> io::Result<Started> {
 pub(crate) fn separate(name: &str) -> io::Result<()> {
     // A new session does not receive Ctrl-C. Wrack receives it, and kills the processes that it started.
     setsid()?;
-    unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC)?;
+    unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC)
+        .map_err(refusal::explain)?;
     Ok(sethostname(name)?)
 }
 

@@ -245,7 +245,7 @@ fn networks(plan: Plan, set: u32, switch: &File) -> io::Result<(Vec<File>, Vec<P
 
 /// Creates a network namespace, and connects it. This thread stays in the namespace, and must end afterwards.
 fn new_network(connect: impl FnOnce() -> io::Result<()>) -> io::Result<File> {
-    unshare(CloneFlags::CLONE_NEWNET)?;
+    unshare(CloneFlags::CLONE_NEWNET).map_err(crate::refusal::explain)?;
     connect()?;
     File::open("/proc/thread-self/ns/net")
 }

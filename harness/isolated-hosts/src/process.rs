@@ -107,7 +107,7 @@ impl Process {
         // `unshare` affects only processes that this thread starts afterwards, so the thread ends after the start.
         let mut first = in_thread(|| {
             enter()?;
-            unshare(CloneFlags::CLONE_NEWPID)?;
+            unshare(CloneFlags::CLONE_NEWPID).map_err(crate::refusal::explain)?;
             command.spawn()
         })?;
         let answers = BufReader::new(first.stdout.take().expect("it is piped"));

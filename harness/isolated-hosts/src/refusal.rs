@@ -1,7 +1,7 @@
 //! Explains why a system refuses namespaces, and how to allow them.
 
 use std::path::Path;
-use std::{fs, io};
+use std::{env, fs, io};
 
 use nix::errno::Errno;
 
@@ -10,7 +10,8 @@ pub(crate) fn explain(error: impl Into<io::Error>) -> io::Error {
     let error = error.into();
     let read = |path: &str| fs::read_to_string(path).ok().map(|text| text.trim().to_owned());
     let marks = ["/.dockerenv", "/run/.containerenv"];
-    let is_container = marks.iter().any(|path| Path::new(path).exists());
+    let is_container = marks.iter().any(|path| Path::new(path).exists())
+        || env::var_os("KUBERNETES_SERVICE_HOST").is_some();
     let advice = advice(&error, read, is_container);
     io::Error::new(error.kind(), format!("this system refuses namespaces ({error}): {advice}"))
 }
@@ -27,11 +28,13 @@ fn advice(
         return if says("/proc/sys/user/max_user_namespaces", "0") {
             "allow them until the next boot by `sudo sysctl user.max_user_namespaces=10000`"
         } else {
-            "there are as many as `sysctl -a -r 'user.max_.*_namespaces'` allows"
+            "there are as many as `sysctl -a -r 'user.max_.*_namespaces'` allows; raise the lowest limit, \
+             as in `sudo sysctl user.max_net_namespaces=10000`"
         };
     }
     if is_container {
-        "start the container with `--privileged`, or run Wrack outside it"
+        "start the container as root with `--privileged`, in Kubernetes with \
+         `securityContext: { privileged: true, runAsUser: 0 }`, or run Wrack outside it"
     } else if says("/proc/sys/kernel/apparmor_restrict_unprivileged_userns", "1") {
         "AppArmor restricts them; run Wrack with sudo, or allow them until the next boot by \
          `sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`"

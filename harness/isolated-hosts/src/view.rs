@@ -31,7 +31,7 @@ impl View {
     /// `writable` is sorted.
     pub fn build(writable: &[PathBuf]) -> io::Result<Self> {
         in_thread(|| {
-            unshare(CloneFlags::CLONE_NEWNS)?;
+            unshare(CloneFlags::CLONE_NEWNS).map_err(crate::refusal::explain)?;
             let mut site = Site { mounts: mounts::list()?, overlays: 0, read_only: Vec::new() };
             site.copy_mounts()?;
             writable.iter().try_for_each(|folder| site.make_writable(folder))?;

@@ -10,6 +10,7 @@ mod epoll;
 mod filter;
 mod kcmp;
 mod own;
+mod refusal;
 mod thread;
 mod watch;
 
@@ -18,6 +19,8 @@ use std::os::fd::RawFd;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::time::Duration;
+
+use refusal::Call;
 
 pub use clock::{Clock, Reading};
 pub use epoll::{EpollEntry, epoll_add_as};
@@ -48,6 +51,7 @@ fn checked(result: libc::c_long) -> io::Result<libc::c_long> {
 /// and get `SIGSEGV` for reading the time stamp counter. They are killed when this thread ends.
 /// It inherits no ignored or blocked signals, and below `inherited` only the three standard descriptors.
 pub fn spawn(command: &mut Command, rules: &[Rule], inherited: RawFd) -> io::Result<Tid> {
+    refusal::check_access()?;
     let program = filter::compile(rules, true);
     let prepare = move || {
         let filter =
@@ -59,17 +63,18 @@ pub fn spawn(command: &mut Command, rules: &[Rule], inherited: RawFd) -> io::Res
             }
             libc::sigprocmask(libc::SIG_SETMASK, &std::mem::zeroed(), std::ptr::null_mut());
             withhold_descriptors(inherited - 1);
-            checked(libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong).into())?;
-            checked(libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0))?;
-            checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV).into())?;
+            Call::Personality
+                .checked(libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong).into())?;
+            Call::Ptrace.checked(libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0))?;
+            Call::Prctl.checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV).into())?;
             let (mode, flags) =
                 (libc::SECCOMP_SET_MODE_FILTER, libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW);
-            checked(libc::syscall(libc::SYS_seccomp, mode, flags, &filter))?;
+            Call::Seccomp.checked(libc::syscall(libc::SYS_seccomp, mode, flags, &filter))?;
         }
         Ok(())
     };
     // SAFETY: between `fork` and `exec`, the closure only makes system calls.
-    let child = unsafe { command.pre_exec(prepare) }.spawn()?;
+    let child = unsafe { command.pre_exec(prepare) }.spawn().map_err(refusal::of_child)?;
     let first = Tid(child.id().cast_signed());
     wait()?;
     first.follow_descendants()?;

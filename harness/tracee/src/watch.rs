@@ -4,6 +4,7 @@ use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
+use crate::refusal::{self, Call};
 use crate::thread::{OPTIONS, status_of};
 use crate::{Rule, Status, Tid, checked, filter};
 
@@ -34,8 +35,10 @@ pub fn compiled(rules: &[Rule]) -> Vec<u64> {
 /// Starts a program that this thread traces, with its descendants. The caller must [`poll`] until it has ended.
 pub fn spawn_watched(command: &mut Command) -> io::Result<Tid> {
     // SAFETY: between `fork` and `exec`, the closure only makes a system call, which takes numbers.
-    unsafe { command.pre_exec(|| checked(libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0)).map(drop)) };
-    let pid = command.spawn()?.id().cast_signed();
+    unsafe {
+        command.pre_exec(|| Call::Ptrace.checked(libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0)))
+    };
+    let pid = command.spawn().map_err(refusal::of_child)?.id().cast_signed();
     // Only a thread that was seized can stay stopped by a signal, so the program is released as a stopped one, and seized.
     // SAFETY: the calls take numbers.
     unsafe {
