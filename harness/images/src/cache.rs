@@ -139,6 +139,12 @@ impl Cache {
         self.folder_of(&found.digest).exists().then_some(found)
     }
 
+    /// The same, unless it was remembered too long ago.
+    pub fn recall_within(&self, key: &str, age_max: Duration) -> Option<Found> {
+        let age = self.record(key).metadata().ok()?.modified().ok()?.elapsed().ok()?;
+        self.recall(key).filter(|_| age < age_max)
+    }
+
     pub fn image(&self, Found { digest, pinned }: Found) -> io::Result<Image> {
         let folder = self.folder_of(&digest);
         let settings = Configuration::read(&fs::read(folder.join("config"))?)?.settings();

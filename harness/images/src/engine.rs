@@ -36,7 +36,7 @@ impl Engine {
         let program = program.ok_or_else(|| {
             io::Error::other(
                 "no builder: none of docker, podman and buildah is installed and runs; \
-                 build the image elsewhere, and name it or its archive in `image`",
+                 install one, or let `image` name an image or archive that was built elsewhere",
             )
         })?;
         tell(&format!("building with {program}"));

@@ -19,9 +19,10 @@ mod registry;
 mod settings;
 
 use std::path::Path;
+use std::time::Duration;
 use std::{env, io};
 
-use wrack_scenario::system::{Image, ImageSource};
+use wrack_scenario::system::{Build, Image, ImageSource, PullPolicy};
 
 use cache::{Cache, Found};
 use engine::Engine;
@@ -57,11 +58,15 @@ impl<'a> Images<'a> {
         self.cache.create()?;
         let key = key(source, here)?;
         let found = match source {
-            ImageSource::Built(build) => self.of_engine(&Engine::build(build, here, self.tell)?)?,
-            ImageSource::Named(name) => match archive::Place::of(name, here) {
-                Some(place) => self.of_files(&place)?,
-                None => self.of_name(name, &key)?,
-            },
+            ImageSource::Built(build) => self.built(build, here)?,
+            ImageSource::Named(name) => self.of_name(name, PullPolicy::Missing, here)?,
+            ImageSource::Pulled { name, policy, fallback } => {
+                let found = self.of_name(name, *policy, here);
+                match fallback {
+                    Some(build) => self.or_built(found, build, here)?,
+                    None => found?,
+                }
+            }
         };
         self.cache.remember(&key, &found)?;
         self.cache.image(found)
@@ -73,17 +78,48 @@ impl<'a> Images<'a> {
         self.cache.image(found.ok_or_else(|| io::Error::other("it has left the cache"))?)
     }
 
-    fn of_name(&self, name: &str, key: &str) -> io::Result<Found> {
-        let reference = registry::reference(name)?;
-        if env::var_os(PULL).is_none() {
-            if let Some(local) = Engine::find(name) {
-                return self.of_engine(&local);
-            }
-            if let Some(known) = self.cache.recall(key) {
-                return Ok(known);
-            }
+    fn built(&self, build: &Build, here: &Path) -> io::Result<Found> {
+        self.of_engine(&Engine::build(build, here, self.tell)?)
+    }
+
+    /// An image that was found can be older than the code beside it, so the user is told.
+    fn or_built(&self, found: io::Result<Found>, build: &Build, here: &Path) -> io::Result<Found> {
+        let advice = "it exists, so it is not built; `pull_policy: build` tests the present code";
+        found.inspect(|_| (self.tell)(advice)).or_else(|why| {
+            (self.tell)(&format!("{why}; building it instead"));
+            self.built(build, here)
+        })
+    }
+
+    fn of_name(&self, name: &str, policy: PullPolicy, here: &Path) -> io::Result<Found> {
+        if let Some(place) = archive::Place::of(name, here) {
+            return self.of_files(&place);
         }
-        self.pull(&reference)
+        let reference = registry::reference(name)?;
+        let last_pull = format!("pull of {name}");
+        let known = match policy {
+            PullPolicy::Never => {
+                let why = "this machine lacks it, and `pull_policy` is `never`";
+                return self.local(name)?.ok_or_else(|| refused(why));
+            }
+            _ if env::var_os(PULL).is_some() => None,
+            PullPolicy::Missing => self.local(name)?,
+            PullPolicy::After(ns) => self.cache.recall_within(&last_pull, Duration::from_nanos(ns)),
+        };
+        if let Some(known) = known {
+            return Ok(known);
+        }
+        let found = self.pull(&reference)?;
+        self.cache.remember(name, &found)?;
+        self.cache.remember(&last_pull, &found).and(Ok(found))
+    }
+
+    /// The image that an engine or the cache has under this name.
+    fn local(&self, name: &str) -> io::Result<Option<Found>> {
+        match Engine::find(name) {
+            Some(engine) => self.of_engine(&engine).map(Some),
+            None => Ok(self.cache.recall(name)),
+        }
     }
 
     /// What `find` has returned for this key before, or else now.

@@ -15,7 +15,7 @@ use crate::settings::Configuration;
 use crate::{Images, about, refused, too_large};
 
 /// The most bytes of a document in JSON.
-const DOCUMENT_MAX: u64 = 16 << 20;
+pub const DOCUMENT_MAX: u64 = 16 << 20;
 /// The most indexes above a manifest.
 const DEPTH_MAX: usize = 4;
 

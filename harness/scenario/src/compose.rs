@@ -15,6 +15,7 @@ mod node;
 mod order;
 mod outline;
 mod project;
+mod pull_policy;
 mod reading;
 mod selection;
 mod service;

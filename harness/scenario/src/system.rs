@@ -42,7 +42,9 @@ pub use client::{
     NO_TRANSACTION, NextPage, PREPARE, PROTOCOLS, Procedure, TRANSACTION, protocol,
 };
 pub(crate) use container::STOP_SIGNALS;
-pub use container::{Build, Container, Image, ImageSource, Mount, Mounted, STOP_SIGNAL};
+pub use container::{
+    Build, Container, Image, ImageSource, Mount, Mounted, PullPolicy, STOP_SIGNAL,
+};
 use functions::PROMISED;
 pub use functions::{SETTINGS, Shape, parts, promised};
 pub use health::Health;

@@ -55,11 +55,6 @@ const RULES: &[(&str, &str, Rule)] = &[
         Rule::LeftOut("the image must have programs for Linux on this processor"),
     ),
     (
-        SERVICE,
-        "pull_policy pull_refresh_after",
-        Rule::LeftOut("an image is fetched only if Wrack lacks it"),
-    ),
-    (
         "build",
         "dockerfile_inline",
         Rule::Refused("put its text into a file, and name that as `dockerfile`"),

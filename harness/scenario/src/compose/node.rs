@@ -205,7 +205,7 @@ impl Node {
     }
 }
 
-fn nanoseconds(text: &str) -> Option<u64> {
+pub(super) fn nanoseconds(text: &str) -> Option<u64> {
     let (mut rest, mut sum) = (if text == "0" { "" } else { text }, 0u64);
     while !rest.is_empty() {
         let (number, behind) = rest.split_at(rest.find(char::is_alphabetic)?);
@@ -217,6 +217,8 @@ fn nanoseconds(text: &str) -> Option<u64> {
             "s" => SECOND,
             "m" => 60 * SECOND,
             "h" => 3_600 * SECOND,
+            "d" => 86_400 * SECOND,
+            "w" => 604_800 * SECOND,
             _ => return None,
         };
         (rest, sum) = (behind, sum.checked_add(scaled(number, scale)?)?);

@@ -6,7 +6,7 @@ use super::node::{Entry, Node, Place, Tag, Value};
 use super::reading::Reading;
 use super::{override_of, services};
 use crate::diagnostic::Diagnostics;
-use crate::system::{ImageSource, Service, path_between};
+use crate::system::{Service, path_between};
 
 /// A service with one of these ports is a database or a broker.
 const NOT_HTTP: [u16; 9] = [1433, 2181, 3306, 5432, 5672, 6379, 9092, 11211, 27017];
@@ -103,7 +103,7 @@ fn description(compose: &str, services: &[Service]) -> String {
 fn likeness(service: &Service, all: &[Service]) -> [bool; 3] {
     let kind = &service.kind;
     let mut awaited = all.iter().flat_map(|other| other.kind.start.awaited());
-    let is_built = kind.container.iter().any(|it| matches!(it.source, ImageSource::Built(_)));
+    let is_built = kind.container.iter().any(|it| it.source.build().is_some());
     [http_port(service).is_some(), !awaited.any(|name| *name == kind.name), is_built]
 }
 

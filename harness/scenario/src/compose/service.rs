@@ -8,7 +8,7 @@ use super::node::{Entry, Node, Value, Wrong};
 use super::reading::Reading;
 use super::selection::Chosen;
 use super::table::Table;
-use super::{health, mounts, network, order};
+use super::{health, mounts, network, order, pull_policy};
 use crate::dotenv::Variables;
 use crate::placeholder::literal;
 use crate::system::{Build, Container, ImageSource, Kind, STOP_SIGNALS, Service, Start};
@@ -64,7 +64,7 @@ fn read<'a>(table: &mut Table<'a>, project: &'a Node) -> Service {
     Service { kind, is_job: false, ports: network::ports(table) }
 }
 
-/// A service with `build` is built, and so is one with the `image` that another one builds.
+/// A service with the `image` that another one builds has the `build` of that one.
 fn source<'a>(table: &mut Table<'a>, project: &'a Node) -> ImageSource {
     let image = table.read("image", Node::word);
     let short = |image: &str| image.strip_suffix(":latest").unwrap_or(image).to_owned();
@@ -72,10 +72,13 @@ fn source<'a>(table: &mut Table<'a>, project: &'a Node) -> ImageSource {
         other.node.get("image").and_then(|it| it.text().ok()).map(short) == image.map(short)
     };
     let others = project.section("services").into_iter().filter(|_| image.is_some());
-    let of_other = others.filter(builds_it).find_map(|other| other.node.get("build"));
-    match (table.get("build").or(of_other), image) {
-        (Some(node), _) => ImageSource::Built(build(table, node)),
-        (None, Some(image)) => ImageSource::Named(image.into()),
+    let builder = others.filter(builds_it).map(|it| &it.node).find(|it| it.get("build").is_some());
+    let builder = builder.filter(|_| table.get("build").is_none());
+    let policy = pull_policy::read(table, builder);
+    let node = table.get("build").or_else(|| builder?.get("build"));
+    match (node.map(|node| build(table, node)), image) {
+        (build, Some(image)) => pull_policy::source(image.into(), build, policy),
+        (Some(build), None) => ImageSource::Built(build),
         (None, None) => {
             // `provider` is refused by itself.
             if project

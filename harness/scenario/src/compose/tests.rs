@@ -185,10 +185,8 @@ services: { queue: { image: "redis:$VERSION_OF_QUEUE", build: . }, other: { imag
 VERSION_OF_QUEUE=7"#;
     let system = read("compose = ['compose.yaml', 'over.yaml']", files).unwrap();
     assert_eq!(system.nodes, ["queue", "other", "web"]);
-    let context = |kind: &Kind| match &kind.container.as_ref().unwrap().source {
-        ImageSource::Built(build) => build.context.clone(),
-        ImageSource::Named(name) => name.clone(),
-    };
+    let context =
+        |kind: &Kind| kind.container.as_ref().unwrap().source.build().unwrap().context.clone();
     assert_eq!(Vec::from_iter(system.kinds.iter().map(context)), ["queue", "queue", "common"]);
     let web = &system.kinds[2];
     assert_eq!((web.command.as_str(), variables(web).join(" ").as_str()), ("three", "A=1 B=2 D=0"));

@@ -84,12 +84,43 @@ pub enum ImageSource {
     Named(String),
     /// The installed builder makes it.
     Built(Build),
+    /// A service of a compose file has a policy for its image, or can also build it.
+    Pulled {
+        /// As for [`Self::Named`].
+        name: String,
+        /// When its registry is asked.
+        policy: PullPolicy,
+        /// How it is built if it cannot be had.
+        fallback: Option<Build>,
+    },
+}
+
+impl ImageSource {
+    /// How the image can be built.
+    pub fn build(&self) -> Option<&Build> {
+        match self {
+            Self::Named(_) => None,
+            Self::Built(build) => Some(build),
+            Self::Pulled { fallback, .. } => fallback.as_ref(),
+        }
+    }
+}
+
+/// When a registry is asked for an image.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum PullPolicy {
+    /// This machine must have the image.
+    Never,
+    /// If this machine lacks the image.
+    Missing,
+    /// If the last pull is at least this many nanoseconds ago.
+    After(u64),
 }
 
 impl fmt::Display for ImageSource {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Named(name) => write!(to, "image {name}"),
+            Self::Named(name) | Self::Pulled { name, .. } => write!(to, "image {name}"),
             Self::Built(Build { context, dockerfile, target, .. }) => {
                 write!(to, "image built from {context}")?;
                 dockerfile.iter().chain(target).try_for_each(|part| write!(to, " ({part})"))

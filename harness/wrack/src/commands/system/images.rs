@@ -23,10 +23,13 @@ pub fn fetch(system: &mut System) -> Result<(), Failure> {
             continue;
         }
         let mut revealed = source.clone();
-        if let ImageSource::Built(build) = &mut revealed {
+        if let ImageSource::Built(build) | ImageSource::Pulled { fallback: Some(build), .. } =
+            &mut revealed
+        {
             build.args.values_mut().for_each(|value| *value = system.secrets.reveal(value));
         }
-        let tell = |step: &str| anstream::eprintln!("{source}: {step}");
+        let tell =
+            |step: &str| anstream::eprintln!("{source}: {}", step.replace(char::is_control, " "));
         // The inner program has no network, and the outer one has done the work.
         let image = Images::new(&tell).and_then(|images| match super::is_repeated() {
             true => images.again(&revealed, &system.here()),

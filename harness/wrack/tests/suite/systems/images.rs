@@ -4,6 +4,7 @@
 
 mod compose;
 mod layout;
+mod pulls;
 mod sources;
 
 use std::fs::{self, Permissions};

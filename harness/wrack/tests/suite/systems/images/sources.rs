@@ -13,7 +13,7 @@ const HTPASSWD: &str = "ada:$2b$04$8GwQbHmOL/vAEkZCy3l7deSo/4lxOT1xHffVpXssGjn8T
 const LOGIN: &str = "YWRhOnNlc2FtZQ==";
 
 /// An image without programs: a run gets as far as its start.
-fn small() -> Project {
+pub(super) fn small() -> Project {
     let layers = [("bin/entry.sh", "not a program"), ("bin/.wh.entry.sh", "")];
     Project::new(false, &layers.map(|(path, text)| layout::layer([(path, text.as_bytes())])))
 }
