@@ -10,7 +10,7 @@ use super::files;
 use super::system::compose::{is_compose, outline};
 use crate::cli::New;
 use crate::exit::{Exit, Failure};
-use crate::output::{print, write_file};
+use crate::output::{print, read_text, write_file};
 
 /// Writes a commented scenario that is ready to run, a game day with its scenario, or a copy of either.
 pub fn new(designs: &Catalogue, options: &New) -> Result<Exit, Failure> {
@@ -19,6 +19,7 @@ pub fn new(designs: &Catalogue, options: &New) -> Result<Exit, Failure> {
         (Some(from), name) if is_compose(from) => describe(from, name.as_deref()),
         (None, Some(name)) if is_compose(name.as_ref()) => describe(name.as_ref(), None),
         (Some(from), name) => copy(from, name.as_deref(), names),
+        (None, Some(name)) if is_other_file(name.as_ref()) => Err(unusable(name)),
         (None, Some(name)) if options.system => system(name),
         (None, Some(name)) if options.gameday => gameday(name, names),
         (None, Some(name)) => {
@@ -30,6 +31,25 @@ pub fn new(designs: &Catalogue, options: &New) -> Result<Exit, Failure> {
             Err(Failure::usage(shell::named("a new scenario needs a name: wrack new my-scenario")))
         }
     }
+}
+
+/// Whether a word stands for a file to read, and not for the name of a new one. A program often has the name of its system, and
+/// a name can end in a version.
+fn is_other_file(path: &Path) -> bool {
+    match path.extension().and_then(|extension| extension.to_str()) {
+        Some("toml") => false,
+        Some("json" | "har" | "proto" | "graphql") => true,
+        Some(_) => path.is_file(),
+        None => path.is_file() && read_text(path).is_ok_and(|text| !text.starts_with("#!")),
+    }
+}
+
+fn unusable(name: &str) -> Failure {
+    let program = shell::program();
+    Failure::usage(format!(
+        "cannot use {name}: `{program} new` takes a compose file in YAML, or a name for the new file\n\
+         to describe a service and its requests, start from: {program} new --system my-service"
+    ))
 }
 
 fn gameday(name: &str, names: &Names) -> Result<Exit, Failure> {
