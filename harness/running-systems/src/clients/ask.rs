@@ -60,6 +60,8 @@ pub(crate) struct Gap {
     pub why: SmolStr,
     /// What to change in the description.
     pub advice: String,
+    /// The function that got the answer, if it only accompanies that of the operation.
+    pub function: Option<&'static str>,
     /// Whether a system that is still starting may answer like this.
     pub may_pass: bool,
     /// The answer, if it may be damaged data.
@@ -69,7 +71,13 @@ pub(crate) struct Gap {
 impl Gap {
     /// An answer that no waiting will change.
     pub fn lasting(why: impl Into<SmolStr>, advice: impl Into<String>) -> Self {
-        Self { why: why.into(), advice: advice.into(), may_pass: false, malformed: None }
+        Self {
+            why: why.into(),
+            advice: advice.into(),
+            function: None,
+            may_pass: false,
+            malformed: None,
+        }
     }
 
     /// An answer that a system may give while it starts.
@@ -191,8 +199,13 @@ impl Line {
             let question = Question { function: ACKNOWLEDGE, argument: message, ..question };
             // The client has the message, whatever comes of this. Only a smoke test looks at it.
             let acknowledged = self.ask.ask(member, question, &mut self.transcript);
-            if matches!(acknowledged, Answer::Unexplained(_)) && self.transcript.0.is_some() {
-                return acknowledged;
+            if let Answer::Unexplained(gap) = acknowledged
+                && self.transcript.0.is_some()
+            {
+                return Answer::Unexplained(Gap {
+                    function: gap.function.or(Some(ACKNOWLEDGE)),
+                    ..gap
+                });
             }
         }
         answer

@@ -3,6 +3,8 @@
 
 pub(crate) mod ask;
 pub(crate) mod client;
+pub(crate) mod cookies;
+mod forms;
 pub(crate) mod kept;
 pub(crate) mod malformed;
 pub(crate) mod program;

@@ -27,6 +27,7 @@ use wrack_scenario::System;
 use wrack_scenario::system::{Call, protocol};
 
 use crate::clients::ask::Transcript;
+use crate::clients::cookies::CookieJar;
 use crate::clients::protocol::late::LateAnswer;
 use crate::clients::response::Response;
 use crate::clients::values::Values;
@@ -69,6 +70,8 @@ pub(crate) struct Sending<'a> {
     /// When the client stops waiting.
     pub until: Instant,
     pub transcript: &'a mut Transcript,
+    /// Only clients have cookies.
+    pub cookies: Option<&'a mut CookieJar>,
 }
 
 impl Sending<'_> {
@@ -229,7 +232,7 @@ impl Connections {
         call.certificates = steps.find_map(|call| call.certificates.clone());
         call.request = self.to(&call, values).map_err(RequestError::text)?.probe().to_owned();
         let (until, transcript) = (Instant::now() + within, &mut Transcript::default());
-        match self.send(Sending { call: &call, values, until, transcript }) {
+        match self.send(Sending { call: &call, values, until, transcript, cookies: None }) {
             Err(RequestError::Code(code, ..)) if code.len() == 3 && code.as_str() < "400" => Ok(()),
             answer => answer.map(drop).map_err(RequestError::text),
         }

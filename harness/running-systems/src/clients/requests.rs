@@ -4,6 +4,7 @@
 //! steps may have changed data has an unknown outcome, unless the protocol knows that the change is undone.
 
 mod ended;
+mod login;
 mod pages;
 mod result;
 
@@ -18,9 +19,11 @@ use wrack_scenario::system::{
     TRANSACTION, own, parts,
 };
 
+use self::login::{CookieNames, Login};
 use crate::clients::ask::{Answer, Ask, Gap, Question, Transcript};
+use crate::clients::cookies::CookieJar;
 use crate::clients::protocol::{Connections, Remains, RequestError, Sending};
-use crate::clients::response::Response;
+use crate::clients::response::{COOKIE, Response};
 use crate::clients::shapes::{json, value, whole};
 use crate::clients::values::{Data, Values, parsed, text};
 use crate::context::SystemContext;
@@ -37,7 +40,9 @@ pub(crate) struct Requests {
     context: SystemContext,
     connections: Connections,
     /// What `login` has kept, for each member.
-    logins: BTreeMap<usize, Data>,
+    logins: BTreeMap<usize, Login>,
+    /// For each member, because cookies belong to a login.
+    cookies: BTreeMap<usize, CookieJar>,
     /// The values of the last operation, which `acknowledge` knows.
     last: Data,
     server_error: Option<ServerError>,
@@ -45,8 +50,8 @@ pub(crate) struct Requests {
 
 impl Requests {
     pub fn new(context: SystemContext) -> Self {
-        let (connections, logins, last, server_error) = Default::default();
-        Self { context, connections, logins, last, server_error }
+        let (connections, logins, cookies, last, server_error) = Default::default();
+        Self { context, connections, logins, cookies, last, server_error }
     }
 }
 
@@ -57,9 +62,9 @@ impl Ask for Requests {
         question: Question<'_>,
         transcript: &mut Transcript,
     ) -> Answer {
-        let Self { context, connections, logins, last, server_error } = self;
+        let Self { context, connections, logins, cookies, last, server_error } = self;
         let until = Instant::now() + question.within;
-        let (data, has_effect, commit) = Default::default();
+        let (data, cookie_names, has_effect, commit) = Default::default();
         let mut attempt = Attempt {
             context,
             connections,
@@ -67,6 +72,8 @@ impl Ask for Requests {
             member,
             until,
             data,
+            cookies: cookies.entry(member).or_default(),
+            cookie_names,
             has_effect,
             commit,
             by: member,
@@ -76,17 +83,18 @@ impl Ask for Requests {
         {
             match attempt.log_in(login, question) {
                 Ok(kept) => _ = logins.insert(member, kept),
-                Err(gap @ Answer::Unexplained(_)) => return gap,
-                Err(other) => {
-                    let why = other.result().err().unwrap_or_default();
-                    return Answer::NotSent(format!("{LOGIN}: {why}").into());
-                }
+                Err(answer) => return answer,
             }
         }
         attempt.data =
             if question.function == ACKNOWLEDGE { std::mem::take(last) } else { Data::new() };
-        attempt.data.extend(logins.get(&member).cloned().unwrap_or_default());
+        let login = logins.get(&member).cloned().unwrap_or_default();
+        attempt.data.extend(login.data);
+        attempt.cookie_names = login.cookie_names;
         let mut done = attempt.operation(question);
+        if done.as_ref().is_err_and(|end| attempt.may_be_logged_out(end)) {
+            logins.remove(&member);
+        }
         if let Err(End::Error(_, error)) = &mut done {
             *server_error = ServerError::take_from(error);
         }
@@ -137,6 +145,8 @@ struct Attempt<'a> {
     member: usize,
     until: Instant,
     data: Data,
+    cookies: &'a mut CookieJar,
+    cookie_names: CookieNames,
     /// Whether a step may have changed data for good.
     has_effect: bool,
     /// The request that commits the open transaction.
@@ -146,18 +156,6 @@ struct Attempt<'a> {
 }
 
 impl<'a> Attempt<'a> {
-    /// Returns what the requests keep. Those values are secrets.
-    fn log_in(&mut self, login: &'a Procedure, question: Question<'_>) -> Result<Data, Answer> {
-        let question = Question { function: LOGIN, ..question };
-        self.data.insert("id".into(), format!("{}-{LOGIN}-{}", question.id, self.member).into());
-        let done = self.steps(login, question);
-        self.data.remove("id");
-        self.finish(done).map_err(|end| self.ended(end, question))?;
-        self.data.iter().for_each(|(name, json)| self.context.hide(&text(json), name));
-        self.has_effect = false;
-        Ok(std::mem::take(&mut self.data))
-    }
-
     fn operation(&mut self, question: Question<'_>) -> Result<Value, End<'a>> {
         let client = &self.context.system.client;
         self.know(question);
@@ -260,13 +258,16 @@ impl<'a> Attempt<'a> {
     }
 
     fn send(&mut self, call: &Call) -> Result<Response, RequestError> {
+        self.refresh_placeholders(call);
         let values = Values { context: self.context, member: self.member, data: &self.data };
-        self.connections.send(Sending {
+        let response = self.connections.send(Sending {
             call,
             values,
             until: self.until,
             transcript: self.transcript,
-        })
+            cookies: Some(self.cookies),
+        })?;
+        Ok(Response { cookies: self.cookies.values(), ..response })
     }
 
     /// Sends the steps in their order. The result is that of the last step with `value`, or else of the last step.
@@ -296,7 +297,7 @@ impl<'a> Attempt<'a> {
             self.has_effect |= response.has_effect && !declines;
             result = judged?;
             if !result.is_nil() || question.function != "receive" || at < giving {
-                self.keep(call, &response)?;
+                self.keep(call, &response, question.function)?;
             } else {
                 break;
             }
@@ -322,11 +323,20 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    fn keep(&mut self, call: &Call, response: &Response) -> Result<(), End<'a>> {
+    /// What a login keeps is secret.
+    fn keep(&mut self, call: &Call, response: &Response, function: &str) -> Result<(), End<'a>> {
         for (name, path) in &call.keep {
-            let found = response.at(&self.values().plain(path));
+            let filled = self.values().plain(path);
+            let found = response.at(&filled);
             let found = found
                 .ok_or_else(|| gap(format!("the response has no `{path}`"), "correct `keep`"))?;
+            if function == LOGIN {
+                self.context.hide(&text(&found), name);
+            }
+            match filled.strip_prefix(COOKIE) {
+                Some(cookie) => self.cookie_names.insert(name.clone(), cookie.into()),
+                None => self.cookie_names.remove(name),
+            };
             self.data.insert(name.clone(), found);
         }
         Ok(())

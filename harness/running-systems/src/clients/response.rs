@@ -8,10 +8,14 @@ use base64::prelude::BASE64_STANDARD;
 use serde_json::Value as Json;
 use wrack_scenario::placeholder::ENCODED;
 
+use crate::clients::forms;
 use crate::clients::values::parsed;
 
 /// The beginning of the path of a header field.
 pub(crate) const HEADER: &str = "header:";
+/// The same for a cookie, and for a field of a page.
+pub(crate) const COOKIE: &str = "cookie:";
+const FORM: &str = "form:";
 
 /// The response to a request that was executed.
 #[derive(Debug, Default)]
@@ -22,6 +26,8 @@ pub(crate) struct Response {
     pub body: Option<Json>,
     /// Values beside the body, in lower case: header fields, or the columns of the first row.
     pub named: BTreeMap<String, Json>,
+    /// The cookies that the client has after this response.
+    pub cookies: BTreeMap<String, String>,
     /// All rows of a query.
     pub rows: Option<Vec<Vec<Json>>>,
     /// The number of rows that a statement changed.
@@ -57,6 +63,11 @@ impl Response {
     pub fn at(&self, path: &str) -> Option<Json> {
         if let Some(path) = path.strip_suffix(ENCODED) {
             return decoded(self.at(path)?);
+        }
+        let cookie = path.strip_prefix(COOKIE).and_then(|name| self.cookies.get(name).cloned());
+        let field = || forms::field(self.body.as_ref()?.as_str()?, path.strip_prefix(FORM)?);
+        if let Some(text) = cookie.or_else(field) {
+            return Some(text.into());
         }
         let named = self.named.get(&path.to_lowercase()).cloned();
         let parts: Vec<&str> = path.split('.').filter(|part| !part.is_empty()).collect();

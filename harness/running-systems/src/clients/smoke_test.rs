@@ -473,6 +473,7 @@ fn exchanges(context: &SystemContext, heading: &str, transcript: &mut Transcript
 }
 
 fn unfit(exchanges: &str, what: &str, gap: &Gap) -> Refusal {
+    let what = gap.function.map_or(what.into(), |function| format!("`{function}`"));
     Refusal::Unfit(format!(
         "{exchanges}  {:<10}{}\n  {:<10}in {what}, {}",
         "but", gap.why, "to do", gap.advice

@@ -213,7 +213,8 @@ impl<'a> Sampler<'a> {
         let member = self.context.system.client.to[0];
         let values = Values { context: self.context, member, data: &Default::default() };
         let (until, transcript) = (Instant::now() + ANSWER_WITHIN, &mut self.transcript);
-        let response = self.connections.send(Sending { call, values, until, transcript })?;
+        let response =
+            self.connections.send(Sending { call, values, until, transcript, cookies: None })?;
         self.by =
             response.host.as_ref().and_then(|host| self.context.member_at(host)).unwrap_or(member);
         let columns = response.named.keys().filter(|name| !name.starts_with(HEADER));

@@ -77,8 +77,13 @@ fn claim(
 ) -> Claim {
     let values = Values { context, member, data: &Default::default() };
     let (call, until) = (&leader.call, Instant::now() + ANSWER_WITHIN);
-    let response =
-        connections.send(Sending { call, values, until, transcript: &mut Default::default() });
+    let response = connections.send(Sending {
+        call,
+        values,
+        until,
+        transcript: &mut Default::default(),
+        cookies: None,
+    });
     Some(read(leader, values, &response.ok()?))
 }
 

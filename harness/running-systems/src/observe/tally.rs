@@ -49,7 +49,8 @@ impl Tally {
                 };
             }
             Answer::Unexplained(gap) => {
-                let told = format!("{} of {}: {}", gap.why, question.function, gap.advice);
+                let function = gap.function.unwrap_or(question.function);
+                let told = format!("{} of {function}: {}", gap.why, gap.advice);
                 self.unexplained.push((id, told));
                 let suspect = |answer| Suspect { operation: id, member, answer };
                 self.suspects.extend(gap.malformed.clone().map(suspect));

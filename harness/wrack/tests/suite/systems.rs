@@ -20,10 +20,14 @@ mod members;
 mod monitored;
 mod needs;
 #[cfg(target_arch = "x86_64")]
+mod refusals;
+#[cfg(target_arch = "x86_64")]
 mod searching;
 mod sections;
 #[cfg(target_arch = "x86_64")]
 mod virtual_time;
+#[cfg(target_arch = "x86_64")]
+mod web_sessions;
 mod workloads;
 
 use std::io::ErrorKind;

@@ -30,6 +30,7 @@ use wrack_scenario::system::{Call, UrlParts};
 
 use super::late::LateAnswer;
 use super::{ErrorCategory, Protocol, RequestError, Sending, runtime};
+use crate::clients::cookies::public_url;
 use crate::clients::response::{Ending, HEADER, Response};
 use crate::clients::values::{Values, parsed};
 
@@ -101,7 +102,7 @@ impl Http {
 impl Protocol for Http {
     fn send(&mut self, sending: &mut Sending<'_>) -> Result<Response, RequestError> {
         let Sending { call, values, until, .. } = *sending;
-        let (uri, request) = self.request(call, values).map_err(RequestError::NotSent)?;
+        let (uri, mut request) = self.request(call, values).map_err(RequestError::NotSent)?;
         if let Some(credentials) = self.credentials.as_ref().filter(|_| self.sender.is_none()) {
             values.context.hide(credentials, "credentials");
         }
@@ -109,6 +110,10 @@ impl Protocol for Http {
         sending.transcript.note("sent", || format!("{method} {uri} {}", request.body()));
         for (name, text) in &call.headers {
             sending.transcript.note("", || format!("{name}: {}", values.plain(text)));
+        }
+        let url = public_url(&uri, request.headers());
+        if let (Some(jar), Some(url)) = (&sending.cookies, &url) {
+            jar.add_to(request.headers_mut(), url, sending.transcript);
         }
         let certificates = call.certificates.as_ref().map(|path| values.plain(path));
         let (server, is_sent) = (Server { uri: uri.clone(), certificates }, Arc::default());
@@ -126,6 +131,11 @@ impl Protocol for Http {
             };
         // A connection is not reused after a failure, because a late response could still arrive on it.
         self.sender = sender;
+        if let (Some(jar), Some(url)) = (&mut sending.cookies, &url) {
+            for remark in jar.store(&head.headers, url, values.context) {
+                sending.transcript.note("", || remark);
+            }
+        }
         let text = String::from_utf8_lossy(&body);
         let response = response(call, &head, text.trim(), &|text| values.context.shown(text))?;
         let host = uri.authority().map(ToString::to_string);

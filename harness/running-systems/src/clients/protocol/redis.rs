@@ -356,7 +356,8 @@ mod tests {
         let values = Values { context: &context(""), member: 0, data: &Default::default() };
         let (until, transcript) =
             (Instant::now() + Duration::from_secs(5), &mut Default::default());
-        let answer = Redis::new(&url).send(&mut Sending { call, values, until, transcript });
+        let answer =
+            Redis::new(&url).send(&mut Sending { call, values, until, transcript, cookies: None });
         let (received, server) = served.join().unwrap();
         assert_eq!(received.matches("SADD").count(), 1, "{received}");
         server.set_nonblocking(true).unwrap();

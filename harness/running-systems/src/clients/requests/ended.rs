@@ -59,7 +59,12 @@ impl Attempt<'_> {
 /// What to change in a description that does not explain an error.
 fn advice(code: &str, shape: Shape) -> String {
     let meaning = match code {
-        "401" | "403" | "28000" | "28P01" | "NOAUTH" => {
+        "403" | "419" => {
+            return "give credentials in `url`, `headers` or `login`, or send the CSRF token: \
+                    `keep` takes it from `cookie:NAME` or `form:NAME`"
+                .into();
+        }
+        "401" | "28000" | "28P01" | "NOAUTH" => {
             return "give credentials in `url`, `headers` or `login`".into();
         }
         "certificate" => {

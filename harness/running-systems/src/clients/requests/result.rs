@@ -7,7 +7,7 @@ use wrack_scenario::system::{Call, Shape};
 use super::{Attempt, End, found, gap, missing};
 use crate::clients::ask::{Gap, Question};
 use crate::clients::malformed::{Malformed, is_broken, is_message, is_prose};
-use crate::clients::response::{HEADER, Response};
+use crate::clients::response::{COOKIE, HEADER, Response};
 use crate::clients::shapes::value;
 
 impl<'a> Attempt<'a> {
@@ -98,7 +98,8 @@ impl<'a> Attempt<'a> {
             return Err(End::Gap(Gap { may_pass: true, ..missing(call) }));
         }
         found.or(is_left_out.then_some(Json::Null)).ok_or_else(|| {
-            let is_in_body = !call.value.iter().any(|path| path.starts_with(HEADER));
+            let is_in_body =
+                !call.value.iter().any(|path| path.starts_with(HEADER) || path.starts_with(COOKIE));
             let malformed = Malformed::body(shape, response.body.as_ref(), self.context);
             let malformed = malformed.filter(|_| is_in_body).map(|one| Malformed {
                 may_be_absence: one.may_be_absence && call.absent.is_none(),
