@@ -1,4 +1,7 @@
-"""Notes behind Django's own login and CSRF check. The CSRF cookie changes at every third write, and sessions end at every tenth."""
+"""Notes behind the login and the CSRF check of Django.
+
+The CSRF cookie changes at every third write, and a session ends at every tenth.
+"""
 
 import itertools
 import os
@@ -25,7 +28,12 @@ settings.configure(
     PASSWORD_HASHERS=["django.contrib.auth.hashers.MD5PasswordHasher"],
     SESSION_ENGINE="django.contrib.sessions.backends.cache",
     CSRF_COOKIE_SECURE="SECURE" in os.environ,
-    TEMPLATES=[{"BACKEND": "django.template.backends.django.DjangoTemplates", "OPTIONS": {"loaders": [LOADER]}}],
+    TEMPLATES=[
+        {
+            "BACKEND": "django.template.backends.django.DjangoTemplates",
+            "OPTIONS": {"loaders": [LOADER]},
+        }
+    ],
     MIDDLEWARE=[
         "django.contrib.sessions.middleware.SessionMiddleware",
         "django.middleware.csrf.CsrfViewMiddleware",
@@ -53,7 +61,10 @@ def prepare():
 
     call_command("migrate", run_syncdb=True, verbosity=0)
     models.User.objects.create_user("ada", password="open & sesame")
-    return [path("accounts/login/", views.LoginView.as_view()), path("notes/<key>", decorators.login_required(note))]
+    return [
+        path("accounts/login/", views.LoginView.as_view()),
+        path("notes/<key>", decorators.login_required(note)),
+    ]
 
 
 urlpatterns = prepare()

@@ -1,4 +1,7 @@
-"""Serves the layout in the working folder on loopback. A token works once, and the name of a repository selects its failures."""
+"""Serves the layout in the working folder on loopback.
+
+A token works once, and the name of a repository selects its failures.
+"""
 
 import json
 import time
