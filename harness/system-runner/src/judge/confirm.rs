@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::Verdict;
-use wrack_history::event::EventKind;
+use wrack_history::event::{EventKind, ExitPolicy};
 use wrack_runner::RunRequest;
 use wrack_runner::judge::JudgedRecord;
 
@@ -11,7 +11,7 @@ use super::execute;
 use crate::supervised::distrust_snapshots;
 use crate::system::subject;
 
-/// A broken guarantee with its code, or a member that has exited by itself.
+/// A broken guarantee with its code, or a member that has exited by itself, unless its description accepts that.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Finding<'a> {
     Anomaly(&'a str),
@@ -20,9 +20,10 @@ pub(super) enum Finding<'a> {
 
 pub(super) fn findings(judged: &JudgedRecord) -> BTreeSet<Finding<'_>> {
     let broken = judged.judgements.iter().filter(|one| one.verdict == Verdict::Invalid);
-    let exits = judged.record.events.iter().filter(|event| event.exit().is_some());
-    let exits = exits.map(|event| Finding::Exit(event.node));
-    broken.map(|one| Finding::Anomaly(&one.code)).chain(exits).collect()
+    let events = &judged.record.events;
+    let exited = events.iter().filter(|event| event.exit().is_some()).map(|event| event.node);
+    let exits = exited.filter(|member| ExitPolicy::of(*member, events) != ExitPolicy::Accepted);
+    broken.map(|one| Finding::Anomaly(&one.code)).chain(exits.map(Finding::Exit)).collect()
 }
 
 /// Returns the run from a cold start. If that differs, a second one tells whether the snapshot is the reason.

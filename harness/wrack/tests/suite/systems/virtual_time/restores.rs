@@ -88,6 +88,6 @@ fn the_result_of_shrink_fails_from_a_cold_start() {
     let folder =
         of_python(&(start.to_owned() + &store_in_python().replace("values.get(", wrong)), "");
     check(folder.path(), &RUN, 1, "77777");
-    check(folder.path(), &["shrink", RESULT, "--out", "small.toml"], 0, "bug in Wrack");
-    check(folder.path(), &["run", "./small.toml"], 1, "77777");
+    check(folder.path(), &["shrink", RESULT, "--out", "small"], 0, "bug in Wrack");
+    check(folder.path(), &["run", "./small"], 1, "77777");
 }
