@@ -100,6 +100,7 @@ fn described(system: &System) -> String {
         ", forbidden: []",
         ", left_out: []",
         &start,
+        ", lifecycle: None",
     ];
     let text = format!("{bare:?}").replace("\\r\\n", "\\n");
     unused.iter().fold(text, |text, field| text.replace(field, ""))

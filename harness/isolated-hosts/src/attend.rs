@@ -25,7 +25,7 @@ pub(crate) const PASSED_ON: [Signal; 6] = [
 pub(crate) fn attend(child: u32) -> io::Result<u8> {
     let child = Pid::from_raw(child.cast_signed());
     Attendant::new(&[])?.wait(
-        || ended(child),
+        || ended(child, |_, _| {}),
         |signal| {
             // The child may have exited already.
             let _ = kill(child, signal);
@@ -78,8 +78,8 @@ impl Attendant {
 }
 
 /// Reaps all processes that have exited, also those that had lost their parent. Returns the exit code of the child if it
-/// is among them.
-pub(crate) fn ended(child: Pid) -> io::Result<Option<u8>> {
+/// is among them, and passes those of the others to `other`.
+pub(crate) fn ended(child: Pid, mut other: impl FnMut(Pid, u8)) -> io::Result<Option<u8>> {
     let mut code = None;
     loop {
         match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
@@ -87,6 +87,8 @@ pub(crate) fn ended(child: Pid) -> io::Result<Option<u8>> {
             Ok(WaitStatus::Signaled(pid, signal, _)) if pid == child => {
                 code = Some(128 + signal as u8);
             }
+            Ok(WaitStatus::Exited(pid, status)) => other(pid, status as u8),
+            Ok(WaitStatus::Signaled(pid, signal, _)) => other(pid, 128 + signal as u8),
             Ok(WaitStatus::StillAlive) | Err(Errno::ECHILD) => return Ok(code),
             Ok(_) | Err(Errno::EINTR) => {}
             Err(error) => return Err(error.into()),

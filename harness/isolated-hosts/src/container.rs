@@ -25,6 +25,19 @@ pub struct Container {
     pub environment: Vec<(String, String)>,
     /// What it gets in the place of `SIGTERM`, as a name or a number.
     pub stop_signal: String,
+    /// Whether its standard input never ends. Otherwise that is empty.
+    pub has_open_input: bool,
+    /// The words of the command that [`Process::check`](crate::Process::check) runs beside it.
+    pub check: Vec<String>,
+}
+
+/// The result of a health check.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Checked {
+    /// Its exit code.
+    pub code: u8,
+    /// The end of what it wrote.
+    pub output: String,
 }
 
 /// A file or folder of this machine in a container.

@@ -152,6 +152,14 @@ impl Process {
         match hosts.0 {}
     }
 
+    pub fn check(&mut self) -> io::Result<Option<crate::Checked>> {
+        match self.0 {}
+    }
+
+    pub fn cancel_check(&mut self) -> io::Result<()> {
+        match self.0 {}
+    }
+
     pub fn kill(&mut self) -> io::Result<()> {
         match self.0 {}
     }

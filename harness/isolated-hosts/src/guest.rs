@@ -1,6 +1,7 @@
 //! The first process on a host. It prepares the program's file system, starts the program, and pauses and resumes all
 //! its processes.
 
+use std::cell::RefCell;
 use std::env;
 use std::ffi::OsString;
 use std::fs::File;
@@ -15,6 +16,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, dup2_stdout, getegid, geteuid, sethostname, setsid};
 
 use crate::attend::{Attendant, ended};
+use crate::check::{self, Check};
 use crate::contain::STAGE;
 use crate::tracer::Tracer;
 use crate::user::map_own_ids;
@@ -94,6 +96,34 @@ pub(crate) struct Started {
     pub tracer: Option<Tracer>,
     /// What it gets in the place of `SIGTERM`.
     pub stop: Signal,
+    /// Only a container has one.
+    pub check: Option<Check>,
+}
+
+impl Started {
+    /// The exit code of the program, if it has ended.
+    fn exit_code(&mut self) -> io::Result<Option<u8>> {
+        let other =
+            |process, code| self.check.iter_mut().for_each(|it| it.note_exit(process, code));
+        match &mut self.tracer {
+            Some(tracer) => Ok(tracer.serve(self.program, other)),
+            None => ended(self.program, other),
+        }
+    }
+
+    /// Returns the answer, if the signal has one.
+    fn handle(&mut self, signal: Signal) -> Option<String> {
+        match signal {
+            check::POLL => {
+                serde_json::to_string(&self.check.as_mut()?.poll(self.tracer.as_mut())).ok()
+            }
+            check::CANCEL => {
+                self.check.as_mut().map(Check::cancel).and(Some(check::CANCELLED.into()))
+            }
+            Signal::SIGTERM => pass_on(self.program, self.stop).map(String::from),
+            other => pass_on(self.program, other).map(String::from),
+        }
+    }
 }
 
 /// Runs as the first process on a host until the program exits. Returns the program's exit code.
@@ -103,14 +133,13 @@ pub(crate) fn receive(begin: fn() -> io::Result<Started>) -> u8 {
     let say = |answer: &str| _ = (&answers).write_all(format!("{answer}\n").as_bytes());
     let attend = || {
         dup2_stdout(io::stderr())?;
-        let Started { program, mut tracer, stop } = begin()?;
-        let attendant = Attendant::new(&[PAUSE, RESUME])?;
+        let started = RefCell::new(begin()?);
+        let attendant = Attendant::new(&[PAUSE, RESUME, check::POLL, check::CANCEL])?;
         say(READY);
-        let ended = || tracer.as_mut().map_or_else(|| ended(program), |it| Ok(it.serve(program)));
-        let heard =
-            |signal| pass_on(program, if signal == Signal::SIGTERM { stop } else { signal });
+        let ended = || started.borrow_mut().exit_code();
+        let heard = |signal| started.borrow_mut().handle(signal).as_deref().map_or((), say);
         // When this process exits, the kernel kills the program's remaining processes.
-        io::Result::Ok(attendant.wait(ended, |signal| heard(signal).map_or((), say)).unwrap_or(1))
+        io::Result::Ok(attendant.wait(ended, heard).unwrap_or(1))
     };
     attend().inspect_err(|error| say(&error.to_string().replace('\n', " "))).unwrap_or(1)
 }
@@ -166,7 +195,7 @@ pub(crate) fn start(
         let program = command.get_program().display();
         io::Error::new(error.kind(), format!("cannot run {program}: {error}"))
     })?;
-    Ok(Started { program, tracer, stop: Signal::SIGTERM })
+    Ok(Started { program, tracer, stop: Signal::SIGTERM, check: None })
 }
 
 /// Starts a program without a tracer.

@@ -65,14 +65,15 @@ impl Hosts {
     }
 
     /// Creates hosts without a switch, for a supervisor that carries all traffic itself. A member has its address on an
-    /// idle `eth0`; clients share the network of this program.
+    /// idle `eth0`; so has each host behind the first client. That client, and all that
+    /// [`Self::set_clients`] adds, share the network of this program.
     ///
     /// Errors: as for [`Hosts::new`].
     pub fn unwired(names: &[SmolStr], servers: usize) -> io::Result<Self> {
         let (plan, network) = plan(names, servers)?;
         let set = SETS.fetch_add(1, Ordering::Relaxed);
         let veth = |host| veth_of(host, plan, set, network);
-        let of = |host: NodeId| match host.index() < servers {
+        let of = |host: NodeId| match host.index() != servers {
             true => in_thread(|| new_network(|| veth::create_idle(&veth(host)))),
             false => network.try_clone(),
         };

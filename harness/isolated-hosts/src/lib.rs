@@ -50,6 +50,8 @@ mod alias;
 #[cfg(target_os = "linux")]
 mod attend;
 #[cfg(target_os = "linux")]
+mod check;
+#[cfg(target_os = "linux")]
 mod clock;
 #[cfg(target_os = "linux")]
 mod contain;
@@ -109,7 +111,7 @@ mod view;
 mod writable;
 
 pub use self::alias::{Alias, Level};
-pub use self::container::{Container, Shown, User};
+pub use self::container::{Checked, Container, Shown, User};
 #[cfg(not(target_os = "linux"))]
 pub use self::elsewhere::{
     Disk, Hosts, Process, begin, check_clocks, contain, deputy, is_inside, overlay,

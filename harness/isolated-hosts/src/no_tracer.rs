@@ -14,7 +14,11 @@ impl Tracer {
         guest::spawn(command)
     }
 
-    pub fn serve(&mut self, _: Pid) -> Option<u8> {
+    pub fn adopt(&mut self, _: Self) {
+        match *self {}
+    }
+
+    pub fn serve(&mut self, _: Pid, _: impl FnMut(Pid, u8)) -> Option<u8> {
         match *self {}
     }
 }

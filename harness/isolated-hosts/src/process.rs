@@ -18,7 +18,7 @@ use crate::contain::{GUEST, STAGE, TENANT};
 use crate::guest::{self, MountPlan};
 use crate::hosts::{Hosts, in_thread};
 use crate::tenant::{LEASE, Lease};
-use crate::{Container, Program, Surroundings};
+use crate::{Checked, Container, Program, Surroundings, check};
 
 /// How often the clocks of new processes are replaced before a step.
 const TRIES: u32 = 100;
@@ -125,6 +125,21 @@ impl Process {
             "" => Err(io::Error::other("the program has ended")),
             error => Err(io::Error::other(error.to_owned())),
         }
+    }
+
+    /// Takes the result of the health check of a [`Container`]. Without one, starts the check unless it runs.
+    ///
+    /// Errors: the program has ended.
+    pub fn check(&mut self) -> io::Result<Option<Checked>> {
+        self.send(check::POLL)?;
+        let mut answer = String::new();
+        self.answers.read_line(&mut answer)?;
+        Ok(serde_json::from_str(&answer)?)
+    }
+
+    /// Kills the health check.
+    pub fn cancel_check(&mut self) -> io::Result<()> {
+        self.tell(check::CANCEL, check::CANCELLED)
     }
 
     /// Kills all processes of the program at once, as `kill -9` does, and waits until they have ended.

@@ -9,6 +9,7 @@ use nix::sys::signal::Signal;
 use nix::sys::statvfs::{FsFlags, statvfs};
 use serde::{Deserialize, Serialize};
 
+use crate::check::Check;
 use crate::contain::mount_proc;
 use crate::guest::{self, Started};
 use crate::mounts::{Held, bind, cover, protect};
@@ -28,27 +29,40 @@ pub(crate) struct Lease {
 }
 
 pub(crate) fn begin() -> io::Result<Started> {
-    let lease = serde_json::from_str(&env::var(LEASE).unwrap_or_default())?;
-    let Lease { name, is_supervised, container } = lease;
-    guest::separate(&name)?;
+    let lease: Lease = serde_json::from_str(&env::var(LEASE).unwrap_or_default())?;
+    let Lease { name, container, .. } = &lease;
+    guest::separate(name)?;
     veth::open_low_ports()?;
-    mount_all(&container.root, container.mounts)?;
-    let working = Path::new("/").join(container.working);
+    mount_all(&container.root, container.mounts.clone())?;
+    let working = Path::new("/").join(&container.working);
     let entered = fs::create_dir_all(&working).and_then(|()| env::set_current_dir(&working));
     entered.map_err(|why| io::Error::other(format!("cannot work in {working:?}: {why}")))?;
     guest::become_user(container.user.id, container.user.group)?;
-    let (program, arguments) = container
-        .argv
-        .split_first()
-        .ok_or_else(|| io::Error::other("the image has no command: give one"))?;
-    let mut command = Command::new(program);
-    command.args(arguments).env_clear().envs(container.environment);
-    let spawn = |command: &mut Command| match container.user.id {
-        0 => Tracer::spawn(command, is_supervised),
-        _ => guest::spawn(command),
-    };
     let stop = signal(&container.stop_signal)?;
-    guest::start(command, spawn).map(|started| Started { stop, ..started })
+    let (input, writer) = container.has_open_input.then(io::pipe).transpose()?.unzip();
+    // It stays open as long as this process runs.
+    std::mem::forget(writer);
+    let started = lease.start(&container.argv, |command| _ = input.map(|it| command.stdin(it)))?;
+    Ok(Started { stop, check: Some(Check::new(lease)), ..started })
+}
+
+impl Lease {
+    /// Starts a program with the user and the variables of the container.
+    pub fn start(
+        &self,
+        argv: &[String],
+        redirect: impl FnOnce(&mut Command),
+    ) -> io::Result<Started> {
+        let (program, arguments) = argv
+            .split_first()
+            .ok_or_else(|| io::Error::other("the image has no command: give one"))?;
+        let mut command = Command::new(program);
+        redirect(command.args(arguments).env_clear().envs(self.container.environment.clone()));
+        guest::start(command, |command| match self.container.user.id {
+            0 => Tracer::spawn(command, self.is_supervised),
+            _ => guest::spawn(command),
+        })
+    }
 }
 
 /// Reads `SIGINT`, `INT` or `2`.

@@ -30,16 +30,23 @@ impl Tracer {
         Ok((Pid::from_raw(first.0), Some(Self { identities, ..Self::default() })))
     }
 
-    /// Serves all threads that have stopped. Returns the exit code of the program, if it has ended.
-    pub fn serve(&mut self, program: Pid) -> Option<u8> {
+    /// Also serves a program that has just been started.
+    pub fn adopt(&mut self, other: Self) {
+        self.identities.extend(other.identities);
+    }
+
+    /// Serves all threads that have stopped. Returns the exit code of the program, if it has ended; `other` gets all others.
+    pub fn serve(&mut self, program: Pid, mut other: impl FnMut(Pid, u8)) -> Option<u8> {
         while let Some((tid, event)) = wrack_tracee::poll() {
             match event {
                 Watched::Has(Status::Ended(code)) if tid.0 == program.as_raw() => {
                     return Some(code as u8);
                 }
-                // This fails only for a thread that is being killed.
-                event => _ = self.follow(tid, event),
+                Watched::Has(Status::Ended(code)) => other(Pid::from_raw(tid.0), code as u8),
+                _ => {}
             }
+            // This fails only for a thread that is being killed.
+            let _ = self.follow(tid, event);
         }
         None
     }

@@ -131,7 +131,8 @@ impl RunningSystem {
                 Sampler::new(&context, &context.system.invariants[invariant]).watch(&shared)
             })
         }));
-        let testbed = Testbed { damages, ..Testbed::new(setup, members, shared, controls) };
+        let mut testbed = Testbed { damages, ..Testbed::new(setup, members, shared, controls) };
+        testbed.record_start();
         Ok(Self {
             testbed,
             start,

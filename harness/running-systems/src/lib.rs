@@ -28,6 +28,7 @@ mod cluster;
 mod context;
 mod driver;
 mod faults;
+pub mod log_errors;
 mod observe;
 mod setup;
 mod shared;

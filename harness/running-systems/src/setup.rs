@@ -124,7 +124,9 @@ impl Setup {
             members.admit(&self.config.names, context)?;
             SmokeTest::new(context, &mut members, until, progress).finish()
         };
-        let progress = { finish }().map_err(|refusal| refusal.map(|why| context.mask(why)))?;
-        Ok((members, progress))
+        match { finish }() {
+            Ok(progress) => Ok((members, progress)),
+            Err(refusal) => Err(members.explain(refusal)),
+        }
     }
 }

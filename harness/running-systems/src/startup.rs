@@ -78,20 +78,18 @@ impl Startup {
         }
         let (net, workload) = (net()?, self.workload.clone().unwrap_or_default());
         let context = &SystemContext::new(&self.subject, &workload, &*net, &self.folder);
-        let start = || {
-            let mut members = Members::new(&net, context, self.has_disks)?;
-            let until = Instant::now() + Duration::from_nanos(system.starts_within_ns);
+        let mut members =
+            Members::new(&net, context, self.has_disks).map_err(|why| context.mask(&why))?;
+        let until = Instant::now() + Duration::from_nanos(system.starts_within_ns);
+        let mut start = || {
             members.relay(&self.relayed)?;
             members.start(until)?;
             let smoke_test = SmokeTest::new(context, &mut members, until, Progress::default());
-            let progress = self.workload.as_ref().map(|_| smoke_test.begin()).transpose()?;
-            Ok(Started {
-                members,
-                until,
-                progress: progress.unwrap_or_default(),
-                new_plan: || None,
-            })
+            self.workload.as_ref().map_or(Ok(Progress::default()), |_| smoke_test.begin())
         };
-        start().map_err(|refusal: Refusal| refusal.map(|why| context.mask(why)))
+        match start() {
+            Ok(progress) => Ok(Started { members, until, progress, new_plan: || None }),
+            Err(refusal) => Err(members.explain(refusal)),
+        }
     }
 }

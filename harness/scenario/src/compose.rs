@@ -14,6 +14,7 @@ mod network;
 mod node;
 mod order;
 mod outline;
+mod pre_start;
 mod project;
 mod pull_policy;
 mod reading;
@@ -22,6 +23,7 @@ mod service;
 mod table;
 #[cfg(test)]
 mod tests;
+mod words;
 mod yaml;
 
 use std::path::Path;

@@ -56,7 +56,7 @@ pub use provider::{Provider, matches};
 pub use reach::is_near;
 pub(crate) use services::{Service, Services, is_host_name};
 pub(crate) use start::ordered;
-pub use start::{RestartPolicy, Start, Step};
+pub use start::{Lifecycle, RestartPolicy, Start, Step};
 pub use url::UrlParts;
 
 /// The value of `here` for the helpers of the built-in systems.
@@ -158,7 +158,7 @@ pub struct System {
     pub nodes: Vec<SmolStr>,
     /// The members by the way in which they are started. Every member belongs to one kind.
     pub kinds: Vec<Kind>,
-    /// The commands that run once during the start. The only member of each is the one on whose host it runs.
+    /// The commands that run once during the start. Each has the placeholders of its only member, and the host unless it is a service.
     pub jobs: Vec<Kind>,
     /// The addresses of its members if it already runs; empty if Wrack starts them.
     pub addresses: Vec<String>,

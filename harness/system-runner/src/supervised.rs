@@ -7,6 +7,7 @@
 mod commands;
 mod coverage;
 mod director;
+mod failed_start;
 mod layout;
 mod logs;
 pub(crate) mod power_failures;
@@ -37,7 +38,7 @@ use wrack_sim::chance::{Digest, finish};
 use wrack_virtual_time::{FOLDER, Loop, Report, ResumeConfig, Setup, UNAVAILABLE};
 
 pub use director::begin;
-use director::{Input, Job, Ran, Task};
+use director::{Failed, Input, Job, Ran, Task};
 use layout::Layout;
 use script::Script;
 pub(crate) use supervisors::distrust_snapshots;
@@ -45,7 +46,7 @@ pub use supervisors::snapshots;
 pub use witness::changed_programs;
 
 use crate::strace;
-use crate::system::{SystemRecord, members_folder, setup_of, startup, subject};
+use crate::system::{SystemRecord, members_folder, setup_of, startup, subject, without_fresh_keys};
 
 /// The number of seeds in a row that share the start of a system.
 const GROUP: u64 = 16;
@@ -72,6 +73,15 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
     // The history keeps the paths of the run, so that it is the same everywhere.
     layout.make_recognisable(&mut record);
     files.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
+    if without_fresh_keys(request.scenario, &record).is_none()
+        && let [Doubt::Refused(refusal), ..] = &mut record.doubts[..]
+    {
+        *refusal = failed_start::keep_logs(refusal.clone(), &files, request);
+    }
+    // The hosts of jobs are no part of the run.
+    if subject(request).system.jobs_with_hosts().next().is_some() {
+        report.segments.retain(|it| it.link.0.max(it.link.1).index() < record.names.len());
+    }
     let Subject { system, missed, .. } = subject(request);
     record.recording.trace_hash = Digest::of(&(record.recording.trace_hash, &report.calls));
     record.note(witness::programs(&report, system));
@@ -199,8 +209,20 @@ fn perform<T: DeserializeOwned>(
         let gaps = report.unmodelled.iter().map(|gap| format!("\n    without a model: {gap}"));
         layout.recognisable(why) + &system.secrets.mask(&gaps.collect::<String>())
     };
+    let with_logs = |Failed { refusal, mut files }| {
+        files.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
+        // A sweep repeats a failed smoke test without breakpoints, and shows that one.
+        if request.is_one_of_many {
+            refusal
+        } else {
+            failed_start::keep_logs(refusal, &files, request)
+        }
+    };
     let answer = output
-        .and_then(|output| serde_json::from_slice(&output).map_err(|error| error.to_string())?)
+        .and_then(|output| {
+            let answer = serde_json::from_slice::<Result<T, Failed>>(&output);
+            answer.map_err(|error| error.to_string())?.map_err(with_logs)
+        })
         .map_err(|refusal: Refusal| refusal.map(explain))?;
     Ok(Performed { answer, report, layout })
 }
@@ -223,7 +245,7 @@ fn input(
     let script = prepared.as_ref().filter(|_| has_budget && request.is_one_of_many);
     let script = script.map(|prepared| Script::new(&job, prepared, &scenario.branches));
     let mut startup = prepared.map(startup);
-    startup.iter_mut().for_each(|startup| startup.folder = Path::new(FOLDER).join("members"));
+    startup.iter_mut().for_each(|startup| startup.folder = failed_start::folder_in_run());
     let logs = startup.as_ref().map(|startup| startup.folder.clone());
     let setup = Setup {
         seed: if startup.is_some() { finish(!(seed / GROUP)) } else { seed },

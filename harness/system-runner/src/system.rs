@@ -6,7 +6,6 @@ mod changes;
 mod errors;
 mod fit;
 pub(crate) mod images;
-mod log_errors;
 mod mentions;
 mod observed;
 mod pages;
@@ -25,7 +24,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_runner::clients::{ClientSet, client_plans, names_of};
 use wrack_runner::drive::{drive, prepare};
 use wrack_runner::{Case, Record, RunRequest, swarm, timing};
-use wrack_running_systems::{RunningSystem, Setup, Started, Startup, Visited};
+use wrack_running_systems::{RunningSystem, Setup, Started, Startup, Visited, log_errors};
 use wrack_scenario::system::{EXTERNAL_API, HTTP_FAILURE};
 use wrack_scenario::{Scenario, Subject, System};
 use wrack_sim::NodeId;
@@ -97,7 +96,7 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
 
 /// The scenario without the fresh keys that its seed has drawn, if the smoke test has failed. The setup of a system may make
 /// exactly the usual objects.
-fn without_fresh_keys(scenario: &Scenario, record: &Record) -> Option<Scenario> {
+pub(crate) fn without_fresh_keys(scenario: &Scenario, record: &Record) -> Option<Scenario> {
     let is_unfit = matches!(record.doubts[..], [Doubt::Refused(Refusal::Unfit(_)), ..]);
     let mut without = (is_unfit && scenario.vary_per_million > 0).then(|| scenario.clone())?;
     without.workload.settings.0.remove(WRITES_PER_KEY.name).and(Some(without))

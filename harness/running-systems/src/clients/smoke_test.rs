@@ -246,6 +246,7 @@ impl<'a> SmokeTest<'a> {
     /// Sends an operation once. Also returns its exchanges, for people.
     fn send(&mut self, member: usize, (function, argument): (&str, &Value)) -> (Answer, String) {
         let context = self.context;
+        self.members.suspect(member);
         self.progress.count += 1;
         let (id, within) = (
             &context.id(u32::MAX, self.progress.count),

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, PipeReader, PipeWriter, Read, Write};
+use std::io::{self, BufRead, BufReader, PipeWriter, Read, Write};
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -83,7 +83,7 @@ impl Drop for Log {
     }
 }
 
-fn copy(output: PipeReader, mut file: File, name: &str, context: &SystemContext) -> io::Result<()> {
+fn copy(output: impl Read, mut file: File, name: &str, context: &SystemContext) -> io::Result<()> {
     let mut output = BufReader::new(output);
     let mut line = Vec::new();
     while output.by_ref().take(LINE_MAX).read_until(b'\n', &mut line)? > 0 {
@@ -107,7 +107,20 @@ pub(crate) fn note(name: &str, entry: LogEntry, context: &SystemContext) {
     let _ = file.and_then(|mut file| file.write_all(line.as_bytes()));
 }
 
-fn path(name: &str, context: &SystemContext) -> PathBuf {
+/// Adds the output of a command that has ended to the log with this name.
+pub(crate) fn append(name: &str, output: &str, context: &SystemContext) {
+    let file = File::options().create(true).append(true).open(path(name, context));
+    let _ = file.and_then(|file| copy(output.as_bytes(), file, name, context));
+}
+
+/// The lines of the file with this name, which have no secrets; `None` if there is no such log.
+pub(crate) fn read(name: &str, context: &SystemContext) -> Option<Vec<String>> {
+    let text = fs::read_to_string(path(name, context)).ok()?;
+    let lines = text.lines().filter_map(split).map(|(_, text)| text.to_owned());
+    Some(lines.filter(|text| !text.is_empty()).collect())
+}
+
+pub(crate) fn path(name: &str, context: &SystemContext) -> PathBuf {
     context.folder.join(format!("{name}.log"))
 }
 

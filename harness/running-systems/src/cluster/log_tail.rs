@@ -50,7 +50,7 @@ impl LogTail {
     }
 }
 
-fn clipped(line: &str) -> SmolStr {
+pub(crate) fn clipped(line: &str) -> SmolStr {
     line.chars().take(CHARS_MAX).collect()
 }
 

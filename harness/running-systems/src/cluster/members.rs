@@ -2,7 +2,9 @@
 
 mod binds;
 mod containers;
+mod failure;
 mod health;
+mod order;
 mod own_binds;
 mod start;
 
@@ -68,6 +70,18 @@ pub(crate) struct Ended {
     pub ns: Option<u64>,
 }
 
+impl Ended {
+    /// Removes a process if it has exited.
+    fn take(process: &mut Option<Process>) -> Option<Self> {
+        let status = process.as_mut()?.exit_status().ok()??;
+        let Process { running, log } = process.take()?;
+        // Its children would keep the log open.
+        drop(running);
+        let ns = log.complete();
+        Some(Self { exit: log.log_tail().exit(status), status, ns })
+    }
+}
+
 /// A command for the host of a member.
 #[derive(Clone, Copy)]
 struct Task<'a> {
@@ -96,8 +110,7 @@ pub(crate) struct Members {
     upgraded: Vec<bool>,
     /// Whether each member has not been started since it lost its disk.
     emptied: Vec<bool>,
-    /// What has happened to each member during the start.
-    starts: BTreeMap<usize, start::Started>,
+    pub start: start::StartState,
 }
 
 impl Members {
@@ -116,7 +129,7 @@ impl Members {
             containers: Containers::default(),
             upgraded: vec![false; context.names.len()],
             emptied: vec![false; context.names.len()],
-            starts: BTreeMap::new(),
+            start: start::StartState::default(),
         };
         let assertions = members.clear().and_then(|()| Assertions::collect(context));
         members.assertions =
@@ -259,8 +272,9 @@ impl Members {
         let environment =
             [assertions::variable(context, host)].into_iter().chain(environment).collect();
         let assertions = assertions::folder(context);
+        let job = context.system.jobs_with_hosts().position(|job| job.name == kind.name);
         let launch = Launch {
-            host,
+            host: job.and_then(|nth| self.net.host_of_job(nth)).unwrap_or(host),
             argv,
             environment,
             folder,
@@ -341,18 +355,14 @@ impl Members {
 
     /// If a member has exited although no fault killed it, removes its process and tells how it ended.
     pub fn take_ended(&mut self, member: usize) -> Option<Ended> {
-        let status = self.processes[member].as_mut()?.exit_status().ok()??;
-        let Process { running, log } = self.processes[member].take()?;
-        // Its children would keep the log open.
-        drop(running);
-        let ns = log.complete();
-        Some(Ended { exit: log.log_tail().exit(status), status, ns })
+        Ended::take(&mut self.processes[member])
     }
 }
 
 impl Drop for Members {
     fn drop(&mut self) {
         self.processes.clear();
+        self.start.units.clear();
         self.relays.clear();
         self.assertions = None;
         if self.context.system.is_supervised {

@@ -68,6 +68,11 @@ pub(crate) trait Hosting: Send + Sync {
         Ok(())
     }
 
+    /// The host of one of [`System::jobs_with_hosts`], during the start.
+    fn host_of_job(&self, _nth: usize) -> Option<NodeId> {
+        None
+    }
+
     /// Moves this thread to a host: sockets that it opens from now on belong to that host.
     fn enter(&self, _: NodeId) -> io::Result<()> {
         Ok(())

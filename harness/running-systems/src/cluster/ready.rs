@@ -1,9 +1,11 @@
-//! Waits until the members have started, and until each client can send its first operation.
+//! Asks whether a member is ready, and waits until each client can send its first operation.
 
+use std::net::{TcpStream, ToSocketAddrs};
 use std::ops::Range;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use wrack_scenario::system::UrlParts;
 use wrack_sim::NodeId;
 use wrack_sim::client::ClientPlan;
 
@@ -12,7 +14,6 @@ use crate::clients::protocol::Connections;
 use crate::clients::smoke_test::KEYS;
 use crate::clients::spares::Spares;
 use crate::clients::values::Values;
-use crate::cluster::members::Members;
 use crate::cluster::net::Net;
 use crate::context::SystemContext;
 
@@ -20,28 +21,13 @@ pub(crate) const PAUSE: Duration = Duration::from_millis(20);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 const CONNECTED_WITHIN: Duration = Duration::from_secs(10);
 
-/// Waits until each of these members serves its URL `ready`, or else is healthy.
-///
-/// Errors: a member exited, or one was not ready in time.
-pub(crate) fn wait(
-    members: &mut Members,
-    awaited: Range<usize>,
-    until: Instant,
-) -> Result<(), String> {
-    let (net, context) = (members.net.clone(), &members.context.clone());
-    let client = NodeId(context.names.len() as u16);
-    for member in awaited {
-        members.await_health(member, until)?;
-        while let Err(why) = net.on(client, || reach(context, member, ANSWER_WITHIN))? {
-            members.are_running()?;
-            if Instant::now() > until {
-                let name = &context.names[member];
-                return Err(format!("{name} was not ready within `starts_within`: {why}"));
-            }
-            thread::sleep(PAUSE);
-        }
-    }
-    Ok(())
+/// Like [`reach`], from the host of a client. `localhost` means the member itself, as in a health check.
+pub(crate) fn probe(net: &Net, context: &SystemContext, member: usize) -> Result<(), String> {
+    let Some(url) = &context.system.kind_of(member).ready else { return Ok(()) };
+    let host = UrlParts::new(url).address.split(':').next();
+    let is_local = matches!(host, Some("localhost" | "127.0.0.1" | "0.0.0.0"));
+    let from = if is_local { member } else { context.names.len() };
+    net.on(NodeId(from as u16), || reach(context, member, ANSWER_WITHIN))?
 }
 
 /// Errors: the member has a URL `ready`, and does not serve it.
@@ -52,7 +38,22 @@ pub(crate) fn reach(
 ) -> Result<(), String> {
     let Some(url) = &context.system.kind_of(member).ready else { return Ok(()) };
     let values = Values { context, member, data: &Default::default() };
-    Connections::default().reach(url, values, within).map_err(|why| format!("{url}: {why}"))
+    let reached = match UrlParts::new(&context.fill(member, url)) {
+        UrlParts { protocol: "tcp", address, .. } => {
+            accepts(address, within).map_err(|why| why.to_string())
+        }
+        _ => Connections::default().reach(url, values, within),
+    };
+    reached.map_err(|why| format!("{url}: {why}"))
+}
+
+/// Errors: no server accepts a TCP connection at this host and port.
+fn accepts(address: &str, within: Duration) -> std::io::Result<()> {
+    let mut result = Err(std::io::ErrorKind::NotFound.into());
+    for address in address.to_socket_addrs()? {
+        result = result.or_else(|_| TcpStream::connect_timeout(&address, within).map(drop));
+    }
+    result
 }
 
 /// Creates the line of each of these clients, and connects it to the client's member. One that can have further

@@ -1,7 +1,7 @@
 //! Restarts members that exit by themselves, as the supervisor of a service would, and gives up those that keep exiting.
 
 use wrack_history::Fact;
-use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::duration::{MILLISECOND, SECOND, seconds};
 use wrack_history::event::{EventKind, ExitPolicy, MemberEvent, is_damaged};
 use wrack_sim::world::World;
 
@@ -44,6 +44,8 @@ enum Stage {
     OnTrial { since_ns: u64 },
     /// It is never started again.
     Down,
+    /// It is a service that has done its work, or an optional one that did not start. Nothing waits for it.
+    Finished,
 }
 
 impl Restarts {
@@ -76,7 +78,9 @@ impl Restarts {
 
     /// Lets a member that Wrack has killed start again as soon as faults let it.
     pub fn start_soon(&mut self, member: usize) {
-        self.members[member].stage = Stage::Waits { until_ns: 0 };
+        if !self.has_finished(member) {
+            self.members[member].stage = Stage::Waits { until_ns: 0 };
+        }
     }
 
     /// Notes that a member is about to start. Returns false if it must stay down.
@@ -85,7 +89,7 @@ impl Restarts {
         if matches!(stage, Stage::Waits { .. } | Stage::OnTrial { .. }) {
             *stage = Stage::OnTrial { since_ns: now_ns };
         }
-        *stage != Stage::Down
+        !matches!(stage, Stage::Down | Stage::Finished)
     }
 
     /// Ends all delays, so that those which a fault has caused do not count against the recovery from it.
@@ -100,7 +104,11 @@ impl Restarts {
 
     /// Whether a member has no process, and is not down only because of a crash.
     pub fn has_exited(&self, member: usize) -> bool {
-        matches!(self.members[member].stage, Stage::Waits { .. } | Stage::Down)
+        matches!(self.members[member].stage, Stage::Waits { .. } | Stage::Down | Stage::Finished)
+    }
+
+    pub fn has_finished(&self, member: usize) -> bool {
+        self.members[member].stage == Stage::Finished
     }
 
     pub fn stays_down(&self, member: usize) -> bool {
@@ -117,12 +125,28 @@ impl Restarts {
         match self.members[member].stage {
             Stage::Waits { .. } => true,
             Stage::OnTrial { since_ns } => now_ns < since_ns + self.patience.stays_up_ns,
-            Stage::Steady | Stage::Down => false,
+            Stage::Steady | Stage::Down | Stage::Finished => false,
         }
     }
 }
 
 impl Testbed {
+    /// Takes over what has happened to members during the start.
+    pub fn record_start(&mut self) {
+        for member in (0..self.members.count()).filter(|it| self.members.start.has_ended(*it)) {
+            self.restarts.members[member].stage = Stage::Finished;
+        }
+        for (member, note) in &self.members.start.notes {
+            self.shared.observe_at(0, *member, EventKind::Note(note.into()));
+        }
+    }
+
+    fn finish(&mut self, member: usize, ns: u64) {
+        (self.restarts.members[member].stage, self.claims[member]) = (Stage::Finished, None);
+        let note = format!("{} finished with code 0 at {}", self.names[member], seconds(ns));
+        self.shared.observe_at(ns, member, EventKind::Note(note.into()));
+    }
+
     /// Records the exits since the last call, and starts the members that are due.
     pub fn attend_exits(&mut self) {
         let now_ns = self.now_ns();
@@ -134,6 +158,10 @@ impl Testbed {
             if let Some(Ended { exit, status, ns }) = self.members.take_ended(member) {
                 // A program can close its output long before it exits.
                 let ns = ns.filter(|ns| (looked_ns..now_ns).contains(ns)).unwrap_or(now_ns);
+                if status.success() && self.context.system.can_finish(member) {
+                    self.finish(member, ns);
+                    continue;
+                }
                 self.note_failed_syncs(member, ns);
                 self.shared.observe_at(ns, member, EventKind::Member(MemberEvent::Exited(exit)));
                 self.note_at(ns, member, Fact::Crashed);

@@ -1,6 +1,7 @@
 //! Injects the nemesis's faults into a running system.
 
 use wrack_driver::Doubt;
+use wrack_history::event::EventKind;
 use wrack_history::fault::failpoints::{KNOWN_PLACE, PLACE};
 use wrack_history::history::NemesisEvent;
 use wrack_history::{Fact, SmolStr};
@@ -164,6 +165,13 @@ impl World for Testbed {
 
     fn crash(&mut self, fault: FaultHandle, node: NodeId, _: TailChance) {
         let member = node.index();
+        if self.restarts.has_finished(member) {
+            let note = format!(
+                "the crash of {} ended no process: it had exited before",
+                self.names[member]
+            );
+            self.shared.observe(member, EventKind::Note(note.into()));
+        }
         if self.is_up(node) && !self.restarts.has_exited(member) {
             self.kill(member);
         }

@@ -48,7 +48,8 @@ const RULES: &[(&str, &str, Rule)] = &[
     (SERVICE, "domainname mac_address", NETWORK),
     (SERVICE, "dns dns_opt dns_search external_links extra_hosts", NO_ROUTE),
     (SERVICE, "init post_start pre_stop stop_grace_period", LIFE),
-    (SERVICE, "stdin_open tty", Rule::LeftOut("members have no terminal and no input")),
+    ("pre_start", "privileged", RIGHTS),
+    ("pre_start", "per_replica", Rule::LeftOut("a job runs once")),
     (
         SERVICE,
         "isolation platform runtime",

@@ -43,6 +43,11 @@ pub(super) fn expand(service: &mut Node) {
             }
             ("build", Value::Text(_)) => node.value = only("context", node),
             ("extends", Value::Text(_)) => node.value = only("service", node),
+            ("pre_start", _) => {
+                if let Value::List(steps) = &mut node.value {
+                    steps.iter_mut().for_each(expand);
+                }
+            }
             ("build", _) => node.get_mut("args").into_iter().for_each(make_map),
             _ => {}
         }

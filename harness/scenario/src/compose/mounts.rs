@@ -214,12 +214,9 @@ impl<'a> Reader<'_, 'a> {
             let what = if shown.ends_with("docker.sock") { "Docker's socket" } else { &shown };
             return Err(service.refusal(what, place, OF_MACHINE));
         }
-        let Some(found) = found else {
-            leave_out("the bind", "it does not exist, so a volume stands in");
-            let name = format!("bind-{}", &blake3::hash(shown.as_bytes()).to_hex()[..8]);
-            return Ok(Some(Content::Mounted(Mounted::Volume(Some(name)))));
-        };
-        if found.is_dir() && !written.is_read_only {
+        if found.is_none() {
+            leave_out("the bind", "it does not exist, so it begins as an empty folder");
+        } else if found.is_some_and(|it| it.is_dir()) && !written.is_read_only {
             let why = "members write to a copy";
             leave_out("changes of the bind", why);
         }

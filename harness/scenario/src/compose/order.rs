@@ -40,6 +40,8 @@ pub(super) fn read_dependencies(
         let mut dependency = table.inner(node, "depends_on");
         if dependency.read("required", Node::flag).unwrap_or(true) {
             require(key, place);
+        } else {
+            start.lifecycle.get_or_insert_default().optional.push(key.into());
         }
         match dependency.read("condition", |node| node.choice("condition", &CONDITIONS)) {
             None | Some(STARTED) => start.behind.push(key.into()),
@@ -80,7 +82,7 @@ pub(super) fn read_deployment(table: &mut Table<'_>, service: &mut Service, plac
         None if service.is_job => {}
         None => {
             let why =
-                "a member that exits during a run is restarted, unless it has `restart: \"no\"`";
+                "a member that fails during a run is restarted, unless it has `restart: \"no\"`";
             table.leave_out("the default for `restart`", place, why);
         }
     }

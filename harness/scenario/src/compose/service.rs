@@ -8,14 +8,14 @@ use super::node::{Entry, Node, Value, Wrong};
 use super::reading::Reading;
 use super::selection::Chosen;
 use super::table::Table;
-use super::{health, mounts, network, order, pull_policy};
+use super::{health, mounts, network, order, pre_start, pull_policy, words};
 use crate::dotenv::Variables;
 use crate::placeholder::literal;
-use crate::system::{Build, Container, ImageSource, Kind, STOP_SIGNALS, Service, Start};
+use crate::system::{Build, Container, ImageSource, Kind, Lifecycle, STOP_SIGNALS, Service, Start};
 
 /// The services that run.
 pub(super) fn read_all(reading: &Reading, project: &Node, chosen: &Chosen<'_>) -> Vec<Service> {
-    let mut all = Vec::new();
+    let (mut all, mut steps) = (Vec::new(), Vec::new());
     for Entry { key, place, node } in &chosen.services {
         reading.accept(super::name(key, place));
         let mut table = Table::of(reading, node, SERVICE).owned_by(key);
@@ -24,12 +24,14 @@ pub(super) fn read_all(reading: &Reading, project: &Node, chosen: &Chosen<'_>) -
         order::read_dependencies(&mut table, &mut service.kind.start, project, chosen);
         order::read_deployment(&mut table, &mut service, place);
         service.kind.start.aliases = network::aliases(&mut table, project, chosen);
+        steps.extend(pre_start::read(&mut table, &mut service.kind));
         table.get("profiles");
         table.finish();
         all.push(service);
     }
     order::judge(reading, &all, chosen);
     all.retain(|service| !service.kind.members.is_empty());
+    all.extend(steps);
     all
 }
 
@@ -39,6 +41,7 @@ fn read<'a>(table: &mut Table<'a>, project: &'a Node) -> Service {
         inherited: environment(table),
         folder: table.read("working_dir", Node::text).filter(|it| !it.is_empty()).map(literal),
         health: health::read(table),
+        lifecycle: Some(Lifecycle { has_open_input: has_open_input(table), optional: Vec::new() }),
         ..Start::default()
     };
     let (entrypoint, command) = (command(table, "entrypoint"), command(table, "command"));
@@ -62,6 +65,15 @@ fn read<'a>(table: &mut Table<'a>, project: &'a Node) -> Service {
     let (name, command) = (table.owner.into(), command.unwrap_or_default());
     let kind = Kind { name, command, files, start, container: Some(container), ..Kind::default() };
     Service { kind, is_job: false, ports: network::ports(table) }
+}
+
+fn has_open_input(table: &mut Table<'_>) -> bool {
+    let [has_terminal, is_open] =
+        ["tty", "stdin_open"].map(|key| table.read(key, Node::flag) == Some(true));
+    if let Some(node) = table.get("tty").filter(|_| has_terminal) {
+        table.leave_out("the terminal", &node.place, "the input stays open, but is a pipe");
+    }
+    has_terminal || is_open
 }
 
 /// A service with the `image` that another one builds has the `build` of that one.
@@ -114,11 +126,14 @@ fn build<'a>(service: &Table<'a>, node: &'a Node) -> Build {
 }
 
 /// The words of a list or of a text, in the form of a description.
-fn command(table: &mut Table<'_>, key: &'static str) -> Option<String> {
-    let reading = table.reading;
-    table.read(key, |node| {
+pub(super) fn command(table: &mut Table<'_>, key: &'static str) -> Option<String> {
+    let (reading, mut cut) = (table.reading, None);
+    let command = table.read(key, |node| {
         let words = match &node.value {
-            Value::Text(text) => shlex::split(text),
+            Value::Text(text) => words::split(text).map(|split| {
+                cut = split.is_cut.then_some(&node.place);
+                split.words
+            }),
             _ => Some(texts(node.items())?),
         };
         let joined = words.and_then(|words| shlex::try_join(words.iter().map(String::as_str)).ok());
@@ -126,7 +141,12 @@ fn command(table: &mut Table<'_>, key: &'static str) -> Option<String> {
             joined.ok_or_else(|| node.place.wrong("a quotation does not end", "close it"))?;
         reading.secrets.borrow_mut().hide_variable(key, &joined);
         Ok(literal(&joined))
-    })
+    });
+    if let Some(place) = cut {
+        let why = "Compose ends a command at a `;`, `&`, `|`, `<` or `>` outside quotes";
+        table.leave_out(&format!("the end of `{key}`"), place, why);
+    }
+    command
 }
 
 /// Words of a command, which can be empty.
@@ -172,7 +192,11 @@ fn read_file<'a>(
 }
 
 /// The variables under a key, over earlier ones. A name without a value has that of the user or of the project, or none.
-fn variables(table: &mut Table<'_>, key: &'static str, mut variables: Variables) -> Variables {
+pub(super) fn variables(
+    table: &mut Table<'_>,
+    key: &'static str,
+    mut variables: Variables,
+) -> Variables {
     let reading = table.reading;
     let help = "write `NAME: value` without a dash, or `- NAME=value`";
     let entries = table.read(key, |node| node.entries().map_err(|wrong| wrong.help(help)));

@@ -108,7 +108,7 @@ fn each_service_becomes_a_kind_or_a_job() {
             Mounted::Volume(None)
         ]
     );
-    assert_eq!(of[4..], [Mounted::Bind("key.txt".into())]);
+    assert_eq!(of[3..], [Mounted::Bind("absent".into()), Mounted::Bind("key.txt".into())]);
     assert_eq!(db.files["/run/secrets/word"], "hunter-3");
     assert_eq!(system.secrets.mask("hunter-2 hunter-3 hunter-4"), "$API_TOKEN $word $key");
     let left_out =

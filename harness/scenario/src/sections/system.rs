@@ -7,6 +7,7 @@ mod own;
 mod programs;
 mod provider;
 mod queries;
+mod ready;
 mod requests;
 
 use std::collections::BTreeMap;

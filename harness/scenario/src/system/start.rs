@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::SmolStr;
+use wrack_history::event::ExitPolicy;
 
 use super::{Health, Kind, System};
 
@@ -24,8 +25,19 @@ pub struct Start {
     pub health: Health,
     /// Further host names of the members.
     pub aliases: Vec<String>,
-    /// When a service is restarted, also during the start. Without one, an exit during the start ends the run.
+    /// When a service is restarted, also during the start. Without one, a failure during the start ends the run.
     pub policy: Option<RestartPolicy>,
+    /// Set if it is a service of a compose file.
+    pub lifecycle: Option<Lifecycle>,
+}
+
+/// What only a service of a compose file has. It waits only for its dependencies, and can finish.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lifecycle {
+    /// The dependencies that may fail.
+    pub optional: Vec<SmolStr>,
+    /// Whether its standard input never ends.
+    pub has_open_input: bool,
 }
 
 /// After which exits a service is restarted.
@@ -46,8 +58,14 @@ impl RestartPolicy {
 
 impl Start {
     /// The kinds and jobs that start earlier.
-    pub(crate) fn awaited(&self) -> impl Iterator<Item = &SmolStr> {
+    pub fn awaited(&self) -> impl Iterator<Item = &SmolStr> {
         self.after.iter().chain(&self.behind)
+    }
+
+    /// Whether it cannot start if this kind or job fails.
+    pub fn requires(&self, name: &SmolStr) -> bool {
+        self.awaited().any(|it| it == name)
+            && self.lifecycle.iter().all(|it| !it.optional.contains(name))
     }
 
     /// Forgets the services that do not run.
@@ -62,7 +80,7 @@ impl Start {
 pub enum Step<'a> {
     /// The members of this kind start.
     Members(&'a Kind),
-    /// This job runs to its end, on the host of its only member.
+    /// This job runs to its end.
     Job(&'a Kind),
 }
 
@@ -75,6 +93,31 @@ impl<'a> Step<'a> {
 }
 
 impl System {
+    /// The jobs that are services. The others run on the hosts of members.
+    pub fn jobs_with_hosts(&self) -> impl Iterator<Item = &Kind> {
+        self.jobs.iter().filter(|job| job.start.lifecycle.is_some())
+    }
+
+    /// Whether a member has done its work if it exits with 0. A server of clients or of a URL `ready` never has.
+    pub fn can_finish(&self, member: usize) -> bool {
+        let kind = self.kind_of(member);
+        let is_kept_up = kind.is_restarted()
+            && (kind.restart.is_some() || kind.start.policy == Some(RestartPolicy::Always));
+        let is_server = kind.ready.is_some() || self.client.to.contains(&member);
+        kind.start.lifecycle.is_some()
+            && !is_kept_up
+            && !is_server
+            && kind.exits != ExitPolicy::Forbidden
+    }
+
+    /// Whether services depend on a kind or job, but neither they nor clients require it.
+    pub fn is_optional(&self, Kind { name, .. }: &Kind) -> bool {
+        let starts = || self.kinds.iter().chain(&self.jobs).map(|kind| &kind.start);
+        starts().flat_map(Start::awaited).any(|it| it == name)
+            && !starts().any(|start| start.requires(name))
+            && self.client.to.iter().all(|member| self.kind_of(*member).name != *name)
+    }
+
     /// All steps of the start, each after those that it waits for.
     pub fn steps(&self) -> Vec<Step<'_>> {
         ordered(&self.kinds, &self.jobs).0

@@ -42,7 +42,7 @@ pub(super) struct Job {
     pub task: Task,
 }
 
-/// The director answers each with a `Result` whose error is a [`Refusal`].
+/// The director answers each with a `Result` whose error is a [`Failed`].
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Task {
     /// The answer is a [`Ran`].
@@ -57,6 +57,13 @@ pub(super) enum Task {
 pub(super) struct Ran {
     pub record: Record,
     /// The names and texts of the members' logs, whose folder only the director sees.
+    pub files: Vec<(String, String)>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Failed {
+    pub refusal: Refusal,
+    /// As in [`Ran`].
     pub files: Vec<(String, String)>,
 }
 
@@ -119,16 +126,16 @@ fn direct(catalogue: &Catalogue) -> Result<i32, Box<dyn Error>> {
     let trace = if is_traced { TraceLevel::Texts } else { TraceLevel::Hash };
     let request = &RunRequest { trace, ..RunRequest::new(case, seed) };
     let logs = startup.map(|it| it.folder).or_else(|| system::members_folder(request));
+    let logs = &logs.unwrap_or_default();
+    let failed = |refusal| Failed { refusal, files: read_logs(logs) };
     output(&match task {
-        Task::Run => {
-            serde_json::to_vec(&Ok::<_, Refusal>(run(request, earlier, &logs.unwrap_or_default())))?
-        }
-        Task::SmokeTest { elements } => {
-            serde_json::to_vec(&system::smoke_test_here(request, earlier, elements))?
-        }
-        Task::Visit { at_ns, command } => {
-            serde_json::to_vec(&system::visit_here(request, earlier, at_ns, &command))?
-        }
+        Task::Run => serde_json::to_vec(&Ok::<_, Failed>(run(request, earlier, logs)))?,
+        Task::SmokeTest { elements } => serde_json::to_vec(
+            &system::smoke_test_here(request, earlier, elements).map_err(failed),
+        )?,
+        Task::Visit { at_ns, command } => serde_json::to_vec(
+            &system::visit_here(request, earlier, at_ns, &command).map_err(failed),
+        )?,
     })?;
     Ok(0)
 }
@@ -148,12 +155,13 @@ fn run(request: &RunRequest<'_>, earlier: EarlierStart, logs: &Path) -> Ran {
         ask::<()>(&Request::Begin);
     }
     let record = system::execute_here(request, earlier);
+    Ran { record, files: read_logs(logs) }
+}
+
+fn read_logs(logs: &Path) -> Vec<(String, String)> {
     let read = |file: fs::DirEntry| {
         let text = String::from_utf8_lossy(&fs::read(file.path()).ok()?).into_owned();
         Some((file.file_name().into_string().ok()?, text))
     };
-    Ran {
-        record,
-        files: fs::read_dir(logs).into_iter().flatten().flatten().filter_map(read).collect(),
-    }
+    fs::read_dir(logs).into_iter().flatten().flatten().filter_map(read).collect()
 }

@@ -225,7 +225,8 @@ impl Machine {
         let thread = &mut self.threads[pid];
         let was_wrack = thread.is_wrack;
         thread.is_wrack &= path == Path::new(WRACK);
-        if was_wrack && !thread.is_wrack && thread.own_id() != pid.0 {
+        // A health check has a later id, and finds the file systems of its host in use.
+        if was_wrack && !thread.is_wrack && thread.own_id() != pid.0 && thread.own_id() == 2 {
             for device in devices_of_host(pid)? {
                 self.file_status.forget(device);
                 self.hosts.disks().for_each(|disk| disk.forget(device));

@@ -245,7 +245,9 @@ impl Net {
         servers: usize,
         resume_config: &ResumeConfig,
     ) {
-        (self.links, self.servers) = (links(hosts.len(), servers, resume_config), servers);
+        // The start can have had more hosts than the run, for its jobs.
+        let count = hosts.len().max(self.stations.len() - 1);
+        (self.links, self.servers) = (links(count, servers, resume_config), servers);
         for (address, kind) in hosts.into_iter().skip(self.stations.len() - 1) {
             self.stations.push(Station { address: Some(address), kind, ..Station::default() });
         }

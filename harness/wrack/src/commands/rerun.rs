@@ -138,6 +138,15 @@ impl Rerun {
         let run = format!("{}, seed {seed}", text::case(&self.result.scenario, &goal.variant));
         match why {
             NoStory::NotReproduced => {
+                if self.design().abilities.has_smoke_test {
+                    // A system that does not start reproduces nothing.
+                    let (scenario, design, variant) =
+                        (&self.scenario, self.design(), self.variant()?);
+                    super::system::smoke_test_for_sweep(
+                        wrack_runner::Case { scenario, design, variant },
+                        seed,
+                    )?;
+                }
                 let older = revision_change(&self.result).map(|why| format!("; {why}"));
                 let older = older.unwrap_or_default();
                 Ok(format!("the violation of {name} was not reproduced: {run}{older}"))

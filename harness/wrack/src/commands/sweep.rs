@@ -53,7 +53,7 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
         is_costly,
         ..Terms::default()
     });
-    smoke_test_all(&cases, options.seeds.as_ref().map_or(0, |seeds| seeds.start), &mut work)?;
+    smoke_test_all(&cases, options, &mut work)?;
     let mut store = Store {
         log: Log::open(&options.out, &plan, options.resume)?,
         tallies: plan.tallies(),
@@ -121,10 +121,19 @@ fn time_limit(options: &cli::Sweep, is_costly: bool) -> Option<Duration> {
 }
 
 /// A system that does not start would fail in every seed, and slowly.
-fn smoke_test_all(cases: &[Case<'_>], seed: u64, work: &mut Work) -> Result<(), Failure> {
+fn smoke_test_all(
+    cases: &[Case<'_>],
+    options: &cli::Sweep,
+    work: &mut Work,
+) -> Result<(), Failure> {
+    let seed = options.seeds.as_ref().map_or(0, |seeds| seeds.start);
     for case in cases.iter().filter(|case| case.design.abilities.has_smoke_test) {
         let mut queue = Queue::serial();
-        queue.push(SharedCase::of(*case).task(move |case| smoke_test_for_sweep(case, seed)));
+        let scenario = &examples::with_logs_in(&options.out, case.scenario);
+        queue.push(
+            SharedCase::of(Case { scenario, ..*case })
+                .task(move |case| smoke_test_for_sweep(case, seed)),
+        );
         let status = format!("smoke test of {}", case.scenario.name);
         if let Some(Err(failure)) = work.wait_for(&mut queue, |_| status.clone())? {
             if cases.len() > 1 {

@@ -3,7 +3,7 @@
 //! Each has a disk of its own in memory, its *site*, for what it writes outside its volumes and binds. That lasts as long as the
 //! run. The volumes and binds of one member alone are in its data folder, so faults of its disk meet them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -13,7 +13,7 @@ use wrack_scenario::system::{Container, Image, Kind, Mount, Mounted};
 
 use super::binds::Binds;
 use super::own_binds::OwnBind;
-use super::{Task, write};
+use super::{Task, health, write};
 use crate::context::SystemContext;
 
 /// That of Docker, for an image without one.
@@ -49,7 +49,7 @@ impl Containers {
         let members =
             (0..context.names.len()).map(|one| (system.kind_of(one), one, &context.names[one]));
         let jobs = system.jobs.iter().map(|job| (job, job.members.start, &job.name));
-        let mut all = Self { sites: BTreeMap::new(), binds: Binds::new(context) };
+        let mut all = Self { sites: BTreeMap::new(), binds: Binds::new(context)? };
         for (kind, member, name) in
             members.chain(jobs).filter(|(kind, ..)| kind.container.is_some())
         {
@@ -58,7 +58,31 @@ impl Containers {
             let site = site.map_err(|why| io::Error::other(format!("{name}: {why}")))?;
             all.sites.insert((kind.name.clone(), member), site);
         }
-        Ok(all)
+        all.fill_volumes(context).and(Ok(all))
+    }
+
+    /// Each volume gets the files of the first image that has some at its path. Compose also creates all containers before it
+    /// starts one.
+    fn fill_volumes(&self, context: &SystemContext) -> io::Result<()> {
+        let mut filled = BTreeSet::new();
+        for kind in context.system.steps().into_iter().map(|step| step.kind()) {
+            let sites = kind
+                .members
+                .clone()
+                .filter_map(|member| self.sites.get(&(kind.name.clone(), member)));
+            let mounts = sites.flat_map(|site| &site.mounts);
+            for (_, Shown { real, at, .. }) in
+                mounts.filter(|(of, _)| matches!(of, Mounted::Volume(_)))
+            {
+                let origin = resolve(&parts(kind)?.1.root, at)?;
+                if fs::read_dir(&origin).is_ok_and(|mut it| it.next().is_some())
+                    && filled.insert(real)
+                {
+                    copy(&origin, real)?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The files on the disks of members that are as the user has bound them.
@@ -77,7 +101,8 @@ impl Containers {
         let Some(site) = self.sites.get(&(kind.name.clone(), member)) else { return Ok(None) };
         let (container, image) = parts(kind)?;
         let is_main = name == site.name;
-        let is_mounted = |bind: &&OwnBind| site.mounts.iter().any(|(_, it)| it.real == bind.copy);
+        let is_mounted =
+            |bind: &&OwnBind| site.mounts.iter().any(|(_, it)| it.real.starts_with(&bind.copy));
         let binds = self.binds.own.iter().filter(is_mounted);
         binds.filter(|bind| !bind.copy.exists()).try_for_each(OwnBind::fill)?;
         site.mounts.iter().try_for_each(|mount| fill(mount, image, is_main))?;
@@ -89,7 +114,7 @@ impl Containers {
             None => [image.entrypoint.clone(), words(command)].concat(),
         };
         let user = User::find(&site.root, container.user.as_ref().unwrap_or(&image.user))?;
-        let usual = [("PATH", PATH), ("HOME", &user.home), ("HOSTNAME", &context.names[member])];
+        let usual = [("PATH", PATH), ("HOME", &user.home), ("HOSTNAME", host_name(context, task))];
         let usual = usual.map(|(name, value)| (name.into(), value.into()));
         let working = kind.start.folder.as_ref().map(|folder| context.fill(member, folder));
         let container = hosts::Container {
@@ -99,10 +124,18 @@ impl Containers {
             argv,
             environment: [&usual[..], &image.environment].concat(),
             stop_signal: container.signal().into(),
+            has_open_input: is_main
+                && kind.start.lifecycle.as_ref().is_some_and(|it| it.has_open_input),
+            check: health::check_of(kind).and_then(|check| check.test).unwrap_or_default(),
             user,
         };
         Ok(Some(Contained { container, origins: site.origins.clone() }))
     }
+}
+
+fn host_name<'a>(context: &'a SystemContext, task: &Task<'a>) -> &'a str {
+    let mut jobs = context.system.jobs_with_hosts().map(|job| &job.name);
+    jobs.find(|name| **name == task.kind.name).unwrap_or(&context.names[task.member])
 }
 
 fn parts(kind: &Kind) -> io::Result<(&Container, &Image)> {
@@ -123,6 +156,7 @@ impl Site {
             origins: vec![("/".into(), image.root.clone())],
         };
         let mounts = container.all_mounts().into_iter().chain(placeholders(context, task));
+        let mut inner = Vec::new();
         for (number, Mount { at, of, is_read_only }) in mounts.enumerate() {
             let own = folder.join(number.to_string());
             let real = match &of {
@@ -131,15 +165,25 @@ impl Site {
                 Mounted::Bind(path) => {
                     let origin = context.here().join(context.fill(member, path));
                     site.origins.push((at.clone().into(), origin.clone()));
+                    for (below, real) in binds.own_inside(&origin) {
+                        let at = Path::new(&at).join(below);
+                        inner.push((of.clone(), Shown { real, at, is_read_only }));
+                    }
                     binds.copy_of(&origin, context)?
                 }
             };
             site.mounts.push((of, Shown { real, at: at.into(), is_read_only }));
         }
+        // Another mount can hide that part of the bind.
+        inner.retain(|(of, shown)| {
+            let above = site.mounts.iter().filter(|(_, other)| shown.at.starts_with(&other.at));
+            above.max_by_key(|(_, other)| &other.at).is_some_and(|(nearest, _)| nearest == of)
+        });
+        site.mounts.extend(inner);
         // No name server listens at this address, so lookups of names that are not in `/etc/hosts` fail at once.
         let usual = [
             ("/etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n"),
-            ("/etc/hostname", "{host}\n"),
+            ("/etc/hostname", &format!("{}\n", host_name(context, task))),
         ];
         let usual =
             usual.into_iter().filter(|(at, _)| container.mounts.iter().all(|it| it.at != *at));
@@ -208,6 +252,8 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
         let entry = entry?;
         let (from, to) = (entry.path(), to.join(entry.file_name()));
         match entry.file_type()? {
+            // A volume inside this one has been filled.
+            _ if to.symlink_metadata().is_ok_and(|it| !it.is_dir()) => {}
             kind if kind.is_dir() => copy(&from, &to)?,
             #[cfg(unix)]
             kind if kind.is_symlink() => std::os::unix::fs::symlink(fs::read_link(from)?, to)?,

@@ -1,114 +1,141 @@
-//! Waits until the health check of a member succeeds, at the times at which Docker would run it.
+//! Runs the health check of each member in its container, at the times at which Docker would, until it succeeds.
 //!
 //! An earlier check could succeed too soon: entry scripts of databases run a temporary server. As in Docker, nothing depends on
 //! the check after the start.
 
-use std::thread;
 use std::time::{Duration, Instant};
 
-use wrack_scenario::placeholder::literal;
-use wrack_scenario::system::Kind;
+use wrack_history::SmolStr;
+use wrack_isolated_hosts::{Checked, Process};
+use wrack_scenario::system::{Health, Kind};
 
-use super::{Members, Task, lines};
-use crate::cluster::ready::PAUSE;
+use super::{Members, lines};
+use crate::cluster::log;
+use crate::cluster::log_tail::LogTail;
+use crate::cluster::process::Running;
+use crate::context::SystemContext;
 
 /// Docker's defaults.
 const INTERVAL: Duration = Duration::from_secs(30);
 const TIMEOUT: Duration = Duration::from_secs(30);
 const START_INTERVAL: Duration = Duration::from_secs(5);
 const RETRIES: u32 = 3;
-/// The time between two looks for members that have exited.
-const LOOK: Duration = Duration::from_millis(200);
 
-struct Check {
-    command: String,
-    interval: Duration,
-    timeout: Duration,
-    start_period: Duration,
-    start_interval: Duration,
-    retries: u32,
+/// The check of the service over that of the image. A URL `ready` takes its place.
+pub(super) fn check_of(kind: &Kind) -> Option<Health> {
+    let image = kind.container.as_ref()?.image.as_ref().filter(|_| kind.ready.is_none())?;
+    Some(kind.start.health.over(&image.health))
+        .filter(|it| it.test.as_ref().is_some_and(|words| !words.is_empty()))
 }
 
-impl Check {
-    /// That of the service over that of the image. A URL `ready` takes its place.
-    fn from_kind(kind: &Kind) -> Option<Self> {
-        let image = kind.container.as_ref()?.image.as_ref().filter(|_| kind.ready.is_none())?;
-        let health = kind.start.health.over(&image.health);
-        let words = health.test.filter(|words| !words.is_empty())?;
-        let or = |ns: Option<u64>, usual| ns.map_or(usual, Duration::from_nanos);
-        Some(Self {
-            command: literal(&shlex::try_join(words.iter().map(String::as_str)).ok()?),
-            interval: or(health.interval_ns, INTERVAL),
-            timeout: or(health.timeout_ns, TIMEOUT),
-            start_period: or(health.start_period_ns, Duration::ZERO),
-            start_interval: or(health.start_interval_ns, START_INTERVAL),
-            retries: health.retries.unwrap_or(RETRIES),
-        })
+/// The health of one process of a member.
+pub(super) struct Monitor {
+    check: Health,
+    /// The end of `start_period`.
+    counts_from: Instant,
+    /// When the next check begins.
+    pub due: Instant,
+    running_since: Option<Instant>,
+    failures: u32,
+    /// How the last check failed, and its last lines.
+    failure: Option<(String, Vec<SmolStr>)>,
+    pub is_healthy: bool,
+}
+
+impl Monitor {
+    pub fn new(kind: &Kind) -> Option<Self> {
+        let (check, due) = (check_of(kind)?, Instant::now());
+        let counts_from = due + Duration::from_nanos(check.start_period_ns.unwrap_or(0));
+        let (running_since, failures, failure, is_healthy) = Default::default();
+        let mut monitor =
+            Self { check, counts_from, due, running_since, failures, failure, is_healthy };
+        monitor.plan();
+        Some(monitor)
+    }
+
+    pub fn is_unhealthy(&self) -> bool {
+        !self.is_healthy && self.failures >= self.check.retries.unwrap_or(RETRIES)
+    }
+
+    pub fn is_checking(&self) -> bool {
+        self.running_since.is_some()
+    }
+
+    pub fn last_failure(&self) -> String {
+        let output = self.failure.as_ref().map(|(_, output)| lines(output));
+        self.summary() + &output.unwrap_or_default()
+    }
+
+    fn summary(&self) -> String {
+        match &self.failure {
+            Some((how, _)) => format!("its health check {how}"),
+            None if self.is_checking() => "its first check still ran".into(),
+            None => "no check was due".into(),
+        }
+    }
+
+    fn plan(&mut self) {
+        let now = Instant::now();
+        let (ns, usual) = match now < self.counts_from {
+            true => (self.check.start_interval_ns, START_INTERVAL),
+            false => (self.check.interval_ns, INTERVAL),
+        };
+        (self.due, self.running_since) = (now + ns.map_or(usual, Duration::from_nanos), None);
+    }
+
+    /// Starts the check if it is due, or looks for its end. Its output has a log of its own.
+    fn attend(&mut self, process: &mut Process, name: &str, context: &SystemContext) {
+        if self.is_healthy || Instant::now() < self.due {
+            return;
+        }
+        let since = *self.running_since.get_or_insert_with(Instant::now);
+        let timeout = self.check.timeout_ns.map_or(TIMEOUT, Duration::from_nanos);
+        self.failure = match process.check() {
+            Ok(Some(Checked { code, output })) => {
+                log::append(&format!("{name}.health"), &output, context);
+                let lines = context.mask(&output).lines().map(String::from).collect();
+                (code != 0).then(|| {
+                    (format!("failed with code {code}"), LogTail { lines, recent: 0 }.shown())
+                })
+            }
+            Ok(None) if since.elapsed() > timeout => {
+                let _ = process.cancel_check();
+                Some(("failed with a timeout".into(), Vec::new()))
+            }
+            // After an error, the member has exited.
+            Ok(None) | Err(_) => return,
+        };
+        self.is_healthy = self.failure.is_none();
+        self.failures += u32::from(since >= self.counts_from);
+        self.plan();
     }
 }
 
 impl Members {
-    /// Errors: a member exited, or this one is unhealthy or late.
-    pub fn await_health(&mut self, member: usize, until: Instant) -> Result<(), String> {
-        let context = self.context.clone();
-        let (kind, name) = (context.system.kind_of(member), &context.names[member]);
-        let Some(check) = Check::from_kind(kind) else { return Ok(()) };
-        let (mut failures, mut why) = (Vec::<Instant>::new(), "no check was due".to_owned());
-        while let Some(began) = self.starts.get(&member).filter(|it| !it.is_healthy).map(|it| it.at)
-        {
-            // A restart begins the count again.
-            failures.retain(|at| *at > began);
-            let counted = failures.iter().filter(|at| **at - began > check.start_period).count();
-            let (last, now) = (failures.last().copied().unwrap_or(began), Instant::now());
-            let due = last
-                + if last - began < check.start_period {
-                    check.start_interval
-                } else {
-                    check.interval
-                };
-            if counted >= check.retries as usize || now > until {
-                let how = if now > until {
-                    "was not healthy within `starts_within`"
-                } else {
-                    "is unhealthy"
-                };
-                let instead = format!(
-                    "a URL `ready` in `[system.kinds.{}]` takes the place of its check",
-                    kind.name
-                );
-                return Err(format!("{name} {how}: {why}\n{instead}"));
-            }
-            if now < due {
-                thread::sleep(LOOK.min(due - now));
-            } else if let Err(failure) = self.check(member, &check, until) {
-                why = failure;
-                failures.push(Instant::now());
-            } else {
-                self.starts.entry(member).and_modify(|started| started.is_healthy = true);
-            }
-            self.are_running()?;
-        }
-        Ok(())
+    /// The members that run and have a check.
+    fn monitored(&mut self) -> impl Iterator<Item = (usize, &mut Monitor, &mut Process)> {
+        let members = self.start.units.iter_mut().zip(&mut self.processes).enumerate();
+        members.filter_map(|(member, (unit, process))| match &mut process.as_mut()?.running {
+            Running::Isolated(process) => Some((member, unit.health.as_mut()?, process)),
+            Running::Plain(_) => None,
+        })
     }
 
-    /// Runs the check once. Its output has a log of its own.
-    ///
-    /// Errors: how it failed, and its last lines.
-    fn check(&self, member: usize, check: &Check, until: Instant) -> Result<(), String> {
-        let (kind, command) = (self.context.system.kind_of(member), &check.command);
-        let name = &format!("{}.health", self.context.names[member]);
-        let failed = |error| format!("cannot run its health check: {error}");
-        let until = until.min(Instant::now() + check.timeout);
-        let mut process = self.process(Task { kind, member, command, name }).map_err(failed)?;
-        let how = loop {
-            match process.exit_status().map_err(failed)? {
-                Some(status) if status.success() => return Ok(()),
-                Some(status) => break format!("failed with {status}"),
-                None if Instant::now() > until => break "did not end in time".to_owned(),
-                None => thread::sleep(PAUSE),
-            }
-        };
-        drop(process.running);
-        Err(format!("its health check {how}{}", lines(&process.log.log_tail().shown())))
+    pub(super) fn attend_health(&mut self) {
+        let context = &self.context.clone();
+        for (member, monitor, process) in self.monitored() {
+            monitor.attend(process, &context.names[member], context);
+        }
+    }
+
+    /// Notes which members are not healthy when clients begin.
+    pub(super) fn end_health_checks(&mut self) {
+        let (context, mut notes) = (self.context.clone(), Vec::new());
+        for (member, monitor, process) in self.monitored().filter(|(_, it, _)| !it.is_healthy) {
+            let _ = process.cancel_check();
+            let (name, why) = (&context.names[member], monitor.summary());
+            notes.push((member, format!("{name} was not healthy when clients began: {why}")));
+        }
+        self.start.notes.extend(notes);
     }
 }

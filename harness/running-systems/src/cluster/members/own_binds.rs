@@ -20,7 +20,7 @@ pub(super) struct OwnBind {
 }
 
 /// The path on this machine that a mount binds.
-fn origin_of(context: &SystemContext, member: usize, of: &Mounted) -> Option<PathBuf> {
+pub(super) fn origin_of(context: &SystemContext, member: usize, of: &Mounted) -> Option<PathBuf> {
     let Mounted::Bind(path) = of else { return None };
     Some(context.here().join(context.fill(member, path)))
 }

@@ -16,7 +16,11 @@ use crate::Setup;
 use crate::cluster::members::Contained;
 use crate::cluster::process::{Launch, Running};
 
-pub(super) struct Isolated(Hosts);
+pub(super) struct Isolated {
+    hosts: Hosts,
+    /// The hosts of jobs follow those of clients.
+    first_job: usize,
+}
 
 impl Isolated {
     pub fn create(setup: &Setup) -> Result<Self, String> {
@@ -24,56 +28,63 @@ impl Isolated {
             check_clocks().map_err(|error| error.to_string())?;
         }
         let members = setup.subject.system.nodes.len();
-        let hosts =
-            Hosts::new(setup.config.seed, &setup.config.names, members, &setup.config.environment);
-        hosts.map(Self).map_err(|error| format!("cannot create the isolated hosts: {error}"))
+        let jobs = setup.subject.system.jobs_with_hosts().map(|job| &job.name);
+        let names = Vec::from_iter(setup.config.names.iter().chain(jobs).cloned());
+        let hosts = Hosts::new(setup.config.seed, &names, members, &setup.config.environment);
+        hosts
+            .map(|hosts| Self { hosts, first_job: setup.config.names.len() })
+            .map_err(|error| format!("cannot create the isolated hosts: {error}"))
     }
 }
 
 impl Hosting for Isolated {
     fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
-        self.0.add_rule(fault, rule)
+        self.hosts.add_rule(fault, rule)
     }
 
     fn refuse(&self, rule: RuleId) {
-        self.0.refuse(rule);
+        self.hosts.refuse(rule);
     }
 
     fn remove_rule(&self, rule: RuleId) {
-        self.0.remove_rule(rule);
+        self.hosts.remove_rule(rule);
     }
 
     fn touched(&self, fault: FaultHandle) -> u64 {
-        self.0.touched(fault)
+        self.hosts.touched(fault)
     }
 
     fn address(&self, member: usize) -> String {
-        self.0.address(NodeId(member as u16)).to_string()
+        self.hosts.address(NodeId(member as u16)).to_string()
     }
 
     fn table(&self) -> Option<String> {
-        Some(self.0.table())
+        Some(self.hosts.table())
+    }
+
+    fn host_of_job(&self, nth: usize) -> Option<NodeId> {
+        Some(NodeId((self.first_job + nth) as u16))
     }
 
     fn enter(&self, host: NodeId) -> io::Result<()> {
-        self.0.enter(host)
+        self.hosts.enter(host)
     }
 
     fn start(&self, launch: Launch) -> io::Result<Running> {
-        start(self, &self.0, launch, |program| program)
+        start(self, &self.hosts, launch, |program| program)
     }
 
     fn read_only(&self) -> Vec<PathBuf> {
-        self.0.read_only()
+        self.hosts.read_only()
     }
 
     fn divert(&self, member: NodeId, port: u16) -> io::Result<()> {
-        self.0.divert(member, port)
+        self.hosts.divert(member, port)
     }
 
     fn meant_port(&self, member: NodeId, caller: SocketAddr) -> Option<u16> {
         let SocketAddr::V4(caller) = caller else { return None };
-        self.0.meant_port(member, caller)
+        self.hosts.meant_port(member, caller)
     }
 
     fn bind_as_caller(&self, socket: &TcpSocket, ends: [SocketAddr; 2]) -> io::Result<SocketAddr> {
@@ -81,16 +92,17 @@ impl Hosting for Isolated {
             return Err(io::ErrorKind::Unsupported.into());
         };
         socket.bind((*member.ip(), 0).into())?;
-        self.0.hairpin(socket.local_addr()?.port(), [caller, member]).and(Ok(caller.into()))
+        self.hosts.hairpin(socket.local_addr()?.port(), [caller, member]).and(Ok(caller.into()))
     }
 
     fn tap(&self) -> Vec<Transfer> {
         let transfer = |one: Tapped| Transfer::in_packet(one.ns, [one.from, one.to], &one.packet);
-        self.0.tap().into_iter().filter_map(transfer).collect()
+        let is_of_run = |one: &Tapped| one.from.max(one.to).index() < self.first_job;
+        self.hosts.tap().into_iter().filter(is_of_run).filter_map(transfer).collect()
     }
 
     fn health(&self) -> Health {
-        self.0.health()
+        self.hosts.health()
     }
 }
 

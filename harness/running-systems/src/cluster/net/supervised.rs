@@ -23,10 +23,11 @@ pub(super) struct Supervised {
 }
 
 impl Supervised {
-    /// With one client, which waits for the members.
+    /// With one client, which waits for the members. Further clients later take the places of the jobs.
     pub fn create(system: &System) -> io::Result<Self> {
+        let jobs = Vec::from_iter(system.jobs_with_hosts().map(|job| job.name.clone()));
         let (names, servers) =
-            ([&system.nodes[..], &["client-1".into()]].concat(), system.nodes.len());
+            ([&system.nodes[..], &["client-1".into()], &jobs].concat(), system.nodes.len());
         let kinds = (0..=servers).map(|host| system.kind_name(host)).collect();
         let supervised = Self { hosts: Hosts::unwired(&names, servers)?.into(), kinds };
         supervised.announce();
@@ -74,6 +75,10 @@ impl Hosting for Supervised {
         self.hosts.write().unwrap_or_else(PoisonError::into_inner).set_clients(names)?;
         self.announce();
         Ok(())
+    }
+
+    fn host_of_job(&self, nth: usize) -> Option<NodeId> {
+        Some(NodeId((self.kinds.len() + nth) as u16))
     }
 
     fn enter(&self, host: NodeId) -> io::Result<()> {

@@ -3,7 +3,7 @@
 use wrack_history::SmolStr;
 use wrack_history::event::ExitPolicy;
 
-use super::{KIND_KEYS, NODES, container, exclude, filled, provider, texts_of};
+use super::{KIND_KEYS, NODES, container, exclude, filled, provider, ready, texts_of};
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
 use crate::parse_error::ParseError;
@@ -31,7 +31,9 @@ pub(super) fn read(
     let Some(item) = fields.get("kinds").or(fields.get("compose")) else {
         let kind = match given {
             0 => members(fields, shared, names),
-            _ => Some(Kind { members: 0..given, ready: ready(fields, names), ..shared }),
+            _ => {
+                Some(Kind { members: 0..given, ready: ready::read(fields, None, names), ..shared })
+            }
         };
         return Kinds { of_members: Vec::from_iter(kind), jobs: Vec::new() };
     };
@@ -192,7 +194,7 @@ fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) -> Kind {
 /// Reads how the members of a kind are started.
 fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
     let of_member = |item: &Item| filled(item, names);
-    let ready = ready(fields, names);
+    let ready = ready::read(fields, Some(&kind), names);
     let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX));
     let count =
         count.unwrap_or(if kind.members.is_empty() { NODES } else { kind.members.len() as i64 });
@@ -222,10 +224,6 @@ fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
         tolerates: tolerates.unwrap_or_default(),
         ..kind
     })
-}
-
-fn ready(fields: &mut Fields, names: &[&str]) -> Option<String> {
-    fields.read("ready", |item| filled(item, names))
 }
 
 fn after(item: &Item, known: &[&str]) -> Result<Vec<SmolStr>, ParseError> {

@@ -218,11 +218,19 @@ fn cause_of(run: &Run, announced: &Anomaly) -> Option<Vec<String>> {
 
 /// Runs a case, and writes the logs of its members below this output folder.
 fn run_into(out: &std::path::Path, case: Case<'_>, seed: u64) -> Run {
-    let mut scenario = case.scenario.clone();
+    Case { scenario: &with_logs_in(out, case.scenario), ..case }.run(seed)
+}
+
+/// The scenario with a folder for the logs of its members.
+pub(super) fn with_logs_in(
+    out: &std::path::Path,
+    scenario: &wrack_scenario::Scenario,
+) -> wrack_scenario::Scenario {
+    let mut scenario = scenario.clone();
     if let Some(subject) = &mut scenario.subject {
         Arc::make_mut(subject).folder = out.into();
     }
-    Case { scenario: &scenario, ..case }.run(seed)
+    scenario
 }
 
 fn with_note(mut run: Run, note: &str) -> Run {

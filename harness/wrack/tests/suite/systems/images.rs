@@ -4,6 +4,7 @@
 
 mod compose;
 mod layout;
+mod lifecycle;
 mod pulls;
 mod sources;
 

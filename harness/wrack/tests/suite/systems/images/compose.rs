@@ -99,7 +99,7 @@ fn a_start_that_fails_says_why() {
     for (from, to, expected) in [
         ("/scratch/file], interval: 200ms, retries: 50", "/none]", "n1 is unhealthy: its health"),
         ("restart: on-failure", "restart: 'no'", "`migrate` failed with"),
-        ("exec httpd -f", "true", "write `setup = \"\"` in `[system.kinds.worker]`"),
+        ("touch /up; exec httpd -f", "false", "worker exited unexpectedly with code 1 after 30"),
     ] {
         project.write("compose.yaml", &COMPOSE.replace(from, to));
         assert_ne!(project.run(&[]).eprints(expected).code, 0);

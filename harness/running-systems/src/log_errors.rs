@@ -20,16 +20,19 @@ const CHAINS: [&str; 2] =
 
 /// An error in a log.
 #[derive(Debug)]
-pub(super) struct Found {
+pub struct Found {
+    /// The time of its first line.
     pub ns: u64,
+    /// Its sort.
     pub class: ErrorClass,
+    /// The line that names it.
     pub title: String,
     /// Its other lines, or all of them if the title is not the first.
     pub lines: Vec<String>,
 }
 
 /// The errors among the lines that the programs of one member wrote, each once.
-pub(super) fn find<'a>(lines: impl IntoIterator<Item = &'a LogLine>) -> Vec<Found> {
+pub fn find<'a>(lines: impl IntoIterator<Item = &'a LogLine>) -> Vec<Found> {
     let mut finder = Finder::default();
     for line in lines {
         let Some(text) = line.output().filter(|text| !is_blank(text)) else { continue };
