@@ -197,6 +197,7 @@ impl Contents {
             Edit::Resize(length) => (bytes, length),
             // Parts of pages are only overwritten with zeros.
             Edit::Punch(hole) => {
+                self.split_append(hole.end);
                 (bytes.start.next_multiple_of(PAGE)..start_of_page(hole.end).min(size), size)
             }
         };
@@ -279,8 +280,11 @@ impl Contents {
 
     /// Makes the cuts up to a tick durable. The appended data before them are not.
     pub fn commit(&mut self, tick: u64) {
-        let last = self.steps.iter().rposition(|step| step.cut().is_some() && step.at.tick <= tick);
-        for step in Vec::from_iter(self.steps.drain(..last.map_or(0, |last| last + 1))) {
+        let is_due = |step: &Step| step.cut().is_some() && step.at.tick <= tick;
+        let resize = self.steps.iter().rfind(|step| is_due(step) && step.before != step.after);
+        let resized = resize.map_or(0, |step| step.at.tick);
+        let is_durable = |step: &mut Step| is_due(step) || step.at.tick <= resized;
+        for step in Vec::from_iter(self.steps.extract_if(.., is_durable)) {
             if let Some(cut) = step.cut() {
                 self.visit(cut, |page| page.settle(cut, step.at.tick));
             }
@@ -291,7 +295,15 @@ impl Contents {
     pub fn sync(&mut self, bytes: Range<u64>, tick: u64) {
         self.commit(tick);
         let is_needed = |step: &&Step| step.at.tick <= tick && step.before < bytes.end;
-        self.steps.drain(..self.steps.iter().take_while(is_needed).count());
+        let is_whole = |step: &&Step| step.after <= bytes.end.next_multiple_of(PAGE);
+        self.steps.drain(..self.steps.iter().take_while(is_needed).take_while(is_whole).count());
+        // The bytes end in a hole that an append has left. ext4 then stores a length only with a new block.
+        if let Some(step) = self.steps.first_mut()
+            && step.at.tick <= tick
+            && step.before.next_multiple_of(PAGE) < bytes.end
+        {
+            step.before = bytes.end;
+        }
         self.visit(&bytes, |page| {
             if !page.is_dropped {
                 page.settle(&bytes, tick);

@@ -22,8 +22,8 @@ enum Survivors {
     Before(u64),
     /// All changes of that which has changed at this tick or later.
     From(u64),
-    /// All names and lengths, and no pages: the journal was committed before any writeback.
-    Metadata,
+    /// The names and lengths before this tick, and no pages: a commit came before any writeback.
+    Metadata(u64),
     Any,
 }
 
@@ -38,7 +38,9 @@ impl<'a> WriteSurvival<'a> {
             (false, _) => Survivors::Before(0),
             (true, 0..2) => Survivors::Before(split.unwrap_or(u64::MAX)),
             (true, 2..5) => Survivors::From(split.unwrap_or(0)),
-            (true, 7) => Survivors::Metadata,
+            (true, 7) => {
+                Survivors::Metadata(split.filter(|_| chance.below(2) == 0).unwrap_or(u64::MAX))
+            }
             (true, _) => Survivors::Any,
         };
         Self { tears: chance.chance(tail.torn_per_million), chance, survivors }
@@ -46,17 +48,18 @@ impl<'a> WriteSurvival<'a> {
 
     /// How many survive of the changes of a page.
     pub fn kept_of_page(&mut self, ticks: impl IntoIterator<Item = u64>) -> usize {
-        if matches!(self.survivors, Survivors::Metadata) { 0 } else { self.kept(ticks) }
+        if matches!(self.survivors, Survivors::Metadata(_)) { 0 } else { self.kept(ticks) }
     }
 
     /// How many survive of changes that persist in this order.
     pub fn kept(&mut self, ticks: impl IntoIterator<Item = u64>) -> usize {
         let ticks = Vec::from_iter(ticks);
         match self.survivors {
-            Survivors::Before(split) => ticks.partition_point(|tick| *tick < split),
+            Survivors::Before(split) | Survivors::Metadata(split) => {
+                ticks.partition_point(|tick| *tick < split)
+            }
             Survivors::From(split) if ticks.last() >= Some(&split) => ticks.len(),
             Survivors::From(_) => 0,
-            Survivors::Metadata => ticks.len(),
             Survivors::Any => self.chance.between(0, ticks.len() as u64) as usize,
         }
     }

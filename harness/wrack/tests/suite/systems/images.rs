@@ -210,8 +210,9 @@ fn a_power_failure_meets_a_bind_of_one_member_and_a_shared_one_makes_the_run_unk
     assert!(project.stored("result.json").contains("state/seed"));
 
     project.write("system.toml", &bound.replace("nodes = 1", "nodes = 2"));
-    project.write("faults.toml", &project.read("faults.toml").replace("keys = 2", "keys = 8"));
-    project.run(&[]).exits(2).prints("which n1 then read: /data/key-");
+    let faults = project.read("faults.toml").replace("\"n1\"", "{ some = 'all' }");
+    project.write("faults.toml", &faults.replace("keys = 2", "keys = 16"));
+    project.run(&[]).exits(2).prints("then read: /data/key-");
     assert_eq!(fs::read_dir(project.path("state")).unwrap().count(), 1);
 }
 

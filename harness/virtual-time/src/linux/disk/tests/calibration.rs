@@ -9,7 +9,7 @@ use std::{env, fs};
 
 use super::{ANYTHING, Bench, Copy, Linux, Step, WHOLE};
 
-const SEEDS_MAX: u64 = 20_000;
+const SEEDS_MAX: u64 = 100_000;
 
 /// Each name, with its bytes unless it is a folder.
 type State = BTreeMap<PathBuf, Option<Vec<u8>>>;
