@@ -47,7 +47,8 @@ fn is_other_file(path: &Path) -> bool {
 fn unusable(name: &str) -> Failure {
     let program = shell::program();
     Failure::usage(format!(
-        "cannot use {name}: `{program} new` takes a compose file in YAML, or a name for the new file\n\
+        "cannot use {name}: `{program} new` takes a compose file in YAML, a name for the new file, \
+         or a scenario after --from\n\
          to describe a service and its requests, start from: {program} new --system my-service"
     ))
 }
@@ -115,6 +116,9 @@ fn describe(compose: &Path, name: Option<&str>) -> Result<Exit, Failure> {
 fn copy(from: &Path, name: Option<&str>, names: &Names) -> Result<Exit, Failure> {
     let source = files::one(from, names)?;
     let text = files::scenario_text(&source, names)?;
+    if text.parse::<toml::Table>().is_err() && is_other_file(from) {
+        return Err(unusable(&from.to_string_lossy()));
+    }
     let event = source.path().file_name().unwrap_or_default().to_string_lossy();
     let path = file(name.unwrap_or(&event));
     require_free(&path)?;
