@@ -28,8 +28,8 @@ fn advice(
         return if says("/proc/sys/user/max_user_namespaces", "0") {
             "allow them until the next boot by `sudo sysctl user.max_user_namespaces=10000`"
         } else {
-            "there are as many as `sysctl -a -r 'user.max_.*_namespaces'` allows; raise the lowest limit, \
-             as in `sudo sysctl user.max_net_namespaces=10000`"
+            "there are as many as `sysctl -a -r 'user.max_.*_namespaces'` allows; raise the lowest limit \
+             by `sudo sysctl NAME=10000`"
         };
     }
     if is_container {

@@ -41,7 +41,7 @@ impl CookieJar {
             return;
         }
         cookies.sort_by_key(|cookie| Reverse(cookie.path.len()));
-        let names = || Vec::from_iter(cookies.iter().map(|cookie| cookie.name())).join(", ");
+        let names = || Vec::from_iter(cookies.iter().map(|cookie| cookie.name())).join(" and ");
         transcript.note("", || format!("with the cookies {}", names()));
         let pairs =
             Vec::from_iter(cookies.iter().map(|it| format!("{}={}", it.name(), it.value())));

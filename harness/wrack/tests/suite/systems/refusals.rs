@@ -22,7 +22,7 @@ fn a_refused_call_is_named_with_its_remedy() {
         python.args(["-c", include_str!("refuse.py"), number]).arg(wrack().get_program());
         python.args(["run", "search/store", "--system", "store.toml", "--time", "virtual"]);
         Ran::of(python.current_dir(&folder).env("KUBERNETES_SERVICE_HOST", "127.0.0.1"))
-            .exits(74)
+            .exits(2)
             .eprints(&format!("this system refuses {what}"))
             .eprints("privileged: true");
     }
