@@ -1,7 +1,7 @@
 //! What the record of a running system shows. Its messages do not name operations, so only their times tie them to one.
 
 use wrack_history::duration::MILLISECOND;
-use wrack_history::event::{LogEntry, LogLine, LostChange, ShortWrite};
+use wrack_history::event::{EventKind, LogEntry, LogLine, LostChange, ShortWrite};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::typed_trace::EventContent;
 use wrack_history::{NodeIndex, Operation, TraceKind};
@@ -36,6 +36,17 @@ impl<'a> Timeline<'a> {
             asked_ns: request.map_or(from_ns, |one| one.ns),
             sent_ns: answer.map_or(to_ns, |one| self.sent_ns(one)),
         })
+    }
+
+    /// The member that never answered an attempt at an operation, and when that was sent.
+    pub(super) fn unanswered(&self, operation: &Operation) -> Option<(NodeIndex, u64)> {
+        let attempts = self.run.events.iter().filter_map(|event| match event.kind {
+            EventKind::Unanswered(it) if it.operation == operation.id => {
+                Some((event.node, it.sent_ns))
+            }
+            _ => None,
+        });
+        attempts.min_by_key(|(_, sent_ns)| *sent_ns)
     }
 
     /// The writes that a fault cut short or refused, in order of time.

@@ -102,6 +102,9 @@ impl Reach {
         let is_undone = named.clone().next().is_some() && !named.clone().any(has_seen);
         let completed = named.clone().filter(|one| one.is_ok()).map(|one| one.complete.ns);
         let until_ns = completed.fold(time_of(run, anomaly), u64::max);
+        // A hang is dated by the end of the wait for its answer.
+        let hung = named.clone().find(|one| is_outage && timeline.unanswered(one).is_some());
+        let until_ns = hung.map_or(until_ns, |one| one.complete.ns.min(until_ns));
         let serving = named.filter_map(|one| Some(timeline.served(one)?.node));
         let ends = trail.iter().flat_map(|(sent, one)| one.to.into_iter().chain([sent.node]));
         Self {

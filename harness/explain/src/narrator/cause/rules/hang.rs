@@ -30,7 +30,7 @@ struct Silence<'a> {
 /// Tells the first request without an answer, and the stacks of the threads that are not idle.
 pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let threads = &context.timeline.trace.threads;
-    (context.is_outage() && !threads.is_empty()).then_some(())?;
+    context.is_outage().then_some(())?;
     let silence = context.named.iter().find_map(|one| silence(context, one))?;
     let has_own = |group: &ThreadGroup| group.stack.frames.iter().any(|frame| frame.is_own);
     let mut groups = Vec::from_iter(threads.iter().filter(|it| !it.is_idle && has_own(it)));
@@ -47,12 +47,12 @@ pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
         )
     });
     let asked_ns = silence.time.start;
-    let asked = format!("{name} received {what} at {}, and did not answer", moment(asked_ns));
+    let asked = format!("{name} was sent {what} at {}, and did not answer", moment(asked_ns));
     let mut sentences = vec![Sentence::at(asked_ns, asked)];
     sentences.extend(groups.iter().take(GROUPS_MAX).map(|group| step(context, group)));
     let remarks = match groups.len() {
-        0 => vec![NONE_WAITS.into()],
-        1..=GROUPS_MAX => Vec::new(),
+        0 if !threads.is_empty() => vec![NONE_WAITS.into()],
+        0..=GROUPS_MAX => Vec::new(),
         count => {
             vec![format!("Left out: {}", counted((count - GROUPS_MAX) as u64, "other stacks"))]
         }
@@ -63,8 +63,11 @@ pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
 /// The first long time in which a member left the client of an operation waiting.
 fn silence<'a>(context: &AnomalyContext<'_>, operation: &'a Operation) -> Option<Silence<'a>> {
     let timeline = context.timeline;
-    let caller = timeline.served(operation)?.caller;
     let end_ns = operation.complete.ns.min(timeline.run.phases.end_ns);
+    if let Some((node, sent_ns)) = timeline.unanswered(operation) {
+        return Some(Silence { operation, node, time: sent_ns..end_ns });
+    }
+    let caller = timeline.served(operation)?.caller;
     let events = timeline.events(operation.invoke.ns..=end_ns).iter();
     let own =
         events.filter(|it| it.kind == TraceKind::Deliver && [it.node, it.peer].contains(&caller));
