@@ -16,7 +16,12 @@ impl<'a> Timeline<'a> {
     /// Whether it is that of a running system.
     pub(super) fn is_observed(&self) -> bool {
         let is_carried = self.trace.messages.values().any(|one| !one.operations.is_empty());
-        !self.run.system_source.is_empty() && !is_carried
+        // A system that its scenario describes has no source of its own.
+        let is_system = !self.run.system_source.is_empty()
+            || !self.observed_responders.is_empty()
+            || self.run.events.iter().any(|one| matches!(one.kind, EventKind::Results { .. }))
+            || !self.trace.threads.is_empty();
+        is_system && !is_carried
     }
 
     /// The member that answered an operation, or else the last one that its client reached meanwhile. Without messages, the

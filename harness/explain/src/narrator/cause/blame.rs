@@ -136,9 +136,9 @@ fn necessity(context: &AnomalyContext<'_>, faults: &str, breaks_anyway: bool) ->
         Some(Seen::Nothing) => return vec![format!("It occurs only with {faults}")],
         Some(Seen::Unknown) => format!("Without {that}, it is unknown whether the guarantee holds"),
         Some(Seen::Elsewhere | Seen::Like) => {
-            format!("Without {that}, the remaining faults violate the guarantee elsewhere")
+            format!("Without {that}, other faults violate the guarantee elsewhere")
         }
-        Some(Seen::Same) => format!("Without {that}, the remaining faults lead to it, too"),
+        Some(Seen::Same) => format!("Without {that}, other faults of the run lead to it"),
         None => format!("It was not tested whether the guarantee holds without {that}"),
     };
     vec![format!("It occurs with {faults}"), rest]
@@ -177,6 +177,17 @@ fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> Vec<String> {
         Doubt::Untested => "It was not tested whether that fault only affects timing",
     };
     remarks.extend(shown.doubt.map(doubt).map(String::from));
+    if shown.doubt.is_none() && context.stops(0..=u64::MAX).any(|it| context.is_past_stall(it)) {
+        remarks.push(
+            "That stall was over before these operations began, and may only affect timing".into(),
+        );
+    }
+    if context.confirmed.is_crash_enough {
+        remarks.push(
+            "It also occurs with crashes in the place of power failures, so it needs no lost data"
+                .into(),
+        );
+    }
     remarks.extend(members(context, &shown.needed));
     remarks.extend(earlier(context, shown));
     remarks

@@ -1,11 +1,13 @@
-//! Tests what a cause is about to say of the faults that it blames: which of their members the anomaly needs, and what
-//! remains of the violation in the whole run without each of them.
+//! Tests what a cause is about to say of the faults that it blames: which of their members the anomaly needs, whether
+//! it needs lost data, and what remains of the violation in the whole run without each of them.
 
+use wrack_history::stack::Hit;
 use wrack_history::{Anomaly, NodeIndex};
 use wrack_plain_text::cause::NAMED_MAX;
 
 use super::needed::Blame;
 use super::rerun::{Runner, Seen, Trial};
+use super::stop::hit_of;
 use super::suspects::Reach;
 use super::targets;
 use crate::narrator::Timeline;
@@ -19,6 +21,8 @@ pub(super) struct Confirmed {
     pub spared: Vec<(usize, NodeIndex)>,
     /// The faults that may need fewer members still.
     pub untested: Vec<usize>,
+    /// Whether it stays with crashes in the place of power failures.
+    pub is_crash_enough: bool,
     /// The most that remains without one of the faults; `None` if not all were tested.
     pub without: Option<Seen>,
 }
@@ -51,7 +55,11 @@ pub(super) fn confirm(
     }
     let each = needed.iter().map(|at| run(&without(timeline, *at, &trial.spared)));
     let without = each.collect::<Option<Vec<_>>>().and_then(|all| all.into_iter().max());
-    Confirmed { spared: trial.spared, untested, without }
+    let is_power = |at: &usize| hit_of(&timeline.run.faults[*at]) == Some(Hit::PowerFailure);
+    let is_crash_enough = matches!(blame, Blame::Tried(_))
+        && needed.iter().any(is_power)
+        && run(&Trial { keeps_data: true, ..up_to(timeline, needed) }) >= Some(Seen::Like);
+    Confirmed { spared: trial.spared, untested, is_crash_enough, without }
 }
 
 /// The run without the faults that began after all of these had acted.

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 
 use wrack_history::duration::SECOND;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::stack::Hit;
 
 use wrack_history::{Anomaly, Fact, NodeIndex, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::operation::{self, request, result};
@@ -14,7 +15,7 @@ use super::confirm::Confirmed;
 use super::needed::Blame;
 use super::stalled::Race;
 use super::steps::Step;
-use super::stop::Stop;
+use super::stop::{Stop, hit_of};
 use super::suspects::Reach;
 use crate::narrator::observed::NOTICED_NS;
 use crate::narrator::paths::Answer;
@@ -214,6 +215,29 @@ impl<'a> AnomalyContext<'a> {
         };
         let changes = self.changes.iter().rev().copied();
         changes.filter(move |one| one.is_ok() && one.result != false.into() && !is_shown(one))
+    }
+
+    /// Whether it is known to need no faults, or only such as delay something.
+    pub fn is_of_timing(&self) -> bool {
+        let delays = |fault: &ResolvedFault| {
+            matches!(fault.kind.as_str(), "latency" | "slow-disk")
+                || hit_of(fault) == Some(Hit::Stall)
+        };
+        self.is_tested && self.needed().all(|(_, fault)| delays(fault))
+    }
+
+    /// For how long a stop held a thread back, if it is a stall.
+    pub fn stall_ns(&self, stop: Stop<'_>) -> Option<u64> {
+        let settings = &self.timeline.run.faults[stop.fault].settings;
+        settings.duration("down").filter(|_| stop.hit == Hit::Stall)
+    }
+
+    /// Whether it is a stall that ended before the last change of the anomaly began, and during none of its operations.
+    pub fn is_past_stall(&self, stop: Stop<'_>) -> bool {
+        let Some(end_ns) = self.stall_ns(stop).map(|ns| stop.ns + ns) else { return false };
+        self.race.is_none()
+            && self.changes.last().is_some_and(|one| end_ns < one.invoke.ns)
+            && self.named.iter().all(|one| end_ns < one.invoke.ns || one.complete.ns < stop.ns)
     }
 
     /// Whether clients waited in vain.

@@ -12,6 +12,8 @@ pub(super) struct Trial {
     pub faults: Vec<usize>,
     /// The places of faults, each with a member that it does not hit.
     pub spared: Vec<(usize, NodeIndex)>,
+    /// Whether it has crashes in the place of power failures.
+    pub keeps_data: bool,
     /// From when on it has other random draws.
     pub retimed_ns: Option<u64>,
     /// From when on no thread stalls.

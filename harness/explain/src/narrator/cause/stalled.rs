@@ -7,13 +7,15 @@
 //! Only times tie a stall to an operation. So the run is repeated without stalls from that one on.
 
 use std::cmp::Reverse;
+use std::ops::Range;
 
 use wrack_history::duration::MICROSECOND;
-use wrack_history::event::{LogLine, Stall};
+use wrack_history::event::Stall;
 use wrack_history::{NodeIndex, Operation};
 
 use super::context::AnomalyContext;
 use super::rerun::{Runner, Seen, Trial};
+use super::stop::Stop;
 use crate::narrator::paths::Answer;
 
 /// The number of stalls that are tested.
@@ -25,12 +27,20 @@ const ANSWER_NS: u64 = MICROSECOND;
 pub(super) struct Race<'a> {
     pub node: NodeIndex,
     pub ns: u64,
-    pub stall: &'a Stall,
+    pub length_ns: u64,
+    pub stall: Stalled<'a>,
     /// The operation that was open throughout the stall, and one that went on meanwhile.
     pub held: Served<'a>,
     pub rival: Served<'a>,
     /// What remains of the anomaly without the stall; `None` if that was not tested.
     pub without: Option<Seen>,
+}
+
+/// What held the thread back.
+#[derive(Clone, Copy)]
+pub(super) enum Stalled<'a> {
+    Scheduler(&'a Stall),
+    Failpoint(Stop<'a>),
 }
 
 #[derive(Clone, Copy)]
@@ -42,11 +52,24 @@ pub(super) struct Served<'a> {
 }
 
 pub(super) fn find<'a>(context: &AnomalyContext<'a>, run: Runner<'_>) -> Option<Race<'a>> {
-    let has_crash = context.stops(0..=u64::MAX).any(|stop| stop.is_crash());
-    (!context.is_outage() && !has_crash).then_some(())?;
+    (!context.is_outage() && context.is_of_timing()).then_some(())?;
     let until_ns = context.named.iter().map(|one| one.complete.ns).max()?;
+    let at_failpoint = context.stops(0..=until_ns).rev().find_map(|stop| {
+        during(
+            context,
+            stop.node,
+            stop.ns..stop.ns + context.stall_ns(stop)?,
+            Stalled::Failpoint(stop),
+        )
+    });
+    if at_failpoint.is_some() {
+        return at_failpoint;
+    }
     let earlier = context.timeline.trace.logs.iter().filter(|line| line.ns <= until_ns);
-    let mut races = Vec::from_iter(earlier.filter_map(|line| during(context, line)));
+    let mut races = Vec::from_iter(earlier.filter_map(|line| {
+        let stall = line.stall()?;
+        during(context, line.node, line.ns..line.ns + stall.length_ns, Stalled::Scheduler(stall))
+    }));
     races.sort_by_key(|race| Reverse((race.has_one_key(), race.ns)));
     races.into_iter().take(TRIALS_MAX).find_map(|race| {
         let trial = Trial { stalls_until_ns: Some(race.ns), ..Trial::whole(context.timeline.run) };
@@ -61,14 +84,18 @@ pub(super) fn find<'a>(context: &AnomalyContext<'a>, run: Runner<'_>) -> Option<
 }
 
 /// The two operations around a stall that have most to do with the anomaly.
-fn during<'a>(context: &AnomalyContext<'a>, line: &'a LogLine) -> Option<Race<'a>> {
-    let (stall, LogLine { ns, node, .. }) = (line.stall()?, line);
-    let (ns, node, end_ns) = (*ns, *node, ns + stall.length_ns);
+fn during<'a>(
+    context: &AnomalyContext<'a>,
+    node: NodeIndex,
+    time: Range<u64>,
+    stall: Stalled<'a>,
+) -> Option<Race<'a>> {
+    let (ns, end_ns, length_ns) = (time.start, time.end, time.end - time.start);
     let open = open(context, ns, end_ns);
     let held = open.iter().filter(|it| it.by.asked_ns <= ns && end_ns + ANSWER_NS < it.by.sent_ns);
     let races = held.flat_map(|&held| {
         let rivals = open.iter().filter(move |other| other.operation.id != held.operation.id);
-        rivals.map(move |&rival| Race { node, ns, stall, held, rival, without: None })
+        rivals.map(move |&rival| Race { node, ns, length_ns, stall, held, rival, without: None })
     });
     races.filter(|race| race.can_explain(context)).max_by_key(|race| {
         let Race { held, rival, .. } = race;
@@ -122,6 +149,6 @@ impl Race<'_> {
 
     /// Whether the stall accounts for most of the time of the held operation.
     fn is_long(&self) -> bool {
-        2 * self.stall.length_ns >= self.held.by.sent_ns - self.held.by.asked_ns
+        2 * self.length_ns >= self.held.by.sent_ns - self.held.by.asked_ns
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use wrack_history::event::Event;
+use wrack_history::event::{Event, LogEntry};
 use wrack_history::fault::{ResolvedFault, failpoints};
 use wrack_history::stack::{FaultBacktrace, Hit};
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
@@ -44,8 +44,18 @@ impl<'a> Stop<'a> {
         let stalls = timeline.run.events.iter().filter(is_stall);
         let stalls =
             stalls.filter_map(|one| Self::of_member(timeline, one.node, one.ns, &[Hit::Stall]));
-        let stops = of_facts.chain(stalls);
-        let mut stops = Vec::from_iter(stops.filter(|stop| faults.contains(&stop.fault)));
+        let mut stops = Vec::from_iter(of_facts.chain(stalls));
+        // No fact tells of the power failure of a member that is already down.
+        for line in &timeline.trace.logs {
+            let is_known = |stop: &Self| {
+                (stop.node, stop.hit) == (line.node, Hit::PowerFailure)
+                    && stop.ns.abs_diff(line.ns) <= NOTICED_NS
+            };
+            if matches!(line.entry, LogEntry::LostChange(_)) && !stops.iter().any(is_known) {
+                stops.extend(Self::of_member(timeline, line.node, line.ns, &[Hit::PowerFailure]));
+            }
+        }
+        stops.retain(|stop| faults.contains(&stop.fault));
         stops.sort_by_key(|stop| stop.ns);
         stops
     }
@@ -124,6 +134,11 @@ impl<'a> Stop<'a> {
         point(self.stack?)
     }
 
+    /// Where in its code a member stood: `in save (db.py:12)`.
+    pub fn place(self) -> Option<String> {
+        self.stack.map(stack::in_cause)
+    }
+
     /// Why the line at which it stood is not known, without the remedy, which a note has.
     pub fn lack(self) -> Option<String> {
         let stack = &self.stack?.stack;
@@ -155,7 +170,7 @@ fn point(stood: &FaultBacktrace) -> Option<SmolStr> {
 }
 
 /// How a fault stops the members of a running system, if it does.
-fn hit_of(fault: &ResolvedFault) -> Option<Hit> {
+pub(super) fn hit_of(fault: &ResolvedFault) -> Option<Hit> {
     let action = fault.settings.choice("action").filter(|_| fault.kind == "failpoint");
     Some(match action.as_deref().unwrap_or(&fault.kind) {
         "crash" | "disk-loss" | "failpoint" | "graceful-stop" | "upgrade" => Hit::Crash,

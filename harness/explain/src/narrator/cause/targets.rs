@@ -1,4 +1,4 @@
-//! Makes a fault that hit several members hit fewer.
+//! Makes a fault that hit several members hit fewer, and a power failure a crash.
 
 use wrack_history::fault::{Fault, ResolvedFault, Target};
 use wrack_history::fault_detail::FaultDetail;
@@ -55,6 +55,17 @@ pub(super) fn sparing(
     let lasts_ns = entry.fault.settings.duration("down");
     let fault = Fault { kind: kind.into(), settings: entry.fault.settings.with("target", target) };
     ScheduledFault { when: When::At(stop.ns), jitter_ns: 0, lasts_ns, fault, ..entry }
+}
+
+/// The entry, with a crash in the place of a power failure.
+pub(super) fn keeping_data(mut entry: ScheduledFault) -> ScheduledFault {
+    let Fault { kind, settings } = &mut entry.fault;
+    if kind.as_str() == "power-failure" {
+        *kind = "crash".into();
+    } else if settings.choice("action").as_deref() == Some("power-failure") {
+        settings.0.insert("action".into(), Setting::Choice("crash".into()));
+    }
+    entry
 }
 
 /// A fault of the run, as if it had not hit the members that it can spare.

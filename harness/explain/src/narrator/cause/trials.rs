@@ -73,7 +73,7 @@ impl<'a> Trials<'a> {
             let kept = at.filter(|at| trial.faults.contains(at)).map(|at| {
                 targets::sparing(self.timeline, (at, resolve::at_place(one, run)), &trial.spared)
             });
-            match kept {
+            match if trial.keeps_data { kept.map(targets::keeping_data) } else { kept } {
                 Some(one) if one.fault.kind == never.fault.kind => faults.push(one),
                 Some(one) => faults.extend([never, ScheduledFault { id: free_id + one.id, ..one }]),
                 None => faults.push(never),

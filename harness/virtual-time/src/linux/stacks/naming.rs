@@ -51,7 +51,8 @@ impl<'a> Names<'a> {
         let mut frames = Vec::new();
         sites.for_each(|site| frames.extend_from_slice(self.frames(*site)));
         // A program that is linked statically contains the function that makes the call.
-        if let Some((_, origin)) = frames.first_mut().filter(|(first, _)| first.function == call) {
+        let is_call = |first: &Frame| first.function == call && !first.code.is_empty();
+        if let Some((_, origin)) = frames.first_mut().filter(|(first, _)| is_call(first)) {
             *origin = Origin::Runtime;
         }
         // Rust's compiler generates a `main` that calls the program's own.

@@ -20,21 +20,32 @@ const FILES_MAX: usize = 3;
 pub struct Loss<'a> {
     lost: &'a LostChange,
     read: LaterRead,
+    /// Whether the name of the file contains the key of the anomaly.
+    has_key: bool,
+    /// Whether it began after the changes of the anomaly were answered, so that it is none of them.
+    is_later: bool,
 }
 
 /// The losses of a stop that were read before the anomaly, the likeliest first.
 pub fn losses<'a>(context: &AnomalyContext<'a>, stop: Stop<'_>) -> Vec<Loss<'a>> {
     let until_ns = Reach::new(context.timeline, context.anomaly).until_ns;
-    let all = context.timeline.taken_back(stop.node, stop.ns).into_iter();
-    let all = all.filter_map(|lost| Some(Loss { lost, read: lost.read? }));
-    let mut all = Vec::from_iter(all.filter(|loss| loss.read.ns <= until_ns));
-    let answered = context.changes.iter().map(|one| one.complete.ns).filter(|ns| *ns <= stop.ns);
-    let answered_ns = answered.max().unwrap_or(stop.ns);
+    let changes =
+        context.changes.iter().filter(|one| one.invoke.ns <= stop.ns && !context.is_outage());
+    let answered_ns = changes.map(|one| one.complete.ns).max().unwrap_or(u64::MAX);
     let is_key = |word: &str| context.anomaly.key.as_deref() == Some(word);
-    let has_key = |file: &str| file.split(|c: char| !c.is_alphanumeric()).any(is_key);
-    all.sort_by_key(|Loss { lost, read }| {
-        let has_key = lost.files.iter().any(|file| has_key(file));
-        Reverse((has_key, read.access.min(FileAccess::Missed), lost.ns <= answered_ns, read.ns))
+    let loss = |lost: &'a LostChange| {
+        let read =
+            lost.read.filter(|it| it.ns <= until_ns && !context.confirmed.is_crash_enough)?;
+        let mut words = lost.files.iter().flat_map(|it| it.split(|c: char| !c.is_alphanumeric()));
+        // The time of a store is only that at which Wrack noticed it.
+        let is_later = lost.ns > answered_ns && lost.change != DiskChange::Store;
+        Some(Loss { lost, read, has_key: words.any(is_key), is_later })
+    };
+    let all = context.timeline.taken_back(stop.node, stop.ns).into_iter();
+    let mut all = Vec::from_iter(all.filter_map(loss));
+    all.sort_by_key(|Loss { read, has_key, is_later, .. }| {
+        let can_hold_it = !is_later && read.access >= FileAccess::Mapped;
+        Reverse((*has_key, can_hold_it, read.access.min(FileAccess::Missed), read.ns))
     });
     all
 }
@@ -50,24 +61,38 @@ pub fn lost(context: &AnomalyContext<'_>, hit: &FaultHit<'_>) -> Option<Explanat
         ),
         Sentence::at(loss.read.ns, format!("{name} {access} at {}", moment(loss.read.ns))),
     ];
+    let is_doubtful = loss.is_later && !loss.has_key;
+    let doubt = is_doubtful.then(|| {
+        format!(
+            "{} lost only later changes than those of the anomaly, and may be unrelated",
+            loss.file()
+        )
+    });
+    let others = other_files(loss, others)
+        .map(|files| format!("{name} also used other files that had lost changes: {files}"));
+    let summary = (loss.read.access >= FileAccess::Mapped && !is_doubtful)
+        .then(|| format!("{name} {access} after a power failure had {}", loss.effect()));
+    let remarks = doubt.into_iter().chain(others).collect();
+    Some(Explanation { summary, sentences, remarks, explains: true })
+}
+
+/// The files of the losses that the member came upon as directly as upon the first.
+fn other_files(first: &Loss<'_>, others: &[Loss<'_>]) -> Option<String> {
     let mut files: Vec<String> = Vec::new();
-    for other in
-        others.iter().filter(|it| it.read.access >= loss.read.access.min(FileAccess::Missed))
-    {
-        if other.file() != loss.file() && files.iter().all(|file| file != other.file()) {
+    for other in others.iter().filter(|it| it.is_read() || it.read.access >= first.read.access) {
+        if other.file() != first.file() && files.iter().all(|file| file != other.file()) {
             files.push(other.file().into());
         }
     }
-    let others = (!files.is_empty()).then(|| {
-        let files = text::list(&text::first_few(files, FILES_MAX));
-        format!("{name} also used other files that had lost changes: {files}")
-    });
-    let summary = format!("{name} {access} after a power failure had {}", loss.effect());
-    let summary = Some(summary).filter(|_| loss.read.access >= FileAccess::Mapped);
-    Some(Explanation { summary, sentences, remarks: Vec::from_iter(others), explains: true })
+    (!files.is_empty()).then(|| text::list(&text::first_few(files, FILES_MAX)))
 }
 
 impl Loss<'_> {
+    /// Whether the member certainly came upon it, which a mapping does not show.
+    pub fn is_read(&self) -> bool {
+        self.read.access >= FileAccess::Missed
+    }
+
     fn file(&self) -> &str {
         self.lost.files.last().map_or("a file", |file| file)
     }

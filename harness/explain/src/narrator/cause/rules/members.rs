@@ -23,7 +23,7 @@ pub struct FaultHit<'a> {
 /// For each needed fault, its stops that most likely did the harm; in order of time.
 pub fn hits<'a>(context: &AnomalyContext<'a>) -> Vec<FaultHit<'a>> {
     let hit = |(fault, _)| {
-        let stop = context.decisive(fault)?;
+        let stop = context.decisive(fault).filter(|stop| !context.is_past_stall(*stop))?;
         let others = context.together(stop).into_iter().filter(|node| *node != stop.node).collect();
         Some(FaultHit { stop, others, losses: disks::losses(context, stop) })
     };
@@ -35,7 +35,9 @@ pub fn hits<'a>(context: &AnomalyContext<'a>) -> Vec<FaultHit<'a>> {
 /// The stops, and what the needed faults did to disks.
 pub fn harm(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Explanation {
     let stops = Explanation::from_steps(hits.iter().map(|hit| hit.sentence(context)));
-    let losses = hits.iter().rev().filter_map(|hit| disks::lost(context, hit));
+    let is_read = |hit: &FaultHit<'_>| hit.losses.iter().any(Loss::is_read);
+    let lossy = hits.iter().rev().filter(|hit| is_read(hit) || !hits.iter().any(is_read));
+    let losses = lossy.filter_map(|hit| disks::lost(context, hit));
     let all = losses.chain(disks::damages(context)).fold(stops, Explanation::and);
     Explanation { explains: !all.sentences.is_empty(), ..all }
 }

@@ -22,8 +22,11 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let error = hits.last().and_then(|hit| hit.first_error(context)).or_else(|| outage(context));
     all.sentences
         .extend([error, takeover(context), trails::later_trace(context)].into_iter().flatten());
+    // Operations overlap all the time. That explains something only where nothing has failed.
+    let overlaps = overlaps(context, &told);
+    let is_race = overlaps.is_some() && (context.is_of_timing() || context.needed().count() == 0);
     let has_crash = hits.iter().any(|hit| hit.stop.is_crash());
-    match overlaps(context, &told).or_else(|| out_of_touch(context, &told)) {
+    match if is_race { overlaps } else { out_of_touch(context, &told) } {
         Some(words) if all.summary.is_none() && !has_crash => all.summary = Some(words),
         words => all.remarks.extend(words),
     }

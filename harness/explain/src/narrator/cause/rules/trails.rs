@@ -8,6 +8,9 @@ use wrack_plain_text::trail;
 use super::{Explanation, members};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 
+/// The number of the last traces of a value that are told.
+const TRACES_MAX: usize = 2;
+
 /// Tells of a request with the value that a member has received more than once, and of the stops that the anomaly needs.
 /// For an invariant, the member is the one that it asks.
 pub fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
@@ -52,10 +55,12 @@ pub fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
         Some(Sentence::at(ns, format!("{} went down at {}", context.name(node), moment(ns))))
     };
     let crashes = last.to.into_iter().chain([sent.node]).filter_map(down);
-    let steps = [Sentence::at(sent.ns, describe_mention(context, sent, last))];
-    let own = Explanation::from_steps(steps.into_iter().chain(error).chain(crashes));
+    let inside = Vec::from_iter(trail.iter().filter(|(_, one)| is_inside(context, one)));
+    let steps = inside[inside.len().saturating_sub(TRACES_MAX)..].iter();
+    let steps = steps.map(|(it, one)| Sentence::at(it.ns, describe_mention(context, it, one)));
+    let own = Explanation::from_steps(steps.chain(error).chain(crashes));
     let mut all = own.and(members::harm(context, &hits));
-    if all.sentences.len() > 1 || context.needed().next().is_some() {
+    if all.sentences.len() > inside.len().min(TRACES_MAX) || context.needed().next().is_some() {
         all.summary.get_or_insert(trace);
     } else {
         all.remarks.push(trace);

@@ -141,8 +141,7 @@ fn a_lost_update_names_its_two_operations_and_the_line_of_the_stall() {
     let folder = project(&system.replace("{value}", "{amount}"), &racing, "");
     edit(&folder, "\"register\"", "\"counter\"");
     edit(&folder, "keys = 8\nrate = \"40/s\"", "keys = 1\nrate = \"100/s\"\noperations = 200");
-    let sweep = ["sweep", "./faults.toml", "--system", "system.toml", "--jobs", "1"];
-    let words = [&sweep[..], &["--seeds", "0..16", "--until-found"]].concat();
+    let words = [&RUN[..], &["--seed", "3"]].concat();
     let cause = cause_in(&check(folder.path(), &words, 1, "cause: A race: ").out);
     let line = 1 + racing.lines().position(|line| line.contains("os.write")).unwrap();
     let place = format!("stalled in Handler.do_GET (store.py:{line})");

@@ -25,11 +25,21 @@ pub fn operations<'s>(
         Some(vec![change, read])
     });
     let last = &context.named[context.named.len().saturating_sub(TOLD_MAX)..];
-    let told = missed.unwrap_or_else(|| last.to_vec());
+    let mut told = missed.unwrap_or_else(|| last.to_vec());
+    told.splice(..0, overlapping_increment(context));
     let unnamed = vanished(context, &told).or_else(|| troubled(context, hits));
     let unnamed = unnamed.or_else(|| rival(context, &told));
     let unnamed = unnamed.filter(|one| told.iter().all(|other| other.id != one.id));
     unnamed.into_iter().chain(told).collect()
+}
+
+/// If the anomaly names only reads of a counter: the last increment before them that has a [`rival`].
+fn overlapping_increment<'s>(context: &'s AnomalyContext<'_>) -> Option<&'s Operation> {
+    let read = context.read.filter(|_| context.changes.is_empty() && context.is_of_timing())?;
+    context.timeline.run.history.operations.iter().rfind(|one| {
+        let is_counted = one.function == "increment" && one.key == read.key && one.is_ok();
+        is_counted && one.precedes(read) && rival(context, &[one]).is_some()
+    })
 }
 
 /// The first change that the first of these operations has shown, and the last one no longer does.
@@ -80,9 +90,8 @@ fn troubled<'s>(context: &'s AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Optio
     changes.find(|one| attempts(one) > 1 && one.complete.ns >= from_ns)
 }
 
-/// If no fault is needed, and only one change is told: the last one of its key that succeeded while that was open.
+/// If it needs at most delays, and only one change is told: the last one of its key that succeeded while that was open.
 fn rival<'s>(context: &'s AnomalyContext<'_>, told: &[&Operation]) -> Option<&'s Operation> {
-    let is_calm = context.is_tested && context.needed().next().is_none();
     let changes = Vec::from_iter(told.iter().filter(|one| !context.only_reads(one)));
     let [change] = changes[..] else { return None };
     let is_rival = |other: &&Operation| {
@@ -92,5 +101,6 @@ fn rival<'s>(context: &'s AnomalyContext<'_>, told: &[&Operation]) -> Option<&'s
         other.id != change.id && other.key == change.key && has_changed && is_open
     };
     let all = context.timeline.run.history.operations.iter().filter(is_rival);
-    all.max_by_key(|one| one.complete.ns).filter(|_| is_calm && change.function != "txn")
+    all.max_by_key(|one| one.complete.ns)
+        .filter(|_| context.is_of_timing() && change.function != "txn")
 }
