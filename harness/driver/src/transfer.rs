@@ -1,12 +1,13 @@
 //! Bytes that hosts have sent to each other over TCP.
 
+use serde::{Deserialize, Serialize};
 use wrack_sim::NodeId;
 
 /// An end of a connection: a host and its port.
 pub type End = (NodeId, u16);
 
 /// A segment with data that has arrived. TCP may have sent it more than once.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transfer {
     /// Nanoseconds since the run began.
     pub ns: u64,

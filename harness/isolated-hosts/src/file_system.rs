@@ -47,6 +47,10 @@ pub(crate) fn mount_all(plan: &MountPlan) -> io::Result<()> {
     complete_devices("/dev".as_ref())?;
     visible.iter().chain(&shared).try_for_each(|(path, held)| held.show_at(path))?;
     plan.aliases.iter().try_for_each(Alias::mount)?;
+    plan.replaced
+        .iter()
+        .filter(|[path, _]| path.exists())
+        .try_for_each(|[path, by]| bind(by, path))?;
     mount_proc()?;
     protect_kernel()?;
     replace_files(plan)?;

@@ -52,6 +52,8 @@ pub(crate) struct MountPlan {
     /// Folders in which the program changes the files of the machine.
     pub shared: Vec<PathBuf>,
     pub aliases: Vec<Alias>,
+    /// Paths, each with the file that is shown there.
+    pub replaced: Vec<[PathBuf; 2]>,
 }
 
 impl MountPlan {
@@ -66,7 +68,9 @@ impl MountPlan {
             (&self.working).into(),
         ];
         let aliases = self.aliases.iter().flat_map(|alias| [&alias.real, &alias.shown]);
-        for list in [&self.visible, &self.shared, &aliases.cloned().collect()] {
+        for list in
+            [&self.visible, &self.shared, &aliases.cloned().collect(), &self.replaced.concat()]
+        {
             words.push(list.len().to_string().into());
             words.extend(list.iter().map(OsString::from));
         }
@@ -86,7 +90,8 @@ impl MountPlan {
         let (visible, shared) = (list()?, list()?);
         let alias = |pair: &[PathBuf]| Alias { real: pair[0].clone(), shown: pair[1].clone() };
         let aliases = list()?.chunks_exact(2).map(alias).collect();
-        Some(Self { name, hosts, names, folder, working, home, visible, shared, aliases })
+        let replaced = list()?.as_chunks().0.to_vec();
+        Some(Self { name, hosts, names, folder, working, home, visible, shared, aliases, replaced })
     }
 }
 
@@ -219,6 +224,7 @@ mod tests {
             home: "/home/a".into(),
             visible,
             shared: vec!["/x".into()],
+            replaced: vec![["/a".into(), "/x/a".into()]],
             aliases: vec![Alias { real: "/x".into(), shown: "/y/_".into() }],
         };
         let mut words = plan.to_arguments().into_iter().chain(["etcd".into()]);

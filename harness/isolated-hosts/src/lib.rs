@@ -120,7 +120,7 @@ pub use self::health::Health;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use self::identity::{Identity, Treatment};
 pub use self::links::resolve;
-pub use self::names::OwnNames;
+pub use self::names::{DOCKER_NAME_SERVER, OwnNames};
 pub use self::program::{Program, inherited};
 pub use self::surroundings::Surroundings;
 pub use self::tap::Tapped;

@@ -1,7 +1,12 @@
 //! Lets Wrack, and the programs that it runs beside the hosts, look up the names of hosts.
 
 use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
+
+/// Where a container finds its name server.
+pub const DOCKER_NAME_SERVER: SocketAddr =
+    SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 11)), 53);
 
 /// The file in which resolvers look first.
 pub(crate) const TABLE: &str = "/etc/hosts";

@@ -60,6 +60,10 @@ impl Process {
         }
         // If the program needs files directly in the user's home, that stays visible.
         let home = surroundings.home.clone().filter(|home| !visible.contains(home));
+        // A file behind an alias has two paths.
+        let replaced = program.replaced.iter().flat_map(|[path, by]| {
+            [path.clone(), surroundings.real(path)].map(|path| [path, by.clone()])
+        });
         let plan = MountPlan {
             name: hosts.names()[host.index()].to_string(),
             hosts: hosts.table(),
@@ -70,6 +74,7 @@ impl Process {
             visible,
             shared,
             aliases: surroundings.aliases.clone(),
+            replaced: replaced.collect(),
         };
         let mut command = Command::new("/proc/self/exe");
         command.arg0("wrack-host").args(plan.to_arguments()).args(argv).env_clear();

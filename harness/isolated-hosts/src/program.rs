@@ -29,6 +29,8 @@ pub struct Program {
     pub(crate) environment: Vec<(OsString, OsString)>,
     pub(crate) folder: PathBuf,
     pub(crate) shares: Vec<PathBuf>,
+    /// Paths, each with the file that the program sees there.
+    pub(crate) replaced: Vec<[PathBuf; 2]>,
     /// These two are empty unless they are set.
     pub(crate) working: PathBuf,
     pub(crate) names: PathBuf,
@@ -39,8 +41,8 @@ impl Program {
     /// folder, which is created if it is missing and is never deleted.
     pub fn new(program: impl AsRef<OsStr>, folder: &Path) -> Self {
         let argv = vec![program.as_ref().to_owned()];
-        let (environment, shares, working, names) = Default::default();
-        Self { argv, environment, folder: folder.into(), shares, working, names }
+        let (environment, shares, replaced, working, names) = Default::default();
+        Self { argv, environment, folder: folder.into(), shares, replaced, working, names }
     }
 
     /// Adds arguments.
@@ -64,6 +66,12 @@ impl Program {
     /// Shows a file as `/etc/hosts`. The program sees later changes of its contents.
     pub fn looks_up_in(self, file: &Path) -> Self {
         Self { names: file.into(), ..self }
+    }
+
+    /// Shows a file of a shared folder in the place of another one, if the program sees that.
+    pub fn replaces(mut self, path: &Path, by: &Path) -> Self {
+        self.replaced.push([path.into(), by.into()]);
+        self
     }
 
     /// Lets the program see a folder of the machine, and change it.

@@ -51,6 +51,9 @@ pub(crate) struct Inner {
     pub logs: Arc<UnmaskedLogs>,
     /// When the run began, after all members were ready.
     pub began: Arc<OnceLock<Instant>>,
+    /// Absent unless a provider serves HTTPS.
+    #[cfg(feature = "tls")]
+    pub authority: Option<Arc<crate::cluster::tls::Authority>>,
     kept: Arc<Mutex<Kept>>,
     read_fields: Arc<Mutex<ReadFields>>,
 }
@@ -102,6 +105,11 @@ impl SystemContext {
             redactor: Arc::new(RwLock::new(system.secrets.redactor().clone())),
             logs: Arc::default(),
             began: Arc::default(),
+            #[cfg(feature = "tls")]
+            authority: system
+                .tls_providers()
+                .next()
+                .map(|_| crate::cluster::tls::Authority::new().into()),
             kept: Arc::default(),
             read_fields: Arc::default(),
         }))
@@ -223,6 +231,18 @@ impl SystemContext {
 
     pub fn folder_of(&self, member: usize) -> PathBuf {
         self.work.join(self.names[member].as_str())
+    }
+
+    /// The file with the certificate of the run's authority.
+    pub fn authority_file(&self) -> PathBuf {
+        self.work.join("wrack.trust/authority.pem")
+    }
+
+    /// That file, if a provider is at this host.
+    pub fn authority_of(&self, host: &str) -> Option<String> {
+        self.system.tls_providers().next()?;
+        self.system.kind_of(self.member_at(host)?).provider.as_ref()?;
+        Some(self.authority_file().display().to_string())
     }
 
     /// What the operations of the run have kept.

@@ -330,6 +330,8 @@ impl Driver for RunningSystem {
         let asserted = testbed.members.assertions.as_mut().map(Assertions::finish);
         let asserted = asserted.unwrap_or_default();
         doubts.extend(asserted.doubts);
+        let decrypted =
+            testbed.members.relays.values().flat_map(|it| it.take_decrypted()).collect();
         drop(testbed);
         clients.into_iter().chain(watchers).for_each(joined);
         shared.programs().clear();
@@ -364,7 +366,7 @@ impl Driver for RunningSystem {
             events,
             logs: context.logs.lines(&context.names),
             redactor: context.redactor().clone(),
-            transfers: net.tap(),
+            transfers: [net.tap(), decrypted].concat(),
             doubts,
             late_ns,
             end_ns,

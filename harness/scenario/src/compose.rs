@@ -72,8 +72,10 @@ fn services(reading: &Reading, named: &Node) -> Option<Services> {
     let chosen = reading.accept(selection.of(reading, &project))?;
     let all = service::read_all(reading, &project, &chosen);
     judge_declarations(reading, &project);
+    let names = network::names(reading, &project);
     reading.is_sound().then(|| Services {
         all,
+        names: Some(names),
         left_out: reading.left_out.borrow().lines(),
         secrets: reading.secrets.take(),
     })

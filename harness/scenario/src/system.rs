@@ -2,6 +2,7 @@
 
 mod client;
 mod container;
+mod date;
 mod functions;
 mod health;
 pub mod own;
@@ -45,6 +46,7 @@ pub(crate) use container::STOP_SIGNALS;
 pub use container::{
     Build, Container, Image, ImageSource, Mount, Mounted, PullPolicy, STOP_SIGNAL,
 };
+pub use date::Date;
 use functions::PROMISED;
 pub use functions::{SETTINGS, Shape, parts, promised};
 pub use health::Health;
@@ -52,8 +54,9 @@ pub use health::Health;
 pub(crate) use portable::path_between;
 pub(crate) use programs::ANSWERS_WITHIN_NS;
 pub use programs::{CONNECTED, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time};
-pub use provider::{Provider, matches};
+pub use provider::{KeyPlace, Provider, matches};
 pub use reach::is_near;
+pub use services::ComposeNames;
 pub(crate) use services::{Service, Services, is_host_name};
 pub(crate) use start::ordered;
 pub use start::{Lifecycle, RestartPolicy, Start, Step};
@@ -154,6 +157,10 @@ pub struct System {
     pub here: Option<PathBuf>,
     /// Whether its programs run under a supervisor, in virtual time.
     pub is_supervised: bool,
+    /// The wall clock at its start in virtual time, if it states one.
+    pub date: Option<Date>,
+    /// The names of its compose project.
+    pub compose_names: Option<ComposeNames>,
     /// The names of its members.
     pub nodes: Vec<SmolStr>,
     /// The members by the way in which they are started. Every member belongs to one kind.

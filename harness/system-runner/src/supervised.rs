@@ -6,6 +6,7 @@
 
 mod commands;
 mod coverage;
+mod date;
 mod director;
 mod failed_start;
 mod layout;
@@ -62,13 +63,17 @@ pub fn cpu_time() -> Duration {
 
 /// Executes a run on the system to which the scenario was fitted.
 pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
-    let Performed { answer: Ran { mut record, mut files }, mut report, layout } =
+    let Performed { answer: Ran { mut record, decrypted, mut files }, mut report, layout } =
         match perform(request, &Task::Run) {
             Ok(performed) => performed,
             Err(refusal) => return Record::refused(&request.scenario.nodes, refusal).into(),
         };
     if let Some(instead) = coverage::take(request, &mut record, &mut report, &layout) {
         return instead;
+    }
+    if let [Doubt::Refused(refusal), ..] = &mut record.doubts[..] {
+        let hint = date::hint(&report, &subject(request).system);
+        *refusal = refusal.clone().map(|why| format!("{why}{hint}"));
     }
     // The history keeps the paths of the run, so that it is the same everywhere.
     layout.make_recognisable(&mut record);
@@ -85,12 +90,14 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
     let Subject { system, missed, .. } = subject(request);
     record.recording.trace_hash = Digest::of(&(record.recording.trace_hash, &report.calls));
     record.note(witness::programs(&report, system));
+    record.note(system.date.map(|date| EventKind::Note(format!("virtual date: {date}").into())));
     record.note(report.caveats.iter().map(|caveat| EventKind::Note(caveat.into())));
     record.redactor.merge(system.secrets.redactor());
     if report.segments.iter().any(|segment| !segment.is_before_run) {
         record.recording.trace = trace::from_report(&report, record.names.len(), &record.redactor);
         let of_run = report.segments.iter().filter(|segment| !segment.is_before_run);
-        record.samples.transfers = of_run.filter_map(transfer::from_segment).collect();
+        record.samples.transfers =
+            of_run.filter_map(transfer::from_segment).chain(decrypted).collect();
     }
     if request.states {
         record.samples.states = moments(&report, request.scenario.phases.faults_ns);
@@ -207,7 +214,8 @@ fn perform<T: DeserializeOwned>(
     });
     let explain = |why: &str| {
         let gaps = report.unmodelled.iter().map(|gap| format!("\n    without a model: {gap}"));
-        layout.recognisable(why) + &system.secrets.mask(&gaps.collect::<String>())
+        layout.recognisable(&format!("{why}{}", date::hint(&report, system)))
+            + &system.secrets.mask(&gaps.collect::<String>())
     };
     let with_logs = |Failed { refusal, mut files }| {
         files.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
@@ -249,6 +257,7 @@ fn input(
     let logs = startup.as_ref().map(|startup| startup.folder.clone());
     let setup = Setup {
         seed: if startup.is_some() { finish(!(seed / GROUP)) } else { seed },
+        date_ns: subject(request).system.date.unwrap_or_default().0.cast_unsigned() * SECOND,
         takes_snapshot: script.is_some(),
         straced: strace::members(scenario, &subject(request).system)?,
         members: scenario.nodes.clone(),

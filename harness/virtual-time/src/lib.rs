@@ -20,9 +20,11 @@
 
 #![allow(clippy::disallowed_methods, reason = "the supervisor itself lives in real time")]
 
+mod certificates;
 mod data;
 mod protocol;
 
+pub use certificates::{Certificate, Validity};
 pub use data::Data;
 pub use protocol::{
     Call, DiskModel, Input, Loop, Measured, Place, PowerFailure, Report, Request, Restored,

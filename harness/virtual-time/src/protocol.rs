@@ -19,6 +19,8 @@ use wrack_sim::world::{DiskFault, FailpointAction, Impact, TailChance, Trap};
 pub struct Setup {
     /// Decides the start, as [`ResumeConfig::seed`] does the rest.
     pub seed: u64,
+    /// The wall clock at the start, in nanoseconds since 1970.
+    pub date_ns: u64,
     /// Whether the start serves several resume configs, from a snapshot.
     pub takes_snapshot: bool,
     /// The members whose system calls the report contains as text.
@@ -256,6 +258,8 @@ pub struct Report {
     pub names: Vec<String>,
     /// The files of this machine that programs executed or read.
     pub inputs: Vec<Input>,
+    /// The certificates that were not valid when a program opened them during the start, with its paths.
+    pub invalid_certificates: Vec<(PathBuf, crate::Validity)>,
     /// What hosts sent to each other since the run began, if that was asked for.
     pub segments: Vec<Segment>,
     /// The log of the system calls of each member for which that was asked. Secrets are not masked.

@@ -167,7 +167,9 @@ pub(crate) fn missing(
     system: &System,
     optional: &[(&str, bool, &'static str)],
 ) -> Option<&'static str> {
-    let uses = |name: &str| system.urls().iter().any(|url| protocol(url).starts_with(name));
+    let provided = system.tls_providers().map(|provider| format!("https://{}", provider.host));
+    let urls = Vec::from_iter(system.urls().into_iter().chain(provided));
+    let uses = |name: &str| urls.iter().any(|url| protocol(url).starts_with(name));
     let lacking = optional.iter().find(|(name, is_built, _)| !is_built && uses(name));
     lacking.map(|(.., message)| *message)
 }

@@ -106,6 +106,9 @@ pub(crate) struct Members {
     /// The disk of each member, if a fault fills it up.
     disks: Vec<Disk>,
     containers: Containers,
+    /// Absent unless a provider serves HTTPS.
+    #[cfg(feature = "tls")]
+    trust: Option<super::tls::Trust>,
     /// Whether each member has its command `upgrade`.
     upgraded: Vec<bool>,
     /// Whether each member has not been started since it lost its disk.
@@ -127,6 +130,8 @@ impl Members {
             relays: BTreeMap::new(),
             disks: Vec::new(),
             containers: Containers::default(),
+            #[cfg(feature = "tls")]
+            trust: super::tls::Trust::new(context),
             upgraded: vec![false; context.names.len()],
             emptied: vec![false; context.names.len()],
             start: start::StartState::default(),
@@ -282,11 +287,28 @@ impl Members {
             here,
             names,
             assertions,
+            replaced: Vec::new(),
             output,
             contained,
         };
-        let running = self.net.start(launch)?;
+        let running = self.net.start(self.equip(launch, kind)?)?;
         Ok(Process { running, log })
+    }
+
+    /// Gives a program its name server, and lets it trust the providers.
+    #[cfg_attr(
+        not(feature = "tls"),
+        expect(unused_variables, reason = "only HTTPS needs the kind")
+    )]
+    fn equip(&self, launch: Launch, kind: &Kind) -> io::Result<Launch> {
+        if let Some(names) = self.names.as_ref().filter(|_| launch.contained.is_some()) {
+            names.serve(&self.net, launch.host)?;
+        }
+        #[cfg(feature = "tls")]
+        if let Some(trust) = &self.trust {
+            return trust.apply(launch, kind);
+        }
+        Ok(launch)
     }
 
     /// Asks a member to end, so that it can restart with its new or its old version. Returns its process.

@@ -5,6 +5,7 @@ pub(crate) mod callers;
 pub(crate) mod log;
 pub(crate) mod log_tail;
 pub(crate) mod members;
+pub(crate) mod name_server;
 pub(crate) mod names;
 pub(crate) mod net;
 pub(crate) mod process;
@@ -12,3 +13,5 @@ pub(crate) mod provider;
 pub(crate) mod ready;
 pub(crate) mod restarts;
 pub(crate) mod server;
+#[cfg(feature = "tls")]
+pub(crate) mod tls;

@@ -1,12 +1,19 @@
 //! The names of hosts, as members and clients look them up: each member has its own, that of its kind, that of what it provides, and
-//! its aliases.
+//! its aliases. The name servers also know the names that Docker gives. Those are in no file, so a run that does not ask for them
+//! is the same in a folder with another name.
 
+use std::collections::{BTreeMap, btree_map};
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use wrack_isolated_hosts::OwnNames;
+use wrack_isolated_hosts::{DOCKER_NAME_SERVER, OwnNames};
+use wrack_sim::NodeId;
 
+use crate::cluster::name_server::{self, Entry, Zone};
+use crate::cluster::net::Net;
+use crate::cluster::server::Server;
 use crate::context::SystemContext;
 
 const OF_CLIENTS: &str = "clients.hosts";
@@ -17,12 +24,21 @@ pub(crate) struct Names {
     context: SystemContext,
     /// The file of clients. Without it, they still reach members by their addresses.
     of_clients: Option<OwnNames>,
+    pub zone: Arc<Mutex<Zone>>,
+    /// Those of the hosts with containers.
+    servers: Mutex<BTreeMap<NodeId, Server>>,
 }
 
 impl Names {
     /// `table` has a line for each host.
     pub fn write(table: String, context: &SystemContext) -> io::Result<Self> {
-        let mut names = Self { table: String::new(), context: context.clone(), of_clients: None };
+        let mut names = Self {
+            table: String::new(),
+            context: context.clone(),
+            of_clients: None,
+            zone: Arc::default(),
+            servers: Mutex::default(),
+        };
         names.rewrite(table)?;
         names.of_clients = OwnNames::replace_by(&context.work.join(OF_CLIENTS)).ok();
         Ok(names)
@@ -31,6 +47,9 @@ impl Names {
     /// Writes a table of hosts into the files that exist.
     pub fn rewrite(&mut self, mut table: String) -> io::Result<()> {
         let context = &self.context;
+        // Jobs have ended, and clients can get their hosts.
+        let servers = self.servers.get_mut().unwrap_or_else(PoisonError::into_inner);
+        servers.retain(|host, _| host.index() < context.names.len());
         for (member, address) in context.addresses.iter().enumerate() {
             let kind = context.system.kind_of(member);
             let shared =
@@ -47,6 +66,7 @@ impl Names {
         }
         fs::write(context.work.join(OF_CLIENTS), &table)?;
         self.table = table;
+        self.fill_zone();
         self.hide(&[])
     }
 
@@ -55,10 +75,37 @@ impl Names {
         self.context.work.join(format!("{member}.hosts"))
     }
 
-    /// All names of a member.
-    pub fn of(&self, member: usize) -> Vec<String> {
-        let lines = self.table.lines().filter(|line| self.is_of(member, line));
-        lines.filter_map(|line| Some(line.split_once(' ')?.1.to_owned())).collect()
+    /// Gives a host a name server at Docker's address, unless it has one.
+    pub fn serve(&self, net: &Net, host: NodeId) -> io::Result<()> {
+        let mut servers = self.servers.lock().unwrap_or_else(PoisonError::into_inner);
+        if let btree_map::Entry::Vacant(place) = servers.entry(host) {
+            place.insert(name_server::start(
+                net,
+                host,
+                DOCKER_NAME_SERVER,
+                Arc::clone(&self.zone),
+            )?);
+        }
+        Ok(())
+    }
+
+    fn fill_zone(&self) {
+        let (system, addresses) = (&self.context.system, &self.context.addresses);
+        let entry = |address: &str, name: &str| {
+            let member = addresses.iter().position(|known| known == address);
+            Some(Entry { name: name.to_lowercase(), address: address.parse().ok()?, member })
+        };
+        let lines = self.table.lines().filter_map(|line| line.split_once(' '));
+        let mut zone = self.zone.lock().unwrap_or_else(PoisonError::into_inner);
+        zone.entries = lines.filter_map(|(address, name)| entry(address, name)).collect();
+        let Some(compose) = &system.compose_names else { return };
+        zone.networks.clone_from(&compose.networks);
+        for kind in &system.kinds {
+            for (number, address) in (1..).zip(&addresses[kind.members.clone()]) {
+                zone.entries
+                    .extend(entry(address, &format!("{}-{}-{number}", compose.project, kind.name)));
+            }
+        }
     }
 
     /// Lets each member find all names but those of these other members.

@@ -27,6 +27,8 @@ pub(crate) struct Launch {
     pub here: PathBuf,
     /// The folder into which it writes its assertions.
     pub assertions: PathBuf,
+    /// A further folder that it sees at its own path, and files of that in the place of others.
+    pub replaced: Vec<wrack_isolated_hosts::Shown>,
     pub output: PipeWriter,
     /// If it has an image, this takes the place of its words and its folders.
     pub contained: Option<Contained>,

@@ -19,7 +19,7 @@ use serde_json::{Value as Json, json};
 use tokio::io::DuplexStream;
 use tokio::sync::watch;
 use wrack_driver::Doubt;
-use wrack_scenario::system::{self, matches};
+use wrack_scenario::system::{self, KeyPlace, matches};
 
 use crate::clients::response;
 use crate::clients::values::{parsed, text};
@@ -27,6 +27,8 @@ use crate::faults::relay::Inner;
 
 /// The paths at which a provider tells what it has recorded begin with this.
 pub(crate) const OWN: &str = "/wrack/";
+/// Parts of the names of header fields with an idempotency key: that of the draft, of PayPal, and of OASIS.
+const KEY_FIELDS: [&str; 3] = ["idempotency", "paypal-request-id", "repeatability-request-id"];
 const BODY_BYTES_MAX: usize = 16 << 20;
 
 pub(crate) struct Provider {
@@ -36,6 +38,7 @@ pub(crate) struct Provider {
     calls: Mutex<Vec<Call>>,
     /// Whether its calls were asked for.
     was_asked: AtomicBool,
+    pub has_failed_handshake: AtomicBool,
     pub is_paused: watch::Sender<bool>,
 }
 
@@ -71,7 +74,7 @@ pub(crate) async fn serve(stream: DuplexStream, relay: Arc<Inner>) {
             .await
             .map_err(io::Error::other)?
             .to_bytes();
-        let _ = provider.is_paused.subscribe().wait_for(|is_paused| !is_paused).await.map(drop);
+        provider.resumed().await;
         let request = Request::from_parts(head, body);
         let Answer { status, body, remark } = provider.answer(&request);
         if !remark.is_empty() {
@@ -88,8 +91,13 @@ pub(crate) async fn serve(stream: DuplexStream, relay: Arc<Inner>) {
 
 impl Provider {
     pub fn new(name: &str, described: system::Provider) -> Self {
-        let (calls, was_asked, is_paused) = Default::default();
-        Self { name: name.to_owned(), described, calls, was_asked, is_paused }
+        let (calls, was_asked, has_failed_handshake, is_paused) = Default::default();
+        Self { name: name.to_owned(), described, calls, was_asked, has_failed_handshake, is_paused }
+    }
+
+    /// Waits while it is paused.
+    pub async fn resumed(&self) {
+        let _ = self.is_paused.subscribe().wait_for(|is_paused| !is_paused).await.map(drop);
     }
 
     pub fn port(&self) -> u16 {
@@ -99,8 +107,12 @@ impl Provider {
     /// An invariant about its calls proves nothing if there are none.
     pub fn doubt(&self) -> Option<Doubt> {
         let is_idle = self.calls.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
-        let system::Provider { host, port, .. } = &self.described;
-        let why = format!("no member has called {} at http://{host}:{port}", self.name);
+        let system::Provider { host, port, has_tls, .. } = &self.described;
+        let scheme = if *has_tls { "https" } else { "http" };
+        let mut why = format!("no member has called {} at {scheme}://{host}:{port}", self.name);
+        if self.has_failed_handshake.load(Ordering::Relaxed) {
+            why += "; a TLS handshake has failed: an SDK with its own bundle of authorities needs the file $WRACK_CA_FILE";
+        }
         (is_idle && self.was_asked.load(Ordering::Relaxed)).then_some(Doubt::Untested(why))
     }
 
@@ -112,6 +124,7 @@ impl Provider {
                 .unwrap_or_else(|why| refusal(StatusCode::BAD_REQUEST, &why));
         }
         let mut call = Call::from_request(request, format!("{}_{}", self.name, calls.len() + 1));
+        call.key = self.key(request, &call).filter(|key| !key.is_empty());
         if let Some(first) = calls.iter_mut().find(|first| call.repeats(first)) {
             if first.body != call.body {
                 return refusal(
@@ -136,6 +149,22 @@ impl Provider {
         success(body, remark)
     }
 
+    fn key(&self, request: &Request<Bytes>, call: &Call) -> Option<String> {
+        let field = match &self.described.idempotency_key {
+            Some(KeyPlace::Body(path)) => return call.field(path),
+            Some(KeyPlace::Query(name)) => {
+                let mut query = form_urlencoded::parse(request.uri().query()?.as_bytes());
+                return query.find(|(known, _)| known == name).map(|(_, key)| key.into());
+            }
+            Some(KeyPlace::Header(name)) => request.headers().get(name)?,
+            None => {
+                let is_key = |name: &str| KEY_FIELDS.iter().any(|part| name.contains(part));
+                request.headers().iter().find(|(name, _)| is_key(name.as_str()))?.1
+            }
+        };
+        Some(String::from_utf8_lossy(field.as_bytes()).into())
+    }
+
     /// The most specific of `answers`. Otherwise a change gets its own fields with its id, and a `GET` of an id that answer again.
     fn body_for(&self, call: &Call, earlier: &[Call]) -> Option<String> {
         let Call { id, method, path, body, .. } = call;
@@ -155,8 +184,7 @@ impl Provider {
 
 impl Call {
     fn from_request(request: &Request<Bytes>, id: String) -> Self {
-        let (mut fields, bytes) = (request.headers().iter(), request.body());
-        let key = fields.find(|(name, _)| name.as_str().contains("idempotency"));
+        let bytes = request.body();
         let kind = request.headers().get(CONTENT_TYPE).map(|kind| kind.as_bytes());
         let is_form =
             kind.is_some_and(|kind| kind.starts_with(b"application/x-www-form-urlencoded"));
@@ -171,7 +199,7 @@ impl Call {
             id,
             method: request.method().to_string(),
             path: request.uri().path().to_owned(),
-            key: key.map(|(_, key)| String::from_utf8_lossy(key.as_bytes()).into_owned()),
+            key: None,
             body,
             attempts: 1,
             answer: String::new(),
@@ -235,8 +263,7 @@ mod tests {
     #[test]
     fn a_key_makes_a_call_happen_once_and_questions_find_the_others() {
         let answers = [("POST /mail*".to_owned(), r#"{"sent": "{id}"}"#.to_owned())].into();
-        let provider =
-            Provider::new("pay", system::Provider { host: "".into(), port: 80, answers });
+        let provider = Provider::new("pay", system::Provider { answers, ..Default::default() });
         let call = |line: &str, key: &str, body: &'static str| -> (u16, Json) {
             let (method, uri) = line.split_once(' ').unwrap();
             let request = Request::builder().method(method).uri(uri);

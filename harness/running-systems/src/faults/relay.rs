@@ -10,14 +10,18 @@ mod connection;
 mod end;
 mod faults;
 mod framing;
+mod tap;
+#[cfg(feature = "tls")]
+mod tls;
 
 use std::io::{self, PipeWriter, Write};
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::net::TcpListener;
+use wrack_driver::Transfer;
 use wrack_history::event::{HttpFault, LogEntry};
 use wrack_sim::NodeId;
 
@@ -44,10 +48,13 @@ pub(crate) struct Relay {
 pub(crate) struct Inner {
     pub faults: Faults,
     pub provider: Option<Provider>,
+    #[cfg(feature = "tls")]
+    tls: Option<tokio_rustls::TlsAcceptor>,
     net: Net,
     host: NodeId,
     address: String,
     spare_ports_used: AtomicUsize,
+    decrypted: Mutex<Vec<Transfer>>,
     output: PipeWriter,
     context: SystemContext,
 }
@@ -60,7 +67,10 @@ impl Relay {
         let described = context.system.kind_of(member).provider.clone();
         let inner = Inner {
             faults: Faults::default(),
+            decrypted: Mutex::default(),
             provider: described.map(|described| Provider::new(name, described)),
+            #[cfg(feature = "tls")]
+            tls: tls::acceptor(context, member)?,
             net: Net::clone(net),
             host: NodeId(member as u16),
             address: context.addresses[member].clone(),
@@ -83,6 +93,11 @@ impl Relay {
         }
         self.server = Some(Server::start(net, *host, accept(listener, Arc::clone(&self.inner))));
         Ok(())
+    }
+
+    /// The plain text of its connections with TLS.
+    pub fn take_decrypted(&self) -> Vec<Transfer> {
+        std::mem::take(&mut self.inner.decrypted.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Stops to listen, and closes all connections.
@@ -123,7 +138,10 @@ async fn accept(listener: std::net::TcpListener, relay: Arc<Inner>) -> io::Resul
                     Callee::Member { address: SocketAddr::new(own.ip(), port), caller: from }
                 }
             };
-            connection::carry(End::of(caller)?, callee, relay).await;
+            let caller = End::of(caller)?;
+            #[cfg(feature = "tls")]
+            let caller = tls::accept(caller, &relay).await?;
+            connection::carry(caller, from, callee, relay).await;
             io::Result::Ok(())
         });
     }

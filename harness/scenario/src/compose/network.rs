@@ -2,10 +2,32 @@
 
 use super::keys::ONE_NETWORK;
 use super::node::{Node, Wrong};
+use super::project::PROJECT_NAME;
+use super::reading::Reading;
 use super::selection::Chosen;
 use super::table::Table;
+use crate::system::ComposeNames;
 
 const DEFAULT: &str = "default";
+
+/// The names of the project and of its networks. The variable takes precedence over `name`, and that over the folder.
+pub(super) fn names(reading: &Reading, root: &Node) -> ComposeNames {
+    let name_of = |node: &Node| Some(node.get("name")?.text().ok()?.to_lowercase());
+    let context = reading.context(&root.place);
+    let folder = reading.absolute(&context.folder);
+    let folder = folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    let variable =
+        reading.variable(PROJECT_NAME, &context.variables).filter(|name| *name != folder);
+    let mut project = variable.or_else(|| name_of(root)).unwrap_or(folder);
+    project.retain(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
+    let project = project.trim_start_matches(['_', '-']).to_owned();
+    let declared = root.section("networks").into_iter().map(|network| {
+        let is_external = network.node.get("external").is_some_and(|node| !node.is_off());
+        let prefix = if is_external { String::new() } else { format!("{project}_") };
+        name_of(&network.node).unwrap_or(prefix + &network.key.to_lowercase())
+    });
+    ComposeNames { networks: declared.chain([format!("{project}_{DEFAULT}")]).collect(), project }
+}
 
 /// The other names of a service. Also reads what else it says about networks.
 pub(super) fn aliases(table: &mut Table<'_>, project: &Node, chosen: &Chosen<'_>) -> Vec<String> {

@@ -13,7 +13,7 @@ use crate::interpolation::interpolate;
 
 /// Longer chains of `extends` and `include` lead in a circle.
 const DEPTH_MAX: usize = 24;
-const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
+pub(super) const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
 /// The paths of the parts of a project.
 #[derive(Clone, Copy)]

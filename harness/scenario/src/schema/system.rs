@@ -59,6 +59,8 @@ pub(super) struct System {
     requests: Option<PlainWords>,
     /// `virtual` makes runs repeatable. If absent, `virtual` for such programs, and `real` for other systems.
     time: Option<Time>,
+    /// The wall clock at the start in virtual time, such as `2026-06-01` or `2026-06-01T12:00:00Z`; 2025-01-01 if absent.
+    date: Option<PlainWords>,
     /// True if such programs have timers or threads, which must follow virtual time; false if absent.
     timers: Option<bool>,
     /// The folder that `{here}` stands for; that of this file if absent.
@@ -131,8 +133,10 @@ struct NamedKind {
     kind: Kind,
     /// The kinds that must be ready, and the jobs that must have succeeded, before this one starts.
     after: Option<OneOrMore>,
-    /// In the place of `command`: the URL of an outside API, such as `http://api.example.com`, for which Wrack stands in.
+    /// In the place of `command`: the URL of an outside API, such as `https://api.example.com`, for which Wrack stands in.
     provides: Option<PlainWords>,
+    /// Where its calls have their idempotency key: `header.NAME`, `query.NAME` or `body.PATH`; the usual header fields if absent.
+    idempotency_key: Option<PlainWords>,
     /// The bodies of its answers, by requests such as `POST /v1/charges`. {id} is the identifier of the call.
     answers: Option<BTreeMap<String, String>>,
     /// In the place of `command`: a job, which runs once during the start. If it is empty, the job has the command of its

@@ -29,8 +29,8 @@ use crate::secret::{Secrets, Source};
 use crate::sections::design::Design;
 use crate::suggestion::{position, suggest};
 use crate::system::{
-    ANSWERS_WITHIN_NS, Commands, OF_APPLICATIONS, Proxy, Services, Subject, System, Time, UPGRADE,
-    is_host_name,
+    ANSWERS_WITHIN_NS, Commands, Date, OF_APPLICATIONS, Proxy, Services, Subject, System, Time,
+    UPGRADE, is_host_name,
 };
 use crate::value;
 
@@ -134,7 +134,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     fields.read(SECRETS_FROM, value::words);
     let is_supervised =
         fields.read("time", |item| is_virtual(item, members.is_empty())).unwrap_or(false);
-    let heading = System { here, ..heading };
+    let heading = System { here, date: fields.read("date", date), ..heading };
     let services = services(&mut fields, &heading.here())?;
     let mut names = names(&mut fields, &services);
     let secrets = secrets(&mut fields, services.secrets.clone(), &mut names);
@@ -179,6 +179,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         client: client?,
         secrets,
         left_out: services.left_out,
+        compose_names: services.names,
         ..heading
     })
 }
@@ -192,6 +193,15 @@ fn is_virtual(item: &Item, is_started: bool) -> Result<bool, ParseError> {
         return Err(mistake.help("replace `members` by `command`"));
     }
     Ok(is_virtual)
+}
+
+/// Reads `date`, with quotation marks or without.
+fn date(item: &Item) -> Result<Date, ParseError> {
+    let bare = item.get_ref().as_datetime().map(ToString::to_string);
+    bare.as_deref().or(item.get_ref().as_str()).and_then(Date::parse).ok_or_else(|| {
+        let label = "such as \"2026-06-01\" or \"2026-06-01T12:00:00Z\"";
+        ParseError::new(item.span(), "expected a date of the years 1980 to 2199", label)
+    })
 }
 
 /// Reads `compose`. Without its services, the rest of the section cannot be judged.

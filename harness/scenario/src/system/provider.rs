@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{DNS_FAILURE, EXTERNAL_API, HTTP_FAILURE, Kind, OF_APPLICATIONS, System};
 
 /// A server of Wrack in the place of an outside API.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Provider {
     /// The host name of that API.
     pub host: String,
@@ -15,6 +15,21 @@ pub struct Provider {
     pub port: u16,
     /// The bodies of its answers, by [patterns](matches()) of requests.
     pub answers: BTreeMap<String, String>,
+    /// Whether it serves HTTPS.
+    pub has_tls: bool,
+    /// Where calls have their idempotency key; in one of the usual header fields if absent.
+    pub idempotency_key: Option<KeyPlace>,
+}
+
+/// A part of a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum KeyPlace {
+    /// The header field with this name.
+    Header(String),
+    /// This parameter of the query.
+    Query(String),
+    /// The value at this path in JSON, or this field of a form.
+    Body(String),
 }
 
 /// Whether a request fits a pattern: a method, a path, or both. `*` stands for any text, and the empty pattern for any request.
@@ -34,6 +49,11 @@ fn is_like(pattern: &str, text: &str) -> bool {
 }
 
 impl System {
+    /// The providers that serve HTTPS.
+    pub fn tls_providers(&self) -> impl Iterator<Item = &Provider> {
+        self.kinds.iter().flat_map(|kind| &kind.provider).filter(|provider| provider.has_tls)
+    }
+
     /// The members that those of another kind call by HTTP, as far as the description shows it.
     pub fn called_by_http(&self) -> Vec<usize> {
         let is_called = |kind: &&Kind| {

@@ -1,15 +1,27 @@
 //! What a compose file gives to the description of a system.
 
+use serde::{Deserialize, Serialize};
+
 use super::Kind;
 use crate::secret::Secrets;
 
 #[derive(Default)]
 pub(crate) struct Services {
     pub all: Vec<Service>,
+    pub names: Option<ComposeNames>,
     /// See [`System::left_out`](super::System::left_out).
     pub left_out: Vec<String>,
     /// Only their masks.
     pub secrets: Secrets,
+}
+
+/// The parts of the host names that Docker gives to containers. They can depend on the name of the project's folder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ComposeNames {
+    /// The name of the project.
+    pub project: String,
+    /// The full names of its networks, such as `shop_default`.
+    pub networks: Vec<String>,
 }
 
 #[derive(Clone)]

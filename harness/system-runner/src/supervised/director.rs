@@ -6,7 +6,7 @@ use std::path::Path;
 use std::{env, fs, process};
 
 use serde::{Deserialize, Serialize};
-use wrack_driver::Refusal;
+use wrack_driver::{Refusal, Transfer};
 use wrack_isolated_hosts::Surroundings;
 use wrack_runner::{Case, Catalogue, Record, RunRequest};
 use wrack_running_systems::{Plan, Startup};
@@ -56,6 +56,8 @@ pub(super) enum Task {
 #[derive(Serialize, Deserialize)]
 pub(super) struct Ran {
     pub record: Record,
+    /// The plain text of the calls to providers with TLS, if the run is traced.
+    pub decrypted: Vec<Transfer>,
     /// The names and texts of the members' logs, whose folder only the director sees.
     pub files: Vec<(String, String)>,
 }
@@ -155,7 +157,9 @@ fn run(request: &RunRequest<'_>, earlier: EarlierStart, logs: &Path) -> Ran {
         ask::<()>(&Request::Begin);
     }
     let record = system::execute_here(request, earlier);
-    Ran { record, files: read_logs(logs) }
+    let is_traced = request.trace == TraceLevel::Texts;
+    let decrypted = if is_traced { record.samples.transfers.clone() } else { Vec::new() };
+    Ran { record, decrypted, files: read_logs(logs) }
 }
 
 fn read_logs(logs: &Path) -> Vec<(String, String)> {

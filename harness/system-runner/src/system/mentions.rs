@@ -122,6 +122,12 @@ fn error_at_end(messages: &[&Message], logs: &[LogLine]) -> Option<(NodeIndex, l
 /// All messages and lines in order of time, but not those by which Wrack has looked at the system.
 fn candidates(system: &System, record: &Record) -> Vec<Message> {
     let mut all = messages(&record.samples.transfers);
+    // The relay of a provider has added the plain text of what is encrypted.
+    let has_tls = |node: NodeIndex| {
+        let kind = system.kinds.iter().find(|kind| kind.members.contains(&node.into()));
+        kind.and_then(|kind| kind.provider.as_ref()).is_some_and(|provider| provider.has_tls)
+    };
+    all.retain(|one| !one.start.is_empty() || !(has_tls(one.from) || one.to.is_some_and(has_tls)));
     let first_client = system.nodes.len() as NodeIndex;
     if record.samples.transfers.is_empty() {
         let sent = |one: &Operation| Message {

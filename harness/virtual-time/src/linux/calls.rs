@@ -7,6 +7,7 @@ mod about;
 mod accesses;
 mod addresses;
 mod arguments;
+mod certificates;
 mod children;
 mod containers;
 mod datagrams;

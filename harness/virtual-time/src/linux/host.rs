@@ -16,9 +16,7 @@ use super::thread::Thread;
 /// The host of the director, and of programs that it starts without entering another one. It has no
 /// links.
 pub const OUTSIDE: usize = 0;
-/// The wall clock when a run starts: 1 January 2025.
-pub const EPOCH_NS: u64 = 1_735_689_600 * SECOND;
-/// The monotonic clock at that time. Some programs take a small reading for "never".
+/// The monotonic clock at the start. Some programs take a small reading for "never".
 const BOOTED_NS: u64 = 1_000 * SECOND;
 const MILLION: u128 = 1_000_000;
 /// The most random bytes of one call.
@@ -35,19 +33,22 @@ pub fn node_of(host: usize) -> NodeId {
 /// [`OUTSIDE`], the members, and then the clients.
 pub struct Hosts {
     all: Vec<Host>,
+    /// The wall clock at the start.
+    date_ns: u64,
     /// For Wrack's own random numbers, which do not depend on the seed.
     entropy: Stream,
 }
 
 impl Hosts {
-    pub fn new(seed: u64) -> Self {
+    pub fn new(seed: u64, date_ns: u64) -> Self {
         let entropy = Stream::new(0, Purpose::Node, u64::MAX, 0);
-        Self { all: vec![Host::new(seed, OUTSIDE)], entropy }
+        Self { all: vec![Host::new(seed, OUTSIDE, date_ns)], date_ns, entropy }
     }
 
     /// Adds hosts until there are this many beside [`OUTSIDE`].
     pub fn add(&mut self, count: usize, seed: u64) {
-        self.all.extend((self.all.len()..=count).map(|number| Host::new(seed, number)));
+        self.all
+            .extend((self.all.len()..=count).map(|number| Host::new(seed, number, self.date_ns)));
     }
 
     pub fn reseed(&mut self, seed: u64) {
@@ -139,13 +140,13 @@ pub struct Host {
 }
 
 impl Host {
-    fn new(seed: u64, number: usize) -> Self {
+    fn new(seed: u64, number: usize, date_ns: u64) -> Self {
         let [entropy, chance, disk] = streams(seed, number);
         Self {
             anchor: (0, BOOTED_NS),
             rate: MILLION,
             drifts: BTreeMap::new(),
-            offset_ns: (EPOCH_NS - BOOTED_NS).cast_signed(),
+            offset_ns: date_ns.cast_signed() - BOOTED_NS.cast_signed(),
             is_paused: false,
             stopped_ns: None,
             entropy,
@@ -213,7 +214,7 @@ mod tests {
     #[test]
     fn a_deadline_is_the_first_time_with_its_reading() {
         for ppm in [0, 500_000, -900_000, 1] {
-            let mut host = Host::new(0, 0);
+            let mut host = Host::new(0, 0, 1_000_000 * SECOND);
             host.set_drift(0, ppm, SECOND);
             host.offset_ns -= 7;
             for clock in [Clock::Monotonic, Clock::Wall] {
@@ -230,7 +231,7 @@ mod tests {
     #[test]
     fn only_a_pause_that_stops_the_clocks_hides_its_length() {
         for (clock_stops, passed) in [(false, 5 * SECOND), (true, 2 * SECOND)] {
-            let mut host = Host::new(0, 0);
+            let mut host = Host::new(0, 0, 1_000_000 * SECOND);
             let before = host.read(Clock::Wall, 0);
             host.pause(clock_stops, SECOND);
             host.resume(4 * SECOND);

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rustc_hash::FxHashMap;
 use wrack_history::duration::SECOND;
 
 use super::calls::name_of;
 use super::thread::Thread;
-use crate::{Call, Input, LINKS, Loop, PowerFailure, Report, ShortWrite, Stall};
+use crate::{Call, Input, LINKS, Loop, PowerFailure, Report, ShortWrite, Stall, Validity};
 
 /// A run is given up if programs make this many system calls in each of several virtual seconds,
 /// or Wrack itself at one instant.
@@ -112,6 +112,13 @@ impl Record {
 
     pub fn power_failures(&mut self) -> &mut [PowerFailure] {
         &mut self.report.power_failures
+    }
+
+    pub fn note_invalid_certificate(&mut self, path: PathBuf, validity: Validity) {
+        let (all, entry) = (&mut self.report.invalid_certificates, (path, validity));
+        if !all.contains(&entry) {
+            all.push(entry);
+        }
     }
 
     pub fn note_input(&mut self, input: Input) {

@@ -116,7 +116,7 @@ mod tests {
         for (host, tid) in (1..).zip(PROGRAMS) {
             threads.add(Thread { host, is_wrack: false, ..Thread::first(tid) });
         }
-        let mut hosts = Hosts::new(seed);
+        let mut hosts = Hosts::new(seed, 0);
         hosts.add(PROGRAMS.len(), seed);
         (Scheduler::new(seed, &[]), threads, hosts)
     }

@@ -259,7 +259,7 @@ fn write_baseline(path: &Path, gate: &Gate, baseline: &Baseline) -> Result<(), F
 
 /// The current date in UTC, which decides whether an allowed anomaly has expired.
 #[expect(clippy::disallowed_methods, reason = "allowances expire in real time; no run reads it")]
-fn today() -> Date {
+pub(super) fn today() -> Date {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
     date(since.map_or(0, |since| since.as_secs() / 86_400))
 }

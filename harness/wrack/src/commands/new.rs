@@ -80,7 +80,7 @@ fn system(name: &str) -> Result<Exit, Failure> {
     ];
     files.iter().try_for_each(|(path, _)| require_free(path))?;
     for (path, text) in files {
-        write_file(path, |to| to.write_all(text.replace("NAME", &stem).as_bytes()))?;
+        write_file(path, |to| to.write_all(dated(&text.replace("NAME", &stem)).as_bytes()))?;
         print(format!("wrote {}\n", path.display()))?;
     }
     let (program, word) = (shell::program(), shell::word(path.display()));
@@ -97,6 +97,7 @@ fn describe(compose: &Path, name: Option<&str>) -> Result<Exit, Failure> {
     let path = name.map_or_else(beside, file);
     require_free(&path)?;
     let (services, text) = outline(compose, path.parent().unwrap_or(&path))?;
+    let text = dated(&text);
     write_file(&path, |to| to.write_all(text.as_bytes()))?;
     let (program, word) = (shell::program(), shell::word(path.display()));
     let search =
@@ -130,6 +131,13 @@ fn wrote(path: &Path, run: &str) -> Result<Exit, Failure> {
     let (shown, word) = (path.display(), shell::word(path.display()));
     print(format!("wrote {shown}\nrun it: {} {run} {word}\n", shell::program()))
         .map(|()| Exit::AsExpected)
+}
+
+/// Gives a description the date of today. Its last second is behind the beginning of all certificates of that day.
+fn dated(description: &str) -> String {
+    let why = "where virtual time starts; certificates must be valid then";
+    let head = format!("[system]\ndate = \"{}T23:59:59Z\" # {why}\n", super::gate::today());
+    description.replacen("[system]\n", &head, 1)
 }
 
 fn file(name: &str) -> PathBuf {

@@ -116,6 +116,8 @@ impl Protocol for Http {
             jar.add_to(request.headers_mut(), url, sending.transcript);
         }
         let certificates = call.certificates.as_ref().map(|path| values.plain(path));
+        let certificates =
+            uri.host().and_then(|host| values.context.authority_of(host)).or(certificates);
         let (server, is_sent) = (Server { uri: uri.clone(), certificates }, Arc::default());
         let request = request.map(|body| Full::new(body.into()));
         let mut exchange =

@@ -180,9 +180,8 @@ impl Site {
             above.max_by_key(|(_, other)| &other.at).is_some_and(|(nearest, _)| nearest == of)
         });
         site.mounts.extend(inner);
-        // No name server listens at this address, so lookups of names that are not in `/etc/hosts` fail at once.
         let usual = [
-            ("/etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n"),
+            ("/etc/resolv.conf", "nameserver 127.0.0.11\noptions ndots:0 timeout:1 attempts:1\n"),
             ("/etc/hostname", &format!("{}\n", host_name(context, task))),
         ];
         let usual =

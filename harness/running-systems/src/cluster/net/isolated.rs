@@ -117,6 +117,7 @@ pub(super) fn start(
     let output = launch.output;
     if let Some(Contained { mut container, origins }) = launch.contained {
         container.environment.extend(environment);
+        container.mounts.extend(launch.replaced);
         let names = names.map(|real| Shown { real, at: "/etc/hosts".into(), is_read_only: false });
         container.mounts.extend(names.into_iter().chain([Shown::in_place(&assertions)]));
         let started = net.on(host, || {
@@ -128,6 +129,9 @@ pub(super) fn start(
     let program =
         equip(Program::new(&argv[0], &folder).args(&argv[1..]).shares(&here).shares(&assertions));
     let program = environment.into_iter().fold(program, |all, (name, value)| all.env(name, value));
+    let program = launch.replaced.iter().fold(program, |all, Shown { real, at, .. }| {
+        if real == at { all.shares(real) } else { all.replaces(at, real) }
+    });
     let program = program.works_in(&working.unwrap_or_default());
     let program = program.looks_up_in(&names.unwrap_or_default());
     let started = net.on(host, || Process::start(hosts, host, &program, output));

@@ -28,7 +28,7 @@ impl Callee {
         let Self::Member { address, caller } = self else {
             let (own, other) = tokio::io::duplex(BUFFER_BYTES as usize);
             tokio::spawn(provider::serve(other, Arc::clone(relay)));
-            return Ok(End::Provider(own));
+            return Ok(End::Stream(Box::new(own)));
         };
         let socket = TcpSocket::new_v4()?;
         socket.set_send_buffer_size(BUFFER_BYTES)?;

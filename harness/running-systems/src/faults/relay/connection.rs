@@ -1,6 +1,7 @@
 //! One connection through a relay. Bytes, closes and resets pass as they come, in each direction by itself.
 
 use std::io;
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use super::callee::Callee;
 use super::end::{End, Reader, Writer};
 use super::faults::Action;
 use super::framing::{Beginning, Framing, Head, interim_length};
+use super::tap::Tap;
 use crate::cluster::provider;
 
 /// How long a request at which a fault aims is held for the rest of its head.
@@ -27,6 +29,7 @@ struct Connection {
 #[derive(Default)]
 struct State {
     framing: Framing,
+    taps: Option<[Tap; 2]>,
     /// What happens when the next final answer begins.
     action: Option<Action>,
     /// The request so far, if it is to be duplicated.
@@ -45,8 +48,9 @@ enum Stop {
 }
 
 /// Carries a connection until both sides have closed it, or one has reset it.
-pub(super) async fn carry(mut caller: End, mut to: Callee, relay: Arc<Inner>) {
-    let connection = Connection { relay, state: Mutex::default() };
+pub(super) async fn carry(mut caller: End, from: SocketAddr, mut to: Callee, relay: Arc<Inner>) {
+    let state = State { taps: Tap::both(&relay, from), ..State::default() };
+    let connection = Connection { relay, state: state.into() };
     while let Ok(mut callee) = to.connect(&connection.relay).await {
         let Ok(stop) = connection.pass(&mut caller, &mut callee).await else {
             callee.reset();
@@ -122,6 +126,9 @@ impl Connection {
     fn note_request(&self, head: Option<Head>, bytes: &[u8]) -> Option<Stop> {
         let mut state = self.state();
         state.framing.note_request(bytes);
+        if let Some([requests, _]) = &mut state.taps {
+            requests.note(&self.relay, bytes);
+        }
         // A fault would affect the later requests of a pipeline, too.
         if let Some(head) = head.filter(|_| !state.framing.is_pipelined()) {
             state.action = self.choose(&head);
@@ -164,8 +171,15 @@ impl Connection {
             }
             to.write(&bytes).await?;
             self.state().framing.note_answer(&bytes);
+            self.tap_answer(&bytes);
         }
         self.pass_close(from, to).await
+    }
+
+    fn tap_answer(&self, bytes: &[u8]) {
+        if let Some([_, answers]) = &mut self.state().taps {
+            answers.note(&self.relay, bytes);
+        }
     }
 
     async fn pass_close(&self, mut from: Reader<'_>, mut to: Writer<'_>) -> io::Result<Stop> {
@@ -182,9 +196,11 @@ impl Connection {
         }
         while self.state().framing.is_within_body() {
             let Some(bytes) = from.next().await? else { return Ok(()) };
-            self.state().framing.note_request(&bytes);
+            self.note_request(None, &bytes);
         }
-        to.write(&answer(status, head)).await
+        let answer = answer(status, head);
+        self.tap_answer(&answer);
+        to.write(&answer).await
     }
 }
 

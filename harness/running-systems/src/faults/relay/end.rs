@@ -5,7 +5,7 @@ use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, Interest, ReadHalf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, Interest, ReadHalf};
 use tokio::net::{TcpStream, tcp};
 
 /// The most bytes of one read.
@@ -13,15 +13,20 @@ const PIECE_BYTES: usize = 64 << 10;
 /// After a failed write, the other direction has this time for what the peer has sent before its reset.
 const LAST_BYTES_WITHIN: Duration = Duration::from_millis(20);
 
+pub(super) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
+
 pub(super) enum End {
     /// With whether a write has taken the error of a reset, which a read then does not get.
     Socket(TcpStream, AtomicBool),
-    Provider(DuplexStream),
+    /// A provider, or its caller behind TLS.
+    Stream(Box<dyn Stream>),
 }
 
 pub(super) enum Reader<'a> {
     Socket(tcp::ReadHalf<'a>, &'a AtomicBool),
-    Provider(ReadHalf<&'a mut DuplexStream>),
+    Stream(ReadHalf<&'a mut Box<dyn Stream>>),
 }
 
 pub(super) struct Writer<'a> {
@@ -43,9 +48,9 @@ impl End {
                     Writer { half: Box::new(to), is_reset: Some(is_reset) },
                 )
             }
-            Self::Provider(stream) => {
+            Self::Stream(stream) => {
                 let (from, to) = tokio::io::split(stream);
-                (Reader::Provider(from), Writer { half: Box::new(to), is_reset: None })
+                (Reader::Stream(from), Writer { half: Box::new(to), is_reset: None })
             }
         }
     }
@@ -74,7 +79,11 @@ impl Reader<'_> {
     pub async fn next(&mut self) -> io::Result<Option<Vec<u8>>> {
         let mut bytes = Vec::with_capacity(PIECE_BYTES);
         match self {
-            Self::Provider(half) => _ = half.read_buf(&mut bytes).await?,
+            Self::Stream(half) => match half.read_buf(&mut bytes).await {
+                // Many clients close a connection without telling TLS.
+                Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {}
+                other => _ = other?,
+            },
             Self::Socket(half, is_reset) => {
                 if half.read_buf(&mut bytes).await? == 0 && is_reset.load(Ordering::Relaxed) {
                     return Err(io::ErrorKind::ConnectionReset.into());
@@ -93,7 +102,8 @@ impl Reader<'_> {
 
 impl Writer<'_> {
     pub async fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let Err(error) = self.half.write_all(bytes).await else { return Ok(()) };
+        let written = self.half.write_all(bytes).await;
+        let Err(error) = written.and(self.half.flush().await) else { return Ok(()) };
         if let Some(is_reset) = self.is_reset {
             is_reset.store(error.kind() != io::ErrorKind::BrokenPipe, Ordering::Relaxed);
         }

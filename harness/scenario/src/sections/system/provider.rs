@@ -1,16 +1,18 @@
-//! Reads a kind that stands in for an outside API: `provides` and `answers`.
+//! Reads a kind that stands in for an outside API: `provides`, `idempotency_key` and `answers`.
 
 use super::{KIND_KEYS, exclude, judge_names};
 use crate::fields::{Fields, Item};
 use crate::parse_error::ParseError;
-use crate::system::{Kind, Provider, Start};
+use crate::system::{KeyPlace, Kind, Provider, Start};
 use crate::value;
 
 /// `item` is the value of `provides`.
 pub(super) fn read(fields: &mut Fields, item: &Item, kind: Kind) -> Option<Kind> {
     let why = ("is for members that run a program", "Wrack itself serves this");
     exclude(fields, &[&KIND_KEYS[..], &["setup"]].concat(), item, why);
-    let mut provider = fields.keep("provides", server(item));
+    let idempotency_key = fields.read("idempotency_key", key_place);
+    let mut provider =
+        fields.keep("provides", server(item)).map(|server| Provider { idempotency_key, ..server });
     let mut section = fields.section("answers");
     for (pattern, span, item) in section.entries() {
         let is_word = |word: &str| word.starts_with(['/', '*']) || word == word.to_uppercase();
@@ -33,18 +35,28 @@ pub(super) fn read(fields: &mut Fields, item: &Item, kind: Kind) -> Option<Kind>
 fn server(item: &Item) -> Result<Provider, ParseError> {
     let url = value::words(item)?;
     let mistake =
-        |title: &str| ParseError::new(item.span(), title, "such as \"http://api.example.com\"");
-    if url.starts_with("https://") {
-        let help = "give the application this URL with `http://`, for example in `environment`";
-        return Err(mistake("a provider has no TLS").help(help));
-    }
-    let server = url.strip_prefix("http://").unwrap_or(&url).trim_end_matches('/');
-    let (host, port) = server.split_once(':').unwrap_or((server, "80"));
+        |title: &str| ParseError::new(item.span(), title, "such as \"https://api.example.com\"");
+    let has_tls = url.starts_with("https://");
+    let (scheme, usual_port) = if has_tls { ("https://", "443") } else { ("http://", "80") };
+    let server = url.strip_prefix(scheme).unwrap_or(&url).trim_end_matches('/');
+    let (host, port) = server.split_once(':').unwrap_or((server, usual_port));
     let is_name = host.contains(|c: char| c.is_ascii_alphabetic())
         && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c))
         && host != "localhost";
     let port = port.parse().ok().filter(|port| is_name && *port > 0);
     let port =
         port.ok_or_else(|| mistake("expected the name of a host, with a port or without"))?;
-    Ok(Provider { host: host.to_ascii_lowercase(), port, answers: Default::default() })
+    Ok(Provider { host: host.to_ascii_lowercase(), port, has_tls, ..Provider::default() })
+}
+
+fn key_place(item: &Item) -> Result<KeyPlace, ParseError> {
+    match value::words(item)?.split_once('.').filter(|(_, name)| !name.is_empty()) {
+        Some(("header", name)) => Ok(KeyPlace::Header(name.into())),
+        Some(("query", name)) => Ok(KeyPlace::Query(name.into())),
+        Some(("body", path)) => Ok(KeyPlace::Body(path.into())),
+        _ => {
+            let label = "expected `header.NAME`, `query.NAME` or `body.PATH`";
+            Err(ParseError::new(item.span(), "not a part of a request", label))
+        }
+    }
 }

@@ -10,7 +10,7 @@ use super::arguments::Fd;
 use super::names::create_or_empty;
 use super::stat::kind;
 use super::table::Open;
-use super::{Caller, Origin, Outcome, Step, fifo, proc};
+use super::{Caller, Origin, Outcome, Step, certificates, fifo, proc};
 use crate::{FOLDER, HERE, Input, WORKING};
 
 /// Files below these folders are no inputs of a run, unless they are programs.
@@ -30,6 +30,9 @@ pub fn open(caller: &mut Caller<'_>, call: Open) -> Outcome {
     let changing = libc::O_CREAT | libc::O_TRUNC;
     let flags = if call.number == Sysno::creat { changing } else { call.flags.0 };
     caller.note_open(call, flags);
+    if flags & changing == 0 && !caller.machine.has_begun() {
+        certificates::note_invalid(caller, call.folder, &path);
+    }
     let is_own = path.starts_with(FOLDER) || !INSTALLED.iter().any(|top| path.starts_with(top));
     if is_own {
         let place = caller.reach(call.folder, &path, true);

@@ -16,12 +16,14 @@ use super::arguments::Fd;
 use super::table::GetStatus;
 use super::times::{Time, Times, time_of};
 use super::{Caller, DONE, Outcome, Step, proc};
-use crate::linux::host::{Clock, EPOCH_NS};
+use crate::linux::host::Clock;
 use crate::linux::memory::{bytes_of, word};
 use crate::linux::snapshot::{FileId, Renumbered};
 
 /// The times and numbers that programs see of files.
 pub struct FileStatus {
+    /// The wall clock at the start.
+    date_ns: u64,
     /// The real time at which the run created its folders, in seconds and nanoseconds.
     start: (u64, u64),
     /// The devices that were mounted then.
@@ -61,13 +63,14 @@ impl OnlyId {
 }
 
 impl FileStatus {
-    pub fn new() -> io::Result<Self> {
+    pub fn new(date_ns: u64) -> io::Result<Self> {
         let is_old = |it: &MountInfo| {
             ["/dev/shm", "/proc"].iter().all(|new| it.mount_point != Path::new(new))
         };
         let old = MountInfo::all_of("self")?.into_iter().filter(is_old);
         let created = rustix::fs::stat("/dev/shm")?;
         Ok(Self {
+            date_ns,
             start: (created.st_ctime as u64, created.st_ctime_nsec),
             old_devices: old.map(|mount| mount.device).collect(),
             times: FxHashMap::default(),
@@ -117,7 +120,7 @@ impl FileStatus {
         Times::all(match mode & libc::S_IFMT {
             libc::S_IFREG if !is_new || (1..self.start.0).contains(&modified[0]) => modified,
             kind if is_new && kind != libc::S_IFDIR => now,
-            _ => time_of(EPOCH_NS),
+            _ => time_of(self.date_ns),
         })
     }
 

@@ -10,6 +10,7 @@ use std::os::unix::net::UnixDatagram;
 use libc::{SO_REUSEADDR, SO_REUSEPORT, SOL_SOCKET};
 use rustix::io::{Errno, Result};
 use rustix::net::SocketAddrUnix;
+use wrack_isolated_hosts::DOCKER_NAME_SERVER;
 use wrack_sim::chance::Digest;
 
 use super::diversion::Role;
@@ -73,7 +74,9 @@ impl Socket {
     fn excludes(&self, other: &Self, ip: IpAddr) -> bool {
         let both = |name| [self, other].iter().all(|one| one.options.is_on((SOL_SOCKET, name)));
         let own = self.name().ip();
-        (self.covers(own, ip) || other.covers(ip, own))
+        // Docker's name server does not take its port from a container.
+        self.name() != DOCKER_NAME_SERVER
+            && (self.covers(own, ip) || other.covers(ip, own))
             && !(both(SO_REUSEPORT) || both(SO_REUSEADDR) && self.backlog.is_none())
     }
 

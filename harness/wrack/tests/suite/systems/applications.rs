@@ -3,6 +3,7 @@
 mod faults;
 mod own;
 mod start;
+mod tls;
 
 use std::fs;
 use std::path::PathBuf;

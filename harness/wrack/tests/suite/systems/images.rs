@@ -5,6 +5,7 @@
 mod compose;
 mod layout;
 mod lifecycle;
+mod names;
 mod pulls;
 mod sources;
 
