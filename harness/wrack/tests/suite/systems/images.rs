@@ -117,7 +117,7 @@ fn check_start(project: &Project) {
         ("as root: starts 1, in /www, red and large", 1),
         ("as root: starts 2, in /www, red and large", 1),
         ("volume: seeded, scratch: 0, bound: original original", 1),
-        ("volume: seeded, scratch: 0, bound: changed original", 1),
+        ("volume: seeded, scratch: 0, bound: changed changed", 1),
         ("/etc/note is read-only", 2),
         ("no files of others", 2),
         ("chown needs its file", 2),
