@@ -76,6 +76,8 @@ struct Bench {
     synced: BTreeMap<Inode, usize>,
     touched: BTreeMap<Inode, usize>,
     committed: usize,
+    /// The ends of punched holes, which can become lengths.
+    hole_ends: BTreeSet<(Inode, usize)>,
 }
 
 impl Bench {
@@ -89,7 +91,16 @@ impl Bench {
         disk.mount(root.path().into(), model).unwrap();
         disk.begin(0);
         let (copies, (synced, touched, committed)) = (vec![Copy::of(root.path())], <_>::default());
-        Self { root, disk, step_ns: JIFFY_NS, copies, synced, touched, committed }
+        Self {
+            root,
+            disk,
+            step_ns: JIFFY_NS,
+            copies,
+            synced,
+            touched,
+            committed,
+            hole_ends: BTreeSet::new(),
+        }
     }
 
     fn now(&self) -> u64 {
@@ -148,6 +159,7 @@ impl Bench {
                 })
             }
             Step::Punch(name, start, length) => {
+                self.hole_ends.insert((self.inode(name)?, (start + length) as usize));
                 let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
                 let punch = |file: &File| fallocate(file, mode, start, length).unwrap();
                 self.edit(name, Edit::Punch(start..start + length), punch)
@@ -228,7 +240,9 @@ impl Bench {
         let versions =
             Vec::from_iter(self.copies[since..].iter().flat_map(|it| it.files.get(&inode)));
         let Some(bytes) = bytes else { return versions.is_empty() };
-        let is_whole = self.disk.model() == Linux && bytes.len() % 4_096 != 0;
+        let is_whole = self.disk.model() == Linux
+            && bytes.len() % 4_096 != 0
+            && !self.hole_ends.contains(&(inode, bytes.len()));
         let had_sector = |(place, sector): (usize, &[u8])| {
             let byte =
                 |old: &[u8], offset: usize| old.get(512 * place + offset).map_or(0, |it| *it);
