@@ -117,7 +117,8 @@ fn describe(compose: &Path, name: Option<&str>) -> Result<Exit, Failure> {
 fn copy(from: &Path, name: Option<&str>, names: &Names) -> Result<Exit, Failure> {
     let source = files::one(from, names)?;
     let text = files::scenario_text(&source, names)?;
-    if text.parse::<toml::Table>().is_err() && is_other_file(from) {
+    let is_usable = files::is_gameday(&source)? || wrack_scenario::read("", &text, names).is_ok();
+    if !is_usable && is_other_file(from) {
         return Err(unusable(&from.to_string_lossy()));
     }
     let event = source.path().file_name().unwrap_or_default().to_string_lossy();
