@@ -15,7 +15,13 @@ const VALUES_MAX: usize = 6;
 pub(crate) fn of_json(invariant: &str, json: &Json) -> Row {
     let (mut row, mut values) = (Row { invariant: invariant.into(), ..Row::default() }, Vec::new());
     collect(json, Rank::default(), &mut row, &mut values);
-    values.sort_by_key(|(rank, _)| Reverse(*rank));
+    // Among equals, `order-7` identifies more than `1`.
+    let is_name = |it: &str| {
+        it.contains(char::is_numeric)
+            && it.contains(char::is_alphabetic)
+            && !it.contains(['/', ':'])
+    };
+    values.sort_by_key(|(rank, value)| Reverse((*rank, is_name(value))));
     Row { values: values.into_iter().take(VALUES_MAX).map(|(_, value)| value).collect(), ..row }
 }
 
@@ -72,6 +78,7 @@ mod tests {
         assert_eq!(values(json!([7, "paid", null, true])), ["7", "paid"]);
         assert_eq!(values(json!({ "charges": 2, "order": 7 })), ["7", "2"]);
         assert_eq!(values(json!({ "o-7": 2 })), ["o-7", "2"]);
+        assert_eq!(values(json!({ "attempts": 1, "text": "o-7" })), ["o-7", "1"]);
         let call = json!({ "body": { "amount": 5, "metadata[order]": 7 }, "id": "pay_1" });
         assert_eq!(values(call), ["7", "pay_1", "5"]);
         assert_eq!(values(json!({ "id": 1, "order": { "amount": 5, "id": 7 } })), ["7", "5", "1"]);

@@ -29,6 +29,7 @@ pub fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
     });
     let mut own = Explanation::from_steps(sends);
     let (count, text) = (own.sentences.len(), &again.text);
+    (count > 1).then_some(())?;
     own.summary = Some(format!("{to} received the same request {count} times: {text}"));
     Some(own.and(members::harm(context, &members::hits(context))))
 }
