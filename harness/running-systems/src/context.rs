@@ -2,6 +2,7 @@
 
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -54,6 +55,8 @@ pub(crate) struct Inner {
     /// Absent unless a provider serves HTTPS.
     #[cfg(feature = "tls")]
     pub authority: Option<Arc<crate::cluster::tls::Authority>>,
+    /// Whether a client has ever asked for a second page.
+    pub has_turned_page: Arc<AtomicBool>,
     kept: Arc<Mutex<Kept>>,
     read_fields: Arc<Mutex<ReadFields>>,
 }
@@ -110,6 +113,7 @@ impl SystemContext {
                 .tls_providers()
                 .next()
                 .map(|_| crate::cluster::tls::Authority::new().into()),
+            has_turned_page: Arc::default(),
             kept: Arc::default(),
             read_fields: Arc::default(),
         }))

@@ -98,7 +98,7 @@ impl RunningSystem {
             *shared.recovery() =
                 Recovery::new(&context.workload, plans.len(), setup.patience.heal_ns);
         }
-        *shared.hangs() = Hangs::new(setup.patience);
+        *shared.hangs() = Hangs::new(setup.patience, &context.system);
         let prober = Prober::new((start.config.names.len() - context.names.len()) as u32);
         let _ = context.began.set(shared.began);
         net.intervene(&Request::Begin);

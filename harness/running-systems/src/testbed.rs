@@ -82,6 +82,8 @@ impl Testbed {
         controls: Vec<Sender<Input>>,
     ) -> Self {
         let count = members.count();
+        let policies = (0..count).map(|member| members.context.system.kind_of(member).exits);
+        let restarts = Restarts::new(*patience, policies);
         Self {
             net: members.net.clone(),
             context: members.context.clone(),
@@ -104,7 +106,7 @@ impl Testbed {
             stops: Stops::new(),
             outages: Outages::default(),
             failpoints: ArmedFailpoints::default(),
-            restarts: Restarts::new(*patience, count),
+            restarts,
             damages: Damages::default(),
             given: BTreeMap::new(),
             boots: vec![0; count],

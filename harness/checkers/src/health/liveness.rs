@@ -138,7 +138,9 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
         judgement.doubt("the run ended before the bound had passed");
     }
     judge_last(&mut judgement, &fault_free, after, within_ns);
-    if let Some(took_ns) = late_recovery_ns(evidence.history, evidence.derived.events) {
+    if waits::is_still_out(evidence) {
+        judgement.observed = Some("no full recovery".into());
+    } else if let Some(took_ns) = late_recovery_ns(evidence.history, evidence.derived.events) {
         judgement.observed =
             Some(format!("recovery {} after the heal", duration::seconds(took_ns)));
     } else if let Some(recovery) = longest_recovery(evidence.history, evidence.derived.clients) {

@@ -119,7 +119,11 @@ impl Ask for Program {
     }
 
     fn take_server_error(&mut self) -> Option<ServerError> {
-        let error = || ServerError { status: None, text: TIMEOUT.into(), late: None };
+        let error = || ServerError {
+            status: None,
+            text: "timeout of the client program".into(),
+            late: None,
+        };
         std::mem::take(&mut self.has_timed_out).then(error)
     }
 

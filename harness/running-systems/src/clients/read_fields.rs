@@ -1,4 +1,4 @@
-//! Tells a document that leaves out an empty value from one that says something else, such as `{"message": "slow down"}`.
+//! Tells a document with an empty value, or without one, from one that says something else, such as `{"message": "slow down"}`.
 
 use std::collections::BTreeSet;
 
@@ -18,8 +18,7 @@ impl ReadFields {
         if has_value || !std::mem::replace(&mut self.has_seen_absence, true) {
             self.known.extend(fields.keys().cloned());
         }
-        // Further fields can be other keys of the workload, but clients write no texts.
-        fields.iter().all(|(name, value)| self.known.contains(name) || !value.is_string())
+        fields.keys().all(|name| self.known.contains(name))
     }
 
     /// A key that nobody has written was read, so no later document shows what absence looks like.

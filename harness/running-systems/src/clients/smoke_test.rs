@@ -290,10 +290,8 @@ impl<'a> SmokeTest<'a> {
     fn learn_absence(&mut self) {
         let client = &self.context.system.client;
         let mut steps = client.procedures_of("read").flat_map(|procedure| &procedure.steps);
-        let may_leave_out = steps.any(|call| !call.value.is_empty() && call.absent.is_none());
-        if !may_leave_out
-            || self.context.workload.read.as_ref().is_none_or(|(read, _)| read != "read")
-        {
+        let has_path = steps.any(|call| !call.value.is_empty());
+        if !has_path || self.context.workload.read.as_ref().is_none_or(|(read, _)| read != "read") {
             return;
         }
         let key = std::mem::replace(&mut self.key, UNWRITTEN_KEY.into());

@@ -14,6 +14,8 @@ const DELAY_NS_FIRST: u64 = 100 * MILLISECOND;
 const DELAY_NS_MAX: u64 = 2 * SECOND;
 /// The number of exits after the heal before a member can be given up.
 const EXITS_MIN: usize = 3;
+/// A member that exits by design may do so regularly. Whether it serves in between is a matter of LIVE.
+const ACCEPTED_TRIAL_NS: u64 = SECOND;
 
 /// The restarts of all members.
 pub(crate) struct Restarts {
@@ -27,6 +29,7 @@ pub(crate) struct Restarts {
 #[derive(Clone, Default)]
 struct RestartState {
     stage: Stage,
+    policy: ExitPolicy,
     /// The last delay before a restart; 0 if the next one is the first.
     delay_ns: u64,
     /// The times of its exits after the heal.
@@ -49,15 +52,29 @@ enum Stage {
 }
 
 impl Restarts {
-    pub fn new(patience: Patience, members: usize) -> Self {
-        Self { patience, members: vec![RestartState::default(); members], looked_ns: 0 }
+    pub fn new(patience: Patience, policies: impl IntoIterator<Item = ExitPolicy>) -> Self {
+        let members =
+            policies.into_iter().map(|policy| RestartState { policy, ..RestartState::default() });
+        Self { patience, members: members.collect(), looked_ns: 0 }
+    }
+
+    /// The time for which a member must run to count as up.
+    fn trial_ns(&self, member: usize) -> u64 {
+        match self.members[member].policy {
+            ExitPolicy::Accepted => self.patience.stays_up_ns.min(ACCEPTED_TRIAL_NS),
+            _ => self.patience.stays_up_ns,
+        }
     }
 
     /// Plans the restart after an exit. Returns false if the member is given up instead.
     /// One with a damaged disk is not expected to recover.
     fn plan(&mut self, member: usize, ns: u64, is_damaged: bool) -> bool {
+        let had_recovered = !matches!(self.members[member].stage, Stage::OnTrial { since_ns } if ns < since_ns + self.trial_ns(member));
         let (Patience { heal_ns, stays_up_ns, exits_ns, .. }, state) =
             (self.patience, &mut self.members[member]);
+        if had_recovered && state.policy == ExitPolicy::Accepted {
+            state.late_exits_ns.clear();
+        }
         state.late_exits_ns.extend((ns >= heal_ns).then_some(ns));
         let exiting_ns = state.late_exits_ns.first().map_or(0, |first_ns| ns - first_ns);
         if state.late_exits_ns.len() >= EXITS_MIN
@@ -65,8 +82,6 @@ impl Restarts {
         {
             return false;
         }
-        let had_recovered =
-            !matches!(state.stage, Stage::OnTrial { since_ns } if ns < since_ns + stays_up_ns);
         let doubled_ns = if had_recovered { 0 } else { 2 * state.delay_ns };
         // A long wait needs few starts.
         let delay_ns_max =
@@ -85,8 +100,9 @@ impl Restarts {
 
     /// Notes that a member is about to start. Returns false if it must stay down.
     pub fn may_start(&mut self, member: usize, now_ns: u64) -> bool {
-        let stage = &mut self.members[member].stage;
-        if matches!(stage, Stage::Waits { .. } | Stage::OnTrial { .. }) {
+        let RestartState { stage, policy, .. } = &mut self.members[member];
+        let is_strict = *stage == Stage::Steady && *policy == ExitPolicy::Forbidden;
+        if is_strict || matches!(stage, Stage::Waits { .. } | Stage::OnTrial { .. }) {
             *stage = Stage::OnTrial { since_ns: now_ns };
         }
         !matches!(stage, Stage::Down | Stage::Finished)
@@ -124,8 +140,8 @@ impl Restarts {
     fn is_undecided(&self, member: usize, now_ns: u64) -> bool {
         match self.members[member].stage {
             Stage::Waits { .. } => true,
-            Stage::OnTrial { since_ns } => now_ns < since_ns + self.patience.stays_up_ns,
             Stage::Steady | Stage::Down | Stage::Finished => false,
+            Stage::OnTrial { since_ns } => now_ns < since_ns + self.trial_ns(member),
         }
     }
 }
@@ -221,7 +237,7 @@ mod tests {
                 exits_ns: 3 * SECOND,
                 ..Patience::default()
             },
-            1,
+            [Default::default()],
         );
         let mut exits_ns = vec![runs_ms * MILLISECOND];
         while exits_ns.len() < 50 && restarts.plan(0, exits_ns[exits_ns.len() - 1], false) {

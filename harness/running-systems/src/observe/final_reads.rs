@@ -29,9 +29,9 @@ const BETWEEN_ROUNDS: Duration = Duration::from_millis(200);
 const FINAL_ROUNDS_MAX: usize = 10;
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
-/// A system may shed a read, so a reader tries again after this pause, which doubles, for that long.
-const RETRY_AFTER: Duration = Duration::from_millis(20);
-const RETRY_FOR: Duration = Duration::from_millis(1_500);
+/// A system may shed a read, so a reader tries again after this pause, for that long.
+const RETRY_AFTER: Duration = Duration::from_millis(100);
+const RETRY_FOR: Duration = Duration::from_secs(4);
 
 /// The final readers. Each member to which clients send requests has its own, and so has each replica in a client program.
 pub(crate) struct Readers {
@@ -126,8 +126,13 @@ impl Readers {
         let round = self.round(false)?;
         let is_complete = self.is_complete(&round);
         self.was_complete = is_complete == Some(true);
-        let is_unserved = self.all.iter().any(|reader| reader.is_unserved);
+        let is_unserved = self.is_unserved();
         Ok(Look { round, is_unserved, is_complete })
+    }
+
+    /// Whether a read of the last round has failed.
+    fn is_unserved(&self) -> bool {
+        self.all.iter().any(|reader| reader.is_unserved)
     }
 
     /// As in [`Look`].
@@ -152,9 +157,11 @@ impl Readers {
 
     /// Records the final reads. If they miss what a look has just shown, that may be on its way from one place to another.
     fn read_finally(&mut self) -> Result<(), Doubt> {
+        let was_served = !self.is_unserved();
         for _ in 1..FINAL_ROUNDS_MAX {
             let round = self.round(true)?;
-            if !self.was_complete || self.is_complete(&round) != Some(false) {
+            let is_shed = was_served && self.is_unserved();
+            if !is_shed && (!self.was_complete || self.is_complete(&round) != Some(false)) {
                 return Ok(());
             }
             self.begin_anew();
@@ -238,7 +245,7 @@ impl Readers {
             let answers = || names().zip(round.iter().map(|answers| &answers[place]));
             if let Some((name, Err(why))) = answers().find(|(_, answer)| answer.is_err()) {
                 let of_key = if key.is_empty() { String::new() } else { format!(" of {key}") };
-                return Some(format!("{name} does not answer a read{of_key}: {why}"));
+                return Some(format!("{name} does not serve a read{of_key}: {why}"));
             }
             let mut read =
                 answers().filter_map(|(name, answer)| Some((name, answer.as_ref().ok()?)));
@@ -282,7 +289,7 @@ impl Reader {
 
     /// Repeats a read that fails for a moment.
     fn ask(&mut self, question: Question<'_>) -> Answer {
-        let (began, mut pause) = (Instant::now(), RETRY_AFTER);
+        let began = Instant::now();
         loop {
             let (answer, error) = self.line.attempt(self.member, question);
             if let Some(error) = error.filter(|error| error.status.is_none()) {
@@ -298,12 +305,11 @@ impl Reader {
             {
                 return answer;
             }
-            self.is_unserved |= pause > RETRY_AFTER && began.elapsed() + pause > RETRY_FOR;
+            self.is_unserved |= began.elapsed() > RETRY_FOR;
             if self.is_unserved {
                 return answer;
             }
-            thread::sleep(pause);
-            pause *= 2;
+            thread::sleep(RETRY_AFTER);
         }
     }
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 use wrack_history::History;
 use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, UnansweredAttempt};
+use wrack_scenario::System;
 
 use crate::Patience;
 use crate::clients::protocol::late::LateAnswer;
@@ -29,6 +30,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 pub(crate) struct Hangs {
     heal_ns: u64,
     wait_ns: Option<u64>,
+    /// Whether the system is a single member, which cannot have lost a request on its way to another one.
+    is_alone: bool,
     /// The time of the last fault, heal, exit, restart or change of the leader.
     disturbed_ns: Option<u64>,
     watched: Vec<Watched>,
@@ -78,8 +81,14 @@ pub(crate) fn watch(
 }
 
 impl Hangs {
-    pub fn new(Patience { heal_ns, liveness_ns, .. }: Patience) -> Self {
-        Self { heal_ns, wait_ns: liveness_ns.map(|ns| ns.max(WAIT_NS_MIN)), ..Self::default() }
+    pub fn new(Patience { heal_ns, liveness_ns, .. }: Patience, system: &System) -> Self {
+        let is_alone = system.starts_members() && system.nodes.len() == 1;
+        Self {
+            heal_ns,
+            is_alone,
+            wait_ns: liveness_ns.map(|ns| ns.max(WAIT_NS_MIN)),
+            ..Self::default()
+        }
     }
 
     /// Something has happened that may cost requests.
@@ -120,7 +129,8 @@ impl Hangs {
     /// Whether the last disturbance cannot explain all waits: it is long past, or requests were lost at different times.
     fn is_suspicious(&self) -> bool {
         self.watched.iter().any(|Watched { attempt, .. }| {
-            self.disturbed_ns.is_none_or(|ns| attempt.sent_ns >= ns + AFTERMATH_NS)
+            self.is_alone
+                || self.disturbed_ns.is_none_or(|ns| attempt.sent_ns >= ns + AFTERMATH_NS)
                 || attempt.sent_ns >= self.watched[0].timed_out_ns
         })
     }
@@ -132,6 +142,9 @@ impl Hangs {
         let mut since =
             history.operations.iter().rev().take_while(|one| one.invoke.ns > disturbed_ns);
         (ns >= self.heal_ns || 2 * injected == history.nemesis.len())
-            && since.any(|one| one.is_ok() && one.function == function && one.complete.ns <= ns)
+            && ns > disturbed_ns
+            && (self.is_alone
+                || since
+                    .any(|one| one.is_ok() && one.function == function && one.complete.ns <= ns))
     }
 }

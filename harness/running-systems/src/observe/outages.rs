@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, Outage};
 use wrack_history::{History, Operation, Value};
 use wrack_sim::NodeId;
@@ -13,13 +14,17 @@ use wrack_sim::NodeId;
 use crate::clients::ask::{Answer, Line, Question};
 use crate::clients::kept::{Party, lack};
 use crate::clients::route::unsendable;
-use crate::clients::smoke_test::renewed;
+use crate::clients::smoke_test::{is_empty, renewed};
 use crate::context::SystemContext;
 use crate::observe::{assertions, settling};
 use crate::testbed::Testbed;
 
 /// The timeout of the first probe. Later ones get a share of the time waited, because a system can be slow.
 const ANSWER_WITHIN: Duration = Duration::from_secs(4);
+/// After a longer time in which nobody has tried an operation, its outage counts anew.
+const UNTRIED_NS_MAX: u64 = 10 * SECOND;
+/// After this time, probes become rare. Some circuit breakers close only when they are left alone.
+const FREQUENT_NS: u64 = 60 * SECOND;
 /// The values of probes begin here, above those of the run and of the smoke test.
 const UNIQUE: i64 = 300_000_000;
 /// The number that stands for probes where ids have a client.
@@ -45,7 +50,7 @@ impl Prober {
         Self { clients, line, sent, queue, has_succeeded, has_given_up }
     }
 
-    /// Begins to probe the wanted ones among the operations that have failed. `latest_ns` is a time at which the system is
+    /// Begins to probe the wanted ones among the operations that have failed. `latest_ns` is a time at which reads are
     /// known to have failed already.
     pub fn begin(
         &mut self,
@@ -56,11 +61,12 @@ impl Prober {
         let heal_ns = testbed.restarts.patience.heal_ns;
         let failing = failing(testbed.shared.lock().history(), &testbed.context, heal_ns);
         for (last, since_ns) in failing.into_iter().filter(|(last, _)| is_wanted(last)) {
-            let outage = Outage {
-                operation: last.id,
-                since_ns: since_ns.min(latest_ns),
-                ..Outage::default()
+            let since_ns = if testbed.context.workload.only_reads(&last) {
+                since_ns.min(latest_ns)
+            } else {
+                since_ns
             };
+            let outage = Outage { operation: last.id, since_ns, ..Outage::default() };
             self.queue.push_back((last, outage));
         }
     }
@@ -72,12 +78,19 @@ impl Prober {
     /// Sends the next probe. Returns the time until another one is due.
     pub fn step(&mut self, testbed: &Testbed) -> u64 {
         let Some((operation, mut outage)) = self.queue.pop_front() else { return 0 };
-        let waited_ns = testbed.shared.now_ns().saturating_sub(outage.since_ns);
+        let now_ns = testbed.shared.now_ns();
+        if outage.failed_probes == 0
+            && now_ns.saturating_sub(operation.complete.ns) > UNTRIED_NS_MAX
+        {
+            outage.since_ns = now_ns;
+        }
+        let waited_ns = now_ns.saturating_sub(outage.since_ns);
         let (member, answer) = self.probe(testbed, &operation, waited_ns);
         let is_final = note(&mut outage, &operation, answer, testbed);
         if !is_final {
             self.queue.push_front((operation, outage));
-            return settling::pause_ns(waited_ns / 2);
+            return settling::pause_ns(waited_ns / 2)
+                .max(waited_ns.saturating_sub(FREQUENT_NS) / 6);
         }
         if outage.is_answered && !outage.is_over {
             self.queue.retain(|(other, _)| other.function != operation.function);
@@ -96,7 +109,7 @@ impl Prober {
     /// Asks one member after the other. Returns the most definite answer.
     fn probe(
         &mut self,
-        Testbed { net, context, shared, .. }: &Testbed,
+        testbed @ Testbed { net, context, shared, .. }: &Testbed,
         operation: &Operation,
         waited_ns: u64,
     ) -> (usize, Answer) {
@@ -123,7 +136,7 @@ impl Prober {
         }
         answers
             .into_iter()
-            .min_by_key(|(_, answer)| !is_answered(operation, answer, context))
+            .min_by_key(|(_, answer)| !is_answered(operation, answer, testbed))
             .expect("clients call a member")
     }
 }
@@ -131,7 +144,7 @@ impl Prober {
 /// Adds the answer to a probe. Returns whether that was the last one.
 fn note(outage: &mut Outage, operation: &Operation, answer: Answer, testbed: &Testbed) -> bool {
     let (context, patience) = (&testbed.context, testbed.restarts.patience);
-    let is_answered = is_answered(operation, &answer, context);
+    let is_answered = is_answered(operation, &answer, testbed);
     // Nobody knows when an own operation must succeed, and other guarantees judge damaged data.
     let is_served = is_answered && context.system.client.is_own(&operation.function)
         || answer.malformed().is_some();
@@ -147,10 +160,20 @@ fn note(outage: &mut Outage, operation: &Operation, answer: Answer, testbed: &Te
 }
 
 /// Whether a working system can answer like this. It may refuse a change, but not a read.
-fn is_answered(operation: &Operation, answer: &Answer, context: &SystemContext) -> bool {
+fn is_answered(operation: &Operation, answer: &Answer, testbed: &Testbed) -> bool {
+    let is_read = testbed.context.workload.only_reads(operation);
+    let shows_data = |one: &Operation| {
+        (&one.function, &one.key) == (&operation.function, &operation.key)
+            && one.is_ok()
+            && !is_empty(&one.result)
+    };
     match answer {
-        Answer::Refused(_) => !context.workload.only_reads(operation),
-        answer => matches!(answer, Answer::Unexplained(_)),
+        Answer::Refused(_) => !is_read,
+        // The description is not to blame if it could read the data before.
+        Answer::Unexplained(_) => {
+            !(is_read && testbed.shared.lock().history().operations.iter().any(shows_data))
+        }
+        _ => false,
     }
 }
 
@@ -171,18 +194,19 @@ fn argument(operation: &Operation, context: &SystemContext, number: u64) -> Valu
 /// A client program can be stuck by itself, so its operations count separately.
 fn failing(history: &History, context: &SystemContext, heal_ns: u64) -> Vec<(Operation, u64)> {
     let (client, mut streaks) = (&context.system.client, BTreeMap::new());
-    let healed_ns = history.nemesis.last().map_or(0, |last| last.at.ns).max(heal_ns);
+    let healed_ns = history.nemesis.last().map_or(0, |last| last.at.ns);
     let sent = history
         .operations
         .iter()
         .filter(|one| unsendable(client, &one.function, &one.argument).is_none());
-    for one in sent.filter(|one| one.complete.ns >= heal_ns) {
+    for one in sent.filter(|one| one.complete.ns >= healed_ns) {
         let subject = (&one.function, &one.key, client.is_program().then_some(one.session));
         match one.is_ok() {
             true => _ = streaks.remove(&subject),
             false => streaks.entry(subject).or_insert((one, one.invoke.ns.max(healed_ns))).0 = one,
         }
     }
+    streaks.retain(|_, (last, _)| last.complete.ns >= heal_ns);
     let mut all =
         Vec::from_iter(streaks.into_values().map(|(last, since_ns)| (last.clone(), since_ns)));
     all.sort_by_key(|(last, since_ns)| (*since_ns, last.id));

@@ -50,7 +50,7 @@ impl Tally {
             }
             Answer::Unexplained(gap) => {
                 let function = gap.function.unwrap_or(question.function);
-                let told = format!("{} of {function}: {}", gap.why, gap.advice);
+                let told = format!("to {function}: {}; if it is a result, {}", gap.why, gap.advice);
                 self.unexplained.push((id, told));
                 let suspect = |answer| Suspect { operation: id, member, answer };
                 self.suspects.extend(gap.malformed.clone().map(suspect));

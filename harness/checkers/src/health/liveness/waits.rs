@@ -14,7 +14,12 @@ pub(super) fn has_recovered(evidence: &Evidence<'_>) -> bool {
     evidence.derived.events.iter().filter_map(Event::outage).any(|outage| outage.is_over)
 }
 
-/// Adds the first hang, and the first outage unless the history has shown one.
+/// Whether it has never served one of them.
+pub(super) fn is_still_out(evidence: &Evidence<'_>) -> bool {
+    evidence.derived.events.iter().filter_map(Event::outage).any(|outage| !outage.is_over)
+}
+
+/// Adds the first outage, or else the first hang, unless the history has shown an anomaly.
 pub(super) fn judge(judgement: &mut Judgement, evidence: &Evidence<'_>, within_ns: u64) {
     let is_served = |one: &Operation| one.is_ok() && one.invoke.ns >= evidence.phases.heal_ns;
     let serves_others =
@@ -43,7 +48,7 @@ pub(super) fn judge(judgement: &mut Judgement, evidence: &Evidence<'_>, within_n
             }
             _ => None,
         }));
-    if let Some(anomaly) = of_hangs(&hangs, evidence) {
+    if let Some(anomaly) = of_hangs(&hangs, evidence).filter(|_| judgement.anomalies.is_empty()) {
         judgement.contradict(anomaly);
     }
 }

@@ -4,6 +4,7 @@
 //! reads the list until it gets the same elements twice in a row: a list that only grows had exactly these in between.
 //! Source: the double collect of Afek et al., "Atomic snapshots of shared memory", 1993; RFC 8288 for links.
 
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use serde_json::Value as Json;
@@ -81,6 +82,7 @@ impl<'a> Attempt<'a> {
             let position = position
                 .filter(|new| !is_empty || later.is_none() || self.data.get(POSITION) != Some(new));
             let Some(position) = position else { return Ok(elements) };
+            self.context.has_turned_page.store(true, Ordering::Relaxed);
             let request = self.request_for(paged, position);
             later = match self.send_page(&Call { request, ..call.clone() }, question) {
                 Err(RequestError::Code(code, ..))
@@ -138,7 +140,7 @@ fn position(next: &NextPage, response: &Response, offset: Option<usize>) -> Opti
         }
         NextPage::Link(path) | NextPage::Cursor { path, .. } => response.at(path)?,
     };
-    (!found.is_null() && found != "" && found != false).then_some(found)
+    (!found.is_null() && !["", "0", "false"].contains(&text(&found).as_str())).then_some(found)
 }
 
 /// The target with the relation `next` in a header field `Link`.

@@ -73,6 +73,30 @@ impl<'a> Attempt<'a> {
         }
     }
 
+    /// Errors: a document has no data, and [says something else](crate::clients::read_fields).
+    fn judge_fields(
+        &self,
+        call: &Call,
+        response: &Response,
+        found: Option<&Json>,
+    ) -> Result<(), End<'a>> {
+        // The fields of a document can be the keys themselves.
+        let has_fixed_path = call.value.first().is_some_and(|path| !path.contains('{'));
+        let Some(body @ Json::Object(fields)) = response.body.as_ref().filter(|_| has_fixed_path)
+        else {
+            return Ok(());
+        };
+        let has_value = found.is_some_and(|json| !json.is_null() && *json != json!([]));
+        if self.context.read_fields().admits(fields, has_value) {
+            return Ok(());
+        }
+        let why = format!(
+            "{} has no data, and other fields than usual",
+            self.context.shown(&body.to_string())
+        );
+        Err(End::Gap(Gap::passing(why, "correct `value`")))
+    }
+
     /// What the paths of a request lead to.
     pub(super) fn data_in(
         &self,
@@ -90,12 +114,8 @@ impl<'a> Attempt<'a> {
         // Some services leave out what is empty or false. Those with a status for that do not.
         let is_left_out = may_lack_it && call.absent.is_none() && call.mismatch.is_none();
         let found = found(call, response, self.values(), is_list);
-        if is_left_out
-            && question.function == "read"
-            && let Some(Json::Object(fields)) = &response.body
-            && !self.context.read_fields().admits(fields, found.is_some())
-        {
-            return Err(End::Gap(Gap { may_pass: true, ..missing(call) }));
+        if question.function == "read" && (is_left_out || found.is_some()) {
+            self.judge_fields(call, response, found.as_ref())?;
         }
         found.or(is_left_out.then_some(Json::Null)).ok_or_else(|| {
             let is_in_body =

@@ -2,6 +2,7 @@
 //! elements. One that loses elements keeps growing.
 
 use std::fmt::Write;
+use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -58,7 +59,8 @@ impl SmokeTest<'_> {
         let (mut added, mut shown) = (self.add(elements), 0);
         for _ in 0..ROUNDS {
             (shown, _) = self.await_length(added, moment)?;
-            if shown >= added {
+            // What all pages together lack is lost, and runs judge that.
+            if shown >= added || self.context.has_turned_page.load(Ordering::Relaxed) {
                 break;
             }
             let further = self.add(FURTHER_ELEMENTS);
@@ -74,13 +76,24 @@ impl SmokeTest<'_> {
                 );
                 let gap = Gap::lasting(
                     why,
-                    "follow them with `next_page`, or ask for a page that holds all elements",
+                    match self.follows_pages() {
+                        true => {
+                            "correct `next_page`: no response has a link or a cursor at its path"
+                        }
+                        false => {
+                            "follow them with `next_page`; if it has none, the system drops elements"
+                        }
+                    },
                 );
                 return Err(unfit(&exchanges, "`read`", &gap));
             }
             shown = later;
         }
         Ok((added, shown))
+    }
+
+    fn follows_pages(&self) -> bool {
+        self.context.system.client.calls().any(|call| call.next_page.is_some())
     }
 
     /// Whether the system still works, as far as another list can show that.
@@ -117,14 +130,12 @@ impl SmokeTest<'_> {
         loop {
             let (answer, exchanges) =
                 self.send(self.context.system.client.to[0], ("read", &Value::Nil));
-            let follows_pages =
-                self.context.system.client.calls().any(|call| call.next_page.is_some());
             match answer {
                 Answer::Ok(Value::List(elements), _) if elements.len() > longest => {
                     (longest, grown) = (elements.len(), Instant::now())
                 }
                 Answer::Unexplained(gap)
-                    if follows_pages && longest == 0 && grown.elapsed() > patience =>
+                    if self.follows_pages() && longest == 0 && grown.elapsed() > patience =>
                 {
                     return Err(unfit(&exchanges, "`read`", &gap));
                 }

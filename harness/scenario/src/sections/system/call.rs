@@ -71,8 +71,12 @@ pub(super) fn step(fields: &mut Fields, base: Call, names: &[&str]) -> Option<Ca
 }
 
 fn next_page(fields: &mut Fields) -> Option<NextPage> {
+    let parameter = fields.get("parameter");
     let (key, item) = fields.one_of(&["link", "cursor", "offset"])?;
     let text = fields.keep(key, value::words(item))?;
+    if parameter.is_some() && key != "cursor" {
+        fields.refuse("parameter", "is only for a `cursor`");
+    }
     Some(match key {
         "link" => NextPage::Link(text),
         "offset" => NextPage::Offset(text),

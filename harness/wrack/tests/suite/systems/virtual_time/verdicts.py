@@ -10,15 +10,17 @@ import time
 
 MODE = sys.argv[1]
 PAGE = int(sys.argv[2]) if MODE == "pages" else None
-SAYINGS = ["ausgelastet", "请稍后再试", {"message": "slow down"}]
+SAYINGS = ["ausgelastet", "请稍后再试", {"retry_after": 3}, {"all": [], "message": "slow down"}]
 
 
 def read(key, query):
     number = next(reads)
     if MODE in ("hangs", "dawdles") and number == 20:
         time.sleep(100_000 if MODE == "hangs" else 40)
+    if MODE == "rations" and time.time() > started + 1 and number % 10:
+        return "not now"
     if MODE == "sheds" and number % 5 == 0:
-        return SAYINGS[number % 3]
+        return SAYINGS[number % 4]
     elements = sorted(sets.get(key, ()), key=lambda element: element * 37 % 101)
     if not PAGE:
         return {"all": elements}
@@ -85,6 +87,8 @@ if has_restarted and MODE == "replays":
 with open("log") as lines:
     for key, element in map(str.split, lines):
         sets.setdefault(key, set()).add(int(element))
+if MODE == "recycles":
+    _thread.start_new_thread(lambda: time.sleep(3) or os._exit(0), ())
 server = socket.create_server(("", 8080))
 while True:
     _thread.start_new_thread(serve, (server.accept()[0],))

@@ -76,7 +76,7 @@ fn a_function_that_never_works_again_on_a_key_is_an_anomaly() {
     let Some(case) = Case::crashed("shard") else { return };
     case.run(1, "read on k0 kept failing");
     case.change("shard", "frozen").run(1, "add on k").prints("status 500");
-    case.change("url =", "refused = [500]\nurl =").run(0, "was still refused at 30");
+    case.change("url =", "refused = [500]\nurl =").run(0, "was still refused at 3");
 }
 
 #[test]
@@ -91,6 +91,12 @@ fn an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() 
 }
 
 #[test]
+fn a_member_whose_exits_are_accepted_may_exit_regularly() {
+    let Some(case) = Case::new("recycles", "") else { return };
+    case.with("exits = 'accepted'").run(0, "n1 exited with code 0");
+}
+
+#[test]
 fn a_member_may_keep_exiting_until_its_lease_has_expired() {
     let Some(case) = Case::crashed("impatient") else { return };
     case.run(0, "recovered after 2");
@@ -100,6 +106,7 @@ fn a_member_may_keep_exiting_until_its_lease_has_expired() {
 fn a_message_in_any_language_is_no_data() {
     let Some(case) = Case::new("sheds", "") else { return };
     case.run(0, "the description does not explain");
+    case.change("sheds", "rations").run(0, "no-lost-writes");
 }
 
 #[test]
