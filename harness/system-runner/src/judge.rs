@@ -31,6 +31,7 @@ fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, Op
         system::judge_assertions(system, &judged.record, &mut judged.judgements);
         system::excuse(system, &mut judged.record, &mut judged.judgements);
         if let Some(report) = &report {
+            system::excuse_temporary_files(system, report, &mut judged);
             power_failures::doubt_spared(request, report, &mut judged);
             power_failures::explain(request, report, &judged.judgements, &mut judged.record);
             if judged.is_invalid() && repeats_anomaly {

@@ -38,7 +38,7 @@ pub(crate) use assertions::judge_assertions;
 pub use fit::{Unfit, fit};
 pub(crate) use mentions::add_trails;
 pub(crate) use observed::name_members;
-pub(crate) use refusals::excuse;
+pub(crate) use refusals::{excuse, excuse_temporary_files};
 pub(crate) use settling::tell_wait;
 pub use wrack_maelstrom::threads_max;
 

@@ -1,5 +1,6 @@
 //! What the supervisor is told, and what it reports.
 
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
@@ -248,6 +249,8 @@ pub struct Report {
     pub power_failures: Vec<PowerFailure>,
     /// The first writes of members for which their disks had too little space.
     pub short_writes: Vec<ShortWrite>,
+    /// For each host, the time and the path of the first sync in its `/tmp` during the run.
+    pub temporary_syncs: BTreeMap<u16, (u64, String)>,
     /// The stalls of threads.
     pub stalls: Vec<Stall>,
     /// When in the run members first passed each place, or first entered each function, with its id.

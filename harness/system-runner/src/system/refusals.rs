@@ -1,13 +1,15 @@
-//! Exits that are not the fault of a system: refusals to start after damage to a disk, and those that Wrack may have caused.
+//! Anomalies that are not the fault of a system: refusals to start after damage to a disk, and those that Wrack may have caused.
 
 use wrack_checkers::profile::End;
 use wrack_checkers::{EXIT, profile};
 use wrack_history::event::EventKind;
 use wrack_history::event::refusing;
-use wrack_history::{Anomaly, Judgement, Verdict};
+use wrack_history::{Anomaly, Fact, Judgement, Verdict};
 use wrack_plain_text::text::{list, name_of};
 use wrack_runner::Record;
+use wrack_runner::judge::JudgedRecord;
 use wrack_scenario::system::{Kind, System};
+use wrack_virtual_time::Report;
 
 /// Takes back the anomalies that such exits explain.
 pub(crate) fn excuse(system: &System, record: &mut Record, judgements: &mut Vec<Judgement>) {
@@ -17,6 +19,30 @@ pub(crate) fn excuse(system: &System, record: &mut Record, judgements: &mut Vec<
         withdraw(exits, 0, &doubt.to_string());
     }
     allow_refusals(system, record, judgements);
+}
+
+/// Takes back the anomalies after the restart of a member that keeps data in `/tmp`, which is empty at each start.
+pub(crate) fn excuse_temporary_files(system: &System, report: &Report, judged: &mut JudgedRecord) {
+    for (&member, (synced_ns, path)) in report.temporary_syncs.range(..system.nodes.len() as u16) {
+        let mut facts = judged.record.recording.facts.iter();
+        let Some(end) = facts.find(|one| one.node == member && one.fact == Fact::Crashed) else {
+            continue;
+        };
+        // A later sync may be that of a lock file, which each start makes anew.
+        if *synced_ns < end.ns && system.kind_of(member.into()).container.is_none() {
+            let name = &system.nodes[usize::from(member)];
+            let why = system.secrets.mask(&format!("{name} synced {path}, but starts again with an empty /tmp (keep data in `{{data}}`)"));
+            for judgement in
+                judged.judgements.iter_mut().filter(|one| one.verdict == Verdict::Invalid)
+            {
+                withdraw(judgement, end.ns + 1, &why);
+                // It then stays unknown if the stored history is judged again.
+                if judgement.verdict == Verdict::Unknown {
+                    judgement.examined.clear();
+                }
+            }
+        }
+    }
 }
 
 /// Turns the anomalies from this time on into a doubt, or drops them if earlier ones remain.

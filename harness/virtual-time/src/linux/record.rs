@@ -106,6 +106,10 @@ impl Record {
         self.report.syncs.push((now, host as u16));
     }
 
+    pub fn note_temporary_sync(&mut self, run_ns: u64, node: u16, path: &Path) {
+        self.report.temporary_syncs.entry(node).or_insert((run_ns, path.display().to_string()));
+    }
+
     pub fn note_power_failure(&mut self, failure: PowerFailure) {
         self.report.power_failures.push(failure);
     }

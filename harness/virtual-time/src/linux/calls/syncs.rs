@@ -33,9 +33,23 @@ pub fn sync_one(caller: &mut Caller<'_>, call: SyncFiles) -> Outcome {
         if caller.stops_at(Act::Sync) {
             return Ok(Step::Retry);
         }
+        note_if_temporary(caller, call.fd, &stat);
         begin_for_file(caller, &stat, WHOLE, call.number == Sysno::fdatasync);
     }
     await_end(caller, Some(call.fd))
+}
+
+/// A program that syncs a file in `/tmp` expects to find it after a restart.
+fn note_if_temporary(caller: &mut Caller<'_>, fd: Fd, stat: &Stat) {
+    let process = format!("/proc/{}", caller.tid.0);
+    if let run_ns @ 1.. = caller.machine.run_ns()
+        && !caller.host().disk.is_on(stat.st_dev)
+        && fs::metadata(format!("{process}/root/tmp")).is_ok_and(|tmp| tmp.dev() == stat.st_dev)
+        && let Ok(path) = fs::read_link(format!("{process}/fd/{}", fd.0))
+        && let Some(node) = caller.thread().host.checked_sub(1)
+    {
+        caller.machine.record.note_temporary_sync(run_ns, node as u16, &path);
+    }
 }
 
 pub fn sync_all(caller: &mut Caller<'_>, call: SyncFiles) -> Outcome {

@@ -38,6 +38,8 @@ def answer(target):
         return 500, "out of order"
     for element in elements:
         os.write(log, f"{key} {element}\n".encode())
+        if MODE == "temporary":
+            os.fsync(log)
         sets.setdefault(key, set()).add(int(element))
     return 200, None if elements else read(key, query)
 
@@ -75,6 +77,8 @@ if MODE == "client":
             own.add(operation["value"])
         print(json.dumps({"ok": sorted(own) if operation["function"] == "read" else None}), flush=True)
     sys.exit()
+if MODE == "temporary":
+    os.chdir("/tmp")
 has_restarted = os.path.exists("log")
 log = os.open("log", os.O_CREAT | os.O_APPEND | os.O_WRONLY)
 if has_restarted and MODE == "stumbles" and not os.path.exists("repaired"):

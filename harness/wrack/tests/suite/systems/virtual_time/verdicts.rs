@@ -145,3 +145,9 @@ fn client_programs_outlive_the_load_and_read_their_replicas() {
     case.change("no-lost-writes", "convergence").run(0, "held: convergence");
     case.change("merges", "deaf").run(1, "replicas do not converge");
 }
+
+#[test]
+fn data_that_wrack_has_removed_from_tmp_is_not_lost() {
+    let Some(case) = Case::crashed("temporary") else { return };
+    case.run(2, "n1 synced /tmp/log, but starts again with an empty /tmp");
+}
