@@ -1,4 +1,4 @@
-"""Sets in a file, served over HTTP. The argument is a peculiarity; with `client`, this is a client program for them."""
+"""Sets in a file, over HTTP. The argument is a peculiarity, or `client` for a client program."""
 
 import _thread
 import itertools
@@ -33,8 +33,8 @@ def answer(target):
     path, _, query = target.partition("?")
     _, key, *elements = path.split("/")
     is_leased = MODE == "lease" and elements and time.time() < started + 45
-    is_out = is_leased or MODE == "shard" and key == "k0" or MODE == "frozen" and elements
-    if has_restarted and is_out or MODE == "broken" and elements:
+    is_out = is_leased or (MODE == "shard" and key == "k0") or (MODE == "frozen" and elements)
+    if (has_restarted and is_out) or (MODE == "broken" and elements):
         return 500, "out of order"
     for element in elements:
         os.write(log, f"{key} {element}\n".encode())
@@ -49,7 +49,9 @@ def serve(connection):
         while request := connection.recv(65536):
             status, body = answer(request.split()[1].decode())
             text = json.dumps(body).encode()
-            connection.sendall(b"HTTP/1.1 %d -\r\nContent-Length: %d\r\n\r\n%s" % (status, len(text), text))
+            connection.sendall(
+                b"HTTP/1.1 %d -\r\nContent-Length: %d\r\n\r\n%s" % (status, len(text), text)
+            )
 
 
 def synchronise():
@@ -75,7 +77,9 @@ if MODE == "client":
         own = sets.setdefault(operation["key"], set())
         if operation["function"] == "add":
             own.add(operation["value"])
-        print(json.dumps({"ok": sorted(own) if operation["function"] == "read" else None}), flush=True)
+        print(
+            json.dumps({"ok": sorted(own) if operation["function"] == "read" else None}), flush=True
+        )
     sys.exit()
 if MODE == "temporary":
     os.chdir("/tmp")
