@@ -6,9 +6,8 @@ use crate::text::{clip, first_few, short_duration};
 
 /// A sentence names this many callers.
 const CALLERS_SHOWN: usize = 2;
-/// An excerpt has this many frames of the program, and of the libraries that it has called.
-const EXCERPT_FRAMES: usize = 4;
-const EXCERPT_LIBRARY_FRAMES: usize = 12;
+/// An excerpt has this many frames of the program, and as many of the libraries that it has called.
+const EXCERPT_FRAMES: usize = 14;
 const NAME_CHARS_MAX: usize = 80;
 
 /// What follows "n1 lost power at 2.104 s": `in wal.(*WAL).sync (wal.go:803), called from
@@ -113,16 +112,19 @@ pub fn lines(stack: &Stack) -> Vec<String> {
 }
 
 /// The innermost frames of the program's own code, after those with a source that they have called; with short names.
+/// A function that calls itself counts once.
 pub fn excerpt(stack: &Stack) -> Vec<String> {
     let line = |frame: &Frame| {
         let source = source(frame, file_name(&frame.file)).map(|source| format!(" ({source})"));
         function(frame) + &source.unwrap_or_default()
     };
-    let called = stack.frames.iter().take_while(|frame| !frame.is_own);
+    let mut frames = Vec::from_iter(&stack.frames);
+    frames.dedup_by_key(|frame| (function(frame), frame.file.clone()));
+    let called = frames.iter().copied().take_while(|frame| !frame.is_own);
     let called = called.filter(|frame| !frame.file.is_empty()).map(line);
-    let own = stack.frames.iter().filter(|frame| frame.is_own).take(EXCERPT_FRAMES).map(line);
+    let own = frames.iter().copied().filter(|frame| frame.is_own).take(EXCERPT_FRAMES).map(line);
     let lack = stack.missing.as_ref().map(|why| format!("({})", missing(why)));
-    first_few(called, EXCERPT_LIBRARY_FRAMES).into_iter().chain(own).chain(lack).collect()
+    first_few(called, EXCERPT_FRAMES).into_iter().chain(own).chain(lack).collect()
 }
 
 /// Why a stack lacks frames or their names.

@@ -1,6 +1,7 @@
 //! Where the threads of members wait, if a request got no answer.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use wrack_history::duration::MILLISECOND;
@@ -32,8 +33,7 @@ pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let threads = &context.timeline.trace.threads;
     context.is_outage().then_some(())?;
     let silence = context.named.iter().find_map(|one| silence(context, one))?;
-    let has_own = |group: &ThreadGroup| group.stack.frames.iter().any(|frame| frame.is_own);
-    let mut groups = Vec::from_iter(threads.iter().filter(|it| !it.is_idle && has_own(it)));
+    let mut groups = busy(threads);
     groups.sort_by_key(|group| {
         let delay_ns = silence.delay_ns(group).unwrap_or(u64::MAX);
         (delay_ns, group.node != silence.node, Reverse(group.since_ns.len()), group.since_ns[0])
@@ -58,6 +58,20 @@ pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
         }
     };
     Some(Explanation { explains: summary.is_some(), summary, sentences, remarks })
+}
+
+/// The threads in the program's own code that are not idle. Groups whose stacks are shown alike are one.
+fn busy(threads: &[ThreadGroup]) -> Vec<ThreadGroup> {
+    let has_own = |group: &ThreadGroup| group.stack.frames.iter().any(|frame| frame.is_own);
+    let mut groups: BTreeMap<_, ThreadGroup> = BTreeMap::new();
+    for group in threads.iter().filter(|it| !it.is_idle && has_own(it)) {
+        let shown = (group.node, group.stack.call.clone(), stack::excerpt(&group.stack));
+        let empty = || ThreadGroup { since_ns: Vec::new(), ..group.clone() };
+        let since_ns = &mut groups.entry(shown).or_insert_with(empty).since_ns;
+        since_ns.extend(&group.since_ns);
+        since_ns.sort_unstable();
+    }
+    groups.into_values().collect()
 }
 
 /// The first long time in which a member left the client of an operation waiting.
