@@ -18,7 +18,7 @@ const FILES_MAX: usize = 3;
 
 /// A change that a power failure took back, in a file that the member read afterwards.
 pub struct Loss<'a> {
-    lost: &'a LostChange,
+    pub lost: &'a LostChange,
     read: LaterRead,
     /// Whether the name of the file contains the key of the anomaly.
     has_key: bool,

@@ -34,12 +34,17 @@ pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
     context.is_outage().then_some(())?;
     let silence = context.named.iter().find_map(|one| silence(context, one))?;
     let mut groups = busy(threads);
+    let end_ns = context.timeline.run.phases.end_ns;
+    let is_stuck = |group: &ThreadGroup| silence.is_explained_by(group, end_ns);
+    if groups.iter().any(is_stuck) {
+        groups.retain(|group| is_stuck(group) || silence.has_waited_long(group, end_ns));
+    }
     groups.sort_by_key(|group| {
         let delay_ns = silence.delay_ns(group).unwrap_or(u64::MAX);
         (delay_ns, group.node != silence.node, Reverse(group.since_ns.len()), group.since_ns[0])
     });
     let (name, what) = (context.name(silence.node), request(silence.operation));
-    let summary = groups.first().filter(|group| silence.is_explained_by(group)).map(|group| {
+    let summary = groups.first().filter(|group| is_stuck(group)).map(|group| {
         let place = stack::words(&group.stack);
         format!(
             "{name} did not answer {what}, and {} still waited {place}",
@@ -98,10 +103,14 @@ impl Silence<'_> {
         Some(group.since_ns.iter().find(|ns| self.time.contains(ns))? - self.time.start)
     }
 
+    /// Whether a thread has waited for most of the time since the request. A signal can have interrupted it before.
+    fn has_waited_long(&self, group: &ThreadGroup, end_ns: u64) -> bool {
+        (1..self.time.start.midpoint(end_ns)).contains(&group.since_ns[0])
+    }
+
     /// Threads that poll have not waited since the request, but each request leaves one more of them.
-    fn is_explained_by(&self, group: &ThreadGroup) -> bool {
-        let is_stuck =
-            (1..self.time.start).contains(&group.since_ns[0]) || group.since_ns.len() > 1;
+    fn is_explained_by(&self, group: &ThreadGroup, end_ns: u64) -> bool {
+        let is_stuck = self.has_waited_long(group, end_ns) || group.since_ns.len() > 1;
         self.delay_ns(group).is_some() || group.node == self.node && is_stuck
     }
 }

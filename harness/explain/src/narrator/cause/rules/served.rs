@@ -36,12 +36,14 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
 /// An operation. Of a change whose member then lost data, it tells whether that had synced.
 fn with_sync(context: &AnomalyContext<'_>, one: &Operation, hits: &[FaultHit<'_>]) -> Sentence {
     let answer = context.timeline.served(one).filter(|_| one.is_ok() && !context.only_reads(one));
-    let answer = answer.filter(|by| {
-        let mut later = hits.iter().filter(|hit| by.sent_ns <= hit.stop.ns);
-        later.any(|hit| hit.stop.node == by.node && !hit.losses.is_empty())
+    let sync = answer.and_then(|by| {
+        let later = hits.iter().filter(|hit| by.sent_ns <= hit.stop.ns);
+        let loss =
+            later.filter(|hit| hit.stop.node == by.node).find_map(|hit| hit.losses.first())?;
+        Some(outcome::sync(context, by, loss.lost))
     });
     let mut step = outcome::step(context, one);
-    step.words.extend(answer.map(|by| outcome::sync(context, by)));
+    step.words.extend(sync);
     step
 }
 
@@ -90,7 +92,12 @@ fn overlaps(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<String>
         let from_ns = one.invoke.ns.max(other.invoke.ns);
         let span = text::span(from_ns, one.complete.ns.min(other.complete.ns));
         let words = format!("{} overlapped {} from {span}", request(one), request(other));
-        (!one.precedes(other) && !other.precedes(one)).then_some(words)
+        // In either order, two writes leave the value of one of them.
+        let is_unseen = |it: &Operation| {
+            it.function == "write" && context.read.is_some_and(|read| read.result != it.argument)
+        };
+        let can_explain = !(is_unseen(one) && is_unseen(other));
+        (can_explain && !one.precedes(other) && !other.precedes(one)).then_some(words)
     };
     let all = Vec::from_iter(pairs.filter_map(|pair| overlap(pair.map(|at| all[at]))));
     (!all.is_empty()).then(|| format!("At their clients, {}", text::list(&all)))

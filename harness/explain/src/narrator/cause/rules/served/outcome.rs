@@ -2,6 +2,7 @@
 
 use wrack_checkers::phrase;
 
+use wrack_history::event::{LossReason, LostChange};
 use wrack_history::{Operation, TraceKind};
 use wrack_plain_text::operation::{answer, result, whole};
 use wrack_plain_text::text::moment;
@@ -19,7 +20,9 @@ pub fn step(context: &AnomalyContext<'_>, one: &Operation) -> Sentence {
 fn describe(context: &AnomalyContext<'_>, one: &Operation) -> String {
     let (what, invoked) = (whole(one), moment(one.invoke.ns));
     let Some(by) = context.timeline.served(one) else {
-        return format!("A client invoked {what} at {invoked}: {}", result(one));
+        let is_unsent = !one.is_ok() && !context.timeline.trace.events.is_empty();
+        let unsent = if is_unsent { ", and no message of it reached a member" } else { "" };
+        return format!("A client invoked {what} at {invoked}{unsent}: {}", result(one));
     };
     let (name, at) = (context.name(by.node), moment(by.sent_ns));
     if !one.is_ok() {
@@ -66,9 +69,13 @@ fn messages(context: &AnomalyContext<'_>, by: Answer) -> String {
 pub fn sync(
     context: &AnomalyContext<'_>,
     Answer { node, asked_ns, sent_ns, .. }: Answer,
+    lost: &LostChange,
 ) -> String {
     let mut during = context.timeline.events(asked_ns..=sent_ns).iter();
     match during.rfind(|one| (one.kind, one.node) == (TraceKind::Synced, node)) {
+        Some(sync) if lost.ns <= sync.ns && lost.reason == LossReason::NoSync => {
+            format!(", after a sync at {} that did not cover the lost change", moment(sync.ns))
+        }
         Some(sync) => format!(", after a sync that completed at {}", moment(sync.ns)),
         None => ", with no sync completed since the request".into(),
     }
