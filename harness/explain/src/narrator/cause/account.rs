@@ -27,7 +27,7 @@ pub(super) fn tell(
     let account = CauseAccount {
         summary: summary + ".",
         steps: in_order(rule.sentences.into_iter().chain(departure.sentences)),
-        remarks: rule.remarks.into_iter().chain(remarks).map(|words| words + ".").collect(),
+        remarks: remarks.into_iter().chain(rule.remarks).map(|words| words + ".").collect(),
     };
     (account, faults.into_iter().map(|at| at as u32 + 1).collect())
 }

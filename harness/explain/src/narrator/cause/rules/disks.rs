@@ -54,6 +54,14 @@ pub fn losses<'a>(context: &AnomalyContext<'a>, stop: Stop<'_>) -> Vec<Loss<'a>>
 pub fn lost(context: &AnomalyContext<'_>, hit: &FaultHit<'_>) -> Option<Explanation> {
     let (loss, others) = hit.losses.split_first()?;
     let (name, access) = (context.name(hit.stop.node), loss.access());
+    if loss.is_later && !loss.has_key {
+        let remark = format!(
+            "Of the files that {name} read afterwards, none lost a change from the time of these operations. \
+             A later loss may be unrelated: {}",
+            disk::lost_change(loss.lost)
+        );
+        return Some(Explanation { remarks: vec![remark], ..Explanation::default() });
+    }
     let sentences = vec![
         Sentence::at(
             hit.stop.ns,
@@ -61,18 +69,11 @@ pub fn lost(context: &AnomalyContext<'_>, hit: &FaultHit<'_>) -> Option<Explanat
         ),
         Sentence::at(loss.read.ns, format!("{name} {access} at {}", moment(loss.read.ns))),
     ];
-    let is_doubtful = loss.is_later && !loss.has_key;
-    let doubt = is_doubtful.then(|| {
-        format!(
-            "{} lost only later changes than those of the anomaly, and may be unrelated",
-            loss.file()
-        )
-    });
     let others = other_files(loss, others)
         .map(|files| format!("{name} also used other files that had lost changes: {files}"));
-    let summary = (loss.read.access >= FileAccess::Mapped && !is_doubtful)
+    let summary = (loss.read.access >= FileAccess::Mapped)
         .then(|| format!("{name} {access} after a power failure had {}", loss.effect()));
-    let remarks = doubt.into_iter().chain(others).collect();
+    let remarks = Vec::from_iter(others);
     Some(Explanation { summary, sentences, remarks, explains: true })
 }
 
