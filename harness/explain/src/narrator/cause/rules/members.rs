@@ -32,12 +32,12 @@ pub fn hits<'a>(context: &AnomalyContext<'a>) -> Vec<FaultHit<'a>> {
     all
 }
 
-/// The stops, and what the needed faults did to disks.
+/// The stops, and what the needed faults did to disks. Of several power failures, only the last loss that was read counts.
 pub fn harm(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Explanation {
     let stops = Explanation::from_steps(hits.iter().map(|hit| hit.sentence(context)));
     let is_read = |hit: &FaultHit<'_>| hit.losses.iter().any(Loss::is_read);
     let lossy = hits.iter().rev().filter(|hit| is_read(hit) || !hits.iter().any(is_read));
-    let losses = lossy.filter_map(|hit| disks::lost(context, hit));
+    let losses = lossy.filter_map(|hit| disks::lost(context, hit)).take(1);
     let all = losses.chain(disks::damages(context)).fold(stops, Explanation::and);
     Explanation { explains: !all.sentences.is_empty(), ..all }
 }
