@@ -238,7 +238,7 @@ fn of_a_repeated_crash_the_cause_names_the_one_that_lost_the_write() {
     assert!(
         cause.ends_with(
             "It occurs with the crash of trail (1.000 s to 1.300 s).\n\
-             Without that, other faults violate the guarantee elsewhere."
+             Without that, the guarantee is still violated elsewhere."
         ),
         "{cause}"
     );

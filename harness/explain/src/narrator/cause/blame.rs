@@ -136,9 +136,9 @@ fn necessity(context: &AnomalyContext<'_>, faults: &str, breaks_anyway: bool) ->
         Some(Seen::Nothing) => return vec![format!("It occurs only with {faults}")],
         Some(Seen::Unknown) => format!("Without {that}, it is unknown whether the guarantee holds"),
         Some(Seen::Elsewhere | Seen::Like) => {
-            format!("Without {that}, other faults violate the guarantee elsewhere")
+            format!("Without {that}, the guarantee is still violated elsewhere")
         }
-        Some(Seen::Same) => format!("Without {that}, other faults of the run lead to it"),
+        Some(Seen::Same) => format!("Without {that}, the rest of the schedule leads to it, too"),
         None => format!("It was not tested whether the guarantee holds without {that}"),
     };
     vec![format!("It occurs with {faults}"), rest]
