@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use wrack_history::Catalogue;
 use wrack_history::setting::percent;
 use wrack_scenario::scenario::Budget;
-use wrack_scenario::system::Start;
+use wrack_scenario::system::{ImageSource, Start};
 use wrack_scenario::{Expectation, Minimum, Remarks, Scenario, Secrets, System, metric_of};
 
 /// The parts of a scenario on which the figures of one variant depend.
@@ -85,8 +85,16 @@ fn described(system: &System) -> String {
         ..system.clone()
     };
     // Its images are what the gate tests.
-    bare.containers_mut().for_each(|container| container.image = None);
-    bare.kinds.iter_mut().for_each(|kind| kind.exits = Default::default());
+    for container in bare.containers_mut() {
+        container.image = None;
+        if let ImageSource::Pulled { name, fallback, .. } = container.source.clone() {
+            container.source = fallback.map_or(ImageSource::Named(name), ImageSource::Built);
+        }
+    }
+    for kind in bare.kinds.iter_mut().chain(&mut bare.jobs) {
+        kind.exits = Default::default();
+        kind.start.lifecycle.take_if(|lifecycle| *lifecycle == Default::default());
+    }
     // The digests of released baselines lack these fields.
     let start = format!(", start: {:?}", Start::default());
     let unused = [

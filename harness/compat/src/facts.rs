@@ -86,6 +86,7 @@ pub(crate) fn fact(kind: &EventKind) -> Fact {
         EventKind::Row(row) => ("row", row.write()),
         EventKind::Mention(mention) => ("mention", mention.write()),
         EventKind::Assertion(assertion) => ("assertion", assertion.write()),
+        EventKind::Finished => ("finished", Value::Nil),
         EventKind::LateStart => ("late-start", Value::Nil),
         EventKind::Note(note) => ("note", note.write()),
         EventKind::Remark(remark) => {
@@ -118,6 +119,7 @@ pub(crate) fn event_kind(name: &str, value: &Value) -> Option<EventKind> {
         "row" => EventKind::Row(Field::read(value)?),
         "mention" => EventKind::Mention(Field::read(value)?),
         "assertion" => EventKind::Assertion(Field::read(value)?),
+        "finished" => EventKind::Finished,
         "late-start" => EventKind::LateStart,
         "note" => EventKind::Note(Field::read(value)?),
         _ => return None,

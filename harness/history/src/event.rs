@@ -93,6 +93,8 @@ pub enum EventKind {
     Outage(Outage),
     /// The member had not answered an attempt by the time of the event, and no fault explains that.
     Unanswered(UnansweredAttempt),
+    /// The member is a service that has done its work, or an optional one that did not start. No fault can act on it.
+    Finished,
 }
 
 impl Event {

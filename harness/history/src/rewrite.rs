@@ -88,6 +88,7 @@ impl Rewrite for Event {
             | EventKind::Level { name: _, holds: _ }
             | EventKind::Settling(_)
             | EventKind::ExitPolicy(_)
+            | EventKind::Finished
             | EventKind::Unanswered(_)
             | EventKind::LateStart => {}
         }

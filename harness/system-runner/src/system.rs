@@ -123,6 +123,9 @@ pub(crate) fn execute_here(request: &RunRequest<'_>, earlier: EarlierStart) -> R
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
     for fault in &mut record.faults {
         name_effect(fault, system);
+        if observed::hits_only_finished(fault, &record.events, &record.names) {
+            fault.effect = 0;
+        }
         if fault.kind == BIT_ROT {
             observed::name_damage(fault, &record.events, &record.names);
         }

@@ -151,6 +151,7 @@ impl Testbed {
     pub fn record_start(&mut self) {
         for member in (0..self.members.count()).filter(|it| self.members.start.has_ended(*it)) {
             self.restarts.members[member].stage = Stage::Finished;
+            self.shared.observe_at(0, member, EventKind::Finished);
         }
         for (member, note) in &self.members.start.notes {
             self.shared.observe_at(0, *member, EventKind::Note(note.into()));
@@ -159,6 +160,7 @@ impl Testbed {
 
     fn finish(&mut self, member: usize, ns: u64) {
         (self.restarts.members[member].stage, self.claims[member]) = (Stage::Finished, None);
+        self.shared.observe_at(ns, member, EventKind::Finished);
         let note = format!("{} finished with code 0 at {}", self.names[member], seconds(ns));
         self.shared.observe_at(ns, member, EventKind::Note(note.into()));
     }

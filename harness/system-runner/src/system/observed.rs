@@ -43,6 +43,19 @@ pub(super) fn name_damage(fault: &mut ResolvedFault, events: &[Event], names: &[
     fault.detail = FaultDetail::DamagedFiles(events.iter().filter_map(of_fault).collect());
 }
 
+/// Whether all targets of a fault are services that had finished before it.
+pub(super) fn hits_only_finished(
+    fault: &ResolvedFault,
+    events: &[Event],
+    names: &[SmolStr],
+) -> bool {
+    let finished = events
+        .iter()
+        .filter(|event| event.kind == EventKind::Finished && Some(event.ns) <= fault.injected_ns);
+    let finished = Vec::from_iter(finished.map(|event| &names[usize::from(event.node)]));
+    !fault.nodes.is_empty() && fault.nodes.iter().all(|name| finished.contains(&name))
+}
+
 /// Whether each isolation level holds.
 pub(super) fn levels(history: &History, model: &str) -> Vec<EventKind> {
     if !wrack_checkers::is_transactional(model) {

@@ -71,6 +71,8 @@ fn services_wait_only_for_their_dependencies_and_can_finish() {
         assert_eq!(project.stored("members/late.log").matches("touch").count(), 1);
         assert!(!project.path("tree/back").exists());
     }
+    project.write("faults.toml", &format!("{SCENARIO}{CRASH}").replace("n1", "early"));
+    project.run(&[]).exits(2).prints("had too little effect");
 }
 
 #[test]
