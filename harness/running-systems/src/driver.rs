@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::event::Event;
+use wrack_history::event::{Event, EventKind};
 use wrack_history::{History, Moment, Operation, SmolStr, Value};
 use wrack_isolated_hosts::Health;
 use wrack_sim::{Controller, NodeId, Observer, Recorder, TraceLevel, Watched, World};
@@ -324,7 +324,12 @@ impl Driver for RunningSystem {
         testbed.doubts.extend(unsampled.map(Doubt::Unsampled));
         testbed.look_after();
         let providers = testbed.members.relays.values().flat_map(|relay| &relay.inner.provider);
-        testbed.doubts.extend(providers.filter_map(|provider| provider.doubt()));
+        for provider in providers {
+            testbed.doubts.extend(provider.doubt());
+            if let Some(note) = provider.note_on_keys() {
+                shared.observe(0, EventKind::Note(note.into()));
+            }
+        }
         shared.end();
         let mut doubts = Vec::from_iter(std::mem::take(&mut testbed.doubts));
         let asserted = testbed.members.assertions.as_mut().map(Assertions::finish);

@@ -41,7 +41,8 @@ pub use setup::{Patience, Setup, Workload};
 pub use startup::{NewPlan, Plan, Started, Startup};
 
 /// The beginnings of the notes that matter even in a valid run.
-pub const WARNINGS: [&str; 2] = [observe::epochs::WENT_BACK, observe::tally::UNEXPLAINED];
+pub const WARNINGS: [&str; 3] =
+    [cluster::provider::NO_KEYS, observe::epochs::WENT_BACK, observe::tally::UNEXPLAINED];
 
 #[cfg(test)]
 mod tests {

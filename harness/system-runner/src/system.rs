@@ -122,10 +122,11 @@ pub(crate) fn execute_here(request: &RunRequest<'_>, earlier: EarlierStart) -> R
     record.doubts.extend(observed::never_executed(&record.recording.history));
     record.doubts.extend(missed.iter().cloned().map(Doubt::Unsupported));
     for fault in &mut record.faults {
-        name_effect(fault, system);
-        if observed::hits_only_finished(fault, &record.events, &record.names) {
-            fault.effect = 0;
-        }
+        name_effect(
+            fault,
+            system,
+            observed::unfinished_targets(fault, &record.events, &record.names),
+        );
         if fault.kind == BIT_ROT {
             observed::name_damage(fault, &record.events, &record.names);
         }
@@ -268,7 +269,10 @@ pub(crate) fn members_folder(request: &RunRequest<'_>) -> Option<PathBuf> {
 }
 
 /// Failed syncs, clock reads and lost records of a process cannot be counted.
-fn name_effect(fault: &mut ResolvedFault, system: &System) {
+fn name_effect(fault: &mut ResolvedFault, system: &System, targets: u64) {
+    if targets == 0 && !fault.nodes.is_empty() {
+        fault.effect = 0;
+    }
     match fault.kind.as_str() {
         DISK_FULL => fault.unit = "milliseconds without free space".into(),
         CLOCK_STEP | "drift" => fault.unit = "milliseconds with a wrong clock".into(),
@@ -276,7 +280,7 @@ fn name_effect(fault: &mut ResolvedFault, system: &System) {
         kind if matches!(kind, "crash" | "disk-loss" | POWER_FAILURE)
             || !system.abilities().injects(kind) =>
         {
-            (fault.effect, fault.unit) = (fault.nodes.len() as u64, "members".into());
+            (fault.effect, fault.unit) = (targets, "members".into());
         }
         _ => {}
     }

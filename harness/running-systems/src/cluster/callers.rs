@@ -5,7 +5,9 @@
 //! members that keep their connections open.
 
 use std::fs;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
+
+use super::sockets::{Socket, name, sockets};
 
 /// The kernel lists its sockets page by page, and skips some if others are closed meanwhile.
 const LOOKS: usize = 3;
@@ -45,45 +47,6 @@ pub(crate) fn caller(from: SocketAddr, members: &[SocketAddr]) -> Caller {
         own.any(|socket| socket.is_at(*member))
     };
     members.iter().position(listens).map_or(Caller::Other, Caller::Member)
-}
-
-struct Socket {
-    address: Ipv4Addr,
-    port: u16,
-    is_listening: bool,
-    /// The target of the links in `/proc/*/fd`.
-    name: String,
-}
-
-impl Socket {
-    fn is_at(&self, address: SocketAddr) -> bool {
-        let is_any = self.is_listening && self.address.is_unspecified();
-        self.port == address.port() && (is_any || IpAddr::V4(self.address) == address.ip())
-    }
-}
-
-fn name(inode: &str) -> String {
-    format!("socket:[{inode}]")
-}
-
-/// The TCP sockets of this machine. Those of IPv6 are included, because they can carry IPv4.
-fn sockets() -> Vec<Socket> {
-    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
-    let lines = tables.iter().flatten().flat_map(|table| table.lines().skip(1));
-    lines.filter_map(socket).collect()
-}
-
-fn socket(line: &str) -> Option<Socket> {
-    let words: Vec<&str> = line.split_whitespace().collect();
-    let (address, port) = words.get(1)?.split_once(':')?;
-    // The kernel prints the bytes of an address as a number of this machine.
-    let address = u32::from_str_radix(address.get(address.len().checked_sub(8)?..)?, 16).ok()?;
-    Some(Socket {
-        address: address.to_ne_bytes().into(),
-        port: u16::from_str_radix(port, 16).ok()?,
-        is_listening: *words.get(3)? == "0A",
-        name: name(words.get(9)?),
-    })
 }
 
 /// The names of all sockets of the process that owns this one.

@@ -13,5 +13,6 @@ pub(crate) mod provider;
 pub(crate) mod ready;
 pub(crate) mod restarts;
 pub(crate) mod server;
+mod sockets;
 #[cfg(feature = "tls")]
 pub(crate) mod tls;

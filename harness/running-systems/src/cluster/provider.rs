@@ -29,6 +29,7 @@ use crate::faults::relay::Inner;
 pub(crate) const OWN: &str = "/wrack/";
 /// Parts of the names of header fields with an idempotency key: that of the draft, of PayPal, and of OASIS.
 const KEY_FIELDS: [&str; 3] = ["idempotency", "paypal-request-id", "repeatability-request-id"];
+pub(crate) const NO_KEYS: &str = "no call had an idempotency key";
 const BODY_BYTES_MAX: usize = 16 << 20;
 
 pub(crate) struct Provider {
@@ -114,6 +115,16 @@ impl Provider {
             why += "; a TLS handshake has failed: an SDK with its own bundle of authorities needs the file $WRACK_CA_FILE";
         }
         (is_idle && self.was_asked.load(Ordering::Relaxed)).then_some(Doubt::Untested(why))
+    }
+
+    /// Says if no call had a key where the description expects it. Either of them can be wrong.
+    pub fn note_on_keys(&self) -> Option<String> {
+        let calls = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
+        let (KeyPlace::Header(place) | KeyPlace::Query(place) | KeyPlace::Body(place)) =
+            self.described.idempotency_key.as_ref()?;
+        (!calls.is_empty() && calls.iter().all(|call| call.key.is_none())).then(|| {
+format!("{NO_KEYS}: {} found no `{place}`; correct its `idempotency_key`, unless members really send none", self.name)
+})
     }
 
     fn answer(&self, request: &Request<Bytes>) -> Answer {

@@ -99,12 +99,17 @@ fn description(compose: &str, services: &[Service]) -> String {
     )
 }
 
-/// How much a service looks like the one that users call: it serves HTTP, no other one waits for it, and it is the team's own.
-fn likeness(service: &Service, all: &[Service]) -> [bool; 3] {
+/// How much a service looks like the one that users call: it serves HTTP, is no worker, no other one waits for it, and it is the team's own.
+fn likeness(service: &Service, all: &[Service]) -> [bool; 4] {
     let kind = &service.kind;
     let mut awaited = all.iter().flat_map(|other| other.kind.start.awaited());
     let is_built = kind.container.iter().any(|it| it.source.build().is_some());
-    [http_port(service).is_some(), !awaited.any(|name| *name == kind.name), is_built]
+    [
+        http_port(service).is_some(),
+        !kind.name.contains("worker"),
+        !awaited.any(|name| *name == kind.name),
+        is_built,
+    ]
 }
 
 /// A port of the service, or else one at which its command listens.

@@ -43,17 +43,17 @@ pub(super) fn name_damage(fault: &mut ResolvedFault, events: &[Event], names: &[
     fault.detail = FaultDetail::DamagedFiles(events.iter().filter_map(of_fault).collect());
 }
 
-/// Whether all targets of a fault are services that had finished before it.
-pub(super) fn hits_only_finished(
+/// The number of targets of a fault, without the services that had finished before it.
+pub(super) fn unfinished_targets(
     fault: &ResolvedFault,
     events: &[Event],
     names: &[SmolStr],
-) -> bool {
+) -> u64 {
     let finished = events
         .iter()
         .filter(|event| event.kind == EventKind::Finished && Some(event.ns) <= fault.injected_ns);
     let finished = Vec::from_iter(finished.map(|event| &names[usize::from(event.node)]));
-    !fault.nodes.is_empty() && fault.nodes.iter().all(|name| finished.contains(&name))
+    fault.nodes.iter().filter(|name| !finished.contains(name)).count() as u64
 }
 
 /// Whether each isolation level holds.

@@ -1,16 +1,18 @@
 //! Adds to the message of a failed start what the logs say, and where they are.
 
+use std::net::Ipv4Addr;
 use std::thread;
 use std::time::Duration;
 
 use wrack_driver::Refusal;
 use wrack_history::SmolStr;
 use wrack_history::event::{ErrorClass, LogLine};
+use wrack_sim::NodeId;
 
 use super::start::task;
 use super::{Members, lines};
-use crate::cluster::log;
 use crate::cluster::log_tail::{LogTail, clipped};
+use crate::cluster::{log, sockets};
 use crate::log_errors::{self, Found};
 
 /// A server can log its exception after it has answered.
@@ -34,11 +36,25 @@ impl Members {
             Some(Culprit { name: task(&self.context, unit).name.into(), is_quoted: false });
     }
 
+    /// A line with the ports of a member on an isolated host, if it has any. They may not be those of its description.
+    fn listening(&self, name: &SmolStr) -> Option<String> {
+        let member = self.context.names.iter().position(|known| known == name)?;
+        let address: Ipv4Addr = self.context.addresses[member].parse().ok()?;
+        let is_isolated = !self.context.is_given() && !address.is_loopback();
+        let ports =
+            is_isolated.then(|| self.net.on(NodeId(member as u16), sockets::listeners))?.ok()?;
+        (!ports.is_empty()).then(|| format!("\n{name} listens only on {}", ports.join(", ")))
+    }
+
     /// Ends the system, and completes the reason why it did not start.
     pub fn explain(mut self, refusal: Refusal) -> Refusal {
         thread::sleep(LOGS_WITHIN);
         let (context, count) = (self.context.clone(), self.start.units.len());
         let (culprit, notes) = (self.start.culprit.take(), std::mem::take(&mut self.start.notes));
+        let listening = culprit
+            .as_ref()
+            .filter(|_| !matches!(refusal, Refusal::Unfit(_)))
+            .and_then(|it| self.listening(&it.name));
         drop(self);
         log::mask_received_secrets(&context);
         let place =
@@ -54,7 +70,9 @@ impl Members {
                 Some(place(name) + &lines(&[clipped(&error.title)]))
             });
         let notes = notes.iter().map(|(_, note)| format!("\n{note}"));
-        let added = String::from_iter(notes.chain(own).chain(others.take(OTHERS_MAX)));
+        let added = String::from_iter(
+            listening.into_iter().chain(notes).chain(own).chain(others.take(OTHERS_MAX)),
+        );
         refusal.map(|why| context.mask(why) + &added)
     }
 }

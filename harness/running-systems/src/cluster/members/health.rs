@@ -70,7 +70,8 @@ impl Monitor {
         match &self.failure {
             Some((how, _)) => format!("its health check {how}"),
             None if self.is_checking() => "its first check still ran".into(),
-            None => "no check was due".into(),
+            None => "no check was due in that time; lower its `interval`, or raise `starts_within`"
+                .into(),
         }
     }
 

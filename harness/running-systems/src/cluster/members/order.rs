@@ -6,6 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use wrack_history::SmolStr;
+use wrack_plain_text::text::counted;
 use wrack_scenario::system::{Kind, Step};
 
 use super::health::Monitor;
@@ -15,6 +16,8 @@ use crate::cluster::ready::{self, PAUSE};
 
 /// The time between two looks while only the next health check is awaited.
 const IDLE_PAUSE: Duration = Duration::from_millis(100);
+/// A start that takes longer is looked at as seldom.
+const EAGER_FOR: Duration = Duration::from_secs(15);
 
 /// A member or job that keeps the start from going on.
 struct Obstacle {
@@ -55,6 +58,7 @@ impl Members {
         let reserve = Duration::from_nanos(context.system.starts_within_ns / 4);
         let (steps, deadlines) =
             (context.system.steps(), Deadlines { required: until, optional: until - reserve });
+        let began = Instant::now();
         while let Some(obstacle) = self.advance(&steps, deadlines)? {
             if Instant::now() > deadlines.required {
                 self.attend_units()?;
@@ -63,11 +67,23 @@ impl Members {
             let is_checking =
                 self.start.units.iter().flat_map(|unit| &unit.health).any(Monitor::is_checking);
             let is_idle = matches!(obstacle.reason, Reason::NotHealthy) && !is_checking;
-            thread::sleep(if is_idle { IDLE_PAUSE } else { PAUSE });
+            thread::sleep(if is_idle || began.elapsed() > EAGER_FOR { IDLE_PAUSE } else { PAUSE });
             self.attend_units()?;
             self.attend_health();
         }
         self.end_health_checks();
+        for (unit, state) in
+            self.start.units.iter().enumerate().filter(|(_, state)| state.restarts > 0)
+        {
+            let Task { member, name, .. } = task(&context, unit);
+            self.start.notes.push((
+                member,
+                format!(
+                    "{name} needed {} during the start",
+                    counted(state.restarts.into(), "restarts")
+                ),
+            ));
+        }
         Ok(())
     }
 

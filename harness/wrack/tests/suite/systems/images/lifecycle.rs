@@ -81,13 +81,16 @@ fn a_failed_start_shows_the_exception_and_keeps_the_log() {
         return;
     }
     let project = described("starts_within = '1s'");
-    let program = "entrypoint: [sh, -c, 'echo KeyError: ZONE; seq 20; sleep 99']";
+    let program = "entrypoint: [sh, -c, 'echo KeyError: ZONE; seq 20; httpd -f -p 127.0.0.1:80']";
     project
         .write("compose.yaml", &format!("services: {{ n1: {{ image: 'oci:image', {program} }} }}"));
     for command in ["run --out a", "run --rehearse --out b", "sweep --seeds 0..1 --out c"] {
         let words = format!("{command} ./faults.toml --system system.toml");
         let ran = project.wrack(&Vec::from_iter(words.split(' ')));
-        ran.exits(2).eprints("n1 was not ready").eprints("KeyError: ZONE");
+        ran.exits(2)
+            .eprints("n1 was not ready")
+            .eprints("KeyError: ZONE")
+            .eprints("n1 listens only on port 80 of localhost");
         let path = ran.err.lines().find_map(|line| line.strip_prefix("log of n1: ")).unwrap();
         assert!(project.read(path).contains("KeyError: ZONE"));
     }
