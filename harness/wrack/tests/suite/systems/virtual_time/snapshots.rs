@@ -92,7 +92,7 @@ fn compare_endings(folder: &TempDir, endings: &[String]) -> String {
 
 /// A store with a file for each key, which it never syncs. It works so hard that a further snapshot pays.
 fn careless_store(faults: &str) -> TempDir {
-    let write = "sum(range(500_000)); open(key, 'a').write(f' {value}')";
+    let write = "sum(range(2_000_000)); open(key, 'a').write(f' {value}')";
     let read = "(os.path.exists(key) and open(key).read().split() or ['null'])[-1]";
     let python = store_in_python()
         .replace("os.write(log, f\"\\n{key} {value} ;\".encode())", write)
