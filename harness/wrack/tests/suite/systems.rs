@@ -133,6 +133,10 @@ fn run_service(path: &Path, is_mended: bool) -> Ran {
     assert_eq!(new.code, 0, "{}", new.err);
     assert!(new.out.ends_with("run it: wrack run raft/leader-isolated --system shop.toml\n"));
     let description = fs::read_to_string(path.join("shop.toml")).unwrap();
+    let is_date = |line: &&str| line.starts_with("date = ");
+    let (dates, description): (String, String) =
+        description.split_inclusive('\n').partition(is_date);
+    assert_eq!(dates.lines().count(), 1);
     assert!(description.ends_with(block(&page, "which describes it:")), "{description}");
     if is_mended {
         let service = fs::read_to_string(path.join("shop.py")).unwrap();

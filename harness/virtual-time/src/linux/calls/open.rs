@@ -17,7 +17,8 @@ use crate::{FOLDER, HERE, Input, WORKING};
 const INSTALLED: [&str; 6] = ["/usr", "/lib", "/etc", "/proc", "/sys", "/dev"];
 
 pub fn open(caller: &mut Caller<'_>, call: Open) -> Outcome {
-    if caller.is_wrack() {
+    // Wrack, too, lists the sockets of a host, to explain a failed start.
+    if caller.is_wrack() && !call.path.0.path()?.starts_with("/proc/thread-self/net") {
         return Ok(Step::Kernel);
     }
     let path = call.path.0.path()?;

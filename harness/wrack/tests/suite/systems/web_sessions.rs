@@ -16,7 +16,6 @@ phases = { faults = "1s", quiet = "1s" }
 time = "virtual"
 nodes = 1
 command = "/usr/bin/python3 -I {here}/notes.py"
-secrets.password.env = "WORD"
 "#;
 
 fn run_example(folder: &Path, change: impl Fn(String) -> String) -> Ran {
@@ -25,7 +24,7 @@ fn run_example(folder: &Path, change: impl Fn(String) -> String) -> Ran {
     write(folder, "notes.toml", change(format!("{SCENARIO}{client}{MINIMUM}")));
     write(folder, "notes.py", include_str!("notes.py"));
     let mut program = program(folder, false);
-    program.env("WORD", "open & sesame");
+    program.env("NOTES_PASSWORD", "open & sesame");
     run(program, &["run", "./notes.toml"])
 }
 
