@@ -16,7 +16,11 @@ const WHOLE_MAX: usize = 10;
 pub fn findings(sweep: &Sweep, folder: &Path) -> String {
     let mut lines = Vec::new();
     for (index, finding) in sweep.findings.iter().enumerate() {
-        let expected = if finding.expected { "expected" } else { "NOT EXPECTED" };
+        let expected = match finding {
+            SweepFinding { exit_lines: Some(_), .. } => "no anomaly",
+            SweepFinding { expected: true, .. } => "expected",
+            _ => "NOT EXPECTED",
+        };
         let (title, share, group) = (&finding.title, finding.share(), finding.group());
         lines.push(format!("finding {}: {title} ({expected}) in {share} of {group}", index + 1));
         let mut details = if index < WHOLE_MAX { details(finding, folder) } else { Vec::new() };

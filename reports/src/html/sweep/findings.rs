@@ -21,7 +21,11 @@ struct Findings<'a> {
 
 impl Findings<'_> {
     fn mark(&self, finding: &SweepFinding) -> Mark {
-        if finding.expected { Mark::good("expected") } else { Mark::bad("not expected") }
+        match finding {
+            SweepFinding { exit_lines: Some(_), .. } => Mark::doubt("no anomaly"),
+            SweepFinding { expected: true, .. } => Mark::good("expected"),
+            _ => Mark::bad("not expected"),
+        }
     }
 
     fn seeds(&self, finding: &SweepFinding) -> String {
