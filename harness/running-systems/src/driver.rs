@@ -53,7 +53,7 @@ pub struct RunningSystem {
     readers: Option<Readers>,
     wait: Wait,
     prober: Prober,
-    has_probed_reads: bool,
+
     clients: Vec<JoinHandle<()>>,
     /// The threads that ask the members for their roles, and the changes that they find.
     watchers: Vec<JoinHandle<()>>,
@@ -143,7 +143,7 @@ impl RunningSystem {
             readers,
             wait: Wait::default(),
             prober,
-            has_probed_reads: false,
+
             clients,
             watchers,
             claims,
@@ -255,7 +255,7 @@ impl Driver for RunningSystem {
         if !self.has_finished() || !testbed.upgrades.is_done() {
             return Pending::Bounded;
         }
-        if !std::mem::replace(&mut self.has_probed_reads, true) {
+        if testbed.shared.waits_since.set(Instant::now()).is_ok() {
             self.prober.begin(testbed, |one| testbed.context.workload.only_reads(one), u64::MAX);
             if !self.prober.is_done() {
                 self.probe();

@@ -18,6 +18,8 @@ use crate::observe::tally::Tally;
 
 pub(crate) struct Shared {
     pub began: Instant,
+    /// When the run began to wait for its end, because all clients had finished.
+    pub waits_since: OnceLock<Instant>,
     recorder: Mutex<Recorder>,
     events: Mutex<Vec<Event>>,
     tally: Mutex<Tally>,
@@ -46,6 +48,7 @@ impl Shared {
     pub fn new(recorder: Recorder) -> Self {
         Self {
             began: Instant::now(),
+            waits_since: OnceLock::new(),
             recorder: Mutex::new(recorder),
             events: Mutex::default(),
             tally: Mutex::default(),

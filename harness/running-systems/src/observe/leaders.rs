@@ -56,8 +56,15 @@ pub(crate) fn watch(
                 return;
             }
         }
-        thread::sleep(net.intervals().leaders);
+        pause(net.intervals().leaders, shared);
     }
+}
+
+/// A question can cost a process, so a long wait at the end of a run has few.
+fn pause(interval: Duration, shared: &Shared) {
+    let waited = shared.waits_since.get().map_or(Duration::ZERO, Instant::elapsed);
+    let intervals = 1 + waited.as_millis() / 10 / interval.as_millis();
+    (0..intervals).take_while(|_| !shared.is_over()).for_each(|_| thread::sleep(interval));
 }
 
 /// Queries a member through a client program, which returns the member's epoch if it is the leader, and `null`

@@ -9,6 +9,7 @@ use std::time::Duration;
 use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, Outage};
 use wrack_history::{History, Operation, Value};
+use wrack_scenario::system::Shape;
 use wrack_sim::NodeId;
 
 use crate::clients::ask::{Answer, Line, Question};
@@ -86,7 +87,10 @@ impl Prober {
         }
         let waited_ns = now_ns.saturating_sub(outage.since_ns);
         let (member, answer) = self.probe(testbed, &operation, waited_ns);
-        let is_final = note(&mut outage, &operation, answer, testbed);
+        // Other guarantees judge damaged data.
+        outage.is_over =
+            answer.malformed().is_some() || self.is_declined(&operation, &answer, testbed);
+        let is_final = outage.is_over || note(&mut outage, &operation, answer, testbed);
         if !is_final {
             self.queue.push_front((operation, outage));
             return settling::pause_ns(waited_ns / 2)
@@ -104,6 +108,18 @@ impl Prober {
         // A server may take one connection at a time.
         self.line.take_if(|_| self.queue.is_empty() || self.has_given_up);
         0
+    }
+
+    /// Whether a system that serves has refused an operation that need not succeed, such as a cas.
+    fn is_declined(&self, operation: &Operation, answer: &Answer, testbed: &Testbed) -> bool {
+        let (Testbed { context, shared, restarts, .. }, function) = (testbed, &operation.function);
+        let may_decline = context.system.client.is_own(function)
+            || function == "receive"
+            || Shape::of(function, &context.workload.model) == Shape::Success;
+        let is_served = |one: &Operation| one.is_ok() && one.invoke.ns >= restarts.patience.heal_ns;
+        may_decline
+            && is_answered(operation, answer, testbed)
+            && (self.has_succeeded || shared.lock().history().operations.iter().any(is_served))
     }
 
     /// Asks one member after the other. Returns the most definite answer.
@@ -143,12 +159,9 @@ impl Prober {
 
 /// Adds the answer to a probe. Returns whether that was the last one.
 fn note(outage: &mut Outage, operation: &Operation, answer: Answer, testbed: &Testbed) -> bool {
-    let (context, patience) = (&testbed.context, testbed.restarts.patience);
+    let patience = testbed.restarts.patience;
     let is_answered = is_answered(operation, &answer, testbed);
-    // Nobody knows when an own operation must succeed, and other guarantees judge damaged data.
-    let is_served = is_answered && context.system.client.is_own(&operation.function)
-        || answer.malformed().is_some();
-    let Some(error) = answer.result().err().filter(|_| !is_served) else {
+    let Err(error) = answer.result() else {
         outage.is_over = true;
         return true;
     };
@@ -159,19 +172,18 @@ fn note(outage: &mut Outage, operation: &Operation, answer: Answer, testbed: &Te
     failed_probes >= Outage::PROBES_MIN && (is_late || testbed.restarts.has_lost_member())
 }
 
-/// Whether a working system can answer like this. It may refuse a change, but not a read.
+/// Whether a working system can answer like this. It may refuse a change, but not a read of data.
 fn is_answered(operation: &Operation, answer: &Answer, testbed: &Testbed) -> bool {
     let is_read = testbed.context.workload.only_reads(operation);
-    let shows_data = |one: &Operation| {
-        (&one.function, &one.key) == (&operation.function, &operation.key)
-            && one.is_ok()
-            && !is_empty(&one.result)
-    };
+    let recorder = testbed.shared.lock();
+    let mut served =
+        recorder.history().operations.iter().filter(|one| one.is_ok() && one.key == operation.key);
     match answer {
-        Answer::Refused(_) => !is_read,
+        Answer::Refused(_) => !is_read || served.next().is_none(),
         // The description is not to blame if it could read the data before.
         Answer::Unexplained(_) => {
-            !(is_read && testbed.shared.lock().history().operations.iter().any(shows_data))
+            !is_read
+                || !served.any(|one| one.function == operation.function && !is_empty(&one.result))
         }
         _ => false,
     }

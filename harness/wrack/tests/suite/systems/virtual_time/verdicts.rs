@@ -151,3 +151,19 @@ fn data_that_wrack_has_removed_from_tmp_is_not_lost() {
     let Some(case) = Case::crashed("temporary") else { return };
     case.run(2, "n1 synced /tmp/log, but starts again with an empty /tmp");
 }
+
+#[test]
+fn a_cas_that_a_client_program_fails_is_no_outage() {
+    let Some(case) = Case::new("plain", "") else { return };
+    let program = "import json, sys\nfor one in map(json.loads, sys.stdin):\n    \
+               fails = one['function'] == 'cas' and one['key'] == 'k0'\n    \
+               result = one['key'] == 'k1' or one['line'] < 3 if one['function'] == 'cas' else 1\n    \
+               print(json.dumps({'fail': 'mismatch'} if fails else {'ok': result}), flush=True)";
+    fs::write(case.0.path().join("client.py"), program).unwrap();
+    case.change(REQUESTS, "command = 'python3 -S {here}/client.py'")
+        .with("promises = ['liveness']");
+    case.change("append-set", "register")
+        .change("rate =", "mix = { read = 1, write = 1, cas = 1 }\nrate =");
+    let ran = case.run(0, "liveness");
+    assert!(!ran.out.contains(" 0 fail") && !ran.out.contains("still refused"), "{}", ran.out);
+}
