@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use wrack_history::Catalogue;
 use wrack_history::setting::percent;
 use wrack_scenario::scenario::Budget;
-use wrack_scenario::system::{ImageSource, Start};
+use wrack_scenario::system::{ImageSource, SearchLimits, Start};
 use wrack_scenario::{Expectation, Minimum, Remarks, Scenario, Secrets, System, metric_of};
 
 /// The parts of a scenario on which the figures of one variant depend.
@@ -97,6 +97,7 @@ fn described(system: &System) -> String {
     }
     // The digests of released baselines lack these fields.
     let start = format!(", start: {:?}", Start::default());
+    let search = format!(", search: {:?}", SearchLimits::default());
     let unused = [
         ", tolerates: []",
         ", jobs: []",
@@ -113,6 +114,7 @@ fn described(system: &System) -> String {
         ", forbidden: []",
         ", left_out: []",
         &start,
+        &search,
         ", lifecycle: None",
     ];
     let text = format!("{bare:?}").replace("\\r\\n", "\\n");

@@ -158,6 +158,9 @@ pub enum NodeEffect {
         ttl_ns: u64,
     },
     WatchGap,
+    IdlePeriod {
+        length_ns: u64,
+    },
 }
 
 /// What a fault does to the messages of its links. Each variant has the name of its fault.

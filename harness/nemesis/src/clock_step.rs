@@ -1,6 +1,7 @@
 //! A clock step: the wall clock of a node jumps.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
+use wrack_history::duration::MILLISECOND;
 use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Settings, Target};
 use wrack_sim::NodeId;
@@ -8,6 +9,9 @@ use wrack_sim::world::ClockUse;
 
 use crate::context::{FaultContext, Injected, NoTarget};
 use crate::{FaultBehaviour, FaultEntry};
+
+/// The parameter with which a fault follows the timers of programs.
+pub(crate) const TO_TIMER: &str = "to_timer";
 
 pub const INFO: FaultInfo = FaultInfo {
     name: "clock-step",
@@ -32,6 +36,11 @@ Healing steps the clock back, which is a jump in the other direction.",
             ParameterKind::Duration,
             "Interval at which the clock jumps there and back; if absent, it jumps once.",
         ),
+        ParameterInfo::optional(
+            TO_TIMER,
+            ParameterKind::Flag,
+            "For programs in virtual time: shortens the jump, to a sixteenth at most, so that it just exceeds a timer that one has set.",
+        ),
     ],
     effect: "clock reads shifted",
     lasts: Lasting::For,
@@ -45,6 +54,7 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
         target: settings.target("target").expect("`target` is required"),
         offset_ns: settings.offset("offset").expect("`offset` is required"),
         strobe_ns: settings.duration("strobe"),
+        meets_timer: settings.flag(TO_TIMER) == Some(true),
         nodes: Vec::new(),
         is_off: false,
     })
@@ -54,6 +64,7 @@ struct ClockStep {
     target: Target,
     offset_ns: i64,
     strobe_ns: Option<u64>,
+    meets_timer: bool,
     nodes: Vec<NodeId>,
     /// Whether the clocks are currently wrong.
     is_off: bool,
@@ -78,6 +89,13 @@ impl ClockStep {
 impl FaultBehaviour for ClockStep {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         self.nodes = context.resolve(&self.target)?;
+        let size_ns = self.offset_ns.unsigned_abs();
+        if self.meets_timer
+            && let Some(timer_ns) = context.timer_within(size_ns)
+        {
+            let size_ns = size_ns.min(timer_ns.next_multiple_of(MILLISECOND));
+            self.offset_ns = self.offset_ns.signum() * size_ns.cast_signed();
+        }
         self.step(context);
         Ok(context.injected(NodeEffect::ClockStep { offset_ns: self.offset_ns }, &self.nodes))
     }

@@ -142,6 +142,13 @@ impl FaultContext<'_> {
         nodes
     }
 
+    /// Draws the time left of one of the programs' timers between a sixteenth of a time and all of it.
+    pub(crate) fn timer_within(&mut self, ns: u64) -> Option<u64> {
+        let mut timers_ns = self.world.timers_ns();
+        timers_ns.retain(|left_ns| (ns / 16..=ns).contains(left_ns));
+        self.stream.pick(&timers_ns).copied()
+    }
+
     /// Adds a rule to links, whose effects are counted for this fault.
     pub fn add_rule(&mut self, rule: LinkRule) -> RuleId {
         self.world.add_rule(self.handle, rule)

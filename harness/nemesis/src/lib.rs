@@ -31,6 +31,7 @@ mod failpoint;
 mod graceful_stop;
 mod grey_link;
 pub mod http_failure;
+mod idle_period;
 mod latency;
 mod load_surge;
 mod loss;
@@ -96,6 +97,7 @@ pub const ALL: &[FaultEntry] = &[
     graceful_stop::ENTRY,
     grey_link::ENTRY,
     http_failure::ENTRY,
+    idle_period::ENTRY,
     latency::ENTRY,
     load_surge::ENTRY,
     loss::ENTRY,

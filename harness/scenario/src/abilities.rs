@@ -81,9 +81,11 @@ pub const EXTERNAL_API: &str = "external-api";
 pub const GRACEFUL_STOP: &str = "graceful-stop";
 /// Requests get errors, lose their answers, or arrive twice.
 pub const HTTP_FAILURE: &str = "http-failure";
+/// Clients send nothing while the clocks of programs skip ahead. A swarm draws it only if it names it.
+pub const IDLE_PERIOD: &str = "idle-period";
 /// Faults that need control over each system call.
 const OF_CALLS: &[&str] =
-    &["disk-error", "drift", "failpoint", "lying-disk", "power-failure", "slow-disk"];
+    &["disk-error", "drift", "failpoint", IDLE_PERIOD, "lying-disk", "power-failure", "slow-disk"];
 
 impl Abilities {
     /// A design on the simulator.

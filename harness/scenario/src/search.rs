@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::catalogue::{
     Catalogue, DesignInfo, ParameterInfo, ParameterKind, WorkloadInfo, defaults,
 };
-use wrack_history::duration::MILLISECOND;
+use wrack_history::duration::{self, MILLISECOND};
 use wrack_history::limit::{Circumstances, Part, of_clients, of_workload};
 use wrack_history::load::{RetryPolicy, Workload};
 use wrack_history::{Setting, Settings, SmolStr};
@@ -126,6 +126,7 @@ pub fn search_of_system(system: &System, catalogue: &Catalogue) -> Result<String
     // Among the actions of `http-failure` is that of this fault.
     let can_act = |fault: &&str| system.can_draw(fault) && *fault != EXTERNAL_API;
     let drawn = system.injected().into_iter().filter(is_wanted).filter(can_act);
+    let drawn = drawn.filter(|fault| system.search.allows(fault));
     let tolerated = system.info().tolerates;
     let drawn: Vec<_> =
         drawn.filter(|fault| tolerated.iter().any(|one| one.fault == *fault)).collect();
@@ -137,13 +138,17 @@ pub fn search_of_system(system: &System, catalogue: &Catalogue) -> Result<String
              [swarm]\nvary = \"100%\"",
         ),
     };
+    let bounds =
+        String::from_iter(system.search.guarantee_bounds_ns.iter().map(|(code, (key, ns))| {
+            format!("[[guarantee]]\ncode = \"{code}\"\n{key} = \"{}\"\n", duration::format(*ns))
+        }));
     Ok(format!(
         "title = \"General search of {name}\"\n\
          story = \"Each seed draws {draws}, and an order of the threads.\"\n\
          hypothesis = \"The system keeps its guarantees under all of these faults.\"\n\
          [workload]\nname = \"{workload}\"\nclients = {}\nrate = \"50/s\"\n\
          {course}\nfaults = {drawn:?}\nabsent = \"60%\"\ntimes = 2\n\
-         [minimum]\nok_operations = 20\nreads = 0\noverlapping_pairs = 0\n",
+         [minimum]\nok_operations = 20\nreads = 0\noverlapping_pairs = 0\n{bounds}",
         (2 * system.client.to.len()).max(6),
     ))
 }

@@ -10,6 +10,7 @@ mod portable;
 mod programs;
 mod provider;
 mod reach;
+mod search;
 mod services;
 mod start;
 mod url;
@@ -35,7 +36,7 @@ use crate::secret::Secrets;
 use crate::sections;
 
 pub use crate::abilities::{
-    DNS_FAILURE, EXTERNAL_API, GRACEFUL_STOP, HTTP_FAILURE, OF_APPLICATIONS, OF_FILES,
+    DNS_FAILURE, EXTERNAL_API, GRACEFUL_STOP, HTTP_FAILURE, IDLE_PERIOD, OF_APPLICATIONS, OF_FILES,
 };
 pub(crate) use client::uses;
 pub use client::{
@@ -56,6 +57,7 @@ pub(crate) use programs::ANSWERS_WITHIN_NS;
 pub use programs::{CONNECTED, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time};
 pub use provider::{KeyPlace, Provider, matches};
 pub use reach::is_near;
+pub use search::SearchLimits;
 pub use services::ComposeNames;
 pub(crate) use services::{Service, Services, is_host_name};
 pub(crate) use start::ordered;
@@ -187,6 +189,8 @@ pub struct System {
     pub invariants: Vec<Invariant>,
     /// The codes of its guarantees; if absent, the default guarantees that clients' observations can decide.
     pub promises: Option<Vec<SmolStr>>,
+    /// What narrows the faults that are drawn for it.
+    pub search: SearchLimits,
     /// How clients send operations.
     pub client: Access,
     /// Set if its members are programs that speak Maelstrom's protocol, as nodes of a simulated network.
@@ -302,8 +306,10 @@ impl System {
             name: self.name.to_string().leak(),
             title: self.title.clone().leak(),
             roles: if self.tells_leader() { &["leader", "follower"] } else { &[] },
-            controls: Vec::from_iter(OF_APPLICATIONS.iter().map(|name| NamedDoc::new(name, "")))
-                .leak(),
+            controls: Vec::from_iter(
+                OF_APPLICATIONS.iter().chain([&IDLE_PERIOD]).map(|name| NamedDoc::new(name, "")),
+            )
+            .leak(),
             failpoints: failpoints.collect::<Vec<_>>().leak(),
             functions: leak(self.functions().iter().chain(self.client.own.keys())),
             guarantees: self.promises.as_ref().map_or(&PROMISED, leak),

@@ -261,6 +261,16 @@ pub trait World {
     fn resolve_failpoint(&mut self, failpoint: &str) -> Option<SmolStr> {
         None
     }
+    /// The times left until the timers and timeouts of programs expire, in ascending order.
+    #[doc(hidden)]
+    fn timers_ns(&self) -> Vec<u64> {
+        Vec::new()
+    }
+    /// Moves all clocks of all programs forwards, so that their timers expire.
+    #[doc(hidden)]
+    fn skip_time(&mut self, fault: FaultHandle, ns: u64) {
+        self.cannot("an idle period");
+    }
     /// Removes all traps of the fault. Nodes that they keep down or paused return at once.
     fn remove_traps(&mut self, fault: FaultHandle) {}
 }

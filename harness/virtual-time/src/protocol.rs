@@ -185,6 +185,11 @@ pub enum Request {
     Crash(NodeId),
     /// Moves the wall clock of a host.
     StepClock(NodeId, i64),
+    /// Moves all clocks of members and clients forwards. Wrack's own threads keep the true time.
+    SkipTime(u64),
+    /// The answer is a `Vec<u64>`: the times left until the timers and timeouts of programs expire, in ascending order. Of
+    /// those within a tenth of each other, it has the first.
+    Timers,
     /// Sets how much faster a fault makes the clocks of a host run, in parts per million.
     Drift(FaultHandle, NodeId, i32),
     /// Sets the trouble that a fault causes to the disk of a host.

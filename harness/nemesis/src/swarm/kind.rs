@@ -12,6 +12,7 @@ use super::{
     Conditions, SHORTEST_NS, WITHIN_NS, failpoint, first_id, integer, log_uniform, probability,
     stream,
 };
+use crate::clock_step::TO_TIMER;
 use crate::failpoint::{ALONG, POWER_FAILURE, STALL};
 use crate::links::MESSAGES as MESSAGES_OF_FAULT;
 use crate::partition::{self, REFUSE};
@@ -130,7 +131,7 @@ impl<'a> KindSampler<'a> {
             // The partitions of a swarm stop all messages.
             let is_whole =
                 self.info.name == partition::INFO.name && info.name == MESSAGES_OF_FAULT.name;
-            if is_whole || info.name == ALONG {
+            if is_whole || [ALONG, TO_TIMER].contains(&info.name) {
                 continue;
             }
             match self.setting(info, stream) {

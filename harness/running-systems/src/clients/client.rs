@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use wrack_history::load::Pace;
 use wrack_history::{Operation, Outcome, Value};
+use wrack_scenario::system::IDLE_PERIOD;
 use wrack_sim::client::{Action, ClientPlan, ClientTimer, Driver, Event};
 use wrack_sim::network::FaultHandle;
 use wrack_sim::node::Control;
@@ -68,6 +69,11 @@ pub(crate) struct Running<'scope, 'a> {
     duplicates: Option<Sender<Duplicate>>,
     /// The faults whose controls are active.
     faults: BTreeSet<FaultHandle>,
+    /// The number of active idle periods, and whether an operation waits for their end.
+    idle_periods: u32,
+    is_held: bool,
+    /// The end of the last such wait.
+    resumed_ns: u64,
     /// With a closed pace, the sum of the think times that its plan has had so far.
     thought_ns: Option<u64>,
     shared: &'a Shared,
@@ -106,6 +112,9 @@ impl Running<'_, '_> {
                 repeatable: BTreeMap::new(),
                 duplicates: has_duplicates.then_some(duplicates),
                 faults: BTreeSet::new(),
+                idle_periods: 0,
+                is_held: false,
+                resumed_ns: 0,
                 shared,
             };
             running.work(inbox);
@@ -117,6 +126,9 @@ impl Running<'_, '_> {
         while !self.driver.is_done() && !self.shared.is_over() {
             let wait = self.driver.wait_ns(self.shared.now_ns()).map(Duration::from_nanos);
             match inbox.recv_timeout(wait.unwrap_or(LOOK_EVERY).min(LOOK_EVERY)).ok() {
+                Some(Input::Control(_, control)) if control.name == IDLE_PERIOD => {
+                    self.idle(&control)
+                }
                 Some(Input::Control(fault, control)) => {
                     match control.is_over {
                         true => self.faults.remove(&fault),
@@ -132,23 +144,38 @@ impl Running<'_, '_> {
             }
             match self.driver.take_due(self.shared.now_ns()) {
                 Some(ClientTimer::Late) => self.duplicate(),
-                Some(ClientTimer::Next) => {
-                    self.catch_up();
-                    if let Some(planned) = self.driver.upcoming() {
-                        self.shared.recovery().steer(planned);
-                        self.sessions.check_start(planned.due_ns);
-                    }
-                    if let Some(own) = self.shared.replanned().get(self.client) {
-                        self.driver.continue_with(own.get(self.invoked + 1).cloned());
-                    }
-                    self.handle(Event::Timer(ClientTimer::Next));
-                }
+                Some(ClientTimer::Next) if self.idle_periods > 0 => self.is_held = true,
+                Some(ClientTimer::Next) => self.invoke_next(),
                 Some(ClientTimer::Retry) => self.handle(Event::Timer(ClientTimer::Retry)),
                 // A route has its own timeouts, and knows whether another attempt is safe.
                 Some(ClientTimer::Timeout) | None => {}
             }
         }
         self.sessions.finish();
+    }
+
+    fn invoke_next(&mut self) {
+        self.catch_up();
+        if let Some(planned) = self.driver.upcoming() {
+            self.shared.recovery().steer(planned);
+            self.sessions.check_start(planned.due_ns.max(self.resumed_ns));
+        }
+        if let Some(own) = self.shared.replanned().get(self.client) {
+            self.driver.continue_with(own.get(self.invoked + 1).cloned());
+        }
+        self.handle(Event::Timer(ClientTimer::Next));
+    }
+
+    /// Begins or ends an idle period.
+    fn idle(&mut self, control: &Control) {
+        match control.is_over {
+            true => self.idle_periods -= 1,
+            false => self.idle_periods += 1,
+        }
+        if self.idle_periods == 0 && std::mem::take(&mut self.is_held) {
+            self.resumed_ns = self.shared.now_ns();
+            self.invoke_next();
+        }
     }
 
     /// Skips operations that are overdue, so that the client meets the others on the keys of their generation.

@@ -120,6 +120,11 @@ pub(crate) trait Hosting: Send + Sync {
         OFTEN
     }
 
+    /// See [`Request::Timers`].
+    fn timers_ns(&self) -> Vec<u64> {
+        Vec::new()
+    }
+
     /// See [`Request::KnownPlace`].
     fn known_place(&self, _turn: u64) -> Option<u32> {
         None

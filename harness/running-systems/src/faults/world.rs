@@ -1,12 +1,13 @@
 //! Injects the nemesis's faults into a running system.
 
 use wrack_driver::Doubt;
+use wrack_history::duration::MILLISECOND;
 use wrack_history::event::EventKind;
 use wrack_history::fault::failpoints::{KNOWN_PLACE, PLACE};
 use wrack_history::history::NemesisEvent;
 use wrack_history::{Fact, SmolStr};
 use wrack_isolated_hosts::Disk;
-use wrack_scenario::system::{DNS_FAILURE, GRACEFUL_STOP, UPGRADE};
+use wrack_scenario::system::{DNS_FAILURE, GRACEFUL_STOP, IDLE_PERIOD, UPGRADE};
 use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::disk::Damage;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
@@ -140,7 +141,7 @@ impl World for Testbed {
         if !event.injected {
             self.restarts.hurry();
         }
-        if !event.injected && matches!(event.name.as_str(), "partition" | "pause") {
+        if !event.injected && matches!(event.name.as_str(), "partition" | "pause" | IDLE_PERIOD) {
             self.shared.recovery().begin(self.now_ns());
         }
         self.shared.record(|recorder, now| recorder.nemesis(event, now));
@@ -231,6 +232,17 @@ impl World for Testbed {
         self.offsets_ns[member] += offset_ns;
         if let Err(error) = self.members.shift_clock(member, self.offsets_ns[member]) {
             self.failed(member, "given another time", &error);
+        }
+    }
+
+    fn timers_ns(&self) -> Vec<u64> {
+        self.net.timers_ns()
+    }
+
+    fn skip_time(&mut self, fault: FaultHandle, ns: u64) {
+        if ns > 0 && self.net.intervene(&Request::SkipTime(ns)) {
+            self.shared
+                .record(|recorder, now| recorder.touch_span(fault, ns / MILLISECOND, (now, now)));
         }
     }
 

@@ -49,6 +49,8 @@ pub(super) struct System {
     leader: Option<Leader>,
     /// Queries that must hold in each sample, or within a bound after the faults.
     invariant: Option<Vec<Invariant>>,
+    /// Narrows what a search draws.
+    search: Option<Search>,
     /// Secrets, by the names of their placeholders.
     secrets: Option<BTreeMap<String, Secret>>,
     /// How clients send operations; only programs that speak Maelstrom's protocol omit it.
@@ -79,6 +81,20 @@ pub(super) struct System {
     /// The number of keys that the clients of such programs use at a time; all keys if absent.
     #[schemars(range(min = 1, max = 10_000))]
     keys_at_once: Option<u32>,
+}
+
+/// Narrows what a search draws.
+#[derive(JsonSchema)]
+#[schemars(rename = "search", deny_unknown_fields)]
+struct Search {
+    /// The kinds of faults that it draws; all if absent.
+    faults: Option<Vec<PlainWords>>,
+    /// The kinds of faults that it leaves out.
+    without: Option<Vec<PlainWords>>,
+    /// Members, or kinds of members, at which it aims no fault.
+    spare: Option<Vec<PlainWords>>,
+    /// By kind of fault, its longest duration or its largest size. By guarantee, the bound that it must keep.
+    bounds: Option<BTreeMap<String, Duration>>,
 }
 
 /// Compose files, from {here}. Later ones override earlier ones.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::catalogue::{FaultInfo, ParameterInfo};
 use wrack_history::{ScheduledFault, Setting, Settings, SmolStr, Swarm};
 
-use crate::abilities::{OF_APPLICATIONS, OF_FILES};
+use crate::abilities::{IDLE_PERIOD, OF_APPLICATIONS, OF_FILES};
 use crate::fields::{Fields, Item};
 use crate::parameters;
 use crate::parse_error::ParseError;
@@ -141,7 +141,9 @@ fn faults(fields: &mut Fields, fixed: &[ScheduledFault], scope: &Scope) -> Vec<S
         Some(sound.map(|(name, _)| name).collect::<BTreeSet<_>>())
     };
     let (only, without) = (named("faults"), named("without").unwrap_or_default());
-    let is_usual = |name: &&str| scope.system.is_none() || !OF_APPLICATIONS.contains(name);
+    let is_usual = |name: &&str| {
+        scope.system.is_none() || !(OF_APPLICATIONS.contains(name) || *name == IDLE_PERIOD)
+    };
     let drawn = Vec::from_iter(drawn.iter().copied().filter(is_usual));
     if only.is_none() {
         fields.default("faults", drawn.join(", "));

@@ -9,6 +9,7 @@ mod provider;
 mod queries;
 mod ready;
 mod requests;
+mod search;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -155,13 +156,14 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     let leader = queries::leader(&mut fields, &names);
     let (client, inherited) = client(&mut fields, &kinds, &names, catalogue).unzip();
     let invariants = queries::invariants(&mut fields, &inherited.unwrap_or_default(), &names);
+    let search = fields.section("search");
     fields.finish();
     if root.findings.count() > before {
         return None;
     }
     let usual_ns =
         if services.all.is_empty() { STARTS_WITHIN_NS } else { SERVICES_START_WITHIN_NS };
-    Some(System {
+    let system = System {
         is_supervised,
         nodes,
         kinds,
@@ -181,7 +183,9 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         left_out: services.left_out,
         compose_names: services.names,
         ..heading
-    })
+    };
+    let search = search::read(search, &system, catalogue);
+    (root.findings.count() == before).then_some(System { search, ..system })
 }
 
 /// Reads `time`.

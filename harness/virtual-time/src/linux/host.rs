@@ -57,6 +57,11 @@ impl Hosts {
         }
     }
 
+    /// Moves all clocks forwards, except those of [`OUTSIDE`].
+    pub fn skip_time(&mut self, ns: u64) {
+        self.all[OUTSIDE + 1..].iter_mut().for_each(|host| host.anchor.1 += ns);
+    }
+
     pub fn disks(&mut self) -> impl Iterator<Item = &mut Disk> {
         self.all.iter_mut().map(|host| &mut host.disk)
     }

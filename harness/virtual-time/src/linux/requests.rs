@@ -59,6 +59,7 @@ pub fn answer(caller: &mut Caller<'_>, [question, length, answer, room]: [u64; 4
         }
         Request::Trapped => postcard::to_stdvec(&std::mem::take(&mut machine.traps.triggered)),
         Request::KnownPlace(turn) => postcard::to_stdvec(&machine.traps.known_place(turn)),
+        Request::Timers => postcard::to_stdvec(&machine.timers_ns()),
         request => postcard::to_stdvec(&machine.obey(tid, request)?),
     };
     let bytes = bytes.ok().filter(|bytes| bytes.len() as u64 <= room).ok_or(Errno::MSGSIZE)?;
@@ -99,6 +100,10 @@ impl Machine {
             }
             Request::CutPower(fault, node, tail) => self.cut_power(fault, node, tail),
             Request::StepClock(node, ns) => self.change_clock(node, |host| host.offset_ns += ns),
+            Request::SkipTime(ns) => {
+                self.hosts.skip_time(ns);
+                self.threads.wake_all(|thread| !thread.is_wrack);
+            }
             Request::Drift(fault, node, ppm) => {
                 self.change_clock(node, |host| host.set_drift(fault, ppm, now))
             }
@@ -113,6 +118,7 @@ impl Machine {
             | Request::AddRule(..)
             | Request::Touched(_)
             | Request::Trapped
+            | Request::Timers
             | Request::KnownPlace(_) => {
                 unreachable!("it has an answer")
             }
@@ -134,6 +140,20 @@ impl Machine {
         let failure = PowerFailure { ns: self.now, host: node, taken_back, spared: Vec::new() };
         self.record.note_power_failure(failure);
         self.net.power_off(host, self.now);
+    }
+
+    /// See [`Request::Timers`].
+    fn timers_ns(&self) -> Vec<u64> {
+        let timeouts = self
+            .threads
+            .alive()
+            .filter(|thread| !thread.is_wrack)
+            .filter_map(|thread| Some(self.hosts[thread.host].when(thread.wait.until??)));
+        let due = timeouts.chain(self.timers.due_ns(&self.hosts));
+        let mut left_ns = Vec::from_iter(due.filter_map(|ns| ns.checked_sub(self.now)));
+        left_ns.sort_unstable();
+        left_ns.dedup_by(|later, first| *later - *first <= *first / 10);
+        left_ns
     }
 
     /// Threads that wait then compute their deadlines again.

@@ -38,6 +38,9 @@ impl Wording {
                 format!("{} of syncs fail at {nodes}", share(part))
             }
             NodeEffect::DiskFull { spare_bytes } => format!("{spare_bytes} bytes free at {nodes}"),
+            NodeEffect::IdlePeriod { length_ns } => {
+                format!("{} without requests", wrack_history::duration::format(*length_ns))
+            }
             NodeEffect::DnsFailure => format!("no address for {nodes}"),
             NodeEffect::DownstreamFailure { share: part } => {
                 format!("{} of requests failed by {nodes}", share(part))

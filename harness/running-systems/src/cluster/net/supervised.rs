@@ -116,6 +116,10 @@ impl Hosting for Supervised {
         ask(&Request::Trapped)
     }
 
+    fn timers_ns(&self) -> Vec<u64> {
+        ask(&Request::Timers)
+    }
+
     fn known_place(&self, turn: u64) -> Option<u32> {
         ask(&Request::KnownPlace(turn))
     }

@@ -78,8 +78,13 @@ impl Timers {
         })
     }
 
+    /// The true time at which each expires next.
+    pub fn due_ns(&self, hosts: &Hosts) -> impl Iterator<Item = u64> {
+        self.0.iter().map(|timer| timer.due_ns(hosts))
+    }
+
     pub fn next_ns(&self, hosts: &Hosts) -> u64 {
-        self.0.iter().map(|timer| timer.due_ns(hosts)).min().unwrap_or(NEVER)
+        self.due_ns(hosts).min().unwrap_or(NEVER)
     }
 
     pub fn fire(&mut self, hosts: &Hosts, threads: &mut Threads, now: u64) {

@@ -1,0 +1,80 @@
+//! Reads `[system.search]`.
+
+use wrack_history::SmolStr;
+use wrack_history::catalogue::{Catalogue, Lasting, ParameterKind};
+
+use crate::fields::{Fields, Item};
+use crate::parse_error::ParseError;
+use crate::suggestion::{position, unknown};
+use crate::system::{ON_REQUEST, SearchLimits, System};
+use crate::value;
+
+pub(super) fn read(mut fields: Fields, system: &System, catalogue: &Catalogue) -> SearchLimits {
+    let own = system.own_faults();
+    let mut known = System { is_supervised: true, ..System::default() }.injected();
+    known.extend(own.iter().map(SmolStr::as_str));
+    let kind = |item: &Item| {
+        let name = value::name(item)?;
+        position("fault", &name, item.span(), &known).map(|_| name)
+    };
+    let drawn_kind = |item: &Item| kind(item).and_then(|name| drawn(name, item, system));
+    let mut limits = SearchLimits {
+        faults: fields.read("faults", |item| value::list(item, "a list of faults", drawn_kind)),
+        without: fields
+            .read("without", |item| value::list(item, "a list of faults", kind))
+            .unwrap_or_default(),
+        spared: fields.read("spare", |item| members(item, system)).into_iter().flatten().collect(),
+        ..SearchLimits::default()
+    };
+    known.retain(|name| catalogue.fault(name).is_none_or(|info| info.lasts == Lasting::For));
+    bounds(fields.section("bounds"), &known, catalogue, &mut limits);
+    fields.finish();
+    limits
+}
+
+/// Errors: no search would draw this kind of fault.
+fn drawn(kind: SmolStr, item: &Item, system: &System) -> Result<SmolStr, ParseError> {
+    let help = match kind.as_str() {
+        name if ON_REQUEST.contains(&name) && !system.tolerates(name) => {
+            format!("add `tolerates = [\"{name}\"]` beside the `command` of a member")
+        }
+        name if name == "lying-disk" || !system.can_draw(name) => "remove it".into(),
+        _ => return Ok(kind),
+    };
+    let title = format!("the search cannot draw `{kind}` for this system");
+    Err(ParseError::new(item.span(), title, "never drawn").help(help))
+}
+
+/// Reads a list of members and of kinds of members.
+fn members(item: &Item, system: &System) -> Result<Vec<SmolStr>, ParseError> {
+    let kinds = system.kinds.iter().filter(|kind| !kind.name.is_empty());
+    let kinds = kinds.map(|kind| (kind.name.as_str(), &system.nodes[kind.members.clone()]));
+    let singles = system.nodes.chunks(1).map(|one| (one[0].as_str(), one));
+    let (names, members): (Vec<_>, Vec<_>) = singles.chain(kinds).unzip();
+    let named =
+        |item: &Item| Ok(members[position("member", &value::name(item)?, item.span(), &names)?]);
+    Ok(value::list(item, "a list of members", named)?.concat())
+}
+
+fn bounds(mut table: Fields, faults: &[&str], catalogue: &Catalogue, limits: &mut SearchLimits) {
+    let bounded = Vec::from_iter(catalogue.guarantees.iter().filter_map(|info| {
+        let mut durations =
+            info.parameters.iter().filter(|one| one.kind == ParameterKind::Duration);
+        Some((info, durations.find(|one| matches!(one.name, "bound" | "within"))?.name))
+    }));
+    for (name, span, item) in table.entries() {
+        let Some(ns) = table.keep(name, value::duration(item)) else { continue };
+        let guarantee = bounded.iter().find(|(info, _)| name == info.name || name == info.code);
+        if let Some((info, parameter)) = guarantee {
+            limits.guarantee_bounds_ns.insert(info.code.into(), ((*parameter).into(), ns));
+        } else if !faults.contains(&name) {
+            let known = faults.iter().copied().chain(bounded.iter().map(|(info, _)| info.name));
+            table.report(unknown("bound", name, span, &Vec::from_iter(known)));
+        } else if ns == 0 {
+            let mistake = ParseError::new(item.span(), "a fault needs some time", "is zero");
+            table.report(mistake.help(format!("to leave it out, write `without = [\"{name}\"]`")));
+        } else {
+            limits.fault_bounds_ns.insert(name.into(), ns);
+        }
+    }
+}
