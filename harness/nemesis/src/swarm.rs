@@ -20,7 +20,7 @@ use wrack_history::{ScheduledFault, Settings, SmolStr, Swarm};
 use wrack_sim::chance::{Digest, Purpose, Stream};
 
 use kind::KindSampler;
-pub use theme::Theme;
+pub use theme::{Theme, last_restart};
 
 /// Ids of drawn faults start here, above those in scenario files.
 const FIRST_ID: u32 = 1_000_000;

@@ -1,5 +1,6 @@
 //! Swarms: the scenario that a seed draws, and what the runs of many seeds reached.
 
+mod limits;
 mod load;
 mod systems;
 mod vary;
@@ -79,7 +80,7 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
         drawn.vary_per_million = 1_000_000;
         if let Some(system) = system {
             let seed_theme = SeedTheme::from_seed(seed, &load::cycle(&drawn, &swarm));
-            theme = Some((seed_theme.theme, seed_theme.cycles));
+            theme = Some(seed_theme);
             swarm = Cow::Owned(load::draw(&mut drawn, (&swarm, system), entry, (seed, seed_theme)));
         } else {
             vary::vary(&mut drawn, entry, seed);
@@ -103,7 +104,7 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
             fixed: &drawn.faults,
             nodes: &drawn.nodes,
             has_programs: system.is_some(),
-            theme,
+            theme: theme.map(|one| (one.theme, one.cycles)),
             from_ns: branch.at_ns,
             faults_ns: drawn.phases.faults_ns,
             seed: branch.seed,
@@ -114,6 +115,15 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
             systems::aim(&mut faults, system, seed);
         }
         drawn.faults.extend(faults);
+    }
+    if let Some((system, theme)) = system.zip(theme)
+        && scenario.faults.is_empty()
+        && scenario.operations.is_none()
+    {
+        let mut last =
+            Vec::from_iter(load::last_restart(&mut drawn, &swarm, design, (seed, theme)));
+        systems::aim(&mut last, system, seed);
+        drawn.faults.extend(last);
     }
     Cow::Owned(drawn)
 }

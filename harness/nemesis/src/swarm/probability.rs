@@ -51,3 +51,11 @@ pub(super) const LAG_BY_PARTITION: u32 = 500_000;
 pub(super) const POWER_FAILURE: u32 = 700_000;
 /// The failpoint after a send is drawn among all kinds of receivers, and not only clients.
 pub(super) const ANY_RECEIVER: u32 = 500_000;
+/// A clock step or an idle period follows a timer of the programs.
+pub(super) const TO_TIMER: u32 = 500_000;
+/// A plain restart begins with SIGTERM, in place of a crash.
+pub(super) const GRACEFUL_RESTART: u32 = 500_000;
+/// After it, the threads of other members stall at new places.
+pub(super) const STALLS_AFTER_RESTART: u32 = 500_000;
+/// After it, minutes pass without requests.
+pub(super) const IDLE_AFTER_RESTART: u32 = 333_333;

@@ -6,12 +6,17 @@
 mod script;
 
 use wrack_history::Swarm;
+use wrack_sim::client::SURGE;
 
 use crate::failpoint::{POWER_FAILURE, STALL};
 pub(super) use script::draw;
+pub use script::last_restart;
 
+const CLOCK_STEP: &str = "clock-step";
 const CRASH: &str = "crash";
 const FAILPOINT: &str = "failpoint";
+const GRACEFUL_STOP: &str = "graceful-stop";
+const IDLE_PERIOD: &str = "idle-period";
 const PARTITION: &str = "partition";
 const PAUSE: &str = "pause";
 
@@ -38,10 +43,18 @@ pub enum Theme {
     MemberLags,
     /// Connections are reset again and again, but new ones work.
     ConnectionsBreak,
+    /// One member after the other restarts under load, and threads stall where they are for the first time.
+    Restarts,
+    /// Clocks jump by milliseconds to days.
+    ClockSteps,
+    /// Clients rest for milliseconds to days.
+    IdlePeriods,
+    /// Thousands of changes, while a member is away if there are several. It then fails at each new place.
+    Burst,
 }
 
 /// The order in which seeds take the themes. A theme that more bugs need occurs twice.
-const CYCLE: [Theme; 15] = [
+const CYCLE: [Theme; 19] = [
     Theme::AfterAnswer,
     Theme::Races,
     Theme::Chance,
@@ -57,6 +70,10 @@ const CYCLE: [Theme; 15] = [
     Theme::Chance,
     Theme::LeaderPauses,
     Theme::MemberLags,
+    Theme::Restarts,
+    Theme::ClockSteps,
+    Theme::IdlePeriods,
+    Theme::Burst,
 ];
 
 impl Theme {
@@ -70,6 +87,10 @@ impl Theme {
             Self::AfterAnswer | Self::InRecovery => can_fail,
             Self::AtPlaces(action) => has(FAILPOINT) && (action == STALL || has(action)),
             Self::ConnectionsBreak => has(PARTITION),
+            Self::Restarts => has(CRASH) || has(GRACEFUL_STOP),
+            Self::ClockSteps => has(CLOCK_STEP),
+            Self::IdlePeriods => has(IDLE_PERIOD),
+            Self::Burst => has(SURGE),
             Self::LeaderCutOff => members > 1 && has(PARTITION),
             Self::LeaderPauses => members > 1 && has(PAUSE),
             Self::LeadersFail | Self::MemberLags => members > 1 && can_fail,
@@ -92,6 +113,10 @@ impl Theme {
             Self::LeaderPauses => "a paused leader",
             Self::MemberLags => "a lagging member",
             Self::ConnectionsBreak => "broken connections",
+            Self::Restarts => "restarts under load",
+            Self::ClockSteps => "clock steps",
+            Self::IdlePeriods => "idle periods",
+            Self::Burst => "a burst of changes",
         }
     }
 }
@@ -107,7 +132,17 @@ mod tests {
     use crate::swarm::Conditions;
     use crate::swarm::tests::{FAULTS_NS, with_conditions};
 
-    const KINDS: [&str; 6] = [CRASH, FAILPOINT, PARTITION, PAUSE, POWER_FAILURE, "slow-disk"];
+    const KINDS: [&str; 9] = [
+        CLOCK_STEP,
+        IDLE_PERIOD,
+        SURGE,
+        CRASH,
+        FAILPOINT,
+        PARTITION,
+        PAUSE,
+        POWER_FAILURE,
+        "slow-disk",
+    ];
     const SYSTEM: DesignInfo = DesignInfo {
         roles: &["leader", "follower"],
         failpoints: &[NamedDoc::new("sent.peers", ""), NamedDoc::new("sent.clients", "")],

@@ -4,9 +4,10 @@
 //! short: the lengths of a theme go 1, 2, 1, 4, 1, 2, 1, 8 …, so that each gets the same time (Luby, Sinclair and Zuckerman,
 //! "Optimal speedup of Las Vegas algorithms", 1993).
 
+use wrack_history::catalogue::DesignInfo;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::setting::Delay;
-use wrack_history::{Setting, Swarm};
+use wrack_history::{ScheduledFault, Setting, Swarm};
 use wrack_nemesis::swarm::{Theme, stream};
 use wrack_scenario::system::PREPARE;
 use wrack_scenario::{Pace, Scenario, System};
@@ -20,6 +21,7 @@ use crate::catalogue::DesignEntry;
 const HALVINGS: u32 = 4;
 /// Operations per second of a run that looks for races. Few systems are faster, so its clients are always busy.
 const FULL_SPEED: u64 = 2_000;
+const BURST_CLIENTS: u32 = 16;
 const KILO: u64 = 1_000;
 /// The probability that latencies vary widely: in most runs, and in those that look for races.
 const WIDE_LATENCY_PER_MILLION: u32 = 166_666;
@@ -27,6 +29,9 @@ const RACING_WIDE_LATENCY_PER_MILLION: u32 = 750_000;
 /// The probability that fresh keys keep replacing those in use: in most runs, and in those that look for races.
 const FRESH_KEYS_PER_MILLION: u32 = 333_333;
 const RACING_FRESH_KEYS_PER_MILLION: u32 = 750_000;
+
+/// The probability that a run after the first cycle ends with a restart of all members.
+const LAST_RESTART_PER_MILLION: u32 = 250_000;
 
 /// What the number of a seed decides.
 #[derive(Clone, Copy)]
@@ -50,6 +55,8 @@ impl SeedTheme {
         let most = match self.theme {
             Theme::Races => return HALVINGS + 1 - self.level.min(2),
             Theme::InRecovery | Theme::ConnectionsBreak => HALVINGS,
+            Theme::Burst => return 0,
+            Theme::ClockSteps | Theme::IdlePeriods => return HALVINGS - 1 - self.level.min(1),
             Theme::AfterAnswer | Theme::AtPlaces(_) | Theme::Chance => HALVINGS - 1,
             // Systems wait for seconds before they replace a leader.
             _ => HALVINGS - 2,
@@ -83,14 +90,36 @@ pub(super) fn draw(
         load.clients(seed_theme);
         load.latency();
         load.keys(entry);
+        if seed_theme.theme == Theme::Burst {
+            load.burst();
+        }
     }
     let (never, seldom) = (1_000_000, swarm.absent_per_million.max(850_000));
     let absent_per_million = match seed_theme.theme {
         Theme::Chance => swarm.absent_per_million,
-        Theme::Races => never,
+        Theme::Races | Theme::Burst => never,
         _ => one_of(stream, [never, never, never, seldom]),
     };
     Swarm { absent_per_million, ..swarm.clone() }
+}
+
+/// Lets some runs of a system that promises durability go on for a while, and returns the restart with which they end.
+pub(super) fn last_restart(
+    scenario: &mut Scenario,
+    swarm: &Swarm,
+    design: &DesignInfo,
+    (seed, seed_theme): (u64, SeedTheme),
+) -> Option<ScheduledFault> {
+    let is_durable =
+        design.guarantees.iter().any(|code| matches!(*code, "LIN" | "LOG" | "LOST" | "QUEUE"));
+    let is_wanted = seed_theme.theme == Theme::Burst
+        || seed_theme.cycles > 0
+            && stream(seed, "last restart", 1).chance(LAST_RESTART_PER_MILLION);
+    let faults_ns = scenario.phases.faults_ns + (scenario.phases.faults_ns / 4).min(2 * SECOND);
+    let restart = wrack_nemesis::swarm::last_restart(swarm, seed, faults_ns)
+        .filter(|_| is_durable && is_wanted)?;
+    scenario.phases.faults_ns = faults_ns;
+    Some(restart)
 }
 
 struct LoadDraw<'a> {
@@ -115,12 +144,27 @@ impl LoadDraw<'_> {
         workload.rate_per_kilosecond = match theme {
             Theme::Races => FULL_SPEED * KILO,
             Theme::MemberLags | Theme::ConnectionsBreak => per_kilosecond(4 * operations),
+            Theme::Restarts => per_kilosecond(2 * operations),
             _ => per_kilosecond(operations),
         }
         .max(20 * KILO);
         for (function, weight) in &mut workload.mix {
             let is_read = wrack_sequential::only_observes(function);
             *weight *= one_of(stream, if is_read { [1, 1, 4] } else { [1, 2, 4] });
+        }
+    }
+
+    /// Many clients that mostly change things, and do little outside of the burst. Their keys stay, so that data piles up.
+    fn burst(&mut self) {
+        let workload = &mut self.scenario.workload;
+        workload.clients = workload.clients.max(BURST_CLIENTS);
+        workload.rate_per_kilosecond = 10 * KILO;
+        workload.settings.0.remove(WRITES_PER_KEY.name);
+        for (function, weight) in workload.mix.iter_mut().filter(|(_, weight)| *weight > 0) {
+            let is_rare = matches!(function.as_str(), "cas" | "read");
+            if !self.system.client.is_own(function) {
+                *weight = if is_rare { 1 } else { 32 };
+            }
         }
     }
 

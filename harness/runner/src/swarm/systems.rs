@@ -15,6 +15,7 @@ pub(super) fn aim(faults: &mut Vec<ScheduledFault>, system: &System, seed: u64) 
     aim_at_one_member(faults, system, seed);
     aim_at_applications(faults, system, seed);
     faults.iter_mut().for_each(|fault| aim_at_links(fault, system, seed));
+    super::limits::narrow(faults, system, seed);
 }
 
 /// Moves the faults that a system lists in `tolerates` to one member that tolerates them. Damage outlasts its fault, so

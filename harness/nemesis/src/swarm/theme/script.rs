@@ -1,5 +1,9 @@
 //! Draws the faults of each theme. A run pays for the start of its system, so it repeats its incident while it lasts.
 
+mod burst;
+mod restarts;
+mod times;
+
 use std::ops::RangeInclusive;
 
 use wrack_history::duration::{MILLISECOND as MS, SECOND};
@@ -14,6 +18,8 @@ use crate::failpoint::{ALONG, POWER_FAILURE, STALL};
 use crate::partition::REFUSE;
 use crate::swarm::incident::{cut_off, ordinary, successor};
 use crate::swarm::{Conditions, SHORTEST_NS, log_uniform, probability, stream};
+
+pub use restarts::last_restart;
 
 const SLOW_DISK: &str = "slow-disk";
 /// The most repetitions of an incident in a run.
@@ -49,6 +55,10 @@ pub(in crate::swarm) fn draw(
         Theme::LeaderPauses => script.leader_pauses(),
         Theme::MemberLags => script.member_lags(),
         Theme::ConnectionsBreak => script.connections_break(),
+        Theme::Restarts => script.restarts(turn),
+        Theme::ClockSteps => script.clock_steps(),
+        Theme::IdlePeriods => script.idle_periods(),
+        Theme::Burst => script.burst(turn),
     }
     if matches!(theme, Theme::LeaderCutOff | Theme::LeadersFail | Theme::MemberLags) {
         script.at_new_place();
@@ -332,6 +342,26 @@ impl Script<'_> {
         let lucky = Setting::PerMillion(TailChance::among(count).lucky_per_million);
         let lucky = (kind == POWER_FAILURE).then_some(("lucky", lucky));
         self.add(kind, span, [("target", Setting::Target(victims))].into_iter().chain(lucky));
+    }
+
+    /// Arms a failpoint at each of the next places that no member has passed yet.
+    fn at_new_places(
+        &mut self,
+        span: Span,
+        count: u64,
+        (kind, down_ns): (&'static str, u64),
+        target: Target,
+    ) {
+        let settings = [
+            ("point", Setting::Choice(NEW_PLACE.into())),
+            ("action", Setting::Choice(kind.into())),
+            ("count", Setting::Integer(count as i64)),
+            ("down", Setting::Duration(down_ns)),
+            ("target", Setting::Target(target)),
+        ];
+        if self.has(FAILPOINT) {
+            self.add(FAILPOINT, span, settings);
+        }
     }
 
     /// Arms a failpoint for the first member that gets to the trigger. Further victims fail with it.
