@@ -1,6 +1,6 @@
 """Measures whether kept regressions fail after harmless edits, and pass after the fix.
 
-See docs/regressions.md.
+See docs/guides/regressions.md.
 """
 
 import argparse

@@ -1,4 +1,4 @@
-"""Searches for the real bugs of list.toml, and prints a table. See docs/real-bugs.md.
+"""Searches for the real bugs of list.toml, and prints a table. See docs/results/real-bugs.md.
 
 Words after `--` go to `wrack sweep`.
 """

@@ -92,7 +92,7 @@ def files(program, metadata):
         "share/fish/vendor_completions.d/wrack.fish": output(program, "completions", "fish"),
         "share/doc/wrack/copyright": (rule.join([*licences, *third_party(metadata)]) + "\n").encode(),
         "share/doc/wrack/CHANGELOG.md": text("CHANGELOG.md").encode(),
-        "share/doc/wrack/FORMAT.md": text("docs/scenario-files.md").encode(),
+        "share/doc/wrack/FORMAT.md": text("docs/reference/scenario-file.md").encode(),
     }
     page = output(program, "man")
     made["share/man/man1/wrack.1"] = page

@@ -59,8 +59,8 @@ gate() {
 
 scoreboard_is_current() {
     "$wrack" scoreboard --format markdown >"$scratch/scoreboard.md"
-    diff "$scratch/scoreboard.md" docs/scoreboard.md || {
-        echo "if the change is intended: wrack scoreboard --format markdown > docs/scoreboard.md"
+    diff "$scratch/scoreboard.md" docs/results/scoreboard.md || {
+        echo "if the change is intended: wrack scoreboard --format markdown > docs/results/scoreboard.md"
         return 1
     }
 }

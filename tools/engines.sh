@@ -2,7 +2,7 @@
 # Compares the verdicts of all variants of 13 scenarios on several engines: ENGINES (sim,turmoil), over SEEDS
 # seeds (3), run by the binary WRACK (built if not set).
 #
-# The result must agree with the table in docs/engines.md, which covers more seeds and all engines. The
+# The result must agree with the table in docs/concepts/engines.md, which covers more seeds and all engines. The
 # rows must be the same. No cell may have more expected or more unexpected results than the table.
 #
 # For madsim, WRACK must be built by `cargo mad build`. These commands write the table, which takes long:
@@ -30,7 +30,7 @@ scenarios=(
     scenarios/raft/lease-read-under-skew.toml
     scenarios/cache/deploy-serves-stale.toml
 )
-page=docs/engines.md
+page=docs/concepts/engines.md
 table=$(mktemp)
 trap 'rm -f "$table" "$table.new"' EXIT
 

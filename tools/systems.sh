@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Tests etcd and the HTTP service of docs/test-a-running-system.md for 20 s each, at the same time, on isolated hosts and as
+# Tests etcd and the HTTP service of docs/start/service.md for 20 s each, at the same time, on isolated hosts and as
 # an ordinary user. Exits 77 if etcd or Python is missing, or if the machine forbids namespaces.
 #
 # usage: tools/systems.sh WRACK
 set -euo pipefail
-page=$(dirname "$(readlink -f "$0")")/../docs/test-a-running-system.md
+page=$(dirname "$(readlink -f "$0")")/../docs/start/service.md
 
 { command -v etcd && command -v python3; } >/dev/null || { echo "install the packages etcd-server and python3" && exit 77; }
 

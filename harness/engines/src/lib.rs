@@ -16,7 +16,7 @@
 //! Runs are isolated from each other: each has its own thread, a fixed epoch, and draws only from
 //! its seed. On real sockets time is real, so no two runs are the same.
 //!
-//! Sources of nondeterminism and their countermeasures: see [`thread`] and `docs/engines.md`.
+//! Sources of nondeterminism and their countermeasures: see [`thread`] and `docs/concepts/engines.md`.
 
 mod carried;
 mod carrier;

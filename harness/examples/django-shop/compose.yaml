@@ -1,4 +1,4 @@
-# The shop in containers: see docs/compose.md. `tools/images/build.sh images postgres redis django` builds its images.
+# The shop in containers: see docs/start/compose.md. `tools/images/build.sh images postgres redis django` builds its images.
 x-shop: &shop
   image: ${SHOP_IMAGES:-oci:images}:django
   working_dir: /app

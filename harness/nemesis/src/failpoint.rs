@@ -27,7 +27,7 @@ probability `chance`, and at most `count` times. The node's effects before the f
 messages that it sent are sent. `crash` discards the remaining effects and stops the node for \
 `down`. `pause` delays them for the same duration.
 
-Programs in virtual time have failpoints without a line of code: see `docs/virtual-time.md`. There, \
+Programs in virtual time have failpoints without a line of code: see `docs/concepts/virtual-time.md`. There, \
 `power-failure` also takes back what was not synced, and `stall` holds only the thread that has \
 reached the failpoint. For a design, they are the same as `crash` and `pause`.
 

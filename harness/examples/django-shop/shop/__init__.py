@@ -1,1 +1,1 @@
-"""A shop with three bugs. docs/test-an-application.md finds and mends them."""
+"""A shop with three bugs. docs/start/application.md finds and mends them."""

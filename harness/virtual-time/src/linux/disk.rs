@@ -2,7 +2,7 @@
 //!
 //! Programs change a real file system, which stands for the page cache. The disk keeps what each
 //! change replaces until the change is durable: the [`contents`] of each file by pages, and the
-//! [`names`] in a journal. `docs/power-failures.md` has the rules and their sources.
+//! [`names`] in a journal. `docs/concepts/disk-model.md` has the rules and their sources.
 
 mod contents;
 mod elsewhere;

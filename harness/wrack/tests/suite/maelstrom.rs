@@ -417,7 +417,7 @@ fn change(file: &Path, difference: &str) {
 
 #[test]
 fn each_step_of_the_page_works() {
-    let page = fs::read_to_string(root().join("docs/maelstrom.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/start/maelstrom.md")).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(name);
     let run = |command: &str| {

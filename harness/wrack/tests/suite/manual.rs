@@ -134,8 +134,8 @@ fn the_galleries_are_those_of_the_catalogue() {
 const METRICS: &str = "\
 # Metrics
 
-An [`[[slo]]`](scenario-files.md#slo) sets a limit on one of these metrics. [Objectives](objectives.md) explains how
-operations and faults are counted. The gate also compares [a few more](ci.md#policy).
+An [`[[slo]]`](../scenario-file.md#slo) sets a limit on one of these metrics. [Objectives](../../concepts/objectives.md) explains how
+operations and faults are counted. The gate also compares [a few more](../../guides/ci.md#policy).
 
 | metric | limit | definition |
 |---|---|---|
@@ -161,7 +161,7 @@ fn the_metrics_are_those_of_the_catalogue() {
 
 /// Compares a generated page with the manual, or writes it.
 pub fn is_current(file: &str, page: &str) {
-    let path = root().join("docs").join(file);
+    let path = root().join("docs/reference/generated").join(file);
     if std::env::var_os("WRACK_BLESS").is_some() {
         fs::write(&path, page).unwrap();
     }

@@ -81,14 +81,14 @@ fn follow(page: &str, least: usize) {
 #[test]
 fn every_command_of_the_manual_runs_and_prints_what_it_shows() {
     follow(&page("README.md"), 1);
-    follow(&page("docs/comparisons.md"), 3);
-    follow(&page("docs/judge-a-history.md"), 3);
-    follow(&page("docs/game-days.md"), 3);
+    follow(&page("docs/guides/comparisons.md"), 3);
+    follow(&page("docs/start/history.md"), 3);
+    follow(&page("docs/guides/game-days.md"), 3);
 }
 
 #[test]
 fn the_commands_of_the_search_print_what_their_page_shows() {
-    follow(&page("docs/search.md"), 3);
+    follow(&page("docs/guides/search-a-design.md"), 3);
 }
 
 #[test]

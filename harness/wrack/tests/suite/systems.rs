@@ -1,4 +1,4 @@
-//! Running systems: the steps of the page `docs/test-a-running-system.md`, in real time.
+//! Running systems: the steps of the page `docs/start/service.md`, in real time.
 
 #![cfg(target_os = "linux")]
 #![allow(clippy::disallowed_methods, reason = "time is real here")]
@@ -104,7 +104,7 @@ fn patiently<T>(mut start: impl FnMut() -> std::io::Result<T>) -> T {
 
 /// The text of the page.
 fn page() -> String {
-    fs::read_to_string(root().join("docs/test-a-running-system.md")).unwrap()
+    fs::read_to_string(root().join("docs/start/service.md")).unwrap()
 }
 
 /// Makes the scenario of the page one of a design, which the system then replaces.
@@ -349,7 +349,7 @@ scenario = "short.toml"
     let service = fs::read_to_string(path.join("shop.py")).unwrap();
     let service = service.replace("READS_ALONE = True", "READS_ALONE = False");
     fs::write(path.join("shop.py"), service).unwrap();
-    let page = fs::read_to_string(root().join("docs/test-a-running-system.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/start/service.md")).unwrap();
     let scenario =
         block(&page, "`cut-off.toml`:").replace("\"3s\"", "\"1s\"").replace("\"5s\"", "\"2s\"");
     fs::write(path.join("short.toml"), scenario + DESIGN).unwrap();

@@ -41,7 +41,7 @@ fn declared(table: &Value) -> BTreeSet<&str> {
 
 #[test]
 fn the_page_of_systems_has_the_keys_of_the_schema() {
-    let page = without_code(&root().join("docs/system-files.md"));
+    let page = without_code(&root().join("docs/reference/system-file.md"));
     let schema = run(&["schema", "system"]).json();
     for (table, headings) in TABLES {
         let listed = headings.iter().flat_map(|heading| documented(&page, heading));

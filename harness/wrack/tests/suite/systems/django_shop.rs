@@ -1,4 +1,4 @@
-//! The page `docs/test-an-application.md`.
+//! The page `docs/start/application.md`.
 
 use std::fs;
 use std::path::Path;
@@ -17,7 +17,7 @@ fn a_search_finds_each_bug_of_the_shop_and_none_after_the_fixes() {
     let folder = tempfile::tempdir().unwrap();
     let (folder, example) = (folder.path(), root().join("harness/examples/django-shop/."));
     assert!(Command::new("cp").arg("-R").args([&example, folder]).status().unwrap().success());
-    let page = fs::read_to_string(root().join("docs/test-an-application.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/start/application.md")).unwrap();
     let is_whole = std::env::var_os("WRACK_ALL_CASES").is_some();
     let (mut edits, mut seed) = (0, 0);
     for block in page.split("```").skip(1).step_by(2) {

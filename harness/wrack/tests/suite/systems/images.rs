@@ -1,4 +1,4 @@
-//! Members whose programs come from images: the page `docs/images.md`.
+//! Members whose programs come from images: the page `docs/guides/images.md`.
 //!
 //! No test reaches a real engine or a public registry: scripts stand in for the engines, and names are files or on loopback.
 

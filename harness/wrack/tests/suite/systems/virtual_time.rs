@@ -1,4 +1,4 @@
-//! Running systems in virtual time: the page `docs/virtual-time.md`, and what the supervisor promises.
+//! Running systems in virtual time: the page `docs/concepts/virtual-time.md`, and what the supervisor promises.
 
 mod causes;
 mod debugger;
@@ -108,7 +108,7 @@ fn the_page_leads_from_a_service_to_a_shrunk_failure() {
     }
     let (folder, page) = (
         tempfile::tempdir().unwrap(),
-        fs::read_to_string(root().join("docs/virtual-time.md")).unwrap(),
+        fs::read_to_string(root().join("docs/concepts/virtual-time.md")).unwrap(),
     );
     fs::write(folder.path().join("cut-off.toml"), block(&super::page(), "`cut-off.toml`:"))
         .unwrap();

@@ -1,4 +1,4 @@
-//! Cookies and CSRF tokens: the example of `docs/describe-requests.md`, on Django.
+//! Cookies and CSRF tokens: the example of `docs/reference/requests.md`, on Django.
 
 use std::fs;
 use std::path::Path;
@@ -19,7 +19,7 @@ command = "/usr/bin/python3 -I {here}/notes.py"
 "#;
 
 fn run_example(folder: &Path, change: impl Fn(String) -> String) -> Ran {
-    let page = fs::read_to_string(root().join("docs/describe-requests.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/reference/requests.md")).unwrap();
     let client = block(&page, "This is the login of Django:");
     write(folder, "notes.toml", change(format!("{SCENARIO}{client}{MINIMUM}")));
     write(folder, "notes.py", include_str!("notes.py"));

@@ -1,4 +1,4 @@
-//! Systems from compose files: the page `docs/compose.md`.
+//! Systems from compose files: the page `docs/start/compose.md`.
 
 use super::super::decided;
 use super::super::needs::{Need, lacks};

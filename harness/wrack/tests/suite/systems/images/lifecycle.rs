@@ -1,4 +1,4 @@
-//! The life cycle of services, and starts that fail: `docs/compose.md` and `docs/start-as-in-production.md`.
+//! The life cycle of services, and starts that fail: `docs/start/compose.md` and `docs/guides/start-as-in-production.md`.
 
 use super::super::decided;
 use super::super::needs::{Need, lacks};

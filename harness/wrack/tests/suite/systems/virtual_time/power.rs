@@ -1,4 +1,4 @@
-//! Power failures in virtual time: the page `docs/power-failures.md`.
+//! Power failures in virtual time: the page `docs/concepts/disk-model.md`.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! Stalls in memory: the page `docs/races.md`. Each program here counts to 900 in ways that are right, and in racy ones.
+//! Stalls in memory: the page `docs/concepts/races.md`. Each program here counts to 900 in ways that are right, and in racy ones.
 
 use std::fs;
 

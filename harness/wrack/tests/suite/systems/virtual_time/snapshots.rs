@@ -1,4 +1,4 @@
-//! Snapshots change only the speed: `docs/snapshots.md`.
+//! Snapshots change only the speed: `docs/concepts/snapshots.md`.
 
 use std::fs;
 use std::ops::Range;
