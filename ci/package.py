@@ -93,6 +93,7 @@ def files(program, metadata):
         "share/doc/wrack/copyright": (rule.join([*licences, *third_party(metadata)]) + "\n").encode(),
         "share/doc/wrack/CHANGELOG.md": text("CHANGELOG.md").encode(),
         "share/doc/wrack/FORMAT.md": text("docs/reference/scenario-file.md").encode(),
+        "share/doc/wrack/GAME-DAYS.md": text("docs/reference/game-day-file.md").encode(),
     }
     page = output(program, "man")
     made["share/man/man1/wrack.1"] = page

@@ -6,8 +6,8 @@
 //! integers of more than 64 bits) are refused, unless the value is skipped.
 //!
 //! The reader is our own because it must read a million operations in three seconds. The crate
-//! clojure-reader needs that time for building its maps alone (see `docs/results/performance.md`). The
-//! tests compare this reader with clojure-reader.
+//! clojure-reader needs that time for building its maps alone. The tests compare this reader
+//! with clojure-reader.
 //! Source: <https://github.com/edn-format/edn>.
 
 mod tokens;

@@ -2,7 +2,8 @@
 //!
 //! A playlist contains the roles of the team, the first checks, the scenarios in order, the
 //! expected signals, and the conditions that end the day early. It is read as strictly as a
-//! scenario, and the scenarios that it names are read, too. `docs/reference/scenario-file.md` describes the format.
+//! scenario, and the scenarios that it names are read, too.
+//! `docs/reference/game-day-file.md` describes the format.
 
 mod remedies;
 

@@ -14,14 +14,12 @@ use wrack_runner::{Case, parallel, swarm};
 use wrack_scenario::{Expectation, Scenario};
 use wrack_search::shrink::{Budget, Goal, shrink};
 
-use crate::manual::{cell, is_current, scenarios};
+use crate::manual::{cell, matches_file, scenarios};
 use crate::program::{read_json, run};
 
 const HEAD: &str = "# Causes
 
-What Wrack tells about each broken variant, with the first seed of its scenario that shows the anomaly. The sentences come from
-general rules, which serve your designs too: [Read a report](read-a-report.md#the-cause). For real programs, see
-[Causes in running systems](causes-in-systems.md).
+The cause that Wrack gives for each broken variant, with the first seed of its scenario that shows the anomaly.
 ";
 
 /// The first run that shows the expected anomaly, with its picture.
@@ -80,7 +78,7 @@ fn each_broken_variant_has_a_cause_on_the_page() {
         }
         page += &row;
     }
-    is_current("causes.md", &page);
+    matches_file("harness/wrack/tests/golden/causes.md", &page);
 }
 
 #[test]

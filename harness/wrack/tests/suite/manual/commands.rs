@@ -6,7 +6,7 @@ use crate::program::{Ran, wrack};
 const INTRODUCTION: &str = "\
 # Commands
 
-`wrack help COMMAND` prints each entry with more details. See also the [exit codes](results.md#exit-codes) and the
+`wrack help COMMAND` prints each entry with more details. See also the [exit codes](../results.md#exit-codes) and the
 [environment variables](#environment-variables).
 ";
 
@@ -15,9 +15,9 @@ const VARIABLES: &str = "\
 
 | variable | sets |
 |---|---|
-| `WRACK_IMAGES`, `WRACK_IMAGE_MEGABYTES`, `WRACK_PULL` | the [cache of images](images.md#where-images-come-from) |
-| `WRACK_SNAPSHOT_MB` | the memory for [snapshots](snapshots.md) |
-| `WRACK_STRACE` | the members whose [system calls are logged](troubleshooting.md#the-system-calls-of-a-member) |
+| `WRACK_IMAGES`, `WRACK_IMAGE_MEGABYTES`, `WRACK_PULL` | the [cache of images](../../guides/images.md#where-images-come-from) |
+| `WRACK_SNAPSHOT_MB` | the memory for [snapshots](../../concepts/snapshots.md) |
+| `WRACK_STRACE` | the members whose [system calls are logged](../../guides/troubleshooting.md#the-system-calls-of-a-member) |
 | `WRACK_PROGRAM` | how printed commands start, such as `cargo wrack` |
 | `NO_COLOR` | output without colours |
 ";
