@@ -20,7 +20,7 @@ returns under a new identity, or recovers its former state before it makes new p
 designs do neither. A scenario that loses a disk must then say `beyond_model = true`.
 
 `for` is the downtime. Healing boots the node; the data stays lost. The member of a running \
-system starts with its `command`, and with only the `files` of its description.",
+system starts with its `command`, and with only the `files` of its system file.",
     parameters: &[ParameterInfo::required(
         "target",
         ParameterKind::Target,

@@ -24,7 +24,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
               A design states an invariant with `always(name, condition)`. A false condition or a \
               panic is recorded with its event, so that the run can be replayed up to that point. \
               On a running system, the assertions are the invariants and the `forbidden` texts of its \
-              description, and those that its programs make with an SDK of Antithesis. \
+              system file, and those that its programs make with an SDK of Antithesis. \
               A panic of Wrack itself does not count here: it is a bug of the harness.",
         parameters: &[],
     },

@@ -1,4 +1,4 @@
-//! Tests of the engine rules in `docs/internals/architecture.md`.
+//! Tests of the engine rules in `docs/internals/simulator.md`.
 
 use std::cell::RefCell;
 use std::rc::Rc;

@@ -20,6 +20,12 @@ fn documented() -> BTreeMap<String, BTreeSet<String>> {
     crates.map(|(name, uses)| (name, names(uses))).collect()
 }
 
+/// The text of the pages that name files and functions.
+fn pages_about_the_code() -> String {
+    let read = |name: &str| std::fs::read_to_string(root().join("docs/internals").join(name));
+    ["architecture.md", "extending.md", "simulator.md"].map(|name| read(name).unwrap()).concat()
+}
+
 /// For each crate of the workspace, the crates of the workspace that it depends on.
 fn arrows() -> BTreeMap<String, BTreeSet<String>> {
     let words = ["metadata", "--format-version", "1", "--no-deps", "--offline"];
@@ -45,7 +51,7 @@ fn crates_use_what_the_architecture_page_says() {
 
 #[test]
 fn the_life_of_a_run_names_functions_that_exist() {
-    let page = std::fs::read_to_string(root().join("docs/internals/architecture.md")).unwrap();
+    let page = pages_about_the_code();
     let mut functions = 0;
     for place in page.split("`harness/").skip(1).filter_map(|rest| rest.split_once(".rs`: `")) {
         let (file, rest) = place;
@@ -60,7 +66,7 @@ fn the_life_of_a_run_names_functions_that_exist() {
 
 #[test]
 fn the_architecture_page_names_files_that_exist() {
-    let page = std::fs::read_to_string(root().join("docs/internals/architecture.md")).unwrap();
+    let page = pages_about_the_code();
     let exists =
         |path: &str| root().join(path).exists() || root().join("harness").join(path).exists();
     let paths = page.split('`').filter(|text| text.contains("/src") && !text.contains(' '));
