@@ -347,7 +347,7 @@ fn no_program_survives_the_end_of_wrack() {
         // Wrack itself, and five nodes.
         wait(&|count| count >= 6);
         let id = running.id().to_string();
-        assert!(Command::new("kill").args([signal, &id]).status().unwrap().success());
+        assert!(crate::program::kill().args([signal, &id]).status().unwrap().success());
         running.wait().unwrap();
         wait(&|count| count == 0);
     }

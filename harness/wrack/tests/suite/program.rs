@@ -20,6 +20,13 @@ pub fn wrack() -> Command {
     command
 }
 
+/// The command `kill` of the shell, because a small system has no such program.
+pub fn kill() -> Command {
+    let mut command = Command::new("bash");
+    command.args(["-c", r#"kill "$@""#, "kill"]);
+    command
+}
+
 /// The exit code and the output of the program.
 pub struct Ran {
     /// The arguments, for the message of a failed assertion.

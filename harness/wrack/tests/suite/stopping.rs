@@ -39,7 +39,7 @@ fn interrupt(folder: &Path, words: &str, awaited: &str, signal: &str) -> Ran {
     let id = child.id().to_string();
     let is_ready = || handles_sigterm(&id) && folder.join(awaited).exists();
     wait_for(&mut child, |_| is_ready());
-    Command::new("kill").args([signal, &id]).status().unwrap();
+    crate::program::kill().args([signal, &id]).status().unwrap();
     wait_for(&mut child, |child| child.try_wait().unwrap().is_some());
     let ran = ran(child.wait_with_output().unwrap());
     assert_eq!(ran.code, 130, "{words}: {}", ran.err);

@@ -112,7 +112,7 @@ fn an_interrupted_sweep_reports_missing_seeds_and_how_to_continue() {
     for signal in ["-INT", "-TERM"] {
         let out = folder.path().join(signal);
         let child = start(folder.path(), "0..1000000", &out);
-        Command::new("kill").args([signal, &child.id().to_string()]).status().unwrap();
+        crate::program::kill().args([signal, &child.id().to_string()]).status().unwrap();
         let ran = ran(child.wait_with_output().unwrap());
         assert_eq!(ran.code, 130, "{}", ran.out);
         let last = ran.out.lines().last().unwrap();

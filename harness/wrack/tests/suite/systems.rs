@@ -467,7 +467,7 @@ write = { request = "PUT /{key}" }
     }
     // A terminal signals all processes of the group, and a scheduler only the first.
     let target = format!("{}{}", if signal == "-TERM" { "" } else { "-" }, wrack.id());
-    Command::new("kill").args([signal, "--", &target]).status().unwrap();
+    crate::program::kill().args([signal, "--", &target]).status().unwrap();
     let ran = ran(wrack.wait_with_output().unwrap());
     assert!(began.elapsed() < PATIENCE, "{}", ran.err);
     if signal != "-KILL" {

@@ -2,7 +2,7 @@
 
 use std::os::unix::fs::{MetadataExt, chown};
 use std::os::unix::process::CommandExt;
-use std::path::Path;
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use std::{fs, thread};
@@ -11,6 +11,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tempfile::TempDir;
 use wrack_history::Value;
+use wrack_skip::{packaged, postgresql};
 
 use super::tests::kind;
 use crate::clients::ask::{Answer, Line, Question};
@@ -27,17 +28,19 @@ struct Server {
 }
 
 impl Server {
-    /// Runs a script with the variable `$HOST`, and waits until the server answers this request. `None` if it is not installed.
-    fn start(program: &str, script: &str, url: &str, probe: &str) -> Option<Self> {
-        if !Path::new(program).exists() {
-            wrack_skip::skip(&format!("{program} is not installed"));
+    /// Runs a script with the variable `$HOST` and the installed path as `$0`, and waits until the server answers this
+    /// request. `None` if it is not installed.
+    fn start(installed: Option<PathBuf>, script: &str, url: &str, probe: &str) -> Option<Self> {
+        let Some(installed) = installed else {
+            wrack_skip::skip("its server is not installed");
             return None;
-        }
+        };
         let [_, high, middle, low] = std::process::id().to_be_bytes();
         let (host, folder) =
             (format!("127.{}.{middle}.{low}", 128 + high), tempfile::tempdir().unwrap());
         let mut command = Command::new("sh");
-        command.args(["-c", script]).current_dir(&folder).env("HOST", &host).stdout(Stdio::null());
+        command.args(["-c", script]).arg(installed);
+        command.current_dir(&folder).env("HOST", &host).stdout(Stdio::null());
         if fs::metadata("/proc/self").unwrap().uid() == 0 {
             chown(&folder, Some(ORDINARY), Some(ORDINARY)).unwrap();
             command.uid(ORDINARY).gid(ORDINARY);
@@ -48,7 +51,7 @@ impl Server {
             thread::sleep(Duration::from_millis(50));
             matches!(server.ask("", "write", probe, 0), Answer::Ok(..))
         };
-        assert!((0..2_400).any(is_ready), "{program} does not answer");
+        assert!((0..2_400).any(is_ready), "{url} does not answer");
         Some(server)
     }
 
@@ -96,9 +99,9 @@ const SERIALIZABLE: &str = "isolation = 'serializable'";
 
 #[test]
 fn redis_has_executed_what_is_ok_and_nothing_of_what_has_failed() {
-    let script = "exec redis-server --bind $HOST --port 16379 --protected-mode no --save ''";
+    let script = "exec \"$0\" --bind $HOST --port 16379 --protected-mode no --save ''";
     let Some(redis) =
-        Server::start("/usr/bin/redis-server", script, "redis://HOST:16379", "SET text a")
+        Server::start(packaged("bin/redis-server"), script, "redis://HOST:16379", "SET text a")
     else {
         return;
     };
@@ -130,7 +133,7 @@ fn redis_has_executed_what_is_ok_and_nothing_of_what_has_failed() {
 
 #[test]
 fn postgresql_has_committed_what_is_ok_and_nothing_of_what_has_failed() {
-    let script = "PATH=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1):$PATH; initdb -D db -U wrack -A trust --no-sync; \
+    let script = "PATH=$0:$PATH; initdb -D db -U wrack -A trust --no-sync; \
                   echo host all all 127.0.0.0/8 trust >>db/pg_hba.conf; \
                   exec postgres -D db -h $HOST -p 15432 -k '' -c fsync=off";
     let setup = "create table t (v int); create table m (v int unique deferrable initially deferred); \
@@ -138,7 +141,7 @@ fn postgresql_has_committed_what_is_ok_and_nothing_of_what_has_failed() {
                  create function conflict() returns int as $$ begin raise sqlstate '40001'; end $$ language plpgsql; \
                  create procedure half(x int) as $$ begin perform add(x); commit; perform conflict(); end $$ language plpgsql";
     let url = "postgresql://wrack@HOST:15432/postgres";
-    let Some(server) = Server::start("/usr/lib/postgresql", script, url, setup) else { return };
+    let Some(server) = Server::start(postgresql(), script, url, setup) else { return };
     let end = "select pg_terminate_backend(pg_backend_pid())";
     let cases = [
         (SERIALIZABLE, "ADD; commit", OK, true),
@@ -166,12 +169,14 @@ fn postgresql_has_committed_what_is_ok_and_nothing_of_what_has_failed() {
 
 #[test]
 fn mariadb_has_committed_what_is_ok_and_nothing_of_what_has_failed() {
-    let script = "set -- /usr/sbin/mariadbd --no-defaults --datadir=$PWD --innodb-log-file-size=8M --skip-grant-tables \
+    let script = "set -- \"$0\" --no-defaults --datadir=$PWD --innodb-log-file-size=8M --skip-grant-tables \
                   --skip-name-resolve --bind-address=$HOST --port=13306 --socket=socket --debug-no-sync; \
                   printf '%s\\n' 'create database d;' 'create table d.t (v int);' 'create table d.m (v int unique) engine myisam;' \
                   | \"$@\" --bootstrap; exec \"$@\"";
     let url = "mysql://wrack@HOST:13306/d";
-    let Some(server) = Server::start("/usr/sbin/mariadbd", script, url, "select 1") else { return };
+    let Some(server) = Server::start(packaged("sbin/mariadbd"), script, url, "select 1") else {
+        return;
+    };
     let refused = "refused = ['23000', '42S02', '70100']";
     let cases = [
         (SERIALIZABLE, "ADD; commit", OK, true),

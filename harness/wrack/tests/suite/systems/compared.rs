@@ -10,7 +10,7 @@ const SYSTEM: &str = r#"
 [system]
 nodes = 1
 time = "virtual"
-command = "/usr/bin/python3 {here}/store.py {address}"
+command = "python3 {here}/store.py {address}"
 environment = { DELAY_MS = "0" }
 [system.client]
 url = "http://{address}:8080"

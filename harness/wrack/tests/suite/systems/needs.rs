@@ -1,10 +1,13 @@
-//! What tests of running systems need of the machine. `ci/install.sh` installs the packages.
+//! What tests of running systems need of the machine. `ci/install.sh` gets the packages.
 
-use std::fs;
-use std::path::Path;
+use std::sync::LazyLock;
+
+use wrack_skip::{packaged, postgresql};
 
 use super::{program, run};
 use crate::program::Ran;
+
+static REFUSAL: LazyLock<Option<String>> = LazyLock::new(refusal_of_namespaces);
 
 /// What a test needs of the machine.
 pub enum Need {
@@ -38,27 +41,24 @@ pub enum Need {
 impl Need {
     /// Why this machine does not meet the need, if it does not.
     fn missing(&self) -> Option<String> {
-        let is_there = |path: &str| Path::new(path).exists();
+        let is_there = |path: &str| packaged(path).is_some();
         let (is_there, package) = match self {
-            Self::Namespaces => return refusal_of_namespaces(),
+            Self::Namespaces => return REFUSAL.clone(),
             Self::Django => return missing_for_django(),
-            Self::Busybox if !is_there("/usr/sbin/gosu") => (false, "gosu"),
-            Self::Busybox => (is_there("/usr/share/doc/busybox-static"), "busybox-static"),
-            Self::Registry => (is_there("/usr/bin/docker-registry"), "docker-registry"),
-            Self::Skopeo => (is_there("/usr/bin/skopeo"), "skopeo"),
-            Self::Cpp => (is_there("/usr/bin/c++"), "g++"),
-            Self::Etcd => (is_there("/usr/bin/etcd"), "etcd-server"),
-            Self::Gdb => (is_there("/usr/bin/gdb"), "gdb"),
-            Self::Java => (is_there("/usr/bin/javac"), "default-jdk-headless"),
-            Self::Node => (is_there("/usr/bin/node"), "nodejs"),
-            Self::MariaDb => (is_there("/usr/sbin/mariadbd"), "mariadb-server-core"),
-            Self::OpenSsl => (is_there("/usr/bin/openssl"), "openssl"),
-            Self::Redis => (is_there("/usr/bin/redis-server"), "redis-server"),
-            Self::Sentinel => (is_there("/usr/bin/redis-sentinel"), "redis-sentinel"),
-            Self::PostgreSql => {
-                let mut versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
-                (versions.any(|one| one.unwrap().path().join("bin/initdb").exists()), "postgresql")
-            }
+            Self::Busybox if !is_there("sbin/gosu") => (false, "gosu"),
+            Self::Busybox => (is_there("share/doc/busybox-static"), "busybox-static"),
+            Self::Registry => (is_there("bin/docker-registry"), "docker-registry"),
+            Self::Skopeo => (is_there("bin/skopeo"), "skopeo"),
+            Self::Cpp => (is_there("bin/c++"), "g++"),
+            Self::Etcd => (is_there("bin/etcd"), "etcd-server"),
+            Self::Gdb => (is_there("bin/gdb"), "gdb"),
+            Self::Java => (is_there("bin/javac"), "default-jdk-headless"),
+            Self::Node => (is_there("bin/node"), "nodejs"),
+            Self::MariaDb => (is_there("sbin/mariadbd"), "mariadb-server-core"),
+            Self::OpenSsl => (is_there("bin/openssl"), "openssl"),
+            Self::Redis => (is_there("bin/redis-server"), "redis-server"),
+            Self::Sentinel => (is_there("bin/redis-sentinel"), "redis-sentinel"),
+            Self::PostgreSql => (postgresql().is_some(), "postgresql"),
         };
         (!is_there).then(|| format!("install the package {package}"))
     }
@@ -66,9 +66,9 @@ impl Need {
 
 fn missing_for_django() -> Option<String> {
     let is_missing =
-        |module: &&str| !Path::new("/usr/lib/python3/dist-packages").join(module).exists();
+        |module: &&str| packaged(&format!("lib/python3/dist-packages/{module}")).is_none();
     let module = ["django", "psycopg2", "redis", "requests"].into_iter().find(is_missing);
-    let server = (!Path::new("/usr/bin/gunicorn").exists()).then(|| "gunicorn".into());
+    let server = packaged("bin/gunicorn").is_none().then(|| "gunicorn".into());
     let package = module.map(|module| format!("python3-{module}")).or(server)?;
     Some(format!("install the package {package}"))
 }

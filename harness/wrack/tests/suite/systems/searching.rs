@@ -26,7 +26,7 @@ fn interrupt(project: &Project, words: &str, awaited: &str) -> String {
     while !all.lines().last().is_some_and(|line| line.starts_with(awaited)) {
         assert!(err.read_line(&mut all).unwrap() > 0, "{all}");
     }
-    Command::new("kill").args(["-INT", "--", &format!("-{}", child.id())]).status().unwrap();
+    crate::program::kill().args(["-INT", "--", &format!("-{}", child.id())]).status().unwrap();
     err.chain(child.stdout.take().unwrap()).read_to_string(&mut all).unwrap();
     assert_eq!(child.wait().unwrap().code(), Some(130), "{all}");
     wait_for_processes(project.folder(), |processes| processes == 0);

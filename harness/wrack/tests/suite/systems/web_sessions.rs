@@ -15,13 +15,15 @@ phases = { faults = "1s", quiet = "1s" }
 [system]
 time = "virtual"
 nodes = 1
-command = "/usr/bin/python3 -I {here}/notes.py"
+command = "/usr/bin/python3 -s {here}/notes.py"
 "#;
 
 fn run_example(folder: &Path, change: impl Fn(String) -> String) -> Ran {
     let page = fs::read_to_string(root().join("docs/reference/requests.md")).unwrap();
     let client = block(&page, "This is the login of Django:");
-    write(folder, "notes.toml", change(format!("{SCENARIO}{client}{MINIMUM}")));
+    let modules = wrack_skip::packaged("lib/python3/dist-packages/django").unwrap();
+    let path = format!("environment.PYTHONPATH = '{}'\n", modules.parent().unwrap().display());
+    write(folder, "notes.toml", change(format!("{SCENARIO}{path}{client}{MINIMUM}")));
     write(folder, "notes.py", include_str!("notes.py"));
     let mut program = program(folder, false);
     program.env("NOTES_PASSWORD", "open & sesame");

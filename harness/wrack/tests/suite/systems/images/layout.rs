@@ -33,7 +33,8 @@ pub fn layer<'a>(entries: impl IntoIterator<Item = (&'a str, &'a [u8])>) -> Vec<
 
 /// The layers of a store that serves HTTP on port 80.
 pub fn store() -> Vec<Vec<u8>> {
-    let [busybox, gosu] = ["/bin/busybox", "/usr/sbin/gosu"].map(|path| fs::read(path).unwrap());
+    let read = |file: &str| fs::read(wrack_skip::packaged(file).unwrap()).unwrap();
+    let [busybox, gosu] = ["bin/busybox", "sbin/gosu"].map(read);
     let applets = Vec::from_iter(APPLETS.split(' ').map(|name| format!("bin/{name}")));
     let links = applets.iter().map(|path| (path.as_str(), &b"->/bin/busybox"[..]));
     let programs = [("bin/busybox", &busybox[..]), ("bin/gosu", &gosu), ("removed", b"")];

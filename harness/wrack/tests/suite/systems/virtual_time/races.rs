@@ -113,7 +113,7 @@ fn java_loses_updates_in_interpreted_and_in_compiled_code() {
     for java in further.split_whitespace().chain(["java"]) {
         for flags in ["-XX:CompileCommand=exclude,Counts::count", compiled] {
             let folder = with_stalls(&format!("{java} {flags} -cp {{here}} Counts"), IN_JAVA);
-            build(&folder, "javac Counts.java");
+            build(&folder, "javac -J-XX:-UsePerfData Counts.java");
             check_counts(&folder);
             if flags != compiled {
                 check_line(&folder, IN_JAVA);

@@ -216,7 +216,7 @@ fn other_runtimes_come_back() {
         return;
     }
     let java = project(&store("java -cp {here} Store"), "", SWARM);
-    build(&java, &format!("javac -d . {}", source("Store.java").display()));
+    build(&java, &format!("javac -J-XX:-UsePerfData -d . {}", source("Store.java").display()));
     compare(&java, "system.toml", SHARED);
     // An anomaly adds the runs for its cause.
     let shared = "runs continued from";

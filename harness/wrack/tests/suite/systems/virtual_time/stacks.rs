@@ -163,7 +163,7 @@ fn the_frames_of_java_are_those_of_its_own_trace_and_compiling_adds_no_place() {
             ("Saves.java", include_str!("stacks/Saves.java")),
             &at("synced"),
         );
-        build(&folder, "javac Saves.java");
+        build(&folder, "javac -J-XX:-UsePerfData Saves.java");
         check_against_itself(&folder, 3);
     }
 }
