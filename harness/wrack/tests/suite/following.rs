@@ -147,7 +147,7 @@ fn verdicts(texts: &[String], words: &[&str]) -> Vec<Verdict> {
     let paths: Vec<String> = texts.iter().enumerate().map(file).collect();
     let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
     let ran = run(&[&["check", "--format", "json"], &REGISTER[..], words, &paths].concat());
-    assert!(ran.code <= 2, "{}", ran.err);
+    assert!(matches!(ran.code, 0..=2), "{}", ran.err);
     let document = ran.json();
     let verdict = |history: &Json| serde_json::from_value(history["verdict"].clone()).unwrap();
     document["histories"].as_array().unwrap().iter().map(verdict).collect()

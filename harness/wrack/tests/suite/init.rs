@@ -52,7 +52,7 @@ fn the_test_of_a_new_project_finds_its_bug_and_passes_once_it_is_fixed() {
     let project = folder.path().join("my-check");
 
     let failed = cargo(&["test"], &project);
-    assert_ne!(failed.code, 0, "{}", failed.out);
+    assert_eq!(failed.code, 101, "{}", failed.out);
     let message = failed.out.as_str();
     let page = std::fs::read_to_string(root().join("docs/start/design.md")).unwrap();
     let anomaly = block(&page, "The test fails, and explains the anomaly:");

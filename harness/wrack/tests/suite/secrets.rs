@@ -98,7 +98,7 @@ fn secrets_are_in_no_report_trace_history_or_output() {
     for words in commands {
         let ran = run(&words);
         let output = format!("{}{}", ran.out, ran.err);
-        assert!(ran.code <= 2, "{words:?} exits {}: {output}", ran.code);
+        ran.exits(i32::from(words[0] == "diff"));
         assert!(!output.contains(CANARY), "{words:?} prints the canary: {output}");
     }
     let mut seen = 0;

@@ -12,7 +12,7 @@ fn result(folder: &Path, scenario: &str, variant: &str, seed: u64) -> PathBuf {
     let (path, seed) = (format!("scenarios/{scenario}.toml"), seed.to_string());
     let words = ["run", &path, "--variant", variant, "--seed", &seed, "--out"];
     let ran = run(&[&words[..], &[folder.to_str().unwrap()]].concat());
-    assert!(matches!(ran.code, 0..=2), "{ran}");
+    ran.exits(0);
     folder.join(scenario).join(variant).join(seed)
 }
 

@@ -1,7 +1,7 @@
 //! `wrack sweep` and `wrack merge`: no run is lost, and shards do not change the result.
 
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use crate::program::{BLIND, Ran, TWO_SERVICES, ran, run, wrack};
 

@@ -24,6 +24,7 @@ mod refusals;
 #[cfg(target_arch = "x86_64")]
 mod searching;
 mod sections;
+mod time;
 #[cfg(target_arch = "x86_64")]
 mod virtual_time;
 #[cfg(target_arch = "x86_64")]
@@ -41,8 +42,9 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use crate::program::{Ran, ran, root, wrack};
-use described::{MINIMUM, decided};
+use described::{MINIMUM, together};
 use needs::{Need, lacks, refused_run};
+use time::{PREFERRED, retry_in_real_time, retry_unknown};
 
 /// The user `nobody`, as an example of an ordinary one.
 const ORDINARY: u32 = 65_534;
@@ -159,7 +161,7 @@ fn run_service(path: &Path, is_mended: bool) -> Ran {
     }
     fs::write(path.join("cut-off.toml"), scenario + MINIMUM).unwrap();
     let words = ["run", "./cut-off.toml", "--system", "shop.toml", "-v"];
-    decided(|| run(program(path, is_mended), &words))
+    retry_unknown(|| run(program(path, is_mended), &words))
 }
 
 /// Checks the logs in the report of the broken service, and that `replay` judges its stored history again.
@@ -195,16 +197,20 @@ fn a_service_is_valid_without_its_bug_and_invalid_with_it() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
-    let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let [broken, mended] = thread::scope(|scope| {
-        let run = |is_mended| {
-            let folder = folders[usize::from(is_mended)].path();
-            scope.spawn(move || run_service(folder, is_mended))
-        };
-        [false, true].map(run).map(|run| run.join().unwrap())
+    together(&[false, true], |&is_mended| {
+        let folder = tempfile::tempdir().unwrap();
+        let ran = run_service(folder.path(), is_mended);
+        if is_mended {
+            check_mended(&ran, folder.path());
+        } else {
+            check_found(&ran);
+            check_result(folder.path());
+        }
     });
-    check_found(&broken);
-    check_result(folders[0].path());
+}
+
+/// Checks that the fixed service has survived each of its faults.
+fn check_mended(mended: &Ran, folder: &Path) {
     assert_eq!(mended.code, 0, "{}\n{}", mended.out, mended.err);
     assert!(mended.out.starts_with("valid: 1 seed"), "{}", mended.out);
     for expected in [
@@ -217,7 +223,7 @@ fn a_service_is_valid_without_its_bug_and_invalid_with_it() {
         assert!(mended.out.contains(expected), "{expected}\n{}", mended.out);
     }
     let history = "wrack-out/cut-off/reference/0/history.jsonl";
-    let history = fs::read_to_string(folders[1].path().join(history)).unwrap();
+    let history = fs::read_to_string(folder.join(history)).unwrap();
     // Only requests that were under way at the cut can time out, one a client.
     let timeouts = history.matches("timeout").count();
     assert!(timeouts <= 8, "{timeouts} timeouts, although connections are refused");
@@ -273,7 +279,7 @@ fn without_isolated_hosts_proxies_cut_off_a_member() {
     let system = fs::read_to_string(path.join("shop.toml")).unwrap();
     let system = system.replace("nodes = 3", "nodes = 3\nports = [8080]");
     fs::write(path.join("shop.toml"), system).unwrap();
-    check_found(&decided(|| run(program(path, false), &words)));
+    check_found(&retry_unknown(|| run(program(path, false), &words)));
 }
 
 /// Cuts the leader of a system that comes with Wrack off, as an ordinary user.
@@ -285,7 +291,7 @@ fn cut_leader_off(system: &str, options: &[&str]) -> Ran {
     let scenario = scenario + DESIGN + MINIMUM;
     fs::write(folder.path().join("cut-off.toml"), scenario).unwrap();
     let words = [&["run", "./cut-off.toml", "--system", system], options].concat();
-    decided(|| run(program(folder.path(), true), &words))
+    retry_in_real_time(&words, 0, || run(program(folder.path(), true), &words))
 }
 
 #[test]
@@ -293,19 +299,16 @@ fn redis_lacks_orders_after_a_dual_write_and_has_all_of_an_outbox() {
     if lacks(&[Need::Namespaces, Need::PostgreSql, Need::Redis]) {
         return;
     }
-    let [dual, outbox] = thread::scope(|scope| {
-        let cut = |system| scope.spawn(move || cut_leader_off(system, &[]));
-        ["dual-write", "outbox"].map(cut).map(|run| run.join().unwrap())
+    let cases = [("dual-write", "INVALID", "a lost write: "), ("outbox", "valid", "valid: 1 seed")];
+    together(&cases, |(system, verdict, text)| {
+        let ran = cut_leader_off(system, &["--time", "real"]);
+        assert!(ran.exits(0).prints(text).out.starts_with(verdict), "{ran}");
     });
-    assert!(dual.out.starts_with("INVALID") && dual.out.contains("a lost write: "), "{}", dual.out);
-    assert!(outbox.out.starts_with("valid: 1 seed"), "{}\n{}", outbox.out, outbox.err);
 }
 
 fn check_etcd(options: &[&str]) {
-    let ran = cut_leader_off("etcd", options);
-    // On a busy machine, the verdict can be unknown.
-    assert!(matches!(ran.code, 0 | 2), "{}\n{}", ran.out, ran.err);
-    assert!(ran.out.contains("1 of 1 fault had an effect"), "{}\n{}", ran.out, ran.err);
+    let ran = cut_leader_off("etcd", &[&["--time", "real"], options].concat());
+    ran.exits(0).prints("valid: 1 seed").prints("1 of 1 fault had an effect");
 }
 
 #[test]
@@ -328,7 +331,8 @@ fn the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
     if lacks(&[Need::Namespaces, Need::Redis, Need::Sentinel]) {
         return;
     }
-    let ran = cut_leader_off("redis", &[]);
+    let ran = cut_leader_off("redis", &["--time", "real"]);
+    assert!(matches!(ran.code, 0 | 1), "{ran}");
     assert!(ran.out.contains("1 of 1 fault had an effect"), "{}\n{}", ran.out, ran.err);
 }
 
@@ -356,19 +360,14 @@ scenario = "short.toml"
     fs::write(path.join("day.toml"), DAY).unwrap();
     let expected: [(&[&str], &[&str]); 3] = [
         (&["matrix", "./short.toml", "--seeds", "0..1"], &["raft (sim)", "shop (external)"]),
-        (&["gate", "./short.toml", "--seeds", "0..1"], &["of 1 group passed; 1 run"]),
+        (&["gate", "./short.toml", "--seeds", "0..1"], &["1 of 1 group passed; 1 run"]),
         (&["gameday", "run", "./day.toml"], &["step 1", "short → valid in"]),
     ];
-    thread::scope(|scope| {
-        for (words, expected) in expected {
-            scope.spawn(move || {
-                let words = [words, &["--system", "shop.toml", "--out", words[0]]].concat();
-                let ran = run(program(path, false), &words);
-                // On a busy machine, the verdict can be unknown.
-                let is_expected = expected.iter().all(|expected| ran.out.contains(expected));
-                assert!(is_expected && [0, 2].contains(&ran.code), "{}\n{}", ran.out, ran.err);
-            });
-        }
+    together(&expected, |&(words, expected)| {
+        let words =
+            [words, &["--system", "shop.toml", "--time", PREFERRED, "--out", words[0]]].concat();
+        let ran = retry_in_real_time(&words, 0, || run(program(path, false), &words));
+        assert!(ran.code == 0 && expected.iter().all(|text| ran.out.contains(text)), "{ran}");
     });
     let dashboard = fs::read_to_string(path.join("gameday/dashboard-1.html")).unwrap();
     assert!(dashboard.contains("Latency over time") && !dashboard.contains("partition"));

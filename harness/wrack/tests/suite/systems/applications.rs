@@ -10,8 +10,8 @@ use std::path::PathBuf;
 
 use tempfile::TempDir;
 
-use super::described::decided;
 use super::needs::{Need, lacks};
+use super::time::retry_in_real_time;
 use super::{program, run};
 
 const RUN: &str = "run ./case.toml";
@@ -65,7 +65,7 @@ impl Shop {
     #[track_caller]
     fn expect(&self, command: &str, code: i32, parts: &[&str]) -> String {
         let words = Vec::from_iter(command.split(' '));
-        let ran = decided(|| run(program(self.0.path(), true), &words));
+        let ran = retry_in_real_time(&words, code, || run(program(self.0.path(), true), &words));
         let output = ran.out + &ran.err;
         assert_eq!(ran.code, code, "{command}: {output}");
         parts.iter().for_each(|part| assert!(output.contains(part), "{part}\nis not in\n{output}"));

@@ -6,6 +6,7 @@ use std::{fs, thread};
 use tempfile::TempDir;
 
 use super::needs::{Need, lacks};
+use super::time::{PREFERRED, retry_in_real_time};
 use super::{program, run};
 use crate::program::Ran;
 
@@ -29,6 +30,7 @@ pub struct Case<'a> {
     pub workload: &'a str,
     /// More keys of `[workload]`, and more sections.
     pub more: &'a str,
+    pub time: &'a str,
     pub options: &'a [&'a str],
 }
 
@@ -41,6 +43,7 @@ impl Default for Case<'_> {
             client: REGISTER,
             workload: "register",
             more: "",
+            time: PREFERRED,
             options: &[],
         }
     }
@@ -55,7 +58,7 @@ impl Case<'_> {
     }
 
     fn run_in(&self, folder: TempDir) -> Done {
-        let Self { mode, system, url, client, workload, more, options } = self;
+        let Self { mode, system, url, client, workload, more, time, options } = self;
         let text = format!(
             "title = 'A test'\nstory = 'Clients work.'\nhypothesis = 'Nothing breaks.'\n\
              [system]\nnodes = 1\ncommand = 'python3 {{here}}/service.py {{address}} {mode}'\n{system}\n\
@@ -66,8 +69,8 @@ impl Case<'_> {
         );
         fs::write(folder.path().join("case.toml"), text).unwrap();
         fs::write(folder.path().join("service.py"), include_str!("service.py")).unwrap();
-        let words = [&["run", "./case.toml", "-v"], *options].concat();
-        let ran = decided(|| {
+        let words = [&["run", "./case.toml", "-v", "--time", *time], *options].concat();
+        let ran = retry_in_real_time(&words, 0, || {
             let mut program = program(folder.path(), false);
             program.env("WORD", "CANARY-word");
             run(program, &words)
@@ -88,14 +91,15 @@ impl Done {
     }
 }
 
-/// Repeats a run whose verdict is unknown, as it can be on a busy machine.
-pub fn decided(run: impl Fn() -> Ran) -> Ran {
-    (0..2).map(|_| run()).find(|ran| ran.code != 2).unwrap_or_else(run)
-}
-
 /// Checks all at the same time, because each mostly waits.
 pub fn together<T: Sync>(all: &[T], check: impl Fn(&T) + Sync) {
-    thread::scope(|scope| all.iter().for_each(|one| drop(scope.spawn(|| check(one)))));
+    let (test, check) = (thread::current(), &check);
+    thread::scope(|scope| {
+        for one in all {
+            let named = thread::Builder::new().name(test.name().unwrap_or_default().to_owned());
+            named.spawn_scoped(scope, move || check(one)).unwrap();
+        }
+    });
 }
 
 #[test]
@@ -110,9 +114,11 @@ fn the_smoke_test_names_the_key_that_is_wrong() {
     ];
     together(&cases, |(right, wrong, advice)| {
         let client = &REGISTER.replace(right, wrong);
-        Case { client, ..Case::default() }.run().expect(65, &["sent", "received", advice]);
+        Case { client, time: "real", ..Case::default() }
+            .run()
+            .expect(65, &["sent", "received", advice]);
     });
-    let rehearsed = Case { options: &["--rehearse"], ..Case::default() }.run();
+    let rehearsed = Case { options: &["--rehearse"], time: "real", ..Case::default() }.run();
     rehearsed.expect(0, &["POST http://10.77.0.1:8080/last/wrack-ready", "means     ok"]);
 }
 
@@ -130,7 +136,7 @@ cas.steps = [
         return;
     }
     let (system, client) = ("secrets.word.env = 'WORD'", CLIENT);
-    let done = Case { system, client, ..Case::default() }.run();
+    let done = Case { system, client, time: "real", ..Case::default() }.run();
     done.expect(0, &[" cas, "]);
     assert!(done.log().contains("POST /private/k0"), "{}", done.log());
     let found =
@@ -153,7 +159,9 @@ fn a_server_is_trusted_only_with_its_certificate() {
         assert!(made.unwrap().status.success());
         let (mode, url) = ("correct {here}/both.pem", "https://{address}:8080");
         let client = &format!("{key}\n{REGISTER}");
-        Case { mode, url, client, ..Case::default() }.run_in(folder).expect(*code, &[text]);
+        Case { mode, url, client, time: "real", ..Case::default() }
+            .run_in(folder)
+            .expect(*code, &[text]);
     });
 }
 
@@ -187,7 +195,7 @@ fn an_upgrade_runs_the_other_command_and_is_rolled_back() {
     // With more writes, both keys could be written again before a read shows their loss.
     let more = "mix = { read = 9, write = 1 }\n\
                 [[fault]]\nkind = 'upgrade'\ntarget = 'n1'\nat = '400ms'\nfor = '1s'";
-    let done = Case { system, more, ..Case::default() }.run();
+    let done = Case { system, more, time: "real", ..Case::default() }.run();
     // The service keeps its data in memory.
     done.expect(1, &["upgrade", "invalid  linearizable"]);
     let log = done.log();
@@ -205,7 +213,7 @@ fn a_fault_of_the_description_runs_its_commands() {
     let system =
         "faults.note = { inject = 'touch {here}/{host}-injected', heal = 'touch {here}/healed' }";
     let more = "[[fault]]\nkind = 'note'\ntarget = 'n1'\nat = '500ms'\nfor = '500ms'";
-    let done = Case { system, more, ..Case::default() }.run();
+    let done = Case { system, more, time: "real", ..Case::default() }.run();
     done.expect(0, &["1 of 1 fault had an effect"]);
     assert!(["n1-injected", "healed"].iter().all(|name| done.1.path().join(name).exists()));
 }

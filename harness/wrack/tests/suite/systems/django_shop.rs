@@ -4,44 +4,53 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use tempfile::TempDir;
+
 use super::needs::{Need, lacks};
 use super::{commands, missing, program, run};
 use crate::program::root;
 
-/// Follows all steps with `WRACK_ALL_CASES`. Otherwise it only mends the shop, and runs one seed.
 #[test]
 fn a_search_finds_each_bug_of_the_shop_and_none_after_the_fixes() {
+    let mut seed = 0;
+    let shop = fixed_shop(|folder, command, shown| follow(folder, command, shown, &mut seed));
+    let Some(shop) = shop else { return };
+    assert_eq!(failing_seeds(shop.path()), [0_u64; 0]);
+}
+
+#[test]
+fn one_seed_of_the_fixed_shop_is_valid() {
+    let Some(shop) = fixed_shop(|_, _, _| {}) else { return };
+    let words = ["sweep", "--system", "shop.toml", "--seeds", "0..1", "--out", "swept"];
+    run(program(shop.path(), true), &words).exits(0).prints("anomalies in 0 of 1 seed");
+    assert_eq!(failing_seeds(shop.path()), [0_u64; 0]);
+}
+
+/// A copy of the shop after the fixes of the page. `step` gets each command between them, with the output that the page
+/// shows. `None` if this machine cannot run the shop.
+fn fixed_shop(mut step: impl FnMut(&Path, &str, &str)) -> Option<TempDir> {
     if lacks(&[Need::Namespaces, Need::Django, Need::PostgreSql, Need::Redis]) {
-        return;
+        return None;
     }
-    let folder = tempfile::tempdir().unwrap();
-    let (folder, example) = (folder.path(), root().join("harness/examples/django-shop/."));
+    let shop = tempfile::tempdir().unwrap();
+    let (folder, example) = (shop.path(), root().join("harness/examples/django-shop/."));
     assert!(Command::new("cp").arg("-R").args([&example, folder]).status().unwrap().success());
     let page = fs::read_to_string(root().join("docs/start/application.md")).unwrap();
-    let is_whole = std::env::var_os("WRACK_ALL_CASES").is_some();
-    let (mut edits, mut seed) = (0, 0);
+    let mut edits = 0;
     for block in page.split("```").skip(1).step_by(2) {
         match block.split_once('\n').unwrap() {
             ("diff", diff) => {
                 apply(folder, diff);
                 edits += 1;
             }
-            ("console", console) if is_whole => {
-                commands(console)
-                    .for_each(|(command, shown)| follow(folder, command, shown, &mut seed));
+            ("console", console) => {
+                commands(console).for_each(|(command, shown)| step(folder, command, shown));
             }
             _ => {}
         }
     }
-    if !is_whole {
-        follow(
-            folder,
-            "sweep --system shop.toml --seeds 0..1",
-            "anomalies in 0 of 1 seeds",
-            &mut seed,
-        );
-    }
-    assert_eq!((edits, failing_seeds(folder)), (4, vec![]));
+    assert_eq!(edits, 4);
+    Some(shop)
 }
 
 fn apply(folder: &Path, diff: &str) {
@@ -65,6 +74,7 @@ fn follow(folder: &Path, command: &str, shown: &str, seed: &mut u64) {
     if let Some((start, given)) = command.split_once("--seed ") {
         *seed = given.parse().unwrap();
         let Some(why) = lacking(command) else { return };
+        wrack_skip::retry(&format!("`{command}` differs from the page; trying other seeds"));
         let shows_it = |seed: &u64| lacking(&format!("{start}--seed {seed}")).is_none();
         let other = failing_seeds(folder).into_iter().find(shows_it);
         *seed = other.unwrap_or_else(|| panic!("{command}: {why}"));

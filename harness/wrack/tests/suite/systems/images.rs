@@ -154,7 +154,7 @@ fn an_entry_script_drops_to_its_user_in_real_time() {
     let project = of_store(true);
     let pause = "[[fault]]\nkind = 'pause'\ntarget = 'n1'\nat = '100ms'\nfor = '300ms'";
     project.describe("image = 'oci:image:store'", &format!("{CRASH}\n{pause}"));
-    super::decided(|| project.run(&["--time", "real"])).exits(0);
+    super::retry_unknown(|| project.run(&["--time", "real"])).exits(0);
     check_start(&project);
     project.run(&["--time", "real", "--no-isolation"]).exits(64).eprints("need isolated hosts");
 }

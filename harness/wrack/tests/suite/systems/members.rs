@@ -5,8 +5,8 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-use super::described::decided;
 use super::needs::{Need, lacks};
+use super::time::retry_in_real_time;
 use super::{program, run};
 use crate::program::Ran;
 
@@ -54,7 +54,7 @@ impl Project {
     /// Runs a command as an ordinary user, and checks its exit code and parts of its output.
     #[track_caller]
     pub fn check(&self, words: &[&str], code: i32, parts: &[&str]) -> Ran {
-        let ran = decided(|| run(program(self.0.path(), true), words));
+        let ran = retry_in_real_time(words, code, || run(program(self.0.path(), true), words));
         let all = format!("{}{}", ran.out, ran.err);
         assert!(
             ran.code == code && parts.iter().all(|part| all.contains(part)),

@@ -4,8 +4,8 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use super::described::decided;
 use super::needs::{Need, lacks};
+use super::time::retry_in_real_time;
 use super::{program, run};
 
 const RUN: &[&str] = &["run", "./case.toml"];
@@ -51,7 +51,7 @@ impl Project {
     /// Runs a command as an ordinary user, checks its exit code and parts of its output, and returns that.
     #[track_caller]
     fn check(&self, words: &[&str], code: i32, parts: &[&str]) -> String {
-        let ran = decided(|| run(program(self.0.path(), true), words));
+        let ran = retry_in_real_time(words, code, || run(program(self.0.path(), true), words));
         let all = format!("{}{}", ran.out, ran.err);
         assert!(ran.code == code && parts.iter().all(|one| all.contains(one)), "{words:?}: {all}");
         all

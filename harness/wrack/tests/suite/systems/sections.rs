@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use super::described::{MINIMUM, decided, together};
+use super::described::{MINIMUM, together};
 use super::needs::{Need, lacks};
+use super::time::retry_in_real_time;
 use super::{program, run};
 use crate::program::{BLIND, TWO_SERVICES, root};
 
@@ -67,7 +68,7 @@ fn check(kind: &Kind<'_>) {
         fs::write(folder.path().join(name), text).unwrap();
     }
     let words = Vec::from_iter(kind.command.split(' '));
-    let ran = decided(|| run(program(folder.path(), false), &words));
+    let ran = retry_in_real_time(&words, 1, || run(program(folder.path(), false), &words));
     let said = format!("{}\n{}{}", kind.command, ran.out, ran.err);
     let after = |label| ran.out.lines().find_map(|line| line.strip_prefix(label)).expect(&said);
     let report = fs::read_to_string(folder.path().join(after("  report  "))).unwrap();
@@ -99,7 +100,7 @@ fn each_kind_of_run_tells_its_anomaly_in_the_same_sections() {
     };
     let programs = Kind { command: "run ./programs.toml -v", has_logs: true, ..design };
     let real_time = Kind {
-        command: "run ./late-crash.toml -v",
+        command: "run ./late-crash.toml -v --time real",
         faults: "It was not tested which faults the anomaly needs.",
         has_messages: false,
         has_logs: true,

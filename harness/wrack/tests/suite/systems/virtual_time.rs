@@ -205,7 +205,7 @@ fn a_variable_logs_the_calls_of_a_member_and_changes_nothing() {
     assert!(hash() == logged && read("members/n1.strace").is_err());
     let refused = run_with("n1,n2");
     let why = "WRACK_STRACE names n2, which is no member; write some of n1, or all";
-    assert!(refused.code != 0 && (refused.out + &refused.err).contains(why));
+    refused.exits(65).says(why);
 }
 
 #[test]
@@ -460,17 +460,12 @@ fn mariadb_takes_back_what_was_read_unless_it_has_a_binary_log() {
     }
     super::described::together(&["mariadb-without-binlog", "mariadb-read-committed"], |system| {
         let folder = tempfile::tempdir().unwrap();
-        let words =
-            ["run", "systems/slow-syncs", "--system", system, "--time", "virtual", "--seed"];
-        let mut runs = ["0", "1", "2", "3"]
-            .into_iter()
-            .map(|seed| run(program(folder.path(), true), &[&words[..], &[seed]].concat()));
-        match system.ends_with("binlog") {
-            true => {
-                assert!(runs.any(|ran| ran.code == 0 && ran.out.contains("incompatible-order")))
-            }
-            false => assert_eq!(runs.find(|ran| ran.code != 2).map(|ran| ran.code), Some(0)),
-        }
+        let words = ["run", "systems/slow-syncs", "--system", system, "--time", "virtual"];
+        let (seeds, text) = match system.ends_with("binlog") {
+            true => ("0..3", "incompatible-order"),
+            false => ("0..1", "valid: 1 seed"),
+        };
+        check(folder.path(), &[&words[..], &["--seeds", seeds]].concat(), 0, text);
     });
 }
 

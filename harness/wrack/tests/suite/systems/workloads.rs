@@ -4,8 +4,8 @@ use wrack_plain_text::text::name_of;
 
 use super::described::{CHANGE, Case, together};
 use super::needs::{Need, lacks};
+use super::time::{PREFERRED, retry_in_real_time};
 use super::{program, run};
-use crate::program::Ran;
 
 #[test]
 fn each_workload_tells_a_correct_service_from_one_that_forgets_changes() {
@@ -53,22 +53,15 @@ fn the_bound_of_a_stale_replica_is_judged() {
     });
 }
 
-/// Runs systems that come with Wrack in their scenarios, as an ordinary user. Each must show its text. In real time a run
-/// can miss a race, so other seeds follow one that has found no anomaly.
+/// Runs systems that come with Wrack in their scenarios, as an ordinary user. Each must show its text.
 fn check_built_in(cases: &[(&str, &str, &str)]) {
     together(cases, |(scenario, system, expected)| {
         let folder = tempfile::tempdir().unwrap();
         let scenario = format!("systems/{scenario}");
-        let words = ["run", &scenario, "--system", system, "--out", "two words", "-v", "--seed"];
-        let attempt = |seed| run(program(folder.path(), true), &[&words[..], &[seed]].concat());
-        let shows = |ran: &Ran| ran.code == 0 && ran.out.contains(expected);
-        let decides = |ran: &Ran| shows(ran) || ran.out.starts_with("INVALID");
-        let ran = ["0", "1", "2", "3", "4"]
-            .into_iter()
-            .map(attempt)
-            .find(decides)
-            .unwrap_or_else(|| attempt("5"));
-        assert!(shows(&ran), "{system}\n{}\n{}", ran.out, ran.err);
+        let options = ["--time", PREFERRED, "--out", "two words", "-v"];
+        let words = [&["run", &scenario, "--system", system][..], &options].concat();
+        let ran = retry_in_real_time(&words, 0, || run(program(folder.path(), true), &words));
+        assert!(ran.code == 0 && ran.out.contains(expected), "{system}: {ran}");
     });
 }
 

@@ -1,7 +1,7 @@
 //! Systems from compose files: the page `docs/start/compose.md`.
 
-use super::super::decided;
 use super::super::needs::{Need, lacks};
+use super::super::retry_unknown;
 use super::{CRASH, Project, RESULT, SCENARIO, SYSTEM, of_store};
 
 /// The job and the worker each fail once. The health check sees what the entry script has done.
@@ -62,7 +62,7 @@ fn services_start_in_their_order_in_real_time_and_their_result_needs_no_compose_
         return;
     }
     let project = composed(true, CRASH);
-    let ran = decided(|| project.run(&["--time", "real"]));
+    let ran = retry_unknown(|| project.run(&["--time", "real"]));
     ran.exits(0).eprints("left out: `ports` of n1 (compose.yaml:28)");
     check_start(&project);
     project.write("compose.yaml", "");
@@ -103,7 +103,7 @@ fn a_start_that_fails_says_why() {
         ("touch /up; exec httpd -f", "false", "worker exited unexpectedly with code 1 after 30"),
     ] {
         project.write("compose.yaml", &COMPOSE.replace(from, to));
-        assert_ne!(project.run(&[]).eprints(expected).code, 0);
+        project.run(&[]).exits(2).eprints(expected);
     }
 }
 

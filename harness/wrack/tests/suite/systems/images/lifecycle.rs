@@ -1,7 +1,7 @@
 //! The life cycle of services, and starts that fail: `docs/start/compose.md` and `docs/guides/start-as-in-production.md`.
 
-use super::super::decided;
 use super::super::needs::{Need, lacks};
+use super::super::time::retry_in_real_time;
 use super::{CRASH, Project, SCENARIO, SYSTEM, of_store};
 
 /// `n1` starts only if `check` finds all as under Docker.
@@ -62,7 +62,8 @@ fn services_wait_only_for_their_dependencies_and_can_finish() {
     }
     let project = described("kinds.n1.ready = 'tcp://{address}:80'");
     for time in ["virtual", "real"] {
-        decided(|| project.run(&["--time", time])).exits(0);
+        let words = ["--time", time];
+        retry_in_real_time(&words, 0, || project.run(&words)).exits(0);
         let result = project.stored("result.json");
         for note in ["early finished", "late finished", "`broken` failed", "shell was not healthy"]
         {

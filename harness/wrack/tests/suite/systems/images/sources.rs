@@ -22,6 +22,8 @@ impl Project {
     fn copy_to(&self, options: &[&str], target: &str) {
         let mut skopeo = Command::new("skopeo");
         skopeo.current_dir(self.folder.path()).args(["--insecure-policy", "copy"]).args(options);
+        // Otherwise its cache is in the home, or for root in /var/lib.
+        skopeo.env("XDG_DATA_HOME", self.path("skopeo")).env("_CONTAINERS_ROOTLESS_UID", "1");
         Ran::of(skopeo.args(["oci:image:store", target])).exits(0);
     }
 

@@ -204,17 +204,23 @@ fn a_budget_that_is_no_number_is_refused() {
 }
 
 #[test]
-fn other_runtimes_come_back() {
-    if lacks(&[Need::Namespaces, Need::Node, Need::Java, Need::Redis, Need::Sentinel, Need::Etcd]) {
+fn node_comes_back() {
+    if lacks(&[Need::Namespaces, Need::Node]) {
+        return;
+    }
+    let node = project(&store("node {here}/store.js"), "", SWARM);
+    fs::copy(root().join("harness/benchmarks/virtual/store.js"), node.path().join("store.js"))
+        .unwrap();
+    compare(&node, "system.toml", SHARED);
+}
+
+#[test]
+fn java_and_databases_come_back() {
+    use Need::{Etcd, Java, MariaDb, Namespaces, PostgreSql, Redis, Sentinel};
+    if lacks(&[Namespaces, Java, Redis, Sentinel, Etcd, PostgreSql, MariaDb]) {
         return;
     }
     let source = |name| root().join("harness/benchmarks/virtual").join(name);
-    let node = project(&store("node {here}/store.js"), "", SWARM);
-    fs::copy(source("store.js"), node.path().join("store.js")).unwrap();
-    compare(&node, "system.toml", SHARED);
-    if std::env::var_os("WRACK_ALL_CASES").is_none() || lacks(&[Need::PostgreSql, Need::MariaDb]) {
-        return;
-    }
     let java = project(&store("java -cp {here} Store"), "", SWARM);
     build(&java, &format!("javac -J-XX:-UsePerfData -d . {}", source("Store.java").display()));
     compare(&java, "system.toml", SHARED);
