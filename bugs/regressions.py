@@ -1,6 +1,6 @@
 """Measures whether kept regressions fail after harmless edits, and pass after the fix.
 
-See docs/guides/regressions.md.
+See docs/results/regressions.md.
 """
 
 import argparse

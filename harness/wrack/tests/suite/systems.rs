@@ -255,14 +255,15 @@ fn proxies_cut_off_a_member_that_runs_already() {
     let path = folder.path();
     assert_eq!(run(program(path, false), &["new", "shop", "--system"]).code, 0);
     // No other program uses the ports of this address.
-    let page = page.replace("127.0.0.1", "127.99.0.1");
+    let guide = fs::read_to_string(root().join("docs/guides/real-time.md")).unwrap();
+    let guide = guide.replace("127.0.0.1", "127.99.0.1");
     let start = |line: &str| {
         let mut words = line.trim_end_matches(" &").split(' ');
         let mut member = Command::new(words.next().unwrap());
         member.args(words).current_dir(path).spawn().unwrap()
     };
-    let _members = Started(block(&page, "step 1:").lines().map(start).collect());
-    fs::write(path.join("running.toml"), block(&page, "`running.toml`:")).unwrap();
+    let _members = Started(block(&guide, "tutorial's service:").lines().map(start).collect());
+    fs::write(path.join("running.toml"), block(&guide, "`running.toml`:")).unwrap();
     fs::write(path.join("cut-off.toml"), block(&page, "`cut-off.toml`:")).unwrap();
     check_found(&run(program(path, false), &["run", "./cut-off.toml", "--system", "running.toml"]));
 }

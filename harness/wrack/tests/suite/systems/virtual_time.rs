@@ -102,16 +102,24 @@ fn inside(folder: &TempDir, command: &str) -> String {
 }
 
 #[test]
-fn the_page_leads_from_a_service_to_a_shrunk_failure() {
+fn the_page_leads_from_a_service_to_a_kept_regression() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
-    let (folder, page) = (
-        tempfile::tempdir().unwrap(),
-        fs::read_to_string(root().join("docs/concepts/virtual-time.md")).unwrap(),
-    );
-    fs::write(folder.path().join("cut-off.toml"), block(&super::page(), "`cut-off.toml`:"))
-        .unwrap();
+    let (folder, page) = (tempfile::tempdir().unwrap(), super::page());
+    fs::write(folder.path().join("cut-off.toml"), block(&page, "`cut-off.toml`:")).unwrap();
+    let fix = "Change this line of `shop.py`:";
+    let (before, after) = page.split_once(fix).unwrap();
+    assert_eq!(follow_consoles(&folder, before), 6);
+    let (old, new) = block(&page, fix).trim_end().split_once('\n').unwrap();
+    let service = folder.path().join("shop.py");
+    let fixed = fs::read_to_string(&service).unwrap().replace(&old[1..], &new[1..]);
+    fs::write(service, fixed).unwrap();
+    assert_eq!(follow_consoles(&folder, after), 2);
+}
+
+/// Runs the commands of the blocks `console`, compares their output, and returns their number.
+fn follow_consoles(folder: &TempDir, page: &str) -> usize {
     let blocks = page.split("```console\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
     let mut count = 0;
     for (command, shown) in blocks.flat_map(commands) {
@@ -121,7 +129,7 @@ fn the_page_leads_from_a_service_to_a_shrunk_failure() {
         assert_eq!(missing(shown, &ran.out), None, "{command}:\n{}{}", ran.out, ran.err);
         count += 1;
     }
-    assert!(count >= 6, "{count}");
+    count
 }
 
 #[test]
