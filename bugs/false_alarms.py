@@ -1,4 +1,4 @@
-"""Searches the correct systems of correct.toml, and prints a table. See docs/results/false-alarms.md."""
+"""Searches the correct systems of correct.toml. See docs/results/false-alarms.md."""
 
 import argparse
 import json

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs each package in an empty folder outside of the repository and runs a scenario there as an ordinary
-# user. As root on a system with dpkg, the Debian package is really installed and then removed. Exits 77 if
+# user. As root with WRACK_INSTALL=true, the Debian package is really installed and then removed. Exits 77 if
 # Python cannot create a virtual environment.
 #
 # usage: ci/packages-test.sh [FOLDER]       the folder that ci/package.sh wrote, target/packages by default
@@ -47,7 +47,7 @@ main_job "Python wheel" "$folder/venv/bin/wrack" "$folder/venv/share"
 
 [ "$(uname)" = Linux ] || exit 0
 deb=$(echo "$packages"/wrack_*.deb)
-if [ "$(id -u)" = 0 ] && command -v dpkg >/dev/null && ! [ -e /usr/bin/wrack ]; then
+if [ "${WRACK_INSTALL:-}" = true ] && [ "$(id -u)" = 0 ] && command -v dpkg >/dev/null && ! [ -e /usr/bin/wrack ]; then
     dpkg --install "$deb" >/dev/null
     trap 'dpkg --purge wrack >/dev/null; rm -rf "$folder"' EXIT
     main_job "Debian package" /usr/bin/wrack /usr/share

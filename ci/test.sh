@@ -1,18 +1,24 @@
 #!/usr/bin/env bash
 # Runs the tests of the project, locally and in CI. CONTRIBUTING.md lists what is tested where.
 #
-# Requires Rust, a C compiler and Python; ci/install.sh installs the rest if it can. The end of the output lists each test
-# that failed or did not run. With CI=true, a test that did not run is a failure.
+# Requires Rust, a C compiler and Python; ci/install.sh unpacks other programs into target/programs. The end of the output
+# lists each test that failed, did not run or repeated a run. With CI=true, a test that did not run is a failure.
 #
-# usage: ci/test.sh [--all]       --all adds slow tests that rarely find bugs
+# usage: ci/test.sh [--all] [--install]
+#   --all       adds slow tests that rarely find bugs
+#   --install   installs missing programs as packages of the system; so does CI=true
 # shellcheck disable=SC2317,SC2329 # `step` calls the functions
 set -euo pipefail
 cd "$(dirname "$0")/.."
-case "${1:-}" in
-    "") all=false seeds=3 releases=newest ;;
-    --all) all=true seeds=20 releases=all ;;
-    *) echo "usage: ci/test.sh [--all]" >&2 && exit 64 ;;
-esac
+all=false seeds=3 releases=newest
+export WRACK_INSTALL=${CI:-false}
+for option; do
+    case $option in
+        --all) all=true seeds=20 releases=all ;;
+        --install) WRACK_INSTALL=true ;;
+        *) echo "usage: ci/test.sh [--all] [--install]" >&2 && exit 64 ;;
+    esac
+done
 
 target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
 # The folder for the logs of the steps, the reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.
@@ -20,8 +26,8 @@ artifacts=${ARTIFACTS:-$target/artifacts}
 logs=$artifacts/steps
 # shellcheck source=tools/steps.sh
 source tools/steps.sh
-scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
+# shellcheck source=tools/environment.sh
+source tools/environment.sh
 wrack=$target/debug/wrack
 first=$((RANDOM << 15 | RANDOM))
 
@@ -106,7 +112,8 @@ all_cases() {
     CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true PROPTEST_RNG_SEED=$first WRACK_ALL_CASES=1 cargo_test --lib
 }
 
-step "installation of missing tools" bash ci/install.sh
+step "programs that the tests need" bash ci/install.sh "$@"
+use_programs "$target/programs"
 python=$(python3 -c 'import sys; print(sys.executable)') || { echo "install the package python3" >&2 && exit 1; }
 # Version managers such as pyenv start a script before each Python program, which takes longer than the program.
 [ "$python" = "$(command -v python3)" ] || PATH=$(dirname "$python"):$PATH

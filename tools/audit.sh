@@ -8,6 +8,8 @@ cd "$(dirname "$0")/.."
 # ci/install.sh installs it there.
 PATH=${CARGO_TARGET_DIR:-target}/cargo-deny/bin:$PATH
 command -v cargo-deny >/dev/null || { echo "run: cargo install --locked cargo-deny" && exit 77; }
+# The audit also reads the crates for other platforms, which no build fetches.
+cargo fetch --quiet --locked || { echo "the dependencies could not be fetched" && exit 77; }
 
 case ${1:-} in
     licences) cargo-deny --locked check licenses sources ;;

@@ -238,6 +238,7 @@ def quick(browser, page, name):
     painted = longest = float("inf")
     for attempt in range(ATTEMPTS):
         if attempt > 0:
+            print(f"retried: speed of {name} in a browser: first paint {painted:.0f} ms, longest task {longest:.0f} ms")
             browser.open(page)
         paint = browser.evaluate(
             """new Promise(done => { new PerformanceObserver(list => done(list.getEntries()[0].startTime))
@@ -250,7 +251,7 @@ def quick(browser, page, name):
             ? setTimeout(step, 16) : setTimeout(() => done(Math.max(0, ...tasks)), 120); }; step(); })"""
         )
         painted, longest = min(painted, paint), min(longest, task)
-        if painted < FIRST_PAINT_MS and longest < TASK_MS:
+        if painted < FIRST_PAINT_MS * slow and longest < TASK_MS * slow:
             break
     print(f"{name}: first paint {painted:.0f} ms, longest task while scrolling {longest:.0f} ms, "
           f"on a machine {slow:.1f} times as slow as a quiet one")

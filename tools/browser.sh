@@ -13,8 +13,14 @@ browser=$(command -v chromium || command -v chromium-browser || command -v googl
     { echo "install the packages chromium, npm and python3" && exit 77; }
 
 mkdir -p "$folder/axe"
-(cd "$folder/axe" && npm pack --silent axe-core@4.10.3 >/dev/null && tar xzf axe-core-*.tgz) ||
+(cd "$folder/axe" && npm pack --silent --prefer-offline axe-core@4.10.3 >/dev/null && tar xzf axe-core-*.tgz) ||
     { echo "axe-core could not be fetched with npm" && exit 77; }
+
+fails() {
+    local code=0
+    "$@" || code=$?
+    [ "$code" = 1 ] || { echo "$* exits with $code, not 1" >&2 && exit 1; }
+}
 
 # The report of a run with an anomaly and a baseline has all panels.
 raft=scenarios/raft/leader-isolated.toml
@@ -24,14 +30,14 @@ day=scenarios/gamedays/leaders-go-away.toml
 results=$folder/run/raft/leader-isolated
 "$wrack" report "$results/stale_local_read/0" --compare "$results/reference/0" --out "$folder/stale-local-read.html" >/dev/null
 sed 's/^at_least = .*/at_least = "99.9%"/' "$raft" >"$folder/strict.toml"
-"$wrack" run "$folder/strict.toml" --out "$folder/strict" >/dev/null || [ $? = 1 ]
+fails "$wrack" run "$folder/strict.toml" --out "$folder/strict" >/dev/null
 find "$folder/strict" -name report.html -exec cp {} "$folder/missed.html" ';'
 "$wrack" sweep "$raft" --variant stale_local_read --seeds 0..4 --out "$folder/sweep" >/dev/null
 cp "$folder/sweep/report.html" "$folder/sweep.html"
 "$wrack" sweep studies/retries --set client.backoff=400ms --seeds 0..2 --out "$folder/curves" >/dev/null
 "$wrack" sweep studies/retries --seeds 0..1 --out "$folder/heat-maps" >/dev/null
 for name in curves heat-maps; do cp "$folder/$name/report.html" "$folder/$name.html"; done
-"$wrack" check harness/importers/tests/data/etcd-stale.log --model cas-register --report "$folder/check.html" >/dev/null || [ $? = 1 ]
+fails "$wrack" check harness/importers/tests/data/etcd-stale.log --model cas-register --report "$folder/check.html" >/dev/null
 for page in brief run postmortem; do
     "$wrack" gameday "$page" "$day" --out "$folder/day" >/dev/null
 done
@@ -41,6 +47,7 @@ cp "$folder/day/postmortem.html" "$folder/gameday-postmortem.html"
 # The first step of this day is enough.
 awk '/^\[\[step]]/ && seen++ { exit } 1' scenarios/gamedays/on-call.toml >"$folder/on-call.toml"
 "$wrack" gameday run "$folder/on-call.toml" --out "$folder/on-call" >/dev/null
-python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
+# Chromium keeps crash reports and certificates outside of its profile.
+XDG_CONFIG_HOME=$folder/config XDG_DATA_HOME=$folder/data python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
     "$folder"/{stale-local-read,missed,check,sweep,curves,heat-maps,gameday-brief,gameday-report,gameday-postmortem}.html \
     "$folder"/on-call/{dashboard,facilitator}-1.html

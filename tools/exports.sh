@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Imports runs of ten seconds to three hours into a real Prometheus and sends it all queries of their dashboards.
-# Exits 77 if there is no Prometheus and none can be installed.
+# Exits 77 if there is no Prometheus.
 #
 # usage: tools/exports.sh WRACK FOLDER
 set -euo pipefail
@@ -8,12 +8,7 @@ wrack=$1
 folder=$2/exports
 mkdir -p "$folder"
 
-missing() { echo "install the packages prometheus and python3" && exit 77; }
-if ! { command -v promtool && command -v prometheus; } >/dev/null; then
-    [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || missing
-    { apt-get update -qq && apt-get install -y -qq --no-install-recommends prometheus; } >/dev/null 2>&1 || missing
-fi
-command -v python3 >/dev/null || missing
+{ command -v promtool && command -v prometheus; } >/dev/null || { echo "install the package prometheus" && exit 77; }
 
 for length in 10s 1m 3h; do
     cat >"$folder/$length.toml" <<END
@@ -54,5 +49,5 @@ echo 'global: {}' >"$folder/prometheus.yml"
 prometheus --config.file="$folder/prometheus.yml" --storage.tsdb.path="$folder/tsdb" \
     --web.listen-address="127.0.0.1:$port" >"$folder/prometheus.log" 2>&1 &
 server=$!
-trap 'kill "$server" 2>/dev/null || true' EXIT
+trap 'kill "$server" 2>/dev/null && wait "$server" || true' EXIT
 python3 "$(dirname "$0")/exports.py" "http://127.0.0.1:$port" "$folder"/{10s,1m,3h,lag}.json

@@ -13,19 +13,26 @@ files() {
         awk -v name="$1" -v first="$2" '{ line = ""; getline line <$0; close($0) } $0 ~ name || line ~ first'
 }
 
+# Joins the files of each folder to one line.
+by_folder() {
+    awk '{ folder = $0; sub("[^/]*$", "", folder); of[folder] = of[folder] " " $0 } END { for (folder in of) print of[folder] }'
+}
+
 case ${1:-} in
     python)
-        tools=${CARGO_TARGET_DIR:-target}/linters
-        [ -x "$tools/bin/pip" ] || python3 -m venv "$tools" || { echo "install the package python3-venv" && exit 77; }
-        "$tools/bin/pip" install --quiet --disable-pip-version-check --no-compile ruff==0.17.8 mypy==2.5.0 ||
-            { echo "ruff and mypy could not be installed with pip" && exit 77; }
-        files '[.]py$' '^#!.*python' | while read -r file; do
-            echo "$file"
-            "$tools/bin/ruff" check --quiet --no-cache --config tools/ruff.toml "$file"
-            "$tools/bin/ruff" format --quiet --no-cache --config tools/ruff.toml --diff "$file"
-            # One by one, because scripts in different folders can have the same name.
-            [[ $file == */tests/* ]] || "$tools/bin/mypy" --strict --config-file tools/mypy.ini --cache-dir "$tools/cache" "$file"
-        done
+        ruff=0.17.8 mypy=2.5.0
+        tools=${CARGO_TARGET_DIR:-target}/ruff-$ruff-mypy-$mypy
+        if [ ! -x "$tools/bin/mypy" ]; then
+            command -v pip3 >/dev/null || { echo "install the package python3-pip" && exit 77; }
+            pip3 install --quiet --disable-pip-version-check --no-compile --target "$tools" "ruff==$ruff" "mypy==$mypy" ||
+                { echo "ruff and mypy could not be installed with pip" && exit 77; }
+        fi
+        scripts=$(files '[.]py$' '^#!.*python')
+        xargs "$tools/bin/ruff" check --no-cache --config tools/ruff.toml <<<"$scripts"
+        xargs "$tools/bin/ruff" format --no-cache --config tools/ruff.toml --diff <<<"$scripts"
+        # One call for each folder, because scripts in different folders can have the same name.
+        grep -v /tests/ <<<"$scripts" | by_folder | PYTHONPATH=$tools xargs -L 1 \
+            "$tools/bin/mypy" --strict --config-file tools/mypy.ini --cache-dir "$tools/cache"
         ;;
     shell)
         command -v shellcheck >/dev/null || { echo "install the package shellcheck" && exit 77; }

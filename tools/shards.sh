@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the templates for GNU parallel and Slurm with a small sweep that contains a planted failure. One shard
 # is killed and run again. The merged result must have the same bytes as a sweep without shards. Exits 77 if
-# the schedulers are missing and cannot be installed.
+# a scheduler is missing.
 #
 # usage: tools/shards.sh WRACK FOLDER
 set -euo pipefail
@@ -11,12 +11,9 @@ mkdir -p "$2"
 folder=$(readlink -f "$2")
 cd "$folder"
 
-commands=(parallel munged slurmctld slurmd sbatch jq)
-is_there() { command -v "${commands[@]}" >/dev/null && [ "$(command -v "${commands[@]}" | wc -l)" = "${#commands[@]}" ]; }
-if ! is_there && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-    { apt-get update -qq && apt-get install -y -qq slurm-wlm munge parallel jq; } >/dev/null
-fi
-is_there && [ "$(id -u)" = 0 ] || { echo "it needs root, and the packages slurm-wlm, munge, parallel and jq" && exit 77; }
+hash parallel jq 2>/dev/null || { echo "install the packages parallel and jq" && exit 77; }
+mkdir -p parallel-home
+export PARALLEL_HOME=$folder/parallel-home
 
 mkdir -p planted
 # A second variant with a planted bug, which the scenario wrongly expects to be valid.
@@ -88,12 +85,20 @@ replay=$(sed -n 's/.*Replay: `wrack \(.*\)`.*/\1/p' issues.md | head -n 1)
 expect 1 "$REAL" $replay --out replayed --keep none
 echo "a finding has one issue, with a command that replays it"
 
+hash munged slurmctld slurmd sbatch 2>/dev/null && [ "$(id -u)" = 0 ] ||
+    { echo "GNU parallel has passed; Slurm needs root, and the packages slurm-wlm and munge" && exit 77; }
+
 # A separate Slurm for this test, which does not affect other installations.
 daemons=$folder/daemons
 mkdir -p "$daemons/state" "$daemons/spool"
 port=$((20000 + $$ % 20000))
 (umask 077 && head -c 1024 /dev/urandom >"$daemons/key")
-stop() { for pid in slurmd slurmctld munged; do [ ! -f "$daemons/$pid.pid" ] || kill "$(cat "$daemons/$pid.pid")" || true; done; }
+stop() {
+    for daemon in slurmd slurmctld munged; do
+        pid=$(cat "$daemons/$daemon.pid") && kill "$pid" || continue
+        timeout 10 tail --pid="$pid" -f /dev/null || kill -9 "$pid" || true
+    done
+}
 trap stop EXIT
 host=$(hostname -s)
 cat >"$daemons/slurm.conf" <<CONF

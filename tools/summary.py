@@ -1,4 +1,4 @@
-"""Ends ci/test.sh: the time of each step, the tests that failed or did not run, and the counts.
+"""Ends ci/test.sh: the time of each step, failed, skipped and retried tests, and the counts.
 
 usage: tools/summary.py FOLDER
 
@@ -23,6 +23,9 @@ FAILED = re.compile(r"^test (.+) \.\.\. FAILED$", re.MULTILINE)
 IGNORED = re.compile(r"^test (.+) \.\.\. ignored(?:, (.*))?$", re.MULTILINE)
 # Written by the crate wrack-skip. Rust's harness counts such a test as passed.
 NOT_RUN = re.compile(r"^not run( \(optional\))?: (.+)$", re.MULTILINE)
+RETRIED = re.compile(r"^retried: (.+)$", re.MULTILINE)
+# Written by ci/install.sh.
+ADVICE = re.compile(r"^to get the missing programs: .+$", re.MULTILINE)
 
 
 @dataclass
@@ -44,9 +47,13 @@ class Tally:
     failed: list[str] = field(default_factory=list)
     skipped: list[str] = field(default_factory=list)
     optional: list[str] = field(default_factory=list)
+    retried: list[str] = field(default_factory=list)
+    advice: list[str] = field(default_factory=list)
 
     def add(self, step: Step) -> None:
         """Counts the tests of a step."""
+        self.retried += RETRIED.findall(step.log)
+        self.advice += ADVICE.findall(step.log)
         if step.code == CANNOT_RUN:
             reason = step.log.strip().rpartition("\n")[2]
             self.skipped.append(f"{step.name}: {reason}")
@@ -93,8 +100,9 @@ def main(folder: Path) -> int:
 
     is_strict = os.environ.get("CI") == "true"
     for heading, lines in [
+        ("retried", tally.retried),
         ("skipped, because optional data are missing", tally.optional),
-        ("skipped, which is a failure with CI=true", tally.skipped),
+        ("skipped, which is a failure with CI=true", tally.skipped + tally.advice),
         ("failed", tally.failed),
     ]:
         if lines:

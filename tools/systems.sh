@@ -15,17 +15,18 @@ sed -n '/^`cut-off.toml`:$/,/^```$/p' "$page" | sed '1,3d;$d;s/faults = "5s"/fau
 as_user=()
 if [ "$(id -u)" = 0 ]; then
     chown -R nobody "$folder"
-    as_user=(setpriv --reuid=nobody --regid=nogroup --clear-groups env -u SUDO_UID -u SUDO_GID)
+    as_user=(setpriv --reuid=nobody --regid="$(id -g nobody)" --clear-groups env -u SUDO_UID -u SUDO_GID)
 fi
 cd "$folder"
 
 # Runs the scenario on a system, and checks exit code and first line. On a busy machine the verdict can be unknown, so there
-# are three attempts.
+# are two retries, which the summary of ci/test.sh lists.
 check() {
-    local code
-    for _ in 1 2 3; do
+    local code attempt
+    for attempt in 1 2 3; do
+        [ "$attempt" = 1 ] || echo "retried: $1 on isolated hosts: $(cat "$1.out" "$1.err" | head -n 1)"
         code=0
-        "${as_user[@]}" ./wrack run ./cut-off.toml --system "$1" --out "out-$1" >"$1.out" 2>"$1.err" || code=$?
+        "${as_user[@]}" ./wrack run ./cut-off.toml --system "$1" --time real --out "out-$1" >"$1.out" 2>"$1.err" || code=$?
         if grep -q "this system refuses namespaces" "$1.err"; then
             tr '\n' ' ' <"$1.err" && echo && exit 77
         fi

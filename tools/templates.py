@@ -126,6 +126,7 @@ def packages():
     sums = dict(reversed(line.split()) for line in (PACKAGES / "SHA256SUMS").read_text().splitlines())
     (wheel,) = PACKAGES.glob("*.whl")
     pipx = {"PIPX_HOME": str(FOLDER / "pipx"), "PIPX_BIN_DIR": str(FOLDER / "pipx/bin")}
+    pipx |= {name: str(FOLDER / "pipx" / name) for name in ["PIPX_MAN_DIR", "PIPX_COMPLETION_DIR", "XDG_DATA_HOME", "XDG_STATE_HOME"]}
     # YAML parses the key `on` as `true`.
     inputs = yaml.safe_load((CI / "github/sweep.yml").read_text())[True]["workflow_call"]["inputs"]
     (gitlab,) = yaml.safe_load((CI / "gitlab.yml").read_text())[".wrack"]["before_script"]

@@ -49,6 +49,10 @@ class Steps(unittest.TestCase):
         steps = f"step a echo 'not run: x::y: install redis\n{TWO}'"
         self.check(steps, (0, 1), "x::y: install redis", "1 passed, 0 failed, 1 skipped")
 
+    def test_a_retry_is_listed(self):
+        steps = f"step a echo 'retried: x::y: unknown\n{TWO}'"
+        self.check(steps, (0, 0), "retried:\n  x::y: unknown", "2 passed, 0 failed, 0 skipped")
+
     def test_an_ignored_test_is_a_skipped_one(self):
         steps = f"step a echo 'test x as root ... ignored, no namespaces\n{TWO}'"
         self.check(steps, (0, 1), "x as root: no namespaces", "2 passed, 0 failed, 1 skipped")
