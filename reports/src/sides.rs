@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use wrack_history::duration::{MICROSECOND, format};
+use wrack_history::duration::short;
 use wrack_history::setting::percent;
 
 use crate::text_table;
@@ -82,7 +82,7 @@ fn share(part: u64, whole: u64) -> String {
 }
 
 fn duration(ns: Option<u64>) -> String {
-    ns.map_or("-".into(), |ns| format(ns / MICROSECOND * MICROSECOND))
+    ns.map_or("-".into(), short)
 }
 
 #[cfg(test)]

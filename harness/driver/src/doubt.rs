@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
-use wrack_history::duration::format;
+use wrack_history::duration::short;
 use wrack_history::refusal::Refusal;
 use wrack_sim::LimitError;
 
@@ -31,7 +31,7 @@ pub enum Doubt {
     #[error("{0}")]
     Unsampled(String),
     /// This machine kept an event waiting for so many nanoseconds.
-    #[error("this machine stalled for {}", format(*.0))]
+    #[error("this machine stalled for {}", short(*.0))]
     Stalled(u64),
     /// Programs did what the supervisor of virtual time does not model.
     #[error("not modelled: {}", .0.join("; "))]

@@ -9,6 +9,9 @@ pub const SECOND: u64 = 1_000_000_000;
 /// Nanoseconds in a minute.
 pub const MINUTE: u64 = 60 * SECOND;
 
+/// The significant digits of a duration that people read.
+const DIGITS: u32 = 3;
+
 const UNITS: [(&str, u64); 6] = [
     ("ns", 1),
     ("us", MICROSECOND),
@@ -80,6 +83,34 @@ pub fn in_largest_unit(ns: u64) -> (String, &'static str) {
     (format!("{whole}.{}", fraction.trim_end_matches('0')), unit)
 }
 
+/// Writes a duration for people, with three significant digits: `1.23 ms`, `45.6 s`, `812 us`.
+#[doc(hidden)]
+pub fn short(ns: u64) -> String {
+    spelled(rounded(ns, DIGITS))
+}
+
+/// As [`short`], with more digits where three would reach or cross the limit. A duration that equals the limit is exact.
+#[doc(hidden)]
+pub fn beside(ns: u64, limit_ns: u64) -> String {
+    let mut choices = (DIGITS..=u64::MAX.ilog10()).map(|digits| rounded(ns, digits));
+    spelled(choices.find(|shown| shown.cmp(&limit_ns) == ns.cmp(&limit_ns)).unwrap_or(ns))
+}
+
+fn rounded(ns: u64, digits: u32) -> u64 {
+    let step = 10u64.pow(ns.checked_ilog10().unwrap_or(0).saturating_sub(digits - 1));
+    ns.saturating_add(step / 2) / step * step
+}
+
+/// All digits of a duration, and zeros if they are fewer than three.
+fn spelled(ns: u64) -> String {
+    let (number, unit) = in_largest_unit(ns);
+    let (whole, fraction) = number.split_once('.').unwrap_or((number.as_str(), ""));
+    match (DIGITS as usize).saturating_sub(whole.len()) {
+        width if width > 0 && ns >= MICROSECOND => format!("{whole}.{fraction:0<width$} {unit}"),
+        _ => format!("{number} {unit}"),
+    }
+}
+
 /// Formats a point in time for a sentence, in milliseconds: `12.031 s`. The first tenth of a second
 /// is shown in microseconds, `0.000104 s`, because a whole history can fit into it.
 pub fn seconds(ns: u64) -> String {
@@ -92,7 +123,21 @@ pub fn seconds(ns: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{format, parse, parse_signed, seconds};
+    use super::{SECOND, beside, format, parse, parse_signed, seconds, short};
+
+    #[test]
+    fn a_duration_has_three_significant_digits() {
+        let texts = [0, 9, 1_234, 37_846_000, 9_996_000, 999_600_000, 120_031_900_000].map(short);
+        assert_eq!(texts, ["0 s", "9 ns", "1.23 us", "37.8 ms", "10.0 ms", "1.00 s", "120 s"]);
+    }
+
+    #[test]
+    fn a_duration_stays_on_its_side_of_a_limit() {
+        let texts = [37_846_000, 999_640_000, SECOND, SECOND + 1].map(|ns| beside(ns, SECOND));
+        assert_eq!(texts, ["37.8 ms", "999.6 ms", "1.00 s", "1.000000001 s"]);
+        assert_eq!(beside(1_234_400, 1_233_000), "1.234 ms");
+        assert_eq!(beside(1_234_400, 1_234_400), "1.2344 ms");
+    }
 
     #[test]
     fn a_duration_reads_back_as_it_was_written() {

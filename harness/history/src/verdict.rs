@@ -107,7 +107,7 @@ pub struct Judgement {
     /// The bound that was checked, if the guarantee has one: `5s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bound: Option<String>,
-    /// The observed value to compare with the bound: `0.112 s at most`.
+    /// The observed value to compare with the bound: `112 ms at most`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed: Option<String>,
     /// Bound and observed value as numbers, if they are comparable.

@@ -1,14 +1,17 @@
 //! What to change so that an unknown objective can be judged.
 
+use wrack_scenario::Objective;
+
 use super::observed::{EVENTS_MIN, Observed};
 
 /// The figure of an unknown objective, followed by the advice.
-pub(super) fn after(observed: &Observed, metric: &str) -> String {
+pub(super) fn after(observed: &Observed, objective: &Objective) -> String {
+    let (metric, figure) = (objective.metric.as_str(), observed.beside(objective.bound));
     let more_events = |or: &str| format!("it needs {EVENTS_MIN} events: raise the `rate`, or {or}");
     let advice = match (observed, metric) {
         (Observed::Nothing(_), _) => to_measure(metric).into(),
         // Its figure names what is in the way.
-        (Observed::Unfinished { .. }, "staleness") => return observed.to_string(),
+        (Observed::Unfinished { .. }, "staleness") => return figure,
         (Observed::Unfinished { .. }, "settling-time") => "raise `settles_within`".into(),
         (Observed::Unfinished { .. }, "latency") => {
             "raise the clients' `timeout` above the limit, or lower the `quantile`".into()
@@ -17,7 +20,7 @@ pub(super) fn after(observed: &Observed, metric: &str) -> String {
         (_, "reconciliation") => more_events("make `quiet` longer than the `deadline`"),
         _ => more_events("lengthen the phases"),
     };
-    format!("{observed}; {advice}")
+    format!("{figure}; {advice}")
 }
 
 fn to_measure(metric: &str) -> &'static str {

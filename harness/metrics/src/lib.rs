@@ -192,8 +192,8 @@ fn slo(objective: &Objective, run: &Run, sources: &MetricSources<'_>) -> Slo {
         objective: objective.bound.to_string(),
         met,
         observed: match (met, pooled) {
-            (None, None) => advice::after(&observed, &objective.metric),
-            _ => observed.to_string(),
+            (None, None) => advice::after(&observed, objective),
+            _ => observed.beside(objective.bound),
         },
         measured: observed.measured(matches!(objective.bound, Bound::AtLeast(_))),
         limit: Some(match objective.bound {

@@ -1,7 +1,7 @@
 //! What a metric measured, and whether that meets an objective.
 
 use hdrhistogram::Histogram;
-use wrack_history::duration::{MICROSECOND, MILLISECOND, format as duration};
+use wrack_history::duration::{self, MICROSECOND, MILLISECOND};
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::setting::percent;
 use wrack_scenario::Bound;
@@ -144,42 +144,51 @@ impl Observed {
         };
         (events > 0).then_some(Measured { number, unit, higher_is_better, events })
     }
-}
 
-impl std::fmt::Display for Observed {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+    /// The figure of an objective in words, with durations as people read them beside this bound.
+    pub fn beside(&self, bound: Bound) -> String {
+        match bound {
+            // A histogram counts 0 as 1 ns.
+            Bound::AtMost(2..) if matches!(self, Self::Time { ns: 1, .. }) => {
+                self.words(&|_| duration::short(0))
+            }
+            Bound::AtMost(limit_ns) => self.words(&|ns| duration::beside(ns, limit_ns)),
+            _ => self.to_string(),
+        }
+    }
+
+    fn words(&self, time: &dyn Fn(u64) -> String) -> String {
         match self {
             Self::Share { whole: 0, .. }
             | Self::GoodTime { whole_ms: 0, .. }
             | Self::Time { events: 0, .. }
-            | Self::Count { events: 0, .. } => f.write_str("no events"),
+            | Self::Count { events: 0, .. } => "no events".into(),
             Self::Share { part, whole } => {
                 let share = part * 1_000_000 / whole;
-                write!(f, "{} ({part} of {whole})", percent(share as u32))
+                format!("{} ({part} of {whole})", percent(share as u32))
             }
             Self::GoodTime { good_ms, whole_ms } => {
                 let share = percent((good_ms * 1_000_000 / whole_ms) as u32);
-                let [good, whole] = [good_ms, whole_ms].map(|ms| duration(ms * MILLISECOND));
-                write!(f, "{share} ({good} of {whole})")
+                let [good, whole] = [good_ms, whole_ms].map(|ms| time(ms * MILLISECOND));
+                format!("{share} ({good} of {whole})")
             }
-            Self::Time { ns, events } => {
-                let rounded = ns / MICROSECOND * MICROSECOND;
-                write!(f, "{} ({events} events)", duration(rounded))
-            }
-            Self::Span { ns, beside } => {
-                let rounded = ns / MICROSECOND * MICROSECOND;
-                write!(f, "{} ({beside})", duration(rounded))
-            }
-            Self::Unfinished { ns, beside, .. } => {
-                write!(f, "at least {} ({beside})", duration(ns / MICROSECOND * MICROSECOND))
-            }
-            Self::Number(count) => write!(f, "{count}"),
-            Self::Count { count, beside, .. } => write!(f, "{count} ({beside})"),
+            Self::Time { ns, events } => format!("{} ({events} events)", time(*ns)),
+            Self::Span { ns, beside } => format!("{} ({beside})", time(*ns)),
+            Self::Unfinished { ns, beside, .. } => format!("at least {} ({beside})", time(*ns)),
+            Self::Number(count) => count.to_string(),
+            Self::Count { count, beside, .. } => format!("{count} ({beside})"),
             Self::Backlog { pending, rise, samples } => {
-                write!(f, "{pending} pending, {rise:+} in the last quarter ({samples} samples)")
+                format!("{pending} pending, {rise:+} in the last quarter ({samples} samples)")
             }
-            Self::Nothing(why) => f.write_str(why),
+            Self::Nothing(why) => (*why).into(),
         }
+    }
+}
+
+/// To the microsecond, because a result has only this text of a metric without an objective.
+impl std::fmt::Display for Observed {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.words(&|ns| duration::format(ns / MICROSECOND * MICROSECOND)))
     }
 }
 

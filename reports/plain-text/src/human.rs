@@ -244,7 +244,7 @@ fn fault(fault: &ResolvedFault) -> String {
     format!("{}{detail}, {}{touched}", fault.kind, crate::fault::span(fault))
 }
 
-/// `valid    bounded-staleness: bound 5s; observed 0.112 s at most; examined 1,480 reads`.
+/// `valid    bounded-staleness: bound 5s; observed 112 ms at most; examined 1,480 reads`.
 pub fn promise(judgement: &Judgement) -> String {
     let mut parts = Vec::new();
     parts.extend(judgement.bound.as_ref().map(|bound| format!("bound {bound}")));
@@ -266,8 +266,9 @@ fn alert(alert: &Alert) -> String {
     let answer = match (alert.fired_ns, alert.detected_after_ns, alert.recovered_after_ns) {
         (None, ..) => "would not have fired".to_owned(),
         (Some(at), after, over) => {
-            let after = after.map(|ns| format!(", {} after the first fault", text::moment(ns)));
-            let over = over.map(|ns| format!(", resolved {} later", text::moment(ns)));
+            let after =
+                after.map(|ns| format!(", {} after the first fault", text::short_duration(ns)));
+            let over = over.map(|ns| format!(", resolved {} later", text::short_duration(ns)));
             let (after, over) = (after.unwrap_or_default(), over.unwrap_or_default());
             format!("would have fired at {}{after}{over}", text::moment(at))
         }

@@ -51,7 +51,7 @@ pub fn observed(slo: &Slo) -> String {
     }
 }
 
-/// `event-lag is 14.4s (2400 events), and must be at most 5s`.
+/// `event-lag is 14.4 s (2400 events), and must be at most 5s`.
 pub fn finding(slo: &Slo) -> String {
     let (Slo { name, objective, .. }, observed) = (slo, observed(slo));
     match slo.met {

@@ -1,7 +1,7 @@
 //! Formats numbers, names and operations in the same way for all reports.
 
 use wrack_checkers::phrase;
-use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
+pub use wrack_history::duration::short as short_duration;
 use wrack_history::fault::NO_EFFECT;
 use wrack_history::gameday::Sign;
 use wrack_history::setting::percent;
@@ -70,25 +70,6 @@ pub fn first_few(items: impl IntoIterator<Item = String>, most: usize) -> Vec<St
     let more = items.count();
     few.extend((more > 0).then(|| format!("{more} more")));
     few
-}
-
-/// Writes a duration with three significant digits: `1.23 ms`, `45.6 s`, `812 us`.
-pub fn short_duration(ns: u64) -> String {
-    // Rounding comes first, so that 9.996 ms becomes 10.0 ms.
-    let step = 10u64.pow(ns.checked_ilog10().unwrap_or(0).saturating_sub(2));
-    let ns = ns.saturating_add(step / 2) / step * step;
-    let (unit, scale) = match ns {
-        0..MICROSECOND => return format!("{ns} ns"),
-        MICROSECOND..MILLISECOND => ("us", MICROSECOND),
-        MILLISECOND..SECOND => ("ms", MILLISECOND),
-        _ => ("s", SECOND),
-    };
-    let (whole, rest) = (ns / scale, ns % scale);
-    match whole {
-        0..10 => format!("{whole}.{:02} {unit}", rest / (scale / 100)),
-        10..100 => format!("{whole}.{} {unit}", rest / (scale / 10)),
-        _ => format!("{} {unit}", count(whole)),
-    }
 }
 
 /// A share of any size, rounded up: to whole percents from 10% on.
@@ -255,13 +236,6 @@ mod tests {
         assert_eq!(effect(0, "messages dropped"), NO_EFFECT);
         assert_eq!(effect(1_200, "messages dropped"), "1,200 messages dropped");
         assert_eq!(effect(1, "ms paused while clients waited"), "1 ms paused while clients waited");
-    }
-
-    #[test]
-    fn a_duration_has_three_significant_digits() {
-        let texts = [999, 1_234, 45_678_000, 999_600_000, 12_031_900_000].map(short_duration);
-        assert_eq!(texts, ["999 ns", "1.23 us", "45.7 ms", "1.00 s", "12.0 s"]);
-        assert_eq!(short_duration(9_996_000), "10.0 ms");
     }
 
     #[test]

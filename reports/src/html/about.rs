@@ -74,7 +74,7 @@ fn identity(run: &Run) -> Vec<(&'static str, String)> {
         identity.push((messages(run), text::count(run.messages)));
     }
     if run.phases.end_ns > 0 {
-        identity.push(("Duration", text::moment(run.phases.end_ns)));
+        identity.push(("Duration", text::short_duration(run.phases.end_ns)));
     }
     identity
 }

@@ -58,7 +58,8 @@ fn table(comparison: &Comparison) -> Vec<Vec<String>> {
         let median = |name: &str| {
             let metric = point.metric(name)?;
             let remark = figures::partial(metric, point.seeds).map(|words| format!(" ({words})"));
-            Some(figures::median(&metric.distribution?) + &remark.unwrap_or_default())
+            let all = metric.distribution?;
+            Some(figures::amount_of(metric, all.median, all.unit) + &remark.unwrap_or_default())
         };
         let medians = shown.iter().map(|metric| median(&metric.name).unwrap_or("–".into()));
         point

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::duration;
 use wrack_history::figure::{Amount, Attainment, MetricSummary, Quantiles};
 use wrack_history::gate::Unit;
 use wrack_plain_text::human::document;
@@ -37,14 +38,25 @@ const COLUMNS: [&str; 19] = [
 ];
 
 /// `12.3 ms`, `≥ 1.50 s`, `99.95%`. Rounding gives neither 0% nor 100%.
-pub(crate) fn amount(Amount { number, at_least }: Amount, unit: Unit) -> String {
+pub(crate) fn amount(amount: Amount, unit: Unit) -> String {
+    amount_beside(amount, unit, None)
+}
+
+/// The same on its side of the limit of its metric, if that has one.
+pub(crate) fn amount_of(metric: &MetricSummary, amount: Amount, unit: Unit) -> String {
+    amount_beside(amount, unit, metric.objective.as_ref().and_then(|objective| objective.limit))
+}
+
+fn amount_beside(Amount { number, at_least }: Amount, unit: Unit, limit: Option<u64>) -> String {
     let words = match unit {
-        Unit::Ns if number == 0 => "0 s".into(),
-        Unit::Ns => text::short_duration(number),
+        Unit::Ns => {
+            limit.map_or_else(|| duration::short(number), |ns| duration::beside(number, ns))
+        }
         Unit::Count => text::count(number),
         Unit::PerMillion => {
             let is_near_an_end = number < 1_000 || number.abs_diff(1_000_000) < 1_000;
-            let shown = if is_near_an_end { number } else { number / 100 * 100 };
+            let is_near_limit = limit.is_some_and(|limit| limit / 100 == number / 100);
+            let shown = if is_near_an_end || is_near_limit { number } else { number / 100 * 100 };
             format!("{}%", shown as f64 / 10_000.0)
         }
     };
@@ -79,7 +91,8 @@ pub(crate) fn partial(metric: &MetricSummary, seeds: u64) -> Option<String> {
 /// The cells of a metric, in a group with this number of seeds.
 pub(crate) fn row(metric: &MetricSummary, seeds: u64) -> Vec<String> {
     let remark = partial(metric, seeds).map(|words| format!(" ({words})")).unwrap_or_default();
-    let amounts = metric.distribution.map(|all| all.amounts().map(|one| amount(one, all.unit)));
+    let amounts =
+        metric.distribution.map(|all| all.amounts().map(|one| amount_of(metric, one, all.unit)));
     let met = metric
         .objective
         .as_ref()

@@ -110,7 +110,8 @@ impl Comparison<'_> {
                 (Level::Regression, "worse, and the policy has no tolerance for it".into())
             }
         };
-        let text = format!("was {}, is {}: {why}", formatted(before), formatted(now));
+        let [before, now] = pair.words();
+        let text = format!("was {before}, is {now}: {why}");
         Some(plain(level, Class::Metric, name, &text))
     }
 
@@ -157,6 +158,17 @@ impl Pair<'_> {
         Some(if self.before.higher_is_better { -rise } else { rise })
     }
 
+    /// The old and the new figure. Durations that differ never look the same.
+    fn words(&self) -> [String; 2] {
+        let words = [formatted(self.before), self.now.map_or("-".into(), formatted)];
+        match self.now {
+            Some(now) if now.unit == Unit::Ns && words[0] == words[1] && self.loss() != Some(0) => {
+                [self.before.number, now.number].map(|ns| duration::beside(ns, ns))
+            }
+            _ => words,
+        }
+    }
+
     fn differs_much(&self) -> bool {
         self.loss()
             .is_some_and(|loss| loss != 0 && loss.abs() * 10 >= i128::from(self.before.number))
@@ -167,7 +179,8 @@ impl Pair<'_> {
 fn side_by_side(level: Level, head: &str, pairs: &[Pair<'_>]) -> Option<Finding> {
     pairs.iter().find(|pair| pair.loss() != Some(0))?;
     let cells = |pair: &Pair<'_>| {
-        [pair.name.to_owned(), formatted(pair.before), pair.now.map_or("-".into(), formatted)]
+        let [before, now] = pair.words();
+        [pair.name.to_owned(), before, now]
     };
     let [a, b, c] =
         [0, 1, 2].map(|at| pairs.iter().map(|pair| cells(pair)[at].len()).max().unwrap_or(0));
@@ -197,7 +210,7 @@ fn slack(tolerance: &Tolerance, before: &Measured) -> i128 {
         + i128::from(tolerance.floor)
 }
 
-/// `12ms to 14ms`.
+/// `12.0 ms to 14.0 ms`.
 fn range(samples: &[Option<u64>], like: Measured) -> String {
     let ends = [samples.iter().flatten().min(), samples.iter().flatten().max()];
     let mut ends = Vec::from_iter(
@@ -209,7 +222,7 @@ fn range(samples: &[Option<u64>], like: Measured) -> String {
 
 fn formatted(measured: &Measured) -> String {
     match measured.unit {
-        Unit::Ns => duration::format(measured.number),
+        Unit::Ns => duration::short(measured.number),
         Unit::PerMillion => u32::try_from(measured.number)
             .map_or_else(|_| format!("{}%", measured.number / 10_000), percent),
         Unit::Count => measured.number.to_string(),

@@ -144,7 +144,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         judgement.doubt("the run ended before the bound had passed");
     }
     judgement.bound = Some(duration::format(within_ns));
-    judgement.observed = Some(format!("{} at most", seconds(longest_ns)));
+    judgement.observed = Some(format!("{} at most", duration::beside(longest_ns, within_ns)));
     judgement.compare(within_ns, longest_ns, Unit::Ns);
     judgement
 }

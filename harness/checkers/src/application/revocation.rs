@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
-use wrack_history::duration::{self, seconds};
+use wrack_history::duration;
 use wrack_history::gate::Unit;
 use wrack_history::value::short;
 use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Settings, Value};
@@ -124,22 +124,21 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     for attempt in late {
         let Some(after_ns) = attempt.allowed_after_ns() else { continue };
         judgement.examine(UNAUTHORISED, 1);
-        judgement.keep_first(anomaly(attempt, after_ns));
+        judgement.keep_first(anomaly(attempt, &duration::beside(after_ns, bound_ns)));
     }
     let longest_ns = attempts.iter().filter_map(Attempt::allowed_after_ns).max().unwrap_or(0);
     judgement.bound = Some(duration::format(bound_ns));
-    judgement.observed = Some(format!("{} at most", seconds(longest_ns)));
+    judgement.observed = Some(format!("{} at most", duration::beside(longest_ns, bound_ns)));
     judgement.compare(bound_ns, longest_ns, Unit::Ns);
     judgement
 }
 
-fn anomaly(Attempt { access, revocation }: &Attempt<'_>, after_ns: u64) -> Anomaly {
+fn anomaly(Attempt { access, revocation }: &Attempt<'_>, after: &str) -> Anomaly {
     let explanation = format!(
-        "user {} was granted access{} at {}, {} after the revocation was acknowledged at {}",
+        "user {} was granted access{} at {}, {after} after the revocation was acknowledged at {}",
         short(&access.argument),
         place("to", &access.key),
         done_at(access),
-        seconds(after_ns),
         done_at(revocation),
     );
     Anomaly { operations: vec![revocation.id, access.id], ..anomaly_of(access, explanation) }
@@ -165,7 +164,7 @@ mod tests {
         );
         accepted("p1 add k 5 5005..5020\np2 contains k 5 5000..5010 true");
         GUARANTEE.on("set", &format!("{REVOKED}p4 add k 5 100..110 fail\np2 contains k 5 3000..3010 true")).rejects(
-            "user 5 was granted access to k at 3.010 s, 2.970 s after the revocation was acknowledged at 0.030 s",
+            "user 5 was granted access to k at 3.010 s, 2.97 s after the revocation was acknowledged at 0.030 s",
         );
     }
 

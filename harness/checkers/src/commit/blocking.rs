@@ -83,7 +83,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             judgement.keep_first(anomaly(evidence, place, transaction.operation, (from, until)));
         }
     }
-    judgement.observed = Some(format!("in doubt for {} at most", duration::seconds(longest)));
+    judgement.observed =
+        Some(format!("in doubt for {} at most", duration::beside(longest, within)));
     judgement.compare(within, longest, Unit::Ns);
     if early > 0 && evidence.phases.end_ns < evidence.phases.heal_ns.saturating_add(within) {
         judgement.doubt("the run ended before the bound had passed");

@@ -19,7 +19,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
-use wrack_history::duration::{SECOND, format, seconds};
+use wrack_history::duration::{SECOND, beside, format, seconds};
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Fact, Judgement, Operation, Settings, SmolStr, Value};
 
@@ -110,7 +110,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             judgement.keep_first(anomaly(operation, &steps, &why));
         }
     }
-    judgement.observed = Some(format!("half done for {} at most", seconds(longest_ns)));
+    judgement.observed = Some(format!("half done for {} at most", beside(longest_ns, within_ns)));
     judgement.compare(within_ns, longest_ns, Unit::Ns);
     if judgement.examined.is_empty() {
         judgement.doubt("no two services recorded steps of the same operations");

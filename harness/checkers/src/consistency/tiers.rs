@@ -66,9 +66,10 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         let bound_ns = parameter.and_then(|name| settings.duration(name));
         bounds.extend(bound_ns.map(|ns| format!("{} for {function}", duration::format(ns))));
         let tier = judge_tier(evidence, function, bound_ns);
-        observed.extend(
-            tier.margin.map(|one| format!("{} for {function}", duration::seconds(one.observed))),
-        );
+        observed
+            .extend(tier.margin.map(|one| {
+                format!("{} for {function}", duration::beside(one.observed, one.bound))
+            }));
         tier.reason.into_iter().for_each(|reason| judgement.doubt(format!("{function}: {reason}")));
         for anomaly in tier.anomalies {
             let explanation = format!("with {function}, {}", anomaly.explanation);

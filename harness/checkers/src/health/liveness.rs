@@ -142,7 +142,7 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
         judgement.observed = Some("no full recovery".into());
     } else if let Some(took_ns) = late_recovery_ns(evidence.history, evidence.derived.events) {
         judgement.observed =
-            Some(format!("recovery {} after the heal", duration::seconds(took_ns)));
+            Some(format!("recovery {} after the heal", duration::beside(took_ns, within_ns)));
     } else if let Some(recovery) = longest_recovery(evidence.history, evidence.derived.clients) {
         tell(&mut judgement, recovery, within_ns);
     }
@@ -153,7 +153,8 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
 /// breaking the bound, so there is no margin then.
 fn tell(judgement: &mut Judgement, Recovery { took_ns, is_over, .. }: Recovery, within_ns: u64) {
     let how = if is_over { "recovery" } else { "no recovery" };
-    judgement.observed = Some(format!("{how} {} after the heal", duration::seconds(took_ns)));
+    judgement.observed =
+        Some(format!("{how} {} after the heal", duration::beside(took_ns, within_ns)));
     if is_over && (took_ns <= within_ns) == judgement.anomalies.is_empty() {
         judgement.compare(within_ns, took_ns, Unit::Ns);
     }

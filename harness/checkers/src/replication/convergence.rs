@@ -97,7 +97,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         judgement.doubt("no key was read by two processes after all changes had completed");
     }
     judgement.observed = Some(match diverged {
-        0 => format!("converged after {} at most", duration::seconds(sizes.max())),
+        0 => format!("converged after {} at most", duration::short(sizes.max())),
         diverged => format!("{diverged} diverged"),
     });
     sizes.tell(&mut judgement);
@@ -195,7 +195,7 @@ mod tests {
         let case = GUARANTEE.on("register", history);
         case.accepts();
         let judgement = case.judge();
-        assert_eq!(judgement.observed.as_deref(), Some("converged after 0.009 s at most"));
+        assert_eq!(judgement.observed.as_deref(), Some("converged after 9.00 ms at most"));
         GUARANTEE.on("set", "p1 read k - 1..2 [1,2]\n p2 read k - 1..2 [2,1]").accepts();
     }
 

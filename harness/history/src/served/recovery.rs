@@ -13,7 +13,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::duration::seconds;
+use crate::duration::{seconds, short};
 use crate::{History, Moment, Operation};
 
 /// An operation is slow above this multiple of the median of its function.
@@ -52,10 +52,10 @@ pub fn longest_recovery(history: &History, clients: u32) -> Option<Recovery> {
     recoveries(history, clients).into_iter().rev().max_by_key(|one| (!one.is_over, one.took_ns))
 }
 
-/// `3.142 s from the heal at 10.000 s until the first of 5 waiting clients was served, 3.270 s until the last`.
+/// `3.14 s from the heal at 10.000 s until the first of 5 waiting clients was served, 3.27 s until the last`.
 impl fmt::Display for Recovery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (took, heal) = (seconds(self.took_ns), seconds(self.healed_ns));
+        let (took, heal) = (short(self.took_ns), seconds(self.healed_ns));
         match (self.clients, self.is_over) {
             (0, _) => write!(f, "0 s: no client was without service at the heal"),
             (_, false) => {
@@ -67,7 +67,7 @@ impl fmt::Display for Recovery {
             (clients, _) => {
                 let last = self
                     .all_ns
-                    .map_or("but not all".into(), |ns| format!("{} until the last", seconds(ns)));
+                    .map_or("but not all".into(), |ns| format!("{} until the last", short(ns)));
                 write!(
                     f,
                     "{took} from the heal at {heal} until the first of {clients} waiting clients was served, {last}"
@@ -290,7 +290,7 @@ mod tests {
         let rows: &[&[Row]] =
             &[&served(0, 0..100), &waiting, &served(0, 230..500), &served(1, 250..500)];
         let text = check(rows, &[(100, 200), (500, 650)], &[Some(30), Some(20)]);
-        let words = "0.030 s from the heal at 0.200 s until the first of 2 waiting clients was served, 0.052 s until the last";
+        let words = "30.0 ms from the heal at 0.200 s until the first of 2 waiting clients was served, 52.0 ms until the last";
         assert_eq!(text, words);
     }
 
@@ -327,7 +327,7 @@ mod tests {
     fn a_recovery_may_never_end() {
         let waiting = [(0, "read", 100, 400, Info), (0, "read", 400, 700, Info)];
         let text = check(&[&served(0, 0..100), &waiting], &[(100, 200)], &[None]);
-        assert!(text.starts_with("at least 0.500 s"), "{text}");
+        assert!(text.starts_with("at least 500 ms"), "{text}");
     }
 
     #[test]

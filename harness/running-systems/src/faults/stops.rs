@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::duration::{format, seconds};
+use wrack_history::duration::{format, seconds, short};
 use wrack_history::event::EventKind;
 use wrack_scenario::system::STOP_SIGNAL;
 use wrack_sim::NodeId;
@@ -62,7 +62,7 @@ impl Testbed {
         let asked = format!("the {signal} at {}", seconds(asked_ns));
         let note = match self.members.take_ended(member) {
             Some(ended) => {
-                let taken = seconds(ended.ns.unwrap_or(now_ns).saturating_sub(asked_ns));
+                let taken = short(ended.ns.unwrap_or(now_ns).saturating_sub(asked_ns));
                 format!("{name} exited with {}, {taken} after {asked}", ended.exit.status)
             }
             None if !self.members.runs(member) => return true,

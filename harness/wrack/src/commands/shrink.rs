@@ -86,7 +86,7 @@ fn human(shrunk: &Shrunk, goal: &Goal, path: &Path) -> String {
     let line = |what: &str, before: &dyn std::fmt::Display, after: &dyn std::fmt::Display| {
         format!("  {what:<12}{before:>8} → {after}\n")
     };
-    let time = |ns| wrack_history::duration::seconds(ns);
+    let time = wrack_history::duration::short;
     let end = match shrunk.finished {
         true => "nothing else can be removed",
         false if signal::has_arrived() => "the search was interrupted",

@@ -67,7 +67,7 @@ fn other_runs_fail_beyond_their_spread_or_beyond_the_tolerance_if_there_is_one()
     let before = baseline(&[with_seeds(&[100, 98, 103])]);
     let [alike, slower] = [[102, 104, 99], [120, 123, 118]].map(|all| with_seeds(&all));
     assert_eq!(against(&before, alike.clone()).all().len(), 0);
-    let spread = "seeds had 98ms to 103ms, and have 118ms to 123ms";
+    let spread = "seeds had 98.0 ms to 103 ms, and have 118 ms to 123 ms";
     check(&against(&before, slower.clone()), Level::Regression, Class::Metric, spread);
     for (now, ratio_per_million, level) in
         [(alike, 10_000, Level::Regression), (slower, 300_000, Level::Note)]

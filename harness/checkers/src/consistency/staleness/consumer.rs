@@ -80,7 +80,7 @@ fn anomaly(
     bound: u64,
 ) -> Anomaly {
     let name = consumer.map_or("the consumer".to_owned(), |index| node(evidence.nodes, index));
-    let later = |ns: u64| duration::seconds(ns - change.complete.ns);
+    let later = |ns: u64| duration::beside(ns - change.complete.ns, bound);
     let arrival = match arrived_ns {
         Some(ns) => format!("processed it only {} later", later(ns)),
         None => format!("still lacked it {} later, at the end", later(evidence.phases.end_ns)),

@@ -130,7 +130,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
             self.judgement.doubt(format!(
                 "a sum does not show which increments it lacks, so reads may be up to {} behind: \
                  test with a set or a register",
-                duration::seconds(most_ns)
+                duration::beside(most_ns, self.bound)
             ));
         }
     }

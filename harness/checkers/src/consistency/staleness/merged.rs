@@ -9,7 +9,7 @@ use std::cell::LazyCell;
 use wrack_history::Operation;
 
 use super::measure::{Lag, Measure, see_in_time};
-use super::unordered::{Age, exact};
+use super::unordered::Age;
 use crate::Evidence;
 use crate::support::changes::{Applied, Behind, Change, Kind, Object, Rules, Seen, Unplaced};
 
@@ -45,7 +45,8 @@ pub(super) fn judge<'a>(
             }
         };
         let lags: Vec<Lag<'_>> = (0..parts[0].reads.len()).map(lag).collect();
-        measure.key(&lags, |position| why(worst(position), lags[position].read));
+        let bound_ns = measure.bound;
+        measure.key(&lags, |position| why(worst(position), lags[position].read, bound_ns));
         if age == Age::SinceAcknowledged {
             let changes = parts.iter().flat_map(|part| &part.changes);
             let changes = changes.filter(|one| one.is_acknowledged()).map(|one| one.operation);
@@ -83,7 +84,7 @@ fn owe_what_was_read(object: &Object<'_>, rules: &dyn Rules, known_ns: &mut [Opt
     }
 }
 
-fn why((object, behind): (&Object<'_>, &Behind), read: &Operation) -> String {
+fn why((object, behind): (&Object<'_>, &Behind), read: &Operation, bound_ns: u64) -> String {
     let missed = behind.missed.expect("a stale read lacks a change");
     let change = &object.changes[missed.change];
     let (operation, since_ns) = (change.operation, read.invoke.ns - missed.ns);
@@ -100,6 +101,7 @@ fn why((object, behind): (&Object<'_>, &Behind), read: &Operation) -> String {
         true => " (a remove undoes all earlier adds, unless `removes` is `observed`)",
         false => "",
     };
-    let (lack, before) = (change.lack(object.kind), exact(missed.ns));
+    let (lack, before) =
+        (change.lack(object.kind), wrack_history::duration::beside(missed.ns, bound_ns));
     format!("which {lack}{assumed}, {how} {before} before the read began")
 }

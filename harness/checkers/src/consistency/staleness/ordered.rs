@@ -10,6 +10,7 @@ use crate::support::versions::{Version, Versioned};
 use crate::support::words::{done_at, noun};
 
 pub(super) fn judge<'a>(measure: &mut Measure<'_, '_, 'a>, keys: &[Versioned<'a>], end_ns: u64) {
+    let bound_ns = measure.bound;
     for key in keys {
         let newer = Newer::new(key);
         let lag = |(read, version): (&'a Operation, Version)| {
@@ -20,7 +21,7 @@ pub(super) fn judge<'a>(measure: &mut Measure<'_, '_, 'a>, keys: &[Versioned<'a>
         let lags: Vec<Lag<'_>> = key.reads().map(lag).collect();
         measure.key(&lags, |position| {
             let (write, ns) = lags[position].missed.expect("a stale read has a newer write");
-            let (what, at, before) = (noun(write), done_at(write), duration::seconds(ns));
+            let (what, at, before) = (noun(write), done_at(write), duration::beside(ns, bound_ns));
             format!("but the newer {what} had completed at {at}, {before} before the read began")
         });
         let into = (&mut measure.judgement, &mut measure.visibility, &mut measure.series);

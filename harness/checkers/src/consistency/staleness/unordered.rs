@@ -10,7 +10,7 @@
 
 use std::cell::LazyCell;
 
-use wrack_history::duration::{self, MILLISECOND, SECOND};
+use wrack_history::duration;
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Verdict};
 use wrack_sequential::is_acknowledged_change;
@@ -189,7 +189,7 @@ fn replaced(shown: [&Operation; 2], ns: u64, bound: u64) -> (String, Vec<&Operat
         moments.at(read.complete.ns),
         noun(newer),
         moments.at(read.invoke.ns - ns),
-        exact(ns),
+        duration::beside(ns, bound),
         duration::format(bound)
     );
     (words, shown.to_vec())
@@ -230,10 +230,7 @@ fn observed(Limits { lower, upper }: Limits) -> String {
 
 /// A duration with all its digits, because a bound that is rounded down does not hold.
 pub(super) fn exact(ns: u64) -> String {
-    match ns % MILLISECOND {
-        0 => duration::seconds(ns),
-        _ => format!("{}.{} s", ns / SECOND, format!("{:09}", ns % SECOND).trim_end_matches('0')),
-    }
+    duration::beside(ns, ns)
 }
 
 #[cfg(test)]

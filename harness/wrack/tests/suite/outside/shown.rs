@@ -34,7 +34,8 @@ fn terminal_report_and_exports_have_the_same_figures() {
     let (code, out, folder) =
         shown(&raft("", &format!("{lost}{AVAILABLE}[alert]\nobjective = '90%'")));
     let (share, recovery) = (behind(&out, "at least 90%: "), behind(&out, "recovery      "));
-    assert!(code == 1 && (60.0..=66.0).contains(&share) && recovery < 0.7, "{out}");
+    assert!(code == 1 && (60.0..=66.0).contains(&share) && recovery < 700.0, "{out}");
+    assert!(out.contains(" ms from the heal"), "{out}");
     assert_eq!(behind(&out, "observed recovery "), recovery);
     assert!((behind(&out, "(objective 90%): ") - (100.0 - share) * 10.0).abs() <= 1.0, "{out}");
     let page = std::fs::read_to_string(folder.path().join(RESULT).join("report.html")).unwrap();

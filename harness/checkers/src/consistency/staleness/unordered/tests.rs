@@ -55,7 +55,7 @@ fn a_read_is_matched_with_the_most_favourable_write_of_its_value() {
         flag,
         500,
         "process 2 read k = \"on\" at 0.910 s, but write(\"off\") by process 1 had replaced that \
-         value by 0.310 s, 0.590 s before the read began: more than 500ms",
+         value by 0.310 s, 590 ms before the read began: more than 500ms",
     );
     check(&format!("{flag}\n p1 write k on 905..990"), [0, 0]);
 }
