@@ -12,7 +12,7 @@ pub enum Refusal {
     #[error("{0}")]
     NotStarted(String),
     /// The description does not fit the system. The text shows the exchange, and what to change.
-    #[error("the description does not fit the system, as its smoke test shows:\n{0}")]
+    #[error("the system file does not fit the system, as its smoke test shows:\n{0}")]
     Unfit(String),
     /// A failpoint names no function of the system, or several; or a variable of Wrack has no valid value.
     #[error("{0}")]

@@ -173,7 +173,7 @@ impl<'a> Scope<'a> {
             Some(_) if !name.starts_with(FUNCTION) && ["func", "(", "::"].iter().any(|it| name.contains(it)) => {
                 mistake.help("write a function as \"function:NAME\"")
             }
-            Some(_) if name.contains("place") => mistake.help("write a place as in the list of a sweep, \"place:1a2b3c4d\", or by number, \"known-place:7\""),
+            Some(_) if name.contains("place") => mistake.help("write a call site as in the report of a sweep, \"place:1a2b3c4d\", or by number, \"known-place:7\""),
             _ => mistake,
         })
     }

@@ -68,7 +68,10 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     lines.extend(section("set", run.overrides.iter().cloned()));
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("other anomalies", anomalies(run)));
-    lines.extend(section("trail", with_lines(trail::of_loss(run).into_iter().collect())));
+    lines.extend(section(
+        "messages with the value",
+        with_lines(trail::of_loss(run).into_iter().collect()),
+    ));
     lines.extend(section("invariants", with_lines(asserted::invariants(run))));
     lines.extend(section("assertions", asserted::lines(run, is_verbose)));
     lines.extend(section("errors", first_errors(run)));

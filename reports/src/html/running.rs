@@ -60,14 +60,14 @@ pub(crate) fn exits_and_damage(context: &RunContext<'_>) -> Option<Panel> {
 /// The errors in answers and logs.
 pub(crate) fn errors(context: &RunContext<'_>) -> Option<Panel> {
     let lead = "Answers with a status from 500 to 599, and exceptions, panics and errors in the logs of \
-                members. Each group shows its first error. Errors change the verdict only if the description \
+                members. Each group shows its first error. Errors change the verdict only if the system file \
                 forbids them.";
     Events { lead, events: errors::events(context.run) }.panel(context, ["errors", "Errors"])
 }
 
 /// The samples of each invariant, and what contains the values that broke one.
 pub(crate) fn invariants(context: &RunContext<'_>) -> Option<Panel> {
-    let lead = "The invariants of the description. A violated one lists the messages and log \
+    let lead = "The invariants of the system file. A violated one lists the messages and log \
                 lines that contain the values of its first row.";
     let events = asserted::invariants(context.run);
     Events { lead, events }.panel(context, ["invariants", "Invariants"])
@@ -77,7 +77,7 @@ pub(crate) fn invariants(context: &RunContext<'_>) -> Option<Panel> {
 pub(crate) fn trail(context: &RunContext<'_>) -> Option<Panel> {
     let lead = "The messages and log lines that contain the value of the first lost element.";
     let events = trail::of_loss(context.run).into_iter().collect();
-    Events { lead, events }.panel(context, ["trail", "The trail of a lost element"])
+    Events { lead, events }.panel(context, ["trail", "Messages with a lost value"])
 }
 
 /// The assertions inside the programs.

@@ -26,5 +26,5 @@ pub(crate) fn of_sweep(sweep: &Sweep) -> Option<Panel> {
         Some((summary, text::first_few(places.iter().cloned(), PLACES_MAX)))
     });
     let body = Folded { lead, entries: groups.collect() };
-    (!body.entries.is_empty()).then(|| Panel::new("places", "Places", Audience::OnCall, body))
+    (!body.entries.is_empty()).then(|| Panel::new("places", "Call sites", Audience::OnCall, body))
 }

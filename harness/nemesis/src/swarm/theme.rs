@@ -110,7 +110,7 @@ impl Theme {
         match self {
             Self::AfterAnswer => "failures after an answer",
             Self::Races => "races",
-            Self::AtPlaces(_) => "failures at each place",
+            Self::AtPlaces(_) => "failures at each call site",
             Self::Chance => "random faults",
             Self::LeaderCutOff => "a leader cut off",
             Self::InRecovery => "failures in a recovery",

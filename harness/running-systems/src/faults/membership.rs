@@ -143,14 +143,14 @@ impl Testbed {
         let (system, status) = (&self.context.system, self.context.status(member));
         Some(match first {
             _ if self.is_healed() => "the fault phase was over before its turn",
-            Step::Before if system.kind_of(member).join.is_none() => "its kind has no `join`",
+            Step::Before if system.kind_of(member).join.is_none() => "its service has no `join`",
             Step::Before if status != Status::Outside => "it is a member",
-            Step::Leave if system.kind_of(member).leave.is_none() => "its kind has no `leave`",
+            Step::Leave if system.kind_of(member).leave.is_none() => "its service has no `leave`",
             Step::Leave if status != Status::Inside => "it is no member",
             Step::Leave if self.context.peers_inside(member).is_empty() => {
-                "it is the last of its kind"
+                "it is the last member of its service"
             }
-            Step::Leave if !system.can_leave(member) => "the description needs it as `{first}`",
+            Step::Leave if !system.can_leave(member) => "the system file needs it as `{first}`",
             // Its leave would hide whether it can start again.
             Step::Leave if self.restarts.has_exited(member) => "it has exited",
             _ => return None,

@@ -9,7 +9,7 @@ use wrack_history::{SmolStr, Value};
 use crate::clients::ask::{Answer, Question};
 use crate::observe::damaged_reads::Suspect;
 
-pub(crate) const UNEXPLAINED: &str = "the description does not explain";
+pub(crate) const UNEXPLAINED: &str = "the system file does not explain";
 
 #[derive(Default)]
 pub(crate) struct Tally {
@@ -19,7 +19,7 @@ pub(crate) struct Tally {
     results: BTreeMap<(usize, SmolStr), u64>,
     /// The member that answered each operation that ended ok, or with malformed data.
     pub answered: Vec<(u64, usize)>,
-    /// The answers that the description does not explain, each with its operation.
+    /// The answers that the system file does not explain, each with its operation.
     pub unexplained: Vec<(u64, String)>,
     /// Those of them that may be damaged data.
     pub suspects: Vec<Suspect>,

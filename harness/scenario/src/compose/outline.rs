@@ -84,7 +84,7 @@ fn description(compose: &str, services: &[Service]) -> String {
     let front = members.iter().rev().max_by_key(|service| likeness(service, services));
     let (to, port) = front.map_or(("", None), |it| (it.kind.name.as_str(), http_port(it)));
     format!(
-        "# Each service is a kind of members, and scenarios can name it: {}.\n\
+        "# Scenarios can name each service: {}.\n\
          [system]\n\
          compose = {compose}\n\
          time = \"virtual\"\n\n\

@@ -20,12 +20,12 @@ pub(super) struct System {
     package: Option<PlainWords>,
     /// `valid`, or the code of the anomaly that runs are expected to find.
     expect: Option<Expected>,
-    /// How all members are started, if they are of one kind.
+    /// How all members are started, if they are of one service.
     #[schemars(flatten)]
     kind: Kind,
-    /// The compose files whose services are kinds of members.
+    /// The compose files whose services belong to the system.
     compose: Option<Compose>,
-    /// Several kinds of members, and jobs, by their names. One with the name of a service adds to it.
+    /// Services and jobs, by their names. One with the name of a compose service adds to it.
     kinds: Option<BTreeMap<String, NamedKind>>,
     /// Names and addresses of members that already run, instead of `command`.
     members: Option<BTreeMap<String, PlainWords>>,
@@ -93,7 +93,7 @@ struct Search {
     faults: Option<Vec<PlainWords>>,
     /// The kinds of faults that it leaves out.
     without: Option<Vec<PlainWords>>,
-    /// Members, or kinds of members, at which it aims no fault.
+    /// Members, or services, at which it aims no fault.
     spare: Option<Vec<PlainWords>>,
     /// By kind of fault, its longest duration or its largest size. By guarantee, the bound that it must keep.
     bounds: Option<BTreeMap<String, Duration>>,
@@ -143,15 +143,15 @@ enum Topology {
     Tree4,
 }
 
-/// A kind of members among others, or a job.
+/// A service among others, or a job.
 #[derive(JsonSchema)]
 #[schemars(rename = "named_kind", deny_unknown_fields)]
 struct NamedKind {
     #[schemars(flatten)]
     kind: Kind,
-    /// The kinds that must be ready, and the jobs that must have succeeded, before this one starts.
+    /// The services that must be ready, and the jobs that must have succeeded, before this one starts.
     after: Option<OneOrMore>,
-    /// In the place of `command`: the URL of an outside API, such as `https://api.example.com`, for which Wrack stands in.
+    /// In the place of `command`: the URL of an outside API, such as `https://api.example.com`, which Wrack mocks.
     provides: Option<PlainWords>,
     /// Where its calls have their idempotency key: `header.NAME`, `query.NAME` or `body.PATH`; the usual header fields if absent.
     idempotency_key: Option<PlainWords>,
@@ -180,7 +180,7 @@ struct Join {
     spares: Option<u8>,
     /// An idempotent command that announces the member, before it starts with an empty data folder.
     before: Option<PlainWords>,
-    /// The command that starts the member; that of its kind if absent.
+    /// The command that starts the member; that of its service if absent.
     command: Option<PlainWords>,
     /// An idempotent command that completes the join, once the member is ready.
     after: Option<PlainWords>,
@@ -211,9 +211,9 @@ struct Kind {
     leave: Option<PlainWords>,
     /// The TCP ports of a member. With `--no-isolation`, proxies listen there, so that links can fail.
     ports: Option<Vec<u16>>,
-    /// Environment variables of the members. Those of `[system]` are for all kinds.
+    /// Environment variables of the members. Those of `[system]` are for all services.
     environment: Option<Variables>,
-    /// The working folder, from {here}; {data} if absent. That of `[system]` is for all kinds.
+    /// The working folder, from {here}; {data} if absent. That of `[system]` is for all services.
     folder: Option<PlainWords>,
     /// Files that are written before a member starts, by their paths.
     files: Option<BTreeMap<String, Words>>,
@@ -380,7 +380,7 @@ struct Invariant {
 #[derive(JsonSchema)]
 #[schemars(rename = "system_client")]
 struct Client {
-    /// The kinds of members to which clients send requests; all members if absent.
+    /// The services to which clients send requests; all members if absent.
     to: Option<OneOrMore>,
     #[schemars(flatten)]
     server: Server,

@@ -230,7 +230,7 @@ fn names<'a: 'n, 'n>(fields: &mut Fields<'a>, services: &'n Services) -> Vec<&'n
         let is_like_service =
             ["image", "build", "provides"].into_iter().any(has) || !services.all.is_empty();
         if !(is_free(name) || (is_like_service && is_host_name(name))) {
-            let title = format!("`{name}` cannot be the name of a kind");
+            let title = format!("`{name}` cannot be the name of a service");
             let label = "needs lower-case letters and digits, and no name of another placeholder";
             section.report(ParseError::new(span, title, label));
         }

@@ -83,7 +83,7 @@ impl System {
             && !self.faults.contains_key(name)
             && !(0..self.nodes.len()).any(|member| self.can_leave(member))
         {
-            Some("the last member of a kind does not leave")
+            Some("the last member of a service does not leave")
         } else {
             None
         }

@@ -13,7 +13,7 @@ use super::{Access, Carrier, LOGIN, Procedure};
 /// The workload without functions, for a scenario that has only the operations of its system.
 pub const OWN: WorkloadInfo = WorkloadInfo {
     name: "own",
-    doc: "Only the operations that the description of a running system defines. Its invariants and assertions judge them.",
+    doc: "Only the operations that a system file defines. Its invariants and assertions judge them.",
     functions: &[],
     model: "",
     parameters: &[],

@@ -102,7 +102,7 @@ impl SweepCallSites {
         )
     }
 
-    /// `9 places (4 syncs, 5 sends); faults hit members at 3 (crash at 2, stall at 1)`
+    /// `9 call sites (4 syncs, 5 sends); faults hit members at 3 (crash at 2, stall at 1)`
     fn numbers(&self) -> String {
         let such = |is_wanted: &dyn Fn(&CallSiteTally) -> bool| {
             Some(self.0.values().filter(|seen| is_wanted(seen)).count() as u64).filter(|it| *it > 0)
@@ -118,7 +118,7 @@ impl SweepCallSites {
             Some(places) => format!("faults hit members at {} ({hits})", count(places)),
             None => "no fault hit a member at one".into(),
         };
-        format!("{} ({acts}); {faults}", counted(self.0.len() as u64, "places"))
+        format!("{} ({acts}); {faults}", counted(self.0.len() as u64, "call sites"))
     }
 }
 
@@ -167,7 +167,7 @@ mod tests {
                 all.add(&serde_json::from_str(&stored).unwrap());
             }
             let expected = [
-                "2 places (1 sync, 1 send); faults hit members at 1 (crash at 1)",
+                "2 call sites (1 sync, 1 send); faults hit members at 1 (crash at 1)",
                 "place:000000ab (2 runs, no fault): send in f",
                 "place:00000001 (2 runs, 2 crashes): sync in f",
             ];

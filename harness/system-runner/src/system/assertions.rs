@@ -52,7 +52,7 @@ pub(crate) fn judge_assertions(system: &System, record: &Record, judgements: &mu
     // A result of an earlier version has no counts of samples.
     let is_vacuous = judgement.examined.is_empty() && system.invariants.is_empty();
     if is_vacuous && judgement.verdict == Verdict::Valid {
-        judgement.doubt("the description has no invariant, and no program evaluated an assertion");
+        judgement.doubt("the system file has no invariant, and no program evaluated an assertion");
     }
     judgements.insert(judgements.partition_point(|one| one.code.as_str() < ASSERT), judgement);
 }

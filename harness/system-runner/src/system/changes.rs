@@ -117,7 +117,7 @@ impl Watch {
         let unseen = self.unlisted.front().and_then(|first| first.strip_prefix(&self.here).ok());
         let unseen = unseen.map(|first| {
             let depth = first.components().count();
-            format!("the description's folder has too many files: changes {depth} or more folders below it may not be named")
+            format!("the system file's folder has too many files: changes {depth} or more folders below it may not be named")
         });
         let uncontained = (!self.is_contained).then(|| UNCONTAINED.to_owned());
         [changed, unseen, uncontained]

@@ -213,7 +213,7 @@ fn text_with_system(source: &Source, catalogue: &Names) -> Result<String, Failur
     let shown = file.display().to_string();
     bring_in_system((path, &text), (&shown, &description), catalogue).map_err(|diagnostics| {
         anstream::eprintln!("{}", diagnostics.render(true));
-        Failure::input(format!("{shown}: invalid description of a system"))
+        Failure::input(format!("{shown}: invalid system file"))
     })
 }
 

@@ -126,15 +126,15 @@ fn about_rate(rate: Option<Rate>) -> String {
     }
 }
 
-/// A line on what keeps a change of the description from counting, if anything does.
+/// A line on what keeps a change of the system file from counting, if anything does.
 fn about_system(scenario: &Scenario) -> String {
     match scenario.original_of_system() {
         Some((_, settings)) if !settings.is_empty() => {
             let keys = Vec::from_iter(settings.iter().map(Override::key)).join(", ");
-            format!("its `[[set]]` overrides the description, as in the run: {keys}\n")
+            format!("its `[[set]]` overrides the system file, as in the run: {keys}\n")
         }
         None if scenario.system().is_some() => {
-            "it has a copy of the description: to follow a file, replace `[system]` by `system = \"PATH\"`\n".into()
+            "it has a copy of the system file: to follow a file, replace `[system]` by `system = \"PATH\"`\n".into()
         }
         _ => String::new(),
     }

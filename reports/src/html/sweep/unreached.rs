@@ -49,7 +49,7 @@ fn gaps(group: &SweepGroup) -> Vec<Gap> {
         gap("Situations", group.unreached.iter().cloned()),
         gap("Faults without effect", group.ineffective.iter().cloned()),
         gap("Faults by role", group.unreached_cells.iter().cloned()),
-        gap("Places in the code", group.places.first().cloned()),
+        gap("Call sites", group.places.first().cloned()),
     ];
     gaps.into_iter().flatten().collect()
 }

@@ -37,7 +37,7 @@ pub(super) fn read(
         };
         return Kinds { of_members: Vec::from_iter(kind), jobs: Vec::new() };
     };
-    let why = ("belongs in a kind", "describes all members");
+    let why = ("belongs in a service of `[system.kinds]`", "describes all members");
     exclude(fields, &[&KIND_KEYS[..], &container::KEYS].concat(), item, why);
     let (mut section, before) = (fields.section("kinds"), fields.findings.count());
     let mut kinds = named(&mut section, services, &shared, names);
@@ -136,7 +136,7 @@ impl Kinds {
         let contained = self.of_members.iter().filter(|kind| kind.container.is_some());
         contained.flat_map(names_of).find(is_taken).map_or(Ok(()), |name| {
             let title = format!("two hosts would be called `{name}`");
-            let label = "several members of a kind are numbered, and so are clients";
+            let label = "several members of a service are numbered, and so are clients";
             Err(ParseError::new(span, title, label).help("rename one of them"))
         })
     }
@@ -150,9 +150,11 @@ impl Kinds {
                 .help("remove one `after`"));
         }
         match self.of_members.iter().all(|kind| kind.provider.is_some()) {
-            true => {
-                Err(ParseError::new(span, "the system has no members", "add a kind with `command`"))
-            }
+            true => Err(ParseError::new(
+                span,
+                "the system has no members",
+                "add a service with `command`",
+            )),
             false => Ok(()),
         }
     }
@@ -162,7 +164,10 @@ impl Kinds {
 fn job(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
     let setup = fields.get("setup");
     if let Some(item) = setup {
-        let why = ("is for members", "this makes a job, which needs a kind of its own");
+        let why = (
+            "is for members",
+            "this makes a job, which needs a table of its own in `[system.kinds]`",
+        );
         exclude(fields, &KIND_KEYS, item, why);
     } else {
         KIND_KEYS.iter().for_each(|key| fields.refuse(key, "is for members, and this is a job"));
@@ -229,7 +234,7 @@ fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
 fn after(item: &Item, known: &[&str]) -> Result<Vec<SmolStr>, ParseError> {
     let kind = |item: &Item| {
         let name = value::name(item)?;
-        position("kind", &name, item.span(), known).map(|_| name)
+        position("service", &name, item.span(), known).map(|_| name)
     };
     one_or_more(item).iter().map(kind).collect()
 }

@@ -89,12 +89,12 @@ fn members(item: &Item, kinds: &[Kind]) -> Result<Vec<usize>, ParseError> {
     let known = Vec::from_iter(kinds.iter().map(|kind| &*kind.name).filter(|it| !it.is_empty()));
     let mut members = BTreeSet::new();
     for item in one_or_more(item) {
-        let kind = position("kind", &value::name(item)?, item.span(), &known)?;
+        let kind = position("service", &value::name(item)?, item.span(), &known)?;
         members.extend(kinds[kind].members.clone());
     }
 
     match members.is_empty() {
-        true => Err(ParseError::new(item.span(), "an empty list", "name at least one kind")),
+        true => Err(ParseError::new(item.span(), "an empty list", "name at least one service")),
         false => Ok(members.into_iter().collect()),
     }
 }

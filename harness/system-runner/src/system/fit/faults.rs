@@ -106,7 +106,7 @@ impl Fitting<'_> {
         let idle = idle.collect::<Vec<_>>().join(", ");
         if !idle.is_empty() {
             self.left_out.add(format!(
-                "faults of the swarm for which the description shows no target: {idle}"
+                "faults of the swarm for which the system file shows no target: {idle}"
             ));
         }
         let scenario = &mut self.scenario;

@@ -28,7 +28,7 @@ impl Fitting<'_> {
         }
         let called = self.called_own().join(", ");
         if !called.is_empty() && self.system.invariants.is_empty() {
-            self.left_out.add(format!("what {called} should do: the description has no invariant"));
+            self.left_out.add(format!("what {called} should do: the system file has no invariant"));
         }
     }
 

@@ -103,7 +103,7 @@ impl Fitting<'_> {
         let (system, workload) = (self.system, &mut self.scenario.workload);
         if workload.settings.per_million("abandoned").is_some() && !system.has(ACKNOWLEDGE) {
             self.left_out
-                .add(format!("abandoned messages: the description has no `{ACKNOWLEDGE}`"));
+                .add(format!("abandoned messages: the system file has no `{ACKNOWLEDGE}`"));
             workload.settings.0.insert("abandoned".into(), Setting::PerMillion(0));
         }
         let idle = system
@@ -134,7 +134,7 @@ impl Fitting<'_> {
             ("late_duplicates", client.late_duplicate_per_million > 0),
         ];
         for (key, _) in repeats.iter().filter(|(_, is_asked)| *is_asked && !once.is_empty()) {
-            let why = "the description does not say `idempotent = true`";
+            let why = "the system file does not say `idempotent = true`";
             self.left_out.add(format!("`{key}` for {once}: {why}"));
         }
     }

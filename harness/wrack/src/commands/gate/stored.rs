@@ -165,10 +165,10 @@ fn verify_system(
 fn difference(shards: &[&SweptSystem], given: Option<&SweptSystem>) -> Option<String> {
     let SweptSystem { name, digest, .. } = *shards.first()?;
     if shards.iter().any(|other| other.digest != *digest) {
-        return Some(format!("the shards ran with different descriptions of {name}"));
+        return Some(format!("the shards ran with different system files of {name}"));
     }
     given.filter(|given| given.name == *name && given.digest != *digest).map(|_| {
-  format!("the sweep ran with another description of {name} than that of --system: sweep again to test this one")
+  format!("the sweep ran with another system file of {name} than that of --system: sweep again to test this one")
  })
 }
 

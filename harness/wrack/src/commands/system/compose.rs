@@ -34,7 +34,7 @@ pub fn outline(file: &Path, folder: &Path) -> Result<(Vec<String>, String), Fail
         print(&outline.remarks);
         if !outline.remarks.is_empty() {
             anstream::eprintln!(
-                "a description does without refused services, and a run needs what is missing"
+                "a system file does without refused services, and a run needs what is missing"
             );
         }
         (outline.services, outline.text)
@@ -49,7 +49,7 @@ pub fn alone(file: &Path) -> Failure {
     };
     Failure::input(format!(
         "{} starts {services}, but does not say how clients send operations, and what must hold: \
-         `{} new {}` writes a description to begin with, for --system",
+         `{} new {}` writes a system file to begin with, for --system",
         file.display(),
         shell::program(),
         shell::word(file.display()),

@@ -76,6 +76,6 @@ pub fn equipped(mut system: System) -> Result<System, Failure> {
 fn parse(path: &str, text: &str, designs: &Catalogue) -> Result<System, Failure> {
     read_system(path, text, &designs.names()).map_err(|diagnostics| {
         anstream::eprintln!("{}", diagnostics.render(true));
-        Failure::input(format!("{path}: invalid description of a system"))
+        Failure::input(format!("{path}: invalid system file"))
     })
 }

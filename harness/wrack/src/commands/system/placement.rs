@@ -246,7 +246,7 @@ fn check_hosts(subject: &Subject) -> Result<(), Failure> {
 /// isolated networks.
 fn isolate(read: &[PathBuf]) -> Result<(), Failure> {
     if let Some(pipe) = read.iter().find(|path| source::is_pipe(path)).filter(|_| !is_repeated()) {
-        let message = "a description of a system cannot come from a pipe: save it as a file";
+        let message = "a system file cannot come from a pipe: save it as a file";
         return Err(Failure::usage(format!("{}: {message}", pipe.display())));
     }
     let inner: std::io::Result<Option<u8>> = if_built!(wrack_isolated_hosts::contain())?;
