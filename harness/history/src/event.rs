@@ -24,6 +24,10 @@ pub use monitored::{Assertion, ErrorClass, Errors, Mention, Row, Sampled, Settli
 pub use progress::{Outage, UnansweredAttempt, late_recovery_ns};
 pub use subscription::{Delivery, DeliveryOrder, Notice, Reported, Subscription, WatchPromise};
 
+/// The note of a run on a processor whose random numbers the supervisor cannot hide.
+pub const CPUID_NOT_TRAPPED: &str = "this processor cannot trap cpuid: rdrand is hidden from OpenSSL only, and other \
+                                     code that uses it does not repeat";
+
 /// An observation with its time and its member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Event {

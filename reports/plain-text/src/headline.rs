@@ -28,6 +28,15 @@ impl Headline {
         objectives.fold(run.verdict.into(), Self::max)
     }
 
+    /// Its name at the start of a line.
+    pub(crate) fn label(self) -> &'static str {
+        match self {
+            Self::Valid | Self::Unknown => self.word(),
+            Self::Missed => "MISSED",
+            Self::Invalid => "INVALID",
+        }
+    }
+
     /// Its name in running text.
     pub fn word(self) -> &'static str {
         match self {
@@ -52,14 +61,15 @@ impl From<Verdict> for Headline {
 /// The headline with its reason, or with this `evidence` if it is valid.
 pub fn line(run: &Run, evidence: &str) -> String {
     let unmet = objective::unmet(run).next().map(|(_, slo)| objective::finding(slo));
-    let (word, reason) = match Headline::of(run) {
-        Headline::Valid => ("valid", Some(evidence.into())),
-        Headline::Unknown if run.verdict == Verdict::Valid => ("unknown", unmet),
-        Headline::Unknown => ("unknown", summary::doubts(run).into_iter().next()),
-        Headline::Missed => ("MISSED", unmet),
-        Headline::Invalid => ("INVALID", summary::first_anomaly(run).map(summary::finding)),
+    let headline = Headline::of(run);
+    let reason = match headline {
+        Headline::Valid => Some(evidence.into()),
+        Headline::Unknown if run.verdict == Verdict::Valid => unmet,
+        Headline::Unknown => summary::doubts(run).into_iter().next(),
+        Headline::Missed => unmet,
+        Headline::Invalid => summary::first_anomaly(run).map(summary::finding),
     };
-    format!("{word}: {}", reason.as_deref().unwrap_or("no reason given"))
+    format!("{}: {}", headline.label(), reason.as_deref().unwrap_or("no reason given"))
 }
 
 /// The result for readers who do not know checkers. It begins with what decides the headline.

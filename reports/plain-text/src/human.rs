@@ -3,7 +3,7 @@
 //! Lines are not wrapped or coloured; the caller does that.
 
 use wrack_history::alert::Alert;
-use wrack_history::event::EventKind;
+use wrack_history::event::{CPUID_NOT_TRAPPED, EventKind};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
@@ -14,6 +14,9 @@ use crate::{asserted, cause, errors, objective, running, story, summary, text, t
 const ANOMALIES_MAX: usize = 10;
 const ERRORS_MAX: usize = 5;
 const FAULTS_MAX: usize = 40;
+const FEW_FAULTS: usize = 5;
+/// After more lines than these, the end of a report repeats the verdict.
+const GLANCE_LINES: usize = 10;
 
 /// What the reader can do next. Only the caller knows these paths and commands.
 #[derive(Clone, Copy, Debug, Default)]
@@ -31,7 +34,7 @@ pub fn text(run: &Run, links: &Links<'_>) -> String {
     report(run, links, true)
 }
 
-/// The same without the story of an anomaly, and of a valid run only its objectives and what needs attention.
+/// The same without the story of an anomaly, and without details that do not bear on the result.
 pub fn brief(run: &Run, links: &Links<'_>) -> String {
     report(run, links, false)
 }
@@ -50,22 +53,49 @@ pub fn of_group(run: &Run, links: &Links<'_>) -> String {
 }
 
 fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
-    let is_whole = is_verbose || run.verdict != Verdict::Valid;
     let mut lines = vec![first_line(run)];
-    lines.extend(notes(run));
-    if !is_whole {
-        let names: Vec<_> = run.judgements.iter().map(|one| text::name_of(&one.code)).collect();
-        let held =
-            if Headline::of(run) == Headline::Valid { "held" } else { "guarantees that held" };
-        lines.push(format!("  {held}: {} (-v has the details)", names.join(", ")));
-        let is_of_staleness =
-            |one: &&Judgement| matches!(one.code.as_str(), "STALE" | "DELTA" | "TIER");
-        lines.extend(section(
-            "staleness",
-            run.judgements.iter().filter(is_of_staleness).map(promise),
-        ));
+    lines.extend(notes(run, is_verbose));
+    if !is_verbose {
+        lines.extend(held(run));
     }
-    lines.extend(section("set", run.overrides.iter().cloned()));
+    lines.extend(observations(run, is_verbose));
+    if is_verbose || run.verdict != Verdict::Valid {
+        // The cause of an anomaly names the faults that matter.
+        let is_short = !is_verbose && run.verdict == Verdict::Invalid;
+        lines
+            .extend(section("faults", faults(run, if is_short { FEW_FAULTS } else { FAULTS_MAX })));
+    }
+    let judgements =
+        run.judgements.iter().filter(|one| is_verbose || one.verdict != Verdict::Valid);
+    lines.extend(section("guarantees", judgements.map(promise)));
+    lines.extend(section("levels", running::levels(run)));
+    let alerts = run.alerts.iter().filter(|alert| is_verbose || alert.fired_ns.is_some());
+    lines.extend(section("alerts", alerts.map(alert)));
+    lines.extend(section("left out", run.left_out.iter().cloned()));
+    if lines.len() > GLANCE_LINES {
+        lines.extend(section("verdict", [verdict(run)]));
+    }
+    lines.extend(section("objectives", objective::lines(run)));
+    document(lines) + &ending(links)
+}
+
+/// The last section of a report, with what to do next.
+pub fn ending(links: &Links<'_>) -> String {
+    document(section("next", next(links)))
+}
+
+/// The names of the guarantees that held, and the figures of those about staleness.
+fn held(run: &Run) -> Vec<String> {
+    let valid = || run.judgements.iter().filter(|one| one.verdict == Verdict::Valid);
+    let names = Vec::from_iter(valid().map(|one| text::name_of(&one.code))).join(", ");
+    let held = if Headline::of(run) == Headline::Valid { "held" } else { "guarantees that held" };
+    let line = (!names.is_empty()).then(|| format!("  {held}: {names} (-v has the details)"));
+    let stale = valid().filter(|one| matches!(one.code.as_str(), "STALE" | "DELTA" | "TIER"));
+    line.into_iter().chain(section("staleness", stale.map(promise))).collect()
+}
+
+fn observations(run: &Run, is_verbose: bool) -> Vec<String> {
+    let mut lines = section("set", run.overrides.iter().cloned());
     lines.extend(section("operations", traffic::lines(run)));
     lines.extend(section("other anomalies", anomalies(run)));
     lines.extend(section(
@@ -78,20 +108,22 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     lines.extend(section("members", with_lines(members::events(run))));
     if is_verbose {
         lines.extend(story::sections(run));
+        lines.extend(section("answers", running::answers(run)));
     }
     lines.extend(section("protocol", remarks(run)));
-    if is_whole {
-        lines.extend(section("faults", faults(run)));
-        lines.extend(section("guarantees", run.judgements.iter().map(promise)));
-    }
-    lines.extend(section("levels", running::levels(run)));
-    lines.extend(section("answers", running::answers(run)));
-    lines.extend(section("left out", run.left_out.iter().cloned()));
-    lines.extend(section("objectives", objective::lines(run)));
-    let alerts = run.alerts.iter().filter(|alert| is_whole || alert.fired_ns.is_some());
-    lines.extend(section("alerts", alerts.map(alert)));
-    lines.extend(section("next", next(links)));
-    document(lines)
+    lines
+}
+
+/// The result again, in one line: `INVALID, as expected. A guarantee was violated: linearizable (LIN).`
+fn verdict(run: &Run) -> String {
+    let headline = Headline::of(run);
+    let expected =
+        if run.as_expected && headline == Headline::Invalid { ", as expected" } else { "" };
+    let exits = match members::reported_exits(run).len() as u64 {
+        0 => String::new(),
+        count => format!(" Also found: {}.", text::counted(count, "unexpected exits")),
+    };
+    format!("{}{expected}. {}{exits}", headline.label(), headline::statement(run))
 }
 
 fn first_errors(run: &Run) -> impl Iterator<Item = String> {
@@ -129,7 +161,7 @@ fn first_line(run: &Run) -> String {
 }
 
 /// Below the first line: the cause, evidence, further reasons for doubt, and the expected result.
-fn notes(run: &Run) -> Vec<String> {
+fn notes(run: &Run, is_verbose: bool) -> Vec<String> {
     let mut notes = Vec::new();
     if run.not_deterministic {
         notes.push(format!("  engine {} is not deterministic: another run may differ", run.engine));
@@ -163,6 +195,8 @@ fn notes(run: &Run) -> Vec<String> {
         objective::notes(run)
             .into_iter()
             .chain(running::notes(run))
+            // A run that does not repeat names the processor in its own note.
+            .filter(|note| is_verbose || note != CPUID_NOT_TRAPPED)
             .map(|note| format!("  {note}")),
     );
     notes
@@ -222,9 +256,9 @@ fn others(run: &Run, group: &[&Anomaly], same_cause: &str, alike: &str) -> Optio
     Some(format!("{} more {how}{keys}", others.len()))
 }
 
-fn faults(run: &Run) -> Vec<String> {
-    let mut lines: Vec<String> = run.faults.iter().take(FAULTS_MAX).map(fault).collect();
-    lines.extend(left_out(run.faults.len(), FAULTS_MAX));
+fn faults(run: &Run, shown_max: usize) -> Vec<String> {
+    let mut lines: Vec<String> = run.faults.iter().take(shown_max).map(fault).collect();
+    lines.extend(left_out(run.faults.len(), shown_max));
     lines
 }
 

@@ -140,6 +140,9 @@ fn difference(runs @ [one, other]: [&Report; 2], names: &[SmolStr]) -> String {
         .find(|input| versions.get(&input.path).is_some_and(|version| *version != input.version));
     let source = match changed {
         Some(input) => format!("{}, which has changed between the runs", input.path.display()),
+        None if one.caveats.iter().any(|it| it == wrack_history::event::CPUID_NOT_TRAPPED) => {
+            "a file outside the data folder, or an instruction such as rdrand, which this processor cannot hide".into()
+        }
         None => "a file outside the data folder, or an instruction such as rdrand".into(),
     };
     format!("{call}; the likely source is {source}")

@@ -31,9 +31,7 @@ pub fn without_processor_chance() -> Option<(&'static str, &'static str)> {
 
 /// What a result says about that.
 pub fn caveat() -> Option<String> {
-    let why = "this processor cannot trap cpuid: rdrand is hidden from OpenSSL only, and other \
-               code that uses it does not repeat";
-    SHOWS_CHANCE.then(|| why.into())
+    SHOWS_CHANCE.then(|| wrack_history::event::CPUID_NOT_TRAPPED.into())
 }
 
 #[derive(Default)]

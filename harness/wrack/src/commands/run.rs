@@ -159,6 +159,8 @@ struct ResultStore<'a> {
     worst: (Standing, bool),
     /// The description of the only run, or else of the first run with the worst result that is not as expected.
     text: Option<String>,
+    /// What to do next with the only run.
+    ending: String,
     /// A line about the first run whose clients could not keep the rate.
     too_fast: Option<String>,
     errors: SweepErrors,
@@ -180,6 +182,7 @@ impl<'a> ResultStore<'a> {
             is_single,
             worst,
             text,
+            ending: String::new(),
             too_fast,
             errors,
             exits,
@@ -237,10 +240,11 @@ impl<'a> ResultStore<'a> {
         let report = self.options.out.join(results::folder_of(run)).join("report.html");
         let report = is_stored.then(|| report.display().to_string());
         let links = Links { report: report.as_deref(), replay: Some(&run.replay) };
+        self.ending = human::ending(&links);
         self.text = Some(match (self.is_single, self.options.verbose) {
             (false, _) => human::of_group(run, &links),
-            (true, true) => wrack_reports::human(run, &links),
-            (true, false) => wrack_reports::human_brief(run, &links),
+            (true, true) => wrack_reports::human(run, &Links::default()),
+            (true, false) => wrack_reports::human_brief(run, &Links::default()),
         });
     }
 
@@ -267,9 +271,11 @@ impl<'a> ResultStore<'a> {
         let notes =
             self.too_fast.unwrap_or_default() + &self.exits.text() + &late + &self.errors.text();
         match (self.is_single, group.standing, group.share_standing()) {
-            (true, standing, Standing::AsExpected) if standing == self.worst.0 => text,
+            (true, standing, Standing::AsExpected) if standing == self.worst.0 => {
+                text + &self.ending
+            }
             // The text of a run does not know what only all seeds together can show.
-            (true, ..) => format!("{text}\n{line}"),
+            (true, ..) => format!("{text}\n{line}{}", self.ending),
             (false, Standing::AsExpected, _) => line + &notes,
             (false, ..) => line + &notes + &text,
         }

@@ -58,7 +58,7 @@ fn errors_pages_cut_connections_and_missing_values_are_no_damage() {
     if !lacks(&[Need::Namespaces]) {
         let project = project("error,broken-off,page,status,empty,exit");
         project.change("/read/", "/read-or-blank/");
-        project.check(&RUN, 0, &["the description does not explain", "store exited with code 1"]);
+        project.check(&RUN, 0, &["the system file does not explain", "store exited with code 1"]);
     }
 }
 

@@ -105,7 +105,7 @@ fn a_member_may_keep_exiting_until_its_lease_has_expired() {
 #[test]
 fn a_message_in_any_language_is_no_data() {
     let Some(case) = Case::new("sheds", "") else { return };
-    case.run(0, "the description does not explain");
+    case.run(0, "the system file does not explain");
     case.change("sheds", "rations").run(0, "no-lost-writes");
 }
 
