@@ -11,7 +11,7 @@ trap 'rm -rf "$out"' EXIT
 # Prints the CPU time in seconds. An anomaly is no error here.
 sweep() {
     rm -rf "${out:?}/$2"
-    WRACK_SNAPSHOT_MB=$2 "$wrack" sweep "$scenario" --system "$1" --time virtual --seeds "$seeds" --jobs 1 \
+    WRACK_SNAPSHOT_MB=$2 "$wrack" sweep -v "$scenario" --system "$1" --time virtual --seeds "$seeds" --jobs 1 \
         --out "$out/$2" >/dev/null 2>"$out/$2.txt" || true
     sed -n 's/^ended after .* and \(.*\) of CPU time$/\1/p' "$out/$2.txt" | grep . || { cat "$out/$2.txt" >&2 && exit 1; }
 }

@@ -52,13 +52,13 @@ impl Summary {
         self.programs.is_empty() && self.unmeasured.is_empty()
     }
 
-    /// For a terminal. The first program gets the most lines.
-    pub fn lines(&self) -> Vec<String> {
+    /// For a terminal. With the functions that no run entered, the first program gets the most lines.
+    pub fn lines(&self, with_gaps: bool) -> Vec<String> {
         let mut lines = Vec::new();
         for (place, program) in self.programs.iter().take(PROGRAMS_SHOWN).enumerate() {
             lines.push(program.heading());
             let gaps = program.gaps().take(if place == 0 { usize::MAX } else { 1 });
-            lines.extend(gaps.map(|line| format!("  {line}")));
+            lines.extend(gaps.filter(|_| with_gaps).map(|line| format!("  {line}")));
         }
         let others = Vec::from_iter(self.programs.iter().skip(PROGRAMS_SHOWN).map(|it| &it.name));
         lines.extend(

@@ -52,7 +52,7 @@ pub enum Command {
         #[arg(long, value_enum, default_value_t)]
         format: Format,
     },
-    /// Run many seeds on all cores, and summarise or compare their results
+    /// Search a design or real programs for bugs over many seeds, or compare settings
     ///
     /// Each run is stored when it ends, so `--resume` continues an interrupted sweep. The first run of each kind of
     /// failure is stored in full.
@@ -73,6 +73,9 @@ pub enum Command {
         /// Output format
         #[arg(long, value_enum, default_value_t)]
         format: Format,
+        /// Also show all metrics, situations, call sites and untested functions
+        #[arg(short, long)]
+        verbose: bool,
     },
     /// CI gate: run scenarios, and fail on new problems
     ///
@@ -119,7 +122,7 @@ pub enum Command {
     /// Test nodes that speak Maelstrom's protocol, in any language
     #[command(subcommand)]
     Maelstrom(Maelstrom),
-    /// Create a commented scenario that is ready to run, or copy an existing one
+    /// Create a scenario, a game day, or a system file for a service or a compose file
     New(New),
     /// Create a project that tests your own design, ready to build and run
     Init(Init),
@@ -202,7 +205,7 @@ pub struct GamedayPage {
 pub struct GamedayBrief {
     #[command(flatten)]
     pub page: GamedayPage,
-    /// Running system of the day, if its scenarios have no design: a file, or a name of `wrack list systems`
+    /// Running system of the day, if its scenarios have no design: a system file, or a name of `wrack list systems`
     #[arg(long, value_name = "SYSTEM")]
     pub system: Option<PathBuf>,
 }
@@ -258,9 +261,11 @@ pub struct Run {
     pub set: Overrides,
     /// Seed; by default the seed in the scenario file, or 0
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
+    #[arg(help_heading = "Seeds")]
     pub seed: Option<Seed>,
     /// Range of seeds; B is excluded
     #[arg(long, value_name = "A..B", value_parser = seeds)]
+    #[arg(help_heading = "Seeds")]
     pub seeds: Option<Range<u64>>,
     /// Variant to run, or `all`
     #[arg(long, value_name = "NAME", default_value = "reference", conflicts_with = "system")]
@@ -271,23 +276,26 @@ pub struct Run {
     pub running: Running,
     /// Run N times, with consecutive seeds
     #[arg(long, value_name = "N", conflicts_with = "seeds", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(help_heading = "Seeds")]
     pub repeat: Option<u64>,
     /// Run only the smoke test: start the system, and show each request and how its answer is read
     #[arg(long, conflicts_with_all = ["seeds", "repeat", "format"])]
+    #[arg(help_heading = "Real programs")]
     pub rehearse: bool,
     #[command(flatten)]
     pub jobs: Jobs,
     /// Output folder
     #[arg(long, value_name = "DIR", default_value = "wrack-out")]
+    #[arg(help_heading = "Output")]
     pub out: PathBuf,
     /// Which results to store in full; by default one per scenario and variant, and all unexpected ones
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, help_heading = "Output")]
     pub keep: Option<Keep>,
     /// Output format
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(long, value_enum, default_value_t, help_heading = "Output")]
     pub format: Format,
-    /// Show all details of a valid run, and the default values in use
-    #[arg(short, long)]
+    /// Show all details of a run, and the default values in use
+    #[arg(short, long, help_heading = "Output")]
     pub verbose: bool,
 }
 
@@ -305,17 +313,18 @@ impl Run {
 /// A running system in the place of the design.
 #[derive(Debug, Default, Args)]
 pub struct Running {
-    /// Running system to test instead of the design: a file, or a name of `wrack list systems`
+    /// Running system to test instead of the design: a system file, or a name of `wrack list systems`
     #[arg(long, value_name = "SYSTEM", conflicts_with = "engine")]
+    #[arg(help_heading = "Real programs")]
     pub system: Option<PathBuf>,
-    /// Virtual or wall-clock time for the system; by default virtual in a search, else as its file says, or real
-    #[arg(long, value_enum)]
+    /// Virtual or wall-clock time for the system; by default virtual in a search by `sweep` or `gate`, else as its file says, or real
+    #[arg(long, value_enum, help_heading = "Real programs")]
     pub time: Option<TimeKind>,
     /// Start the members of the system on this machine's network, where links fail only if the system has `ports`
-    #[arg(long)]
+    #[arg(long, help_heading = "Real programs")]
     pub no_isolation: bool,
     /// Public address of a running system that clients may use; loopback and private addresses need no permission
-    #[arg(long, value_name = "HOST")]
+    #[arg(long, value_name = "HOST", help_heading = "Real programs")]
     pub allow: Vec<String>,
 }
 
@@ -337,13 +346,13 @@ pub const PLAYLIST: &str = "PLAYLIST";
 
 #[derive(Debug, Args)]
 pub struct New {
-    /// Name: `my-scenario` or `folder/my-scenario`; a copy by default keeps the name of the original
+    /// Name: `my-scenario` or `folder/my-scenario`, or a compose file; a copy by default keeps the name of the original
     #[arg(required_unless_present = "from")]
     pub name: Option<String>,
     /// Create a game day instead: a playlist and the scenario that it runs
     #[arg(long, conflicts_with = "from")]
     pub gameday: bool,
-    /// Create the description of a running system instead, and a small HTTP service that it starts
+    /// Create a system file instead, and a small HTTP service that it starts
     #[arg(long = "service", alias = "system", conflicts_with_all = ["from", "gameday"])]
     pub system: bool,
     /// Scenario or game day to copy: a file or a name such as raft/leader-isolated; or a compose file to describe
@@ -355,7 +364,7 @@ pub struct New {
 pub struct Init {
     /// Folder of the project; the package gets the same name
     pub dir: PathBuf,
-    /// Source of the dependency on Wrack; by default the checkout that built this program
+    /// Source of the dependency on Wrack; by default the git revision or the clone that built this program
     #[arg(long, value_name = "PATH|GIT|VERSION")]
     pub wrack: Option<String>,
     /// Add the configuration for this CI system
@@ -384,11 +393,12 @@ pub struct Check {
     #[arg(required = true, value_name = "HISTORY")]
     pub histories: Vec<PathBuf>,
     /// Merge all files by time into one history
-    #[arg(long)]
+    #[arg(long, help_heading = "Input")]
     pub parts: bool,
     /// Largest error of the clients' clocks: extends each operation by this time at both ends; the order within a
     /// client stays certain
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
+    #[arg(help_heading = "Input")]
     pub clock_error: Option<u64>,
     /// Check a history while it is written, from a file, a pipe or `-`, and stop at the first anomaly
     ///
@@ -402,6 +412,7 @@ pub struct Check {
         "parts", "report", "certificate", "consistency", "explain", "failed_cas", "max_states", "ignored",
         "time_limit", "clock_error",
     ])]
+    #[arg(help_heading = "Input")]
     pub follow: bool,
     /// Sequential model of the objects (`wrack list models`); by default chosen by the functions in the history
     ///
@@ -412,15 +423,17 @@ pub struct Check {
         default_value = BY_FUNCTIONS,
         hide_default_value = true
     )]
+    #[arg(help_heading = "What must hold")]
     pub model: String,
     /// Initial value of every object, as JSON; by default depends on format and model
     #[arg(long, value_name = "V", allow_hyphen_values = true)]
+    #[arg(help_heading = "What must hold")]
     pub initial: Option<String>,
     /// Meaning of a failed cas; by default depends on the format
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, help_heading = "Input")]
     pub failed_cas: Option<FailedCas>,
     /// Format of the history; by default recognised from the content
-    #[arg(long, value_name = "FORMAT")]
+    #[arg(long, value_name = "FORMAT", help_heading = "Input")]
     pub from: Option<String>,
     #[command(flatten)]
     pub layout: Layout,
@@ -428,36 +441,41 @@ pub struct Check {
     ///
     /// Several session guarantees are checked against one common order of versions.
     #[arg(long = "guarantee", value_name = "NAME[:SETTING=VALUE]")]
+    #[arg(help_heading = "What must hold")]
     pub guarantees: Vec<String>,
     /// What proves the order of versions, for the session guarantees, such as read-your-writes
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, help_heading = "What must hold")]
     pub order: Option<VersionOrder>,
     /// Isolation level that transactions must satisfy, also by Elle's name; by default all levels are reported
     #[arg(long, value_name = "LEVEL", value_parser = levels())]
+    #[arg(help_heading = "What must hold")]
     pub consistency: Option<String>,
     /// Transaction anomaly that the database permits by design, such as internal; or LOST
     ///
     /// All other anomalies are still reported. With internal, a read may miss earlier writes of its own transaction.
     #[arg(long = "ignore", value_name = "ANOMALY")]
+    #[arg(help_heading = "What must hold")]
     pub ignored: Vec<String>,
     /// Largest number of configurations that a search visits per key; the verdict is unknown beyond it
     #[arg(long, value_name = "N", default_value_t = wrack_runner::STATES_MAX)]
+    #[arg(help_heading = "Limits")]
     pub max_states: u64,
     /// Time limit, in real time: 10m; the verdict is unknown for what is not checked by then
     #[arg(long, value_name = "TIME", value_parser = time)]
+    #[arg(help_heading = "Limits")]
     pub time_limit: Option<Duration>,
     /// Explain each contradiction step by step
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     pub explain: bool,
     /// Output format
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(long, value_enum, default_value_t, help_heading = "Output")]
     pub format: Format,
     /// Write an HTML report of one history
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub report: Option<PathBuf>,
     /// Write a certificate for verify-certificate: an order of the transactions for each isolation level, or of
     /// the operations on each linearizable object
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub certificate: Option<PathBuf>,
 }
 
@@ -471,7 +489,7 @@ pub struct VerifyCertificate {
     #[arg(long, value_name = "V", allow_hyphen_values = true)]
     pub initial: Option<String>,
     /// Format of the history; by default recognised from the content
-    #[arg(long, value_name = "FORMAT")]
+    #[arg(long, value_name = "FORMAT", help_heading = "Input")]
     pub from: Option<String>,
     #[command(flatten)]
     pub layout: Layout,
@@ -484,9 +502,11 @@ pub struct Layout {
     /// The meanings are type, process, f, key, value, argument, result, expected, new, found, call, return, time,
     /// index, outcome and error. A field inside of an object has a path: call=timing.start.
     #[arg(long = "field", value_name = "MEANING=NAME")]
+    #[arg(help_heading = "Input")]
     pub fields: Vec<String>,
     /// Unit of all times that are numbers; by default derived from their names and sizes
     #[arg(long, value_name = "UNIT", value_parser = ["s", "ms", "us", "ns"])]
+    #[arg(help_heading = "Input")]
     pub time_unit: Option<String>,
 }
 
@@ -530,14 +550,16 @@ pub struct Sweep {
     pub running: Running,
     /// Range of seeds; B is excluded. By default 0..1000, 0..30 for a comparison, or unlimited with a time limit
     #[arg(long, value_name = "A..B", value_parser = seeds)]
+    #[arg(help_heading = "Search")]
     pub seeds: Option<Range<u64>>,
     /// Time limit, in real time: 10m. That is the default for systems in virtual time, unless --seeds is given
     #[arg(long, value_name = "TIME", value_parser = time)]
+    #[arg(help_heading = "Search")]
     pub time_limit: Option<Duration>,
     /// End the sweep at its first unexpected anomaly or exit of a member
     ///
     /// The finding is stored with its logs and its cause. With --resume, it must be of a new kind.
-    #[arg(long)]
+    #[arg(long, help_heading = "Search")]
     pub until_found: bool,
     /// Variant to run, or `all`
     #[arg(long, value_name = "NAME", default_value = "reference")]
@@ -546,31 +568,36 @@ pub struct Sweep {
     pub jobs: Jobs,
     /// Run only every N-th seed, starting with the I-th
     #[arg(long, value_name = "I/N", value_parser = shard)]
+    #[arg(help_heading = "Search")]
     pub shard: Option<(u64, u64)>,
     /// Output folder
     #[arg(long, value_name = "DIR", default_value = "wrack-sweep")]
+    #[arg(help_heading = "Output")]
     pub out: PathBuf,
     /// Continue the sweep in the output folder
-    #[arg(long)]
+    #[arg(long, help_heading = "Search")]
     pub resume: bool,
     /// Continue earlier runs from states that few runs reached
     ///
     /// Every scenario needs a `[swarm]`. Half of the runs are new seeds. The others repeat an earlier run up to a rare
     /// state, and continue with other random draws and new faults; their seeds have the form 17@1.5s:903. The share of
     /// failing runs is not representative.
-    #[arg(long)]
+    #[arg(long, help_heading = "Search")]
     pub guided: bool,
     /// End a run at its first linearizability anomaly, where the scenario expects one
     ///
     /// The verdict is the same as that of the whole run, but other anomalies may be missing. The first run of each kind
     /// of failure is still completed and stored in full.
-    #[arg(long)]
+    #[arg(long, help_heading = "Search")]
     pub stop_early: bool,
     /// Output format
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(long, value_enum, default_value_t, help_heading = "Output")]
     pub format: Format,
     #[command(flatten)]
     pub on: On,
+    /// Also show all metrics, situations, call sites, untested functions and the use of snapshots
+    #[arg(short, long, help_heading = "Output")]
+    pub verbose: bool,
 }
 
 #[derive(Debug, Args)]
@@ -615,16 +642,17 @@ pub struct Gate {
     ///
     /// A file. If there is no file named `gate`, that name stands for the built-in policy: 20 seeds, and at least 1000
     /// operations that ended ok.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "What passes")]
     pub policy: Option<PathBuf>,
     /// Baseline to compare with
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "What passes")]
     pub baseline: Option<PathBuf>,
     /// Write a new baseline
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "What passes")]
     pub write_baseline: Option<PathBuf>,
     /// Output folder for reports and unexpected runs
     #[arg(long, value_name = "DIR", default_value = "wrack-gate")]
+    #[arg(help_heading = "Output")]
     pub out: PathBuf,
     /// Range of seeds; B is excluded. By default from the policy
     #[arg(long, value_name = "A..B", value_parser = seeds)]
@@ -639,16 +667,19 @@ pub struct Gate {
     /// Fail if a running system misses an objective or is slower than its baseline
     ///
     /// By default these are warnings, because the machine can be the cause.
-    #[arg(long)]
+    #[arg(long, help_heading = "What passes")]
     pub judge_times: bool,
     /// Date for the expiry of allowed anomalies; by default today
-    #[arg(long, value_name = "YYYY-MM-DD")]
+    #[arg(long, value_name = "YYYY-MM-DD", help_heading = "What passes")]
     pub today: Option<Date>,
     /// Output format
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(long, value_enum, default_value_t, help_heading = "Output")]
     pub format: Format,
     #[command(flatten)]
     pub on: On,
+    /// Also show the use of snapshots
+    #[arg(short, long, help_heading = "Output")]
+    pub verbose: bool,
 }
 
 #[derive(Debug, Args)]
@@ -664,31 +695,36 @@ pub struct Replay {
     pub variant: Option<String>,
     /// Show the steps up to this virtual time: 12.5s
     #[arg(long, value_name = "T", value_parser = time)]
+    #[arg(help_heading = "Output")]
     pub until: Option<Duration>,
     /// Run this command in the cluster as it was at --until, for a system in virtual time: 'redis-cli -h {n1} info'
     ///
     /// It reads standard input, so `--exec sh` is a shell. No time passes while it waits for a line.
     #[arg(long, value_name = "COMMAND", requires = "until", conflicts_with_all = ["entity", "trace"])]
+    #[arg(help_heading = "Debugging")]
     pub exec: Option<String>,
     /// Stop the cluster at --until, and serve gdb for this member, for a system in virtual time: n1, leader, web:gunicorn
     ///
     /// No time passes while gdb has stopped the program, and the history stays the same.
     #[arg(long, value_name = "MEMBER[:PROGRAM]", conflicts_with_all = ["exec", "entity", "trace", "causes"])]
+    #[arg(help_heading = "Debugging")]
     pub gdb: Option<String>,
     /// Port on 127.0.0.1 for --gdb; by default a free one
     #[arg(long, value_name = "N", requires = "gdb")]
+    #[arg(help_heading = "Debugging")]
     pub port: Option<u16>,
     /// Show the state of this key on every node, step by step
-    #[arg(long, value_name = "KEY")]
+    #[arg(long, value_name = "KEY", help_heading = "Output")]
     pub entity: Option<String>,
     /// Also show every event of the engine
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     pub trace: bool,
     /// Show when the anomaly became likely, and what happened at that moment
     ///
     /// The run is continued from several moments with other random draws. The share of continuations that end in the
     /// same anomaly jumps at the event that made the difference. The report of the result then shows the curve.
     #[arg(long, conflicts_with_all = ["until", "entity", "trace"])]
+    #[arg(help_heading = "Output")]
     pub causes: bool,
     #[command(flatten)]
     pub jobs: Jobs,
@@ -697,6 +733,9 @@ pub struct Replay {
     pub force: bool,
     #[command(flatten)]
     pub on: OnAgain,
+    /// Also show the use of snapshots
+    #[arg(short, long, help_heading = "Output")]
+    pub verbose: bool,
 }
 
 #[derive(Debug, Args)]
@@ -717,6 +756,9 @@ pub struct Regression {
     pub force: bool,
     #[command(flatten)]
     pub on: OnAgain,
+    /// Also show the use of snapshots
+    #[arg(short, long)]
+    pub verbose: bool,
 }
 
 #[derive(Debug, Args)]
@@ -742,6 +784,9 @@ pub struct Shrink {
     pub format: Format,
     #[command(flatten)]
     pub on: OnAgain,
+    /// Also show the use of snapshots
+    #[arg(short, long)]
+    pub verbose: bool,
 }
 
 #[derive(Debug, Args)]

@@ -71,7 +71,9 @@ pub fn dispatch(designs: &Catalogue) -> Result<Exit, Failure> {
         }
         Command::Matrix(options) => matrix::matrix(designs, &options),
         Command::Sweep(options) => sweep::sweep(designs, &options),
-        Command::Merge { folders, out, format } => merge::merge(&folders, &out, format),
+        Command::Merge { folders, out, format, verbose } => {
+            merge::merge(&folders, &out, format, verbose)
+        }
         Command::Gate(options) => gate::gate(designs, &options),
         Command::Replay(options) => replay::replay(designs, &options),
         Command::Keep(options) => keep::keep(designs, &options),

@@ -7,6 +7,7 @@ pub mod findings;
 mod plan;
 mod summary;
 pub mod system;
+mod view;
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, BufWriter, Seek, Write};
@@ -22,6 +23,7 @@ pub use coverage::keep_listings;
 use plan::{FORMAT, PlannedGroup};
 pub use plan::{Plan, SeedOrder};
 pub use summary::{finish, write_report};
+pub use view::View;
 
 /// The file name of the plan.
 pub const PLAN: &str = "sweep.json";

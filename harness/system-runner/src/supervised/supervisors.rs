@@ -55,12 +55,13 @@ fn pool() -> MutexGuard<'static, Pool> {
     POOL.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Lines about the snapshots of this process: what they took, and why runs had none.
-pub fn snapshots() -> String {
+/// Lines about the snapshots of this process: why runs had none and, if verbose, what they took.
+pub fn snapshots(is_verbose: bool) -> String {
     let pool = pool();
     let distrusted =
         pool.distrusted.values().map(|why| format!("{why}; later runs had no snapshot\n"));
-    pool.totals.to_string() + &distrusted.collect::<String>()
+    let totals = if is_verbose { pool.totals.to_string() } else { String::new() };
+    totals + &pool.totals.obstacles() + &distrusted.collect::<String>()
 }
 
 /// Lets all later runs of a system start from nothing.

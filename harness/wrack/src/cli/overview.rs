@@ -2,18 +2,21 @@
 
 pub const TEMPLATE: &str = "\
 {about-with-newline}
+It runs designs on a simulator, and unmodified programs, also those of a compose file,
+in virtual time, where a seed repeats its run.
+
 {usage-heading} {usage}
 
 Start:
-  new        Create a scenario, or the description of a service
+  new        Create a scenario, or a system file for a service or a compose file
   init       Create a Rust project that tests your own design
   list       List designs, scenarios, systems, faults, guarantees and more
   explain    Explain one of them
 
 Test:
-  run        Run scenarios on a design or a running system, and write a report
+  run        Run scenarios on a design or on real programs, and write a report
+  sweep      Search either for unknown bugs, run many seeds, or compare settings
   check      Check a history that another program recorded
-  sweep      Run many seeds, or search a design for unknown bugs
   maelstrom  Test nodes that speak Maelstrom's protocol
 
 Understand a failure:

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use wrack_history::shell;
 use wrack_plain_text::text::counted;
 use wrack_runner::{Case, Catalogue};
 use wrack_scenario::regression::Rate;
@@ -31,7 +32,12 @@ pub fn keep(designs: &Catalogue, options: &cli::Regression) -> Result<Exit, Fail
         anstream::eprintln!("{} has no anomaly: nothing was saved", options.result.display());
         return Ok(Exit::NotAsExpected);
     };
-    let reduction = Reduction { method: write_down, runs_max: None, time_limit: None };
+    let reduction = Reduction {
+        method: write_down,
+        runs_max: None,
+        time_limit: None,
+        is_verbose: options.verbose,
+    };
     match reduction.apply(&rerun, &goal)?.expect("there is no time limit") {
         Ok(kept) => save(&rerun, &goal, &kept, options)?,
         Err(why) => {
@@ -89,7 +95,10 @@ fn save(
     let faults = counted(kept.after.faults as u64, "faults");
     let (shown, system, rate) = (path.display(), about_system(scenario), about_rate(rate));
     let command = story.command(&shown);
-    print(format!("wrote {shown}: {operations}, {faults}\n{system}{rate}\nrun it: {command}\n"))
+    let gate = format!("{} gate {}", shell::program(), shell::word(&shown));
+    print(format!(
+        "wrote {shown}: {operations}, {faults}\n{system}{rate}\nin CI: {gate}\nrun it: {command}\n"
+    ))
 }
 
 /// How often variations fail. A signal ends the measurement with the rate so far.

@@ -121,7 +121,7 @@ fn run_options(options: &MaelstromTest, path: &Path) -> cli::Run {
         out: options.out.clone(),
         keep: None,
         format: options.format,
-        verbose: false,
+        verbose: options.verbose,
     }
 }
 

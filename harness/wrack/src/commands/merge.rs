@@ -7,10 +7,15 @@ use wrack_search::sweep;
 
 use crate::cli::Format;
 use crate::exit::{Exit, Failure};
-use crate::sweeps::{self, Log};
+use crate::sweeps::{self, Log, View};
 
 /// Merges the sweeps in these folders into one.
-pub fn merge(folders: &[PathBuf], out: &Path, format: Format) -> Result<Exit, Failure> {
+pub fn merge(
+    folders: &[PathBuf],
+    out: &Path,
+    format: Format,
+    is_verbose: bool,
+) -> Result<Exit, Failure> {
     let missing: Vec<_> =
         folders.iter().filter(|folder| !folder.join(sweeps::PLAN).is_file()).collect();
     if !missing.is_empty() {
@@ -46,5 +51,5 @@ pub fn merge(folders: &[PathBuf], out: &Path, format: Format) -> Result<Exit, Fa
             "{absent} runs of the plan are missing: none of these folders contains them"
         );
     }
-    sweeps::finish(out, &plan, &tallies, format == Format::Json, &|_| None)
+    sweeps::finish(out, &plan, &tallies, &View { format, is_verbose, advice: &|_| None })
 }

@@ -26,6 +26,7 @@ pub struct Reduction {
         fn(&Scenario, &DesignEntry, &wrack_history::Catalogue, &Goal, &Budget<'_>) -> Outcome,
     pub runs_max: Option<u64>,
     pub time_limit: Option<Duration>,
+    pub is_verbose: bool,
 }
 
 /// What the method has told so far.
@@ -55,7 +56,7 @@ impl Reduction {
             }
             Some(Ok(best))
         });
-        work.tell(&snapshots());
+        work.tell(&snapshots(self.is_verbose));
         if outcome.is_none() {
             signal::verify_none()?;
         }

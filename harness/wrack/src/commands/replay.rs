@@ -49,7 +49,7 @@ pub fn replay(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Failur
     }
     let mut run = in_full(designs, &drawn, variant, seed);
     if options.causes {
-        show_causes(&find_causes(case, &run)?)?;
+        show_causes(&find_causes(case, &run, options.verbose)?)?;
     } else {
         run.picture = picture::draw(case, &run);
         show(&run, options, &[])?;
@@ -87,7 +87,7 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
     let mut run = started(in_full(&rerun.designs, &rerun.scenario, rerun.variant()?, result.seed))?;
     let same = run.trace_hash == result.trace_hash;
     if options.causes && same {
-        let causes = find_causes(case, &run)?;
+        let causes = find_causes(case, &run, options.verbose)?;
         show_causes(&causes)?;
         let mut result = results::read(&options.path)?;
         result.picture.causes = Some(causes);
@@ -201,7 +201,7 @@ fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failur
 /// Determines when the first reported anomaly became likely.
 ///
 /// Errors: the run shows no anomaly, or it cannot branch.
-fn find_causes(case: Case<'_>, run: &Run) -> Result<Causes, Failure> {
+fn find_causes(case: Case<'_>, run: &Run, is_verbose: bool) -> Result<Causes, Failure> {
     if !case.design.abilities.can_branch {
         return Err(Failure::usage(
             "--causes needs the simulator or virtual time: only they can continue a run",
@@ -211,7 +211,7 @@ fn find_causes(case: Case<'_>, run: &Run) -> Result<Causes, Failure> {
         Failure::usage("the run shows no anomaly, so there is no cause to look for")
     })?;
     let found = causes(case, run, anomaly);
-    anstream::eprint!("{}", snapshots());
+    anstream::eprint!("{}", snapshots(is_verbose));
     Ok(found)
 }
 

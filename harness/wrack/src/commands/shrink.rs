@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::json;
+use wrack_history::shell;
 use wrack_plain_text::text::counted;
 use wrack_runner::Catalogue;
 use wrack_search::regression::{self, Origin};
@@ -34,7 +35,12 @@ pub fn shrink(designs: &Catalogue, options: &cli::Shrink) -> Result<Exit, Failur
     let default = if design.abilities.is_costly { TIME_LIMIT_IF_COSTLY } else { TIME_LIMIT };
     // With --max-runs alone, the output does not depend on the speed of the machine.
     let time_limit = options.time_limit.or(options.max_runs.is_none().then_some(default));
-    let reduction = Reduction { method: search, runs_max: options.max_runs, time_limit };
+    let reduction = Reduction {
+        method: search,
+        runs_max: options.max_runs,
+        time_limit,
+        is_verbose: options.verbose,
+    };
     let shrunk = match reduction.apply(&rerun, &goal)? {
         Some(Ok(shrunk)) => shrunk,
         Some(Err(why)) => return print_failure(options, &rerun.not_reproduced(&goal, &why)?),
@@ -105,8 +111,10 @@ fn human(shrunk: &Shrunk, goal: &Goal, path: &Path) -> String {
     text += &line("duration", &time(before.lasts_ns), &time(after.lasts_ns));
     text += &format!("\n{}\n\n", shrunk.story().tell());
     text + &format!(
-        "wrote {}\nrun it: {}\n",
+        "wrote {}\nkeep it: {} keep {}\nrun it: {}\n",
         path.display(),
+        shell::program(),
+        shell::word(path.display()),
         shrunk.story().command(path.display())
     )
 }

@@ -25,7 +25,7 @@ use super::{files, limit_jobs, run, with_engine};
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::print;
-use crate::sweeps::{self, Log, Plan, SeedOrder};
+use crate::sweeps::{self, Log, Plan, SeedOrder, View};
 use examples::Examples;
 pub use examples::with_logs_in;
 use grid::{Placed, Settings};
@@ -75,7 +75,7 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     let is_found = examples.ends_the_sweep();
     examples.finish(&mut work)?;
     if is_costly {
-        work.tell(&format!("{}ended after {}\n", snapshots(), work.spent()));
+        work.tell(&format!("{}ended after {}\n", snapshots(options.verbose), work.spent()));
     }
     let json = options.format == Format::Json;
     let is_interrupted = signal::has_arrived();
@@ -90,14 +90,15 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
         let case = general.find(|case| case.scenario.name == group.summary.scenario)?;
         Some(advice::advice(*case, group))
     };
-    let exit = sweeps::finish(&options.out, &plan, &tallies, json, &advice)?;
+    let view = View { format: options.format, is_verbose: options.verbose, advice: &advice };
+    let exit = sweeps::finish(&options.out, &plan, &tallies, &view)?;
     for (case, tally) in cases.iter().zip(&tallies) {
         // A finding has its own command.
         let is_untold = case.design.abilities.is_black_box && tally.sightings().is_empty();
         if let Some(seed) =
             tally.first_failure().filter(|_| is_untold && !json && plan.grid.is_none())
         {
-            print(format!("run it: {}\n", case.command(seed)))?;
+            print(format!("  run it: {}\n", case.command(seed)))?;
         }
     }
     if is_cut {

@@ -73,9 +73,9 @@ pub fn supervised_cpu_time() -> Duration {
     if_built!(wrack_system_runner::supervised::cpu_time()).unwrap_or_default()
 }
 
-/// Lines about the snapshots that runs in virtual time have used, or could not use.
-pub fn snapshots() -> String {
-    if_built!(wrack_system_runner::supervised::snapshots()).unwrap_or_default()
+/// Lines about the snapshots that runs in virtual time could not use. Verbose ones also tell what they have used.
+pub fn snapshots(is_verbose: bool) -> String {
+    if_built!(wrack_system_runner::supervised::snapshots(is_verbose)).unwrap_or_default()
 }
 
 /// The most threads that one of Maelstrom's programs has had.

@@ -13,10 +13,14 @@ use crate::output::write_file;
 const LCOV: &str = "coverage.lcov";
 
 /// Writes the files, and returns the summary with its text.
-pub fn finish(folder: &Path, tally: &CoverageTally) -> Result<(Summary, String), Failure> {
+pub fn finish(
+    folder: &Path,
+    tally: &CoverageTally,
+    is_verbose: bool,
+) -> Result<(Summary, String), Failure> {
     let listings = keep_listings(&[], folder, tally)?;
     let summary = Summary::new(tally, &listings);
-    let mut lines = summary.lines();
+    let mut lines = summary.lines(is_verbose);
     let (lcov, path) = (wrack_coverage::lcov(tally, &listings), folder.join(LCOV));
     if !lcov.is_empty() {
         write_file(&path, |to| to.write_all(lcov.as_bytes()))?;

@@ -7,31 +7,27 @@ use wrack_coverage::Summary;
 use wrack_history::SmolStr;
 use wrack_history::comparison::Comparison;
 use wrack_history::gameday::Standing;
-use wrack_plain_text::text::counted;
 use wrack_reports::{Sweep, SweepGroup, SweepObjective};
 use wrack_runner::swarm::kind_of;
-use wrack_search::group::GroupSummary;
 use wrack_search::group::objective::ObjectiveSummary;
 use wrack_search::sweep::{self, GroupReport, Report, Tally};
 
+use super::view::{self, View};
 use super::{Plan, Stored, changes, findings, keep_listings};
-use crate::exit::{Exit, Failure, objectives, shortfalls};
+use crate::cli::Format;
+use crate::exit::{Exit, Failure};
 use crate::output::{print, write_file};
 use crate::results::write_json;
 
-/// With more groups, the terminal shows only the figures of objectives.
-const WHOLE_TABLES_MAX: usize = 3;
-
-/// Writes the summary and the report, and prints the summary. `advice` replaces the coverage of a group, if it returns
-/// something.
+/// Writes the summary and the report, and prints the summary.
 pub fn finish(
     folder: &Path,
     plan: &Plan,
     tallies: &[Tally],
-    json: bool,
-    advice: &dyn Fn(&GroupReport) -> Option<String>,
+    view: &View<'_>,
 ) -> Result<Exit, Failure> {
-    let (functions, entered) = super::coverage::finish(folder, &sweep::functions(tallies))?;
+    let (functions, entered) =
+        super::coverage::finish(folder, &sweep::functions(tallies), view.is_verbose)?;
     let report = report(plan, tallies, functions);
     write_json(&folder.join("summary.json"), &report)?;
     let sweep = report_data(folder, plan, &report);
@@ -39,13 +35,24 @@ pub fn finish(
     write_page(&page, &sweep)?;
     write_file(&table, |to| to.write_all(&wrack_reports::sweep_csv(&sweep)))?;
     let text = match &report.comparison {
-        _ if json => serde_json::to_string_pretty(&report).expect("a report is plain data") + "\n",
+        _ if view.format == Format::Json => {
+            serde_json::to_string_pretty(&report).expect("a report is plain data") + "\n"
+        }
         Some(comparison) => {
             let files =
                 format!("all points and their runs: {}, {}\n", page.display(), table.display());
             compared(sweep, comparison, folder) + &files
         }
-        None => wrack_reports::sweep_findings(&sweep, folder) + &human(&report, advice) + &entered,
+        None => {
+            let details = view.details(&report) + &entered;
+            let gap = if details.is_empty() { "" } else { "\n" };
+            details
+                + gap
+                + &view.verdicts(&report)
+                + "\n"
+                + &wrack_reports::sweep_findings(&sweep, folder)
+                + &view::next(&sweep, folder)
+        }
     };
     print(text)?;
     Ok(report.standing.into())
@@ -136,73 +143,6 @@ fn objective_data(objective: &ObjectiveSummary) -> SweepObjective {
     }
 }
 
-fn never(reached: &BTreeMap<SmolStr, u64>) -> impl Iterator<Item = String> {
+pub(super) fn never(reached: &BTreeMap<SmolStr, u64>) -> impl Iterator<Item = String> {
     reached.iter().filter(|(_, seeds)| **seeds == 0).map(|(name, _)| name.to_string())
-}
-
-fn human(report: &Report, advice: &dyn Fn(&GroupReport) -> Option<String>) -> String {
-    let mut text = String::new();
-    let mut last_advice = None;
-    for group in &report.groups {
-        let GroupSummary { scenario, variant, expected, verdicts: found, seeds, .. } =
-            &group.summary;
-        let standing = group.standing;
-        let found = match group.at_most {
-            Some(at_most) => format!(
-                "anomalies in 0 of {found} seeds; at most {:.2} % of all seeds fail (95 % confidence)",
-                100.0 * at_most
-            ),
-            None => {
-                format!("{} in {found} of {seeds} seeds", wrack_plain_text::text::shown(expected))
-            }
-        };
-        let case = wrack_plain_text::text::case(scenario, variant);
-        text += &format!("{standing}: {case}: {found}\n");
-        if let Some(first) = group.failures.first() {
-            text += &format!(
-                "  {} not as expected, the first with seed {first}\n",
-                group.failures.len()
-            );
-        }
-        text += &shortfalls(&group.summary);
-        text += &objectives(&group.summary);
-        let is_whole = report.groups.len() <= WHOLE_TABLES_MAX;
-        let metrics = group.metrics.iter().filter(|metric| is_whole || metric.objective.is_some());
-        text += &wrack_reports::figures_human(&Vec::from_iter(metrics), *seeds);
-        for caveat in group.caveats.iter().filter(|_| is_whole) {
-            text += &format!("  note on the figures: {caveat}\n");
-        }
-        text.extend(group.late_recoveries.line().map(|line| format!("  {line}\n")));
-        for missing in &group.missing {
-            text += &format!("  {missing}\n");
-        }
-        text += &group.errors.text();
-        text += &group.places.text();
-        if let Some(advice) = advice(group) {
-            if variant != "reference" && group.failures.is_empty() {
-                text += "  the bug of this variant was not found\n";
-            }
-            // Variants of a design usually get the same advice.
-            if last_advice.as_ref() != Some(&advice) {
-                text += &advice;
-            }
-            last_advice = Some(advice);
-            continue;
-        }
-        for (name, reached) in &group.sometimes {
-            text += &format!("  reached in {}: {name}\n", counted(*reached, "seeds"));
-        }
-        if !group.ineffective.is_empty() {
-            text += &format!("  faults without effect: {}\n", group.ineffective.join(", "));
-        }
-        if !group.cells.is_empty() {
-            let reached = group.cells.values().filter(|seeds| **seeds > 0).count();
-            let all = group.cells.len();
-            text += &format!("  {reached} of {all} combinations of fault and role occurred\n");
-        }
-        for cell in never(&group.cells) {
-            text += &format!("  did not occur: {cell}\n");
-        }
-    }
-    text
 }

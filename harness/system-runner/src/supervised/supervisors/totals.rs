@@ -57,6 +57,18 @@ impl Totals {
         self.later_obstacle.get_or_insert_with(|| why.replace(char::is_control, " "));
     }
 
+    /// Lines on why runs had no snapshot. A search then does fewer runs in its time.
+    pub fn obstacles(&self) -> String {
+        let line = |runs, why: &str| format!("{} had no snapshot{why}\n", counted(runs, "runs"));
+        let told = self
+            .obstacles
+            .iter()
+            .take(TOLD_MAX)
+            .map(|(why, runs)| line(*runs, &format!(": {why}")));
+        let others: u64 = self.obstacles.values().skip(TOLD_MAX).sum();
+        told.chain((others > 0).then(|| line(others, " for other reasons"))).collect()
+    }
+
     pub fn note_obstacle(&mut self, why: &str) {
         *self.obstacles.entry(why.replace(char::is_control, " ")).or_default() += 1;
     }
@@ -81,12 +93,6 @@ impl fmt::Display for Totals {
         if let Some(why) = &self.later_obstacle {
             writeln!(f, "a shared beginning had no snapshot: {why}")?;
         }
-        for (why, runs) in self.obstacles.iter().take(TOLD_MAX) {
-            writeln!(f, "{} had no snapshot: {why}", counted(*runs, "runs"))?;
-        }
-        match self.obstacles.values().skip(TOLD_MAX).sum() {
-            0 => Ok(()),
-            runs => writeln!(f, "{} had no snapshot for other reasons", counted(runs, "runs")),
-        }
+        Ok(())
     }
 }

@@ -83,7 +83,11 @@ impl Job<'_> {
             }
             self.keep(&mut records, &record, explained)?;
         }
-        work.tell(&format!("{}the search ended after {}\n", snapshots(), work.spent()));
+        work.tell(&format!(
+            "{}the search ended after {}\n",
+            snapshots(options.verbose),
+            work.spent()
+        ));
         records.tally.compare_with(runs.unwrap_or(0));
         if let Some(system) = SweptSystem::of(case.scenario) {
             records.add_system(&system);

@@ -11,7 +11,7 @@ use super::{program, run};
 const RUN: &[&str] = &["run", "./case.toml"];
 const IN_REAL_TIME: &[&str] = &["run", "./case.toml", "--time", "real"];
 const SWEEP: &[&str] =
-    &["sweep", "./case.toml", "--seeds", "0..2", "--jobs", "1", "--out", "swept"];
+    &["sweep", "./case.toml", "--seeds", "0..2", "--jobs", "1", "--out", "swept", "-v"];
 const RESULT: &str = "wrack-out/case/reference/0";
 
 /// A folder with the scenario `case.toml`, whose clients use the kind `web`.

@@ -33,7 +33,7 @@ fn in_c(flags: &str, faults: &str) -> TempDir {
 }
 
 fn sweep(folder: &TempDir, options: &str, code: i32, part: &str) -> String {
-    let words = ["sweep", "./faults.toml", "--system", "system.toml"].into_iter();
+    let words = ["sweep", "-v", "./faults.toml", "--system", "system.toml"].into_iter();
     let ran = check(folder.path(), &Vec::from_iter(words.chain(options.split(' '))), code, part);
     ran.out + &ran.err
 }
@@ -96,7 +96,7 @@ fn shards_are_merged_without_their_programs() {
     sweep(&folder, "--seeds 0..2 --shard 1/2 --out a", 0, "8 of 10");
     sweep(&folder, "--seeds 0..2 --shard 2/2 --out b", 0, "8 of 10");
     fs::remove_file(folder.path().join("store")).unwrap();
-    check(folder.path(), &["merge", "a", "b", "--out", "s"], 0, "never_called");
+    check(folder.path(), &["merge", "-v", "a", "b", "--out", "s"], 0, "never_called");
     check_names(&folder, 13, 2);
     let program = &json(&folder, "s/summary.json")["functions"]["programs"][0];
     assert_eq!((&program["entered"], &program["functions"]), (&8.into(), &10.into()));
@@ -192,7 +192,7 @@ fn a_sweep_of_etcd_names_what_it_has_not_tested() {
         return;
     }
     let folder = project("", "", &at("function:WAL.Save"));
-    let sweep = "sweep ./faults.toml --system etcd --time virtual --seeds 0..1 --out s";
+    let sweep = "sweep -v ./faults.toml --system etcd --time virtual --seeds 0..1 --out s";
     check(folder.path(), &Vec::from_iter(sweep.split(' ')), 0, "(*EtcdServer).snapshot");
     let entered = entered(&folder);
     let runs = |end| *entered.iter().find(|(name, _)| name.ends_with(end)).expect(end).1;

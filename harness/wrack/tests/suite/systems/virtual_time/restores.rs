@@ -12,8 +12,17 @@ fn is_valid_and_tells(start: &str, later: &str, told: &str) {
     );
     let store = store_in_python().replace("with lock:\n", "with lock:\n            hook()\n");
     let folder = of_python(&(hook + &store), "");
-    let words =
-        ["sweep", "./faults.toml", "--system", "system.toml", "--seeds", "0..2", "--jobs", "1"];
+    let words = [
+        "sweep",
+        "-v",
+        "./faults.toml",
+        "--system",
+        "system.toml",
+        "--seeds",
+        "0..2",
+        "--jobs",
+        "1",
+    ];
     let ran = check(folder.path(), &words, 0, told);
     assert_eq!(ran.err.contains("bug in Wrack"), told.contains("bug in Wrack"), "{}", ran.err);
 }

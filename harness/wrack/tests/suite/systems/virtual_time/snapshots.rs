@@ -23,7 +23,7 @@ fn sweep(folder: &Path, system: &str, megabytes: &str, more: &[&str]) -> (Vec<St
     command.env("WRACK_SNAPSHOT_MB", megabytes);
     let out = format!("wrack-out/{megabytes}");
     let words = ["sweep", "./faults.toml", "--system", system, "--time", "virtual", "--out", &out];
-    let ran = run(command, &[&words[..], more].concat());
+    let ran = run(command, &[&words[..], more, &["-v"]].concat());
     let runs = fs::read_to_string(folder.join(out).join("runs.jsonl")).expect(&ran.err);
     (runs.lines().map(Into::into).collect(), ran.err)
 }
@@ -188,7 +188,7 @@ fn descriptors_that_wrack_inherits_are_left_alone() {
     let script = r#"mkfifo fifo && echo unread | { "$@" 7<&0 8<>fifo 9>>file </dev/null; cat; }"#;
     let mut shell = Command::new("sh");
     shell.args(["-c", script, "sh"]).arg(wrack().get_program()).current_dir(folder.path());
-    let words = ["sweep", "./faults.toml", "--system", "system.toml", "--seeds", "0..1"];
+    let words = ["sweep", "./faults.toml", "--system", "system.toml", "--seeds", "0..1", "-v"];
     run(shell, &words).eprints("continued from 1 snapshot").prints("unread");
 }
 

@@ -91,8 +91,17 @@ fn places_in_c_have_their_lines_and_a_failpoint_crashes_at_one() {
         assert!(text.contains(&heading) && has_main, "{heading}\n{}", log(&folder));
     }
     assert_eq!(places_with(&folder, "saves.c"), found, "the ids are those of the first run");
-    let sweep =
-        ["sweep", "./faults.toml", "--system", "system.toml", "--seeds", "1..3", "--out", "s"];
+    let sweep = [
+        "sweep",
+        "-v",
+        "./faults.toml",
+        "--system",
+        "system.toml",
+        "--seeds",
+        "1..3",
+        "--out",
+        "s",
+    ];
     check(folder.path(), &sweep, 0, "faults hit members at 1 (crash at 1)");
     let page = fs::read_to_string(folder.path().join("s/report.html")).unwrap();
     assert!(page.contains(&format!("place:{id} (2 runs, 2 crashes): {}", expected[0])));
