@@ -48,8 +48,8 @@ fn unusable(name: &str) -> Failure {
     let program = shell::program();
     Failure::usage(format!(
         "cannot use {name}: `{program} new` takes a compose file in YAML, a name for the new file, \
-         or a scenario after --from\n\
-         to describe a service and its requests, start from: {program} new --system my-service"
+         or a scenario after --copy\n\
+         to describe a service and its requests, start from: {program} new my-service --service"
     ))
 }
 
@@ -84,8 +84,10 @@ fn system(name: &str) -> Result<Exit, Failure> {
         print(format!("wrote {}\n", path.display()))?;
     }
     let (program, word) = (shell::program(), shell::word(path.display()));
-    print(format!("run it: {program} run raft/leader-isolated --system {word}\n"))
-        .map(|()| Exit::AsExpected)
+    print(format!(
+        "search it for bugs, in virtual time: {program} sweep --system {word} --until-found\n"
+    ))
+    .map(|()| Exit::AsExpected)
 }
 
 /// Writes a description for a compose file. Without a name, it is beside that file, and is called as their folder.

@@ -135,7 +135,7 @@ fn run_service(path: &Path, is_mended: bool) -> Ran {
     let page = page();
     let new = run(program(path, is_mended), &["new", "shop", "--system"]);
     assert_eq!(new.code, 0, "{}", new.err);
-    assert!(new.out.ends_with("run it: wrack run raft/leader-isolated --system shop.toml\n"));
+    assert!(new.out.ends_with("wrack sweep --system shop.toml --until-found\n"));
     let description = fs::read_to_string(path.join("shop.toml")).unwrap();
     let is_date = |line: &&str| line.starts_with("date = ");
     let (dates, description): (String, String) =
