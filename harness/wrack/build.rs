@@ -41,6 +41,10 @@ fn main() {
     table += &constant("HELPERS", &systems.join("helpers"), path);
     let out = std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR");
     std::fs::write(Path::new(&out).join("built-in.rs"), table).expect("cargo creates OUT_DIR");
+    // `wrack init` needs the tested versions of dependencies, also when the checkout is gone.
+    let lock = ["Cargo.lock", "../../Cargo.lock"].into_iter().find(|it| Path::new(it).is_file());
+    let lock = lock.map_or("\"\"".into(), |lock| include(Path::new(lock)));
+    std::fs::write(Path::new(&out).join("lock.rs"), lock).expect("cargo creates OUT_DIR");
 }
 
 /// A constant with the names and texts of the files in a folder.

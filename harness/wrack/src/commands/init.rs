@@ -1,5 +1,7 @@
 //! `wrack init`: creates a project that tests your own design and is ready to build and run.
 
+mod git;
+
 use std::path::{Path, PathBuf};
 
 use wrack_history::shell;
@@ -7,6 +9,7 @@ use wrack_history::shell;
 use crate::cli::{CiSystem, Init};
 use crate::exit::{Exit, Failure};
 use crate::output::{print, write_file};
+use git::{CachedCheckout, Repository};
 
 /// Path and content of a file, for a package with the name `my-check`.
 type File = (&'static str, &'static str);
@@ -26,6 +29,8 @@ const GITLAB: File = (".gitlab-ci.yml", include_str!("init/gitlab.yml.in"));
 
 /// The folder of this crate when the program was built.
 const CHECKOUT: &str = env!("CARGO_MANIFEST_DIR");
+/// The Cargo.lock of that checkout.
+const LOCK: &str = include!(concat!(env!("OUT_DIR"), "/lock.rs"));
 
 /// Writes the project.
 ///
@@ -54,8 +59,10 @@ pub fn init(options: &Init) -> Result<Exit, Failure> {
     let dir = options.dir.display();
     print(format!(
         "wrote {dir}: a design with a planted bug, a scenario and a test\n\
+         {}\n\
          search it for bugs: cd {} && cargo wrack sweep {package}\n\
          run its test: cargo test\n",
+        wrack.words(),
         shell::word(&dir)
     ))?;
     Ok(Exit::AsExpected)
@@ -95,17 +102,27 @@ fn require_empty(dir: &Path) -> Result<(), Failure> {
 #[derive(Debug, PartialEq, Eq)]
 enum Wrack {
     Path(PathBuf),
-    Git(String),
+    Git(Repository),
     Version(String),
 }
 
 impl Wrack {
-    /// The checkout that this binary was built from.
+    /// What this binary was built from. Only this machine has cargo's cache, so a checkout there stands for its repository.
     fn checkout() -> Result<Self, Failure> {
+        if let Some(cached) = CachedCheckout::of(Path::new(CHECKOUT)) {
+            let program =
+                std::env::current_exe().and_then(std::fs::canonicalize).unwrap_or_default();
+            let message = "this program was built from git, but cargo's record of its installation is missing: \
+                           name the repository with --wrack URL";
+            return cached
+                .repository(&program)
+                .map(Self::Git)
+                .ok_or_else(|| Failure::usage(message));
+        }
         Self::at(Path::new(CHECKOUT)).ok_or_else(|| {
             Failure::usage(format!(
                 "this program was built in {CHECKOUT}, which no longer exists: name the source of Wrack with --wrack \
-                 PATH, GIT or VERSION"
+                 PATH or --wrack URL"
             ))
         })
     }
@@ -117,11 +134,10 @@ impl Wrack {
             return Ok(Self::Version(text.into()));
         }
         if text.contains("://") || text.starts_with("git@") {
-            return Ok(Self::Git(text.into()));
+            return Ok(Self::Git(Repository::new(text, None)));
         }
         Self::at(Path::new(text)).ok_or_else(|| {
-            let allowed =
-                "use the path of a checkout, the address of a repository (https://…), or a version (0.2)";
+            let allowed = "use the path of a checkout, or the address of a repository (https://…)";
             Failure::usage(format!("--wrack {text}: this folder does not contain Wrack: {allowed}"))
         })
     }
@@ -142,7 +158,10 @@ impl Wrack {
         let quoted = |text: &str| serde_json::Value::from(text).to_string();
         let (key, place) = match self {
             Self::Path(path) => ("path", quoted(&path.display().to_string())),
-            Self::Git(address) => ("git", quoted(address)),
+            Self::Git(Repository { url, revision: None, .. }) => ("git", quoted(url)),
+            Self::Git(Repository { url, revision: Some(revision), .. }) => {
+                ("git", format!("{}, rev = {}", quoted(url), quoted(revision)))
+            }
             Self::Version(version) => ("version", quoted(version)),
         };
         format!("{{ {key} = {place}, default-features = false }}")
@@ -150,8 +169,28 @@ impl Wrack {
 
     /// The Cargo.lock of the checkout, so that the project starts with the tested versions of all dependencies.
     fn lock(&self) -> Option<Vec<u8>> {
-        let Self::Path(path) = self else { return None };
-        std::fs::read(path.join("../../Cargo.lock")).ok()
+        match self {
+            Self::Path(path) => std::fs::read(path.join("../../Cargo.lock")).ok(),
+            Self::Git(_) => Some(Vec::from(LOCK)).filter(|lock| !lock.is_empty()),
+            Self::Version(_) => None,
+        }
+    }
+
+    /// What the project depends on, and what another machine needs to build it.
+    fn words(&self) -> String {
+        match self {
+            Self::Path(path) => format!(
+                "it depends on Wrack in {}, on this machine: for colleagues and CI, replace `path` in Cargo.toml \
+                 by `git = \"URL\"`",
+                path.display()
+            ),
+            Self::Git(repository) => format!("it depends on Wrack from {repository}"),
+            Self::Version(version) => {
+                format!(
+                    "it depends on version {version} of the crate `wrack`, which your registry must provide"
+                )
+            }
+        }
     }
 }
 
@@ -175,6 +214,15 @@ mod tests {
         assert!(of_root.lock().is_some());
         let refused = Wrack::read("no-such-folder").unwrap_err();
         assert!(refused.message.contains("does not contain Wrack"), "{}", refused.message);
+    }
+
+    #[test]
+    fn a_revision_is_pinned_with_the_tested_versions_of_dependencies() {
+        let wrack = Wrack::Git(super::Repository::new("https://example.org/w", Some("ab12")));
+        let expected =
+            r#"{ git = "https://example.org/w", rev = "ab12", default-features = false }"#;
+        assert_eq!(wrack.dependency(), expected);
+        assert!(String::from_utf8(wrack.lock().unwrap()).unwrap().contains("name = \"serde\""));
     }
 
     #[test]
