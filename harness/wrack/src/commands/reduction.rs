@@ -69,7 +69,7 @@ impl Reduction {
         goal: Goal,
         interim: Arc<Mutex<Interim>>,
     ) -> Task<Result<Option<Outcome>, Failure>> {
-        let Self { method, runs_max, time_limit } = *self;
+        let Self { method, runs_max, time_limit, .. } = *self;
         let share = if rerun.design().abilities.is_costly { SHARE_OF_SEARCH } else { 1.0 };
         let (began, limit) = (now(), time_limit.map(|limit| limit.mul_f64(share)));
         Box::new(move || {

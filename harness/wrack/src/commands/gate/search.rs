@@ -85,7 +85,7 @@ impl Job<'_> {
         }
         work.tell(&format!(
             "{}the search ended after {}\n",
-            snapshots(options.verbose),
+            snapshots(self.options.verbose),
             work.spent()
         ));
         records.tally.compare_with(runs.unwrap_or(0));
