@@ -107,6 +107,8 @@ pub(crate) const OPTIONS: i32 = libc::PTRACE_O_TRACESECCOMP
     | libc::PTRACE_O_EXITKILL;
 
 const NT_X86_XSTATE: u64 = 0x202;
+const CPUCLOCK_VIRT: i32 = 1;
+const CPUCLOCK_SCHED: i32 = 2;
 
 /// The number of breakpoints that the processor has for a thread.
 pub const BREAKPOINTS: usize = 4;
@@ -238,14 +240,20 @@ impl Tid {
 
     /// The real processor time that this process has used; none if it has ended.
     pub fn processor_time(self) -> ProcessorTime {
-        // Source: `make_process_cpuclock` of Linux, with `CPUCLOCK_VIRT` and `CPUCLOCK_SCHED`.
-        let [user_ns, total_ns] = [1, 2].map(|kind| {
-            let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-            // SAFETY: the call writes the structure.
-            unsafe { libc::syscall(libc::SYS_clock_gettime, !self.0 << 3 | kind, &raw mut time) };
-            (time.tv_sec * 1_000_000_000 + time.tv_nsec).cast_unsigned()
-        });
-        ProcessorTime { user_ns, total_ns }
+        ProcessorTime { user_ns: self.read_clock(CPUCLOCK_VIRT), total_ns: self.processor_ns() }
+    }
+
+    /// Only the total of that.
+    pub fn processor_ns(self) -> u64 {
+        self.read_clock(CPUCLOCK_SCHED)
+    }
+
+    /// Source: `make_process_cpuclock` of Linux.
+    fn read_clock(self, kind: i32) -> u64 {
+        let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+        // SAFETY: the call writes the structure.
+        unsafe { libc::syscall(libc::SYS_clock_gettime, !self.0 << 3 | kind, &raw mut time) };
+        (time.tv_sec * 1_000_000_000 + time.tv_nsec).cast_unsigned()
     }
 
     /// Writes a word of its code, which it cannot write itself.

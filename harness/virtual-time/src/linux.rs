@@ -83,7 +83,7 @@ fn repeat(
     deliver: &dyn Fn(Report) -> io::Result<()>,
     mut earlier_ns: u64,
 ) -> io::Result<()> {
-    let own_ns = || Tid(0).processor_time().total_ns;
+    let own_ns = || Tid(0).processor_ns();
     let refusal = |why: io::Error, cpu_ns| Report {
         cpu_ns,
         snapshot: Some(Err(why.to_string())),

@@ -19,7 +19,7 @@ pub struct Cost {
 impl Cost {
     /// With what these processes have used so far.
     pub fn of(processes: impl Iterator<Item = Tid>) -> Self {
-        let by_process_ns = processes.map(|pid| (pid, pid.processor_time().total_ns)).collect();
+        let by_process_ns = processes.map(|pid| (pid, pid.processor_ns())).collect();
         Self { by_process_ns, stops: 0 }
     }
 
@@ -28,13 +28,13 @@ impl Cost {
         self.stops += 1;
         if is_tick || self.stops.is_multiple_of(STOPS_PER_READING) {
             let ns = self.by_process_ns.entry(pid).or_default();
-            *ns = pid.processor_time().total_ns.max(*ns);
+            *ns = pid.processor_ns().max(*ns);
         }
     }
 
     /// That of the programs and of the supervisor.
     pub fn total_ns(&self) -> u64 {
-        let supervisor = Tid(0).processor_time().total_ns;
+        let supervisor = Tid(0).processor_ns();
         supervisor + self.by_process_ns.values().sum::<u64>()
     }
 }

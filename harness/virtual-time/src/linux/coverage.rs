@@ -7,6 +7,7 @@
 
 mod failpoints;
 mod file;
+mod patch;
 mod role;
 
 use std::io;
@@ -19,14 +20,14 @@ use wrack_tracee::{Registers, Tid};
 
 use super::calls::{Container, Origin, bit};
 use super::machine::Machine;
-use super::memory::{Pointer, word};
+use super::memory::Pointer;
 use super::races::Races;
 use crate::{Measured, Setup};
 use file::{File, Site};
+use patch::replace;
 pub use role::Role;
 
 pub const INT3: u8 = 0xcc;
-const PAGE: u64 = 4_096;
 
 #[derive(Default)]
 pub struct Coverage {
@@ -234,22 +235,6 @@ impl Machine {
         }
         Ok(Some(site))
     }
-}
-
-/// Changes bytes of code. Each change has an address, the byte that must be there, and the new one.
-fn replace(tid: Tid, changes: impl IntoIterator<Item = (u64, u8, u8)>) -> io::Result<()> {
-    let (mut start, mut page) = (None, Vec::new());
-    for (address, old, new) in changes {
-        let at = (address % PAGE) as usize;
-        if start.replace(address / PAGE) != Some(address / PAGE) {
-            page = Pointer::new(tid, address - at as u64).bytes(PAGE as usize)?;
-        }
-        if page[at] == old {
-            page[at] = new;
-            tid.patch(address & !7, word(&page[at & !7..][..8]))?;
-        }
-    }
-    Ok(())
 }
 
 /// For a trap, the kernel unblocks `SIGTRAP` and does not tell whether it was blocked. A thread that

@@ -220,7 +220,7 @@ impl Machine {
 
     /// Errors: why the run was given up.
     pub fn run(&mut self) -> io::Result<Halt> {
-        let mut events = Vec::with_capacity(1_024);
+        let (mut events, mut is_unchanged) = (Vec::with_capacity(1_024), false);
         loop {
             if let Some(code) = self.threads.exit_code {
                 return Ok(Halt::Ended(code));
@@ -230,7 +230,10 @@ impl Machine {
             self.hosts.disks().for_each(|disk| disk.pass_time(self.now));
             self.net.deliver(self.now);
             self.timers.fire(&self.hosts, &mut self.threads, self.now);
-            self.notice_descriptors(&mut events)?;
+            let has_asked = !std::mem::take(&mut is_unchanged);
+            if has_asked {
+                self.notice_descriptors(&mut events)?;
+            }
             if let Stage::Started(since_ns) = self.stage
                 && (events.is_empty() && self.is_at_rest() || self.now > since_ns + RESTS_WITHIN_NS)
             {
@@ -238,14 +241,17 @@ impl Machine {
             }
             match self.scheduler.next(&self.threads, &self.hosts, self.now) {
                 Next::Turn(tid) => {
+                    // A thread that was woken watches nothing.
+                    let wait = &mut self.threads[tid].wait;
+                    wait.has_no_events = events.is_empty() && !wait.watched.is_empty();
                     self.turn(tid)?;
                     if self.stage == Stage::Saving {
                         return Ok(Halt::Waiting);
                     }
                 }
                 // What the network did about these events can have caused further ones.
-                Next::Idle { .. } if !events.is_empty() => {}
-                Next::Idle { until_ns } => self.skip_idle_time(until_ns)?,
+                Next::Idle { .. } if !events.is_empty() || !has_asked => {}
+                Next::Idle { until_ns } => is_unchanged = self.skip_idle_time(until_ns)?,
             }
         }
     }
@@ -293,12 +299,14 @@ impl Machine {
     }
 
     /// Advances the clock to the next thing that is due. Threads are idle until the given time.
-    fn skip_idle_time(&mut self, until_ns: u64) -> io::Result<()> {
-        match until_ns.min(self.net.next_ns()).min(self.timers.next_ns(&self.hosts)) {
+    /// Returns whether only a thread is due, so that no descriptor becomes ready.
+    fn skip_idle_time(&mut self, until_ns: u64) -> io::Result<bool> {
+        let event_ns = self.net.next_ns().min(self.timers.next_ns(&self.hosts));
+        match until_ns.min(event_ns) {
             NEVER => return Err(io::Error::other("all threads wait for ever")),
             next_ns => self.now = self.now.max(next_ns),
         }
-        Ok(())
+        Ok(self.now < event_ns)
     }
 
     /// Runs a thread until it waits, stalls, ends, or has used its turn.

@@ -96,6 +96,8 @@ pub struct Wait {
     pub until: Option<Option<Time>>,
     /// Copies of the descriptors whose readiness wakes it.
     pub watched: Vec<OwnedFd>,
+    /// Whether none of them was ready when its turn began.
+    pub has_no_events: bool,
     /// Whether the end of a process wakes it.
     pub is_for_child: bool,
     /// The number of bytes that it has written.

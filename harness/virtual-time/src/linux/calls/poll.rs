@@ -49,6 +49,9 @@ pub fn epoll(caller: &mut Caller<'_>, call: Epoll) -> Outcome {
             }
         }
     }
+    if left_ns == 0 && caller.wait().has_no_events {
+        return DONE;
+    }
     let file = caller.file(call.fd)?;
     if is_ready(&file, PollFlags::IN) {
         return Ok(Step::Kernel);
@@ -90,6 +93,13 @@ impl Poll {
         };
         Ok(entries.chunks(8).map(entry).filter(|(fd, _)| fd.0 >= 0).collect())
     }
+
+    /// Sets each `revents` to 0, as the kernel does at the timeout.
+    fn clear_results(self) -> Result<()> {
+        let mut entries = self.entries.bytes(8 * self.count.min(FILES_MAX) as usize)?;
+        entries.chunks_mut(8).for_each(|entry| entry[6..].fill(0));
+        self.entries.put(&entries)
+    }
 }
 
 pub fn poll(caller: &mut Caller<'_>, call: Poll) -> Outcome {
@@ -107,6 +117,7 @@ pub fn poll(caller: &mut Caller<'_>, call: Poll) -> Outcome {
             idle.into_iter().for_each(|(file, events)| caller.watch(file, events));
             return Ok(Step::Wait);
         }
+        return call.clear_results().and(DONE);
     }
     await_any(caller, Awaited { files, left_ns, mask: None }, Poll { timeout_ms: 0, ..call })
 }

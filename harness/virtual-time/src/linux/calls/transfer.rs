@@ -61,10 +61,12 @@ impl Transfer {
     fn blocks_in(&self, file: &OwnedFd, stat: &Stat, other_end: OFlags) -> Result<bool> {
         let is_plain =
             matches!(self.number, Sysno::read | Sysno::readv | Sysno::write | Sysno::writev);
-        Ok(self.blocks(file)
+        let flags = fcntl_getfl(file)?;
+        Ok(!self.has(libc::MSG_DONTWAIT)
+            && !flags.contains(OFlags::NONBLOCK)
             && (kind(stat) != FileType::Fifo
                 || is_plain
-                    && fcntl_getfl(file)? & OFlags::ACCMODE != other_end
+                    && flags & OFlags::ACCMODE != other_end
                     && self.message()?.buffers.length() > 0))
     }
 
