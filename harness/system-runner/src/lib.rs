@@ -6,6 +6,7 @@
 //! becomes part of the record and of its judgements.
 
 mod judge;
+mod memoized;
 mod programs;
 mod strace;
 pub mod supervised;

@@ -12,6 +12,7 @@ use wrack_scenario::Secrets;
 use wrack_virtual_time::Report;
 
 use super::power_failures::most_relevant;
+use crate::memoized::memoized;
 
 /// The number of lost changes that a log has for one power failure.
 const CHANGES_MAX: usize = 100;
@@ -36,7 +37,7 @@ pub(super) fn of_supervisor(report: &Report, secrets: &Secrets) -> Vec<LogLine> 
             entry: LogEntry::LostChange(Box::new(lost.clone())),
         }));
     }
-    lines.rewrite(&|text| secrets.mask(text));
+    lines.rewrite(&memoized(|text| secrets.mask(text)));
     lines.sort_by_key(|line| line.ns);
     lines
 }

@@ -13,10 +13,12 @@ use wrack_redaction::Redactor;
 use wrack_runner::Record;
 use wrack_scenario::System;
 
+use crate::memoized::memoized;
+
 /// The bytes between hosts stay as they are; [`wrack_wire`] masks what it shows of them.
 pub(super) fn redact(record: &mut Record, system: &System) {
     let Record { recording, events, faults, logs, doubts, redactor, .. } = record;
-    let mask = |text: &str| redactor.mask(text);
+    let mask = memoized(|text| redactor.mask(text));
     redact_history(&mut recording.history, redactor);
     for record in &mut recording.facts {
         if let Fact::AssertionFailed { message, .. } = &mut record.fact {
@@ -30,7 +32,7 @@ pub(super) fn redact(record: &mut Record, system: &System) {
         }
     }
     logs.rewrite(&mask);
-    doubts.iter_mut().for_each(|doubt| doubt.change_texts(mask));
+    doubts.iter_mut().for_each(|doubt| doubt.change_texts(&mask));
     if system.programs.is_some() {
         recording.trace.contents.rewrite(&mask);
     }
