@@ -58,8 +58,9 @@ pub(super) fn find<'a>(
     run: Runner<'_>,
 ) -> (Option<Race<'a>>, Option<NeededStall<'a>>) {
     let stalls = bisection::stalls(context);
+    let first_ns = stalls.iter().flatten().next().map(|first| first.ns);
     let Some(needed) = stalls.and_then(|stalls| bisection::find(context, &stalls, run)) else {
-        return (by_times(context, run), None);
+        return (by_times(context, first_ns, run), None);
     };
     let has_operations = !context.is_outage() && context.is_of_timing() && needed.last_ns.is_none();
     let race = around(context, needed.logged).filter(|_| has_operations);
@@ -79,7 +80,12 @@ fn around<'a>(
     during(context, node, ns..ns + stall.length_ns, Stalled::Scheduler(stall))
 }
 
-fn by_times<'a>(context: &AnomalyContext<'a>, run: Runner<'_>) -> Option<Race<'a>> {
+/// `first_ns` is the time of the first stall, if a bisection has tried the run without any.
+fn by_times<'a>(
+    context: &AnomalyContext<'a>,
+    first_ns: Option<u64>,
+    run: Runner<'_>,
+) -> Option<Race<'a>> {
     (!context.is_outage() && context.is_of_timing()).then_some(())?;
     let until_ns = context.named.iter().map(|one| one.complete.ns).max()?;
     let at_failpoint = context.stops(0..=until_ns).rev().find_map(|stop| {
@@ -98,13 +104,18 @@ fn by_times<'a>(context: &AnomalyContext<'a>, run: Runner<'_>) -> Option<Race<'a
         around(context, Logged { node: line.node, ns: line.ns, stall: line.stall()? })
     }));
     races.sort_by_key(|race| Reverse((race.has_one_key(), race.ns)));
-    races.into_iter().take(TRIALS_MAX).find_map(|race| {
-        let trial = Trial { stalls_until_ns: Some(race.ns), ..Trial::whole(context.timeline.run) };
-        let without = run(&trial);
+    races.truncate(TRIALS_MAX);
+    let until = |ns| Trial { stalls_until_ns: Some(ns), ..Trial::whole(context.timeline.run) };
+    // If the guarantee breaks without any stall, a trial in which it holds is chance, and says nothing for an unlikely race.
+    if first_ns.and_then(|ns| run(&until(ns))) >= Some(Seen::Elsewhere) {
+        races.retain(Race::is_likely);
+    }
+    races.into_iter().find_map(|race| {
+        let without = run(&until(race.ns));
         let is_needed = match without {
             Some(Seen::Nothing) => true,
             Some(Seen::Like | Seen::Same) => false,
-            _ => race.is_long() && race.has_one_key() && race.named_count() > 0,
+            _ => race.is_likely(),
         };
         is_needed.then_some(Race { without, ..race })
     })
@@ -168,6 +179,10 @@ impl Race<'_> {
         rival.is_change && self.named_count() > 0
             || held.is_change && rival.is_named
             || is_total && is_of_key(held) && is_of_key(rival)
+    }
+
+    fn is_likely(&self) -> bool {
+        self.is_long() && self.has_one_key() && self.named_count() > 0
     }
 
     fn named_count(&self) -> usize {
