@@ -124,6 +124,16 @@ fn sarif_places_a_finding_at_the_line_of_its_scenario() {
     assert_eq!(sarif["runs"][0]["invocations"][0]["executionSuccessful"], false);
 }
 
+#[test]
+fn sarif_calls_a_gate_with_findings_successful_unless_it_lacks_a_verdict() {
+    for (level, expected) in [(Level::Failure, true), (Level::Unknown, false)] {
+        let gate = gate(Vec::new(), vec![case("reference", vec![finding(level, Class::New, "")])]);
+        let sarif: Value =
+            serde_json::from_str(&wrack_reports::gate_sarif(&gate, &Default::default())).unwrap();
+        assert_eq!(sarif["runs"][0]["invocations"][0]["executionSuccessful"], expected);
+    }
+}
+
 /// GitHub and GitLab keep an alert open as long as reports contain its fingerprint.
 #[test]
 fn an_anomaly_keeps_its_fingerprint_when_it_is_no_longer_new() {

@@ -37,13 +37,21 @@ pub fn json(gate: &Gate, locations: &GateLocations) -> String {
             } },
             "results": of_cases().map(|one| result(one, locations)).collect::<Vec<_>>(),
             "invocations": [{
-                "executionSuccessful": gate.level.passes(),
+                "executionSuccessful": is_complete(gate),
                 "toolExecutionNotifications": notifications,
             }],
             "columnKind": "unicodeCodePoints",
         }],
     });
     serde_json::to_string_pretty(&sarif).expect("a report is plain data") + "\n"
+}
+
+/// A tool that reports findings has succeeded. It has failed if its results may be incomplete, and a notification of an error
+/// says the same. Source: SARIF 2.1.0, sections 3.20.14 and 3.20.21.
+fn is_complete(gate: &Gate) -> bool {
+    let mut of_cases = gate.cases.iter().flat_map(|case| &case.findings);
+    gate.findings.iter().all(|finding| finding.level.passes())
+        && of_cases.all(|finding| finding.level != Level::Unknown)
 }
 
 fn rule(name: &str) -> Value {
