@@ -2,15 +2,21 @@
 //!
 //! This program runs itself as a second `wrack` with two bugs. The reference of `raft` serves reads locally, without
 //! contacting the other nodes, and `optimistic-lock` differs between processes. The real `wrack` contains none of this
-//! code.
+//! code. It also has a design and a service of a user, for the tests of [`regressions`].
+
+mod design;
+mod edit;
+mod regressions;
+#[cfg(feature = "service")]
+mod service;
 
 use std::marker::PhantomData;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
+use wrack::Design;
 use wrack::history::catalogue::DesignInfo;
 use wrack::sim::{Cluster, NodeId};
-use wrack::{Catalogue, Design};
 use wrack_designs::optimistic_lock::OptimisticLock;
 use wrack_designs::raft::RaftDesign;
 
@@ -71,7 +77,12 @@ const AS_WRACK: &str = "WRACK_PLANTED";
 
 fn main() -> ExitCode {
     if std::env::var_os(AS_WRACK).is_some() {
-        let planted = Catalogue::builtin().design::<Planted<RaftDesign, StaleReads>>();
+        if let [_, command, variant] = &Vec::from_iter(std::env::args())[..]
+            && command == regressions::AS_TEST
+        {
+            return regressions::test_of_project(variant);
+        }
+        let planted = regressions::catalogue().design::<Planted<RaftDesign, StaleReads>>();
         return wrack::main(planted.design::<Planted<OptimisticLock, ByTimeZone>>());
     }
     // Like other test programs, it runs only the tests that the arguments select.
@@ -81,7 +92,8 @@ fn main() -> ExitCode {
     }
     the_gate_fails_on_a_broken_reference_and_names_it();
     the_gate_fails_on_a_design_that_is_not_deterministic();
-    println!("\ntest result: ok. 2 passed; 0 failed; 0 ignored");
+    regressions::BUGS.iter().copied().for_each(regressions::stays_red_until_it_is_fixed);
+    println!("\ntest result: ok. {} passed; 0 failed; 0 ignored", 2 + regressions::BUGS.len());
     ExitCode::SUCCESS
 }
 
