@@ -110,6 +110,29 @@ pub fn write(run: &mut Run, folder: &Path) -> Result<(), Failure> {
     write_file(&folder.join("result.json"), |to| to.write_all(json.as_bytes()))
 }
 
+/// Removes the files of [`write()`], and the folder if that leaves it empty.
+pub fn remove(folder: &Path) -> Result<(), Failure> {
+    let files = ["result.json", "history.jsonl", "report.html", "picture.json"]
+        .map(|name| folder.join(name));
+    for file in files.iter().filter(|file| file.exists()) {
+        std::fs::remove_file(file).map_err(|error| Failure::file(file.display(), error))?;
+    }
+    let _ = std::fs::remove_dir(folder);
+    Ok(())
+}
+
+/// Removes the result of this seed from an output folder, if it is that of another run.
+pub fn remove_outdated(run: &Run, out: &Path) -> Result<(), Failure> {
+    let folder = out.join(folder_of(run));
+    let Ok(text) = std::fs::read_to_string(folder.join("result.json")) else { return Ok(()) };
+    match stored::read_result(&text) {
+        Ok(old) if old.trace_hash != run.trace_hash || old.verdict != run.verdict => {
+            remove(&folder)
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Writes a JSON document.
 pub fn write_json(path: &Path, content: &impl Serialize) -> Result<(), Failure> {
     write_file(path, |to| {

@@ -1,5 +1,6 @@
 //! `wrack gate`: runs scenarios, and compares the results with a policy and a baseline.
 
+mod earlier;
 mod names;
 mod parts;
 mod records;
@@ -37,6 +38,7 @@ const REGRESSIONS: &str = "regressions/";
 /// Runs every variant of every scenario, decides whether the gate passes, and writes the reports for CI systems.
 pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     limit_jobs(options.jobs)?;
+    let old_results = earlier::find_results(&options.out);
     remove_old_reports(&options.out)?;
     let policy = options.policy.as_deref().map(policy).transpose()?.unwrap_or_default();
     let baseline = options.baseline.as_deref().map(baseline).transpose()?;
@@ -44,6 +46,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let designs = &with_engine(designs, options.on.engine)?;
     let Parts { scenarios, paths, search, sweeps } = Parts::read(designs, options)?;
     verify_writable(&options.out.join("gate.json"))?;
+    old_results.iter().try_for_each(|folder| earlier::remove_result(folder))?;
     let mut job =
         Job { options, policy: &policy, locations: GateLocations::default(), swept_seeds: None };
     let mut observed = job.run_scenarios(scenarios, &paths)?;

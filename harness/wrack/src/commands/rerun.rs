@@ -1,5 +1,7 @@
 //! Repeats the run of a stored result.
 
+mod changed;
+
 use std::path::Path;
 
 use wrack_history::fault::ResolvedFault;
@@ -75,8 +77,7 @@ impl Rerun {
         };
         let scenario = scenario_of(&result, &source, &designs)?;
         let (designs, scenario) = again(&designs, scenario, Some(&result))?;
-        if !current_file && has_changed(path, &result, &designs) {
-            let path = path.display();
+        if !current_file && let Some(path) = changed_files(path, &result, &designs) {
             anstream::eprintln!(
                 "{path} has changed: using the copy in the result (--force uses the file)"
             );
@@ -188,8 +189,9 @@ fn current_text(result: &Run, designs: &Catalogue) -> Result<String, Failure> {
     Ok(if text.ends_with(settings) { text } else { text + settings })
 }
 
-/// Whether the scenario file exists and differs from the copy in the result.
-fn has_changed(path: &Path, result: &Run, designs: &Catalogue) -> bool {
+/// The files by which the scenario differs from the copy in the result, if it still exists.
+fn changed_files(path: &Path, result: &Run, designs: &Catalogue) -> Option<String> {
+    path.is_file().then_some(())?;
     let (names, system) = (designs.names(), system_of(result, designs).ok().flatten());
     let read = |text: String| {
         wrack_scenario::read_for(
@@ -200,8 +202,11 @@ fn has_changed(path: &Path, result: &Run, designs: &Catalogue) -> bool {
         )
         .ok()
     };
-    let now = || current_text(result, designs).ok().and_then(read);
-    path.is_file() && now().is_none_or(|now| now.hash != result.scenario_hash)
+    let now = current_text(result, designs).ok().and_then(read);
+    now.as_ref().is_none_or(|now| now.hash != result.scenario_hash).then(|| {
+        let text = now.as_ref().map(Scenario::source_for_results);
+        changed::names(path, &result.scenario_source, text.as_deref())
+    })
 }
 
 /// The reason why the seed may give another run now: another revision of the engine wrote the result.

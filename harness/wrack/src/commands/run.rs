@@ -71,6 +71,7 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
         let seeds = options.seeds_of(case.scenario);
         for run in work.runs(case, seeds, |case, seed| case.run(seed)) {
             let Some(run) = unless_interrupted(run)? else { break };
+            results::remove_outdated(&run, &options.out)?;
             let standing = group.add(&run);
             summary.runs.push(RunSummary::new(&run, None));
             store.add(run, standing, summary.runs.len() - 1)?;

@@ -86,7 +86,7 @@ fn objectives_are_exported_to_openslo_and_read_back() {
     run(&replay).exits(0);
     let changed = std::fs::read_to_string(&file).unwrap().replace("0.595", "0.5");
     std::fs::write(&file, changed).unwrap();
-    run(&replay).exits(0).eprints("from.toml has changed: using the copy in the result");
+    run(&replay).exits(0).eprints("slos.yaml has changed: using the copy in the result");
     std::fs::write(&file, "kind: [").unwrap();
     let path = folder.path().join("from.toml");
     run(&["run", path.to_str().unwrap()]).exits(65).eprints("slos.yaml:1:");

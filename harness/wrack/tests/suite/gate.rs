@@ -329,3 +329,18 @@ fn the_policy_of_the_project_is_valid_under_its_schema() {
     let gated = Gated::good();
     gated.gate(&["--policy", "ci/gate.toml"]).exits(2).says("2 seeds ran: at least 20 are needed");
 }
+
+#[test]
+fn the_result_of_an_earlier_finding_leaves_the_output_folder() {
+    let gated = Gated::bad();
+    gated.gate(&[]).exits(1);
+    let report = read_json(gated.path("out/gate.json"));
+    let result =
+        gated.path("out").join(report["cases"][0]["findings"][0]["result"].as_str().unwrap());
+    gated.gate(&["--policy", "@absent.toml"]).exits(74);
+    assert!(result.exists(), "a gate that does not run removes no result");
+    gated.gate(&[]).exits(1);
+    gated.write("blind.toml", TWO_SERVICES);
+    gated.gate(&[]).exits(0);
+    assert!(!result.exists());
+}

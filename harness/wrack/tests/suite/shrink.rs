@@ -354,3 +354,13 @@ fn invalid_options_and_files_are_located_errors() {
         "`rate` cannot be combined with explicit operations",
     );
 }
+
+#[test]
+fn a_stored_result_stays_only_while_its_seed_gives_that_run() {
+    let folder = tempfile::tempdir().unwrap();
+    let result = short_results(folder.path(), "short", &[], &["--seed", "1"]).join("1");
+    short_results(folder.path(), "short", &[], &["--seeds", "0..2"]);
+    assert!(result.exists());
+    short_results(folder.path(), "short", &[("100/s", "90/s")], &["--seeds", "0..2"]);
+    assert!(!result.exists());
+}
