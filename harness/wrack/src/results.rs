@@ -165,6 +165,9 @@ pub fn folder_at(path: &Path) -> &Path {
 pub fn read(path: &Path) -> Result<Run, Failure> {
     let folder = folder_at(path);
     let path = folder.join("result.json");
+    if folder.is_dir() && !path.exists() {
+        return Err(no_result(folder));
+    }
     let text = crate::output::read_text(&path)?;
     let mut run = stored::read_result(&text).map_err(|error| {
         let place = format!("{}:{}:{}", path.display(), error.line(), error.column());
@@ -187,4 +190,30 @@ pub fn read(path: &Path) -> Result<Run, Failure> {
     run.history = recorded.history;
     run.picture = picture(&folder.join("picture.json"))?;
     Ok(run)
+}
+
+/// The error for a folder such as that of a sweep, with the results that it contains.
+fn no_result(folder: &Path) -> Failure {
+    const LISTED_MAX: usize = 5;
+    // Family, scenario, variant and seed.
+    let all = results_in(folder, 4).into_iter().map(|path| path.display().to_string());
+    let advice = match text::first_few(all, LISTED_MAX).join("\n  ") {
+        none if none.is_empty() => "`run` stores results, and `sweep` those of its findings".into(),
+        some => format!("name one of the results in it:\n  {some}"),
+    };
+    Failure::file(
+        folder.display(),
+        format!("this is not the folder of one run, with a result.json: {advice}"),
+    )
+}
+
+fn results_in(folder: &Path, depth: u32) -> Vec<PathBuf> {
+    if folder.join("result.json").is_file() {
+        return vec![folder.to_owned()];
+    }
+    let Some(depth) = depth.checked_sub(1) else { return Vec::new() };
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut all = Vec::from_iter(entries.flat_map(|entry| results_in(&entry.path(), depth)));
+    all.sort();
+    all
 }

@@ -135,6 +135,7 @@ pub fn read_for(
             given,
         ) {
             Ok(scenario) => scenarios.push(scenario),
+            Err(_) if !several && is_system_file(&text) => return Err(no_scenario(source.path())),
             Err(diagnostics) => {
                 anstream::eprintln!("{}", diagnostics.render(true));
                 errors += diagnostics.len();
@@ -153,6 +154,23 @@ pub fn read_for(
         1 => Err(Failure::input(format!("1 error in the scenario{with}: nothing was run"))),
         count => Err(Failure::input(format!("{count} errors in scenarios{with}: nothing was run"))),
     }
+}
+
+/// Whether a file has a system, and none of the keys that a scenario needs.
+fn is_system_file(text: &str) -> bool {
+    let file = text.parse::<toml::Table>().unwrap_or_default();
+    let is_scenario =
+        ["title", "story", "hypothesis", "workload"].iter().any(|key| file.contains_key(*key));
+    file.get("system").is_some_and(toml::Value::is_table) && !is_scenario
+}
+
+fn no_scenario(system: &Path) -> Failure {
+    let (program, file) = (shell::program(), shell::word(system.display()));
+    Failure::input(format!(
+        "{file} is a system file, not a scenario or a result\n\
+         search it for bugs, which stores their results: {program} sweep --system {file}\n\
+         run a scenario on it: {program} run SCENARIO --system {file}"
+    ))
 }
 
 /// Tries variations of the regressions whose exact runs do not show their bugs, and prints the notices to standard error.

@@ -81,7 +81,7 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
     let result = &rerun.result;
     let case =
         Case { scenario: &rerun.scenario, design: rerun.design(), variant: rerun.variant()? };
-    if let Some(exit) = execute(case, result.seed, Some(&result.trace_hash), options)? {
+    if let Some(exit) = execute(case, result.seed, Some(result), options)? {
         return Ok(exit);
     }
     let mut run = started(in_full(&rerun.designs, &rerun.scenario, rerun.variant()?, result.seed))?;
@@ -121,21 +121,31 @@ fn without_run(options: &cli::Replay, why: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Runs the command of `--exec`, or serves `--gdb`, if one is given. `stored` is the trace hash of a result.
+/// Runs the command of `--exec`, or serves `--gdb`, if one is given. `stored` is the result of the run.
 fn execute(
     case: Case<'_>,
     seed: u64,
-    stored: Option<&str>,
+    stored: Option<&Run>,
     options: &cli::Replay,
 ) -> Result<Option<Exit>, Failure> {
     if options.gdb.is_some() {
-        return debug(case, seed, stored, options).map(Some);
+        return debug(case, seed, stored.map(|result| result.trace_hash.as_str()), options)
+            .map(Some);
     }
     let Some((until, command)) = options.until.zip(options.exec.as_deref()) else {
         return Ok(None);
     };
     if !case.design.abilities.can_be_visited {
         return Err(Failure::usage(EXEC_NEEDS));
+    }
+    let phases = &case.scenario.phases;
+    let end_ns = stored.map_or(phases.faults_ns + phases.quiet_ns, |result| result.phases.end_ns);
+    if until.as_nanos() > u128::from(end_ns) {
+        let what = if stored.is_some() { "run" } else { "quiet period" };
+        anstream::eprintln!(
+            "warning: the {what} ends at {}, before --until: the command can see a state that the run never had",
+            seconds(end_ns)
+        );
     }
     let (output, has_succeeded) = visit(case, seed, until.as_nanos() as u64, command)?;
     if !output.is_empty() {

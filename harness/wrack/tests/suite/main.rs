@@ -22,6 +22,7 @@ mod maelstrom_alike;
 mod manual;
 mod numbers;
 mod one_answer;
+mod output;
 mod outside;
 mod program;
 mod reading;

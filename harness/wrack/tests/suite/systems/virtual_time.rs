@@ -157,6 +157,8 @@ fn a_seed_gives_the_same_bytes_and_another_seed_gives_others() {
     let (replay, changed) =
         (["replay", "a/faults/reference/1"], "is not what the result was made with");
     assert!(!check(folder.path(), &replay, 0, "").err.contains(changed));
+    let late = [&replay[..], &["--until", "20s", "--exec", "true"]].concat();
+    check(folder.path(), &late, 0, "").eprints("warning: the run ends at ");
     let visit = [&replay[..], &["--until", "1s", "--exec", "true"]].concat();
     std::os::unix::fs::symlink("/bin/true", folder.path().join("python3")).unwrap();
     let path = format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap());

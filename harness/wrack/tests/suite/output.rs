@@ -1,0 +1,56 @@
+//! Commands end with what matters, and keep details for `-v`.
+
+use crate::program::{BLIND, TWO_SERVICES, run_in, short_scenario, write};
+
+#[track_caller]
+fn assert_order(text: &str, parts: &[&str]) {
+    let found = parts.iter().try_fold(text, |rest, part| Some(rest.split_once(part)?.1));
+    assert!(found.is_some(), "{parts:?} in {text}");
+}
+
+#[test]
+fn a_run_ends_with_its_verdict_and_the_next_command() {
+    let folder = tempfile::tempdir().unwrap();
+    write(&folder, "a.toml", format!("{TWO_SERVICES}{BLIND}"));
+    let words = ["run", "a.toml", "--variant", "blind_rmw", "-v"];
+    let brief = run_in(&folder, &words[..4]).out;
+    assert_order(
+        &brief,
+        &["guarantees that held: ", "\nverdict\n  INVALID, as expected.", "\nnext\n"],
+    );
+    assert!(!brief.contains("  valid  "), "{brief}");
+    run_in(&folder, &words).prints("  valid  ");
+}
+
+#[test]
+fn a_sweep_ends_with_its_findings_and_names_the_result_to_shrink() {
+    let folder = tempfile::tempdir().unwrap();
+    write(&folder, "a.toml", format!("{TWO_SERVICES}{BLIND}"));
+    let out =
+        run_in(&folder, &["sweep", "a.toml", "--variant", "blind_rmw", "--seeds", "0..1"]).out;
+    assert_order(&out, &["  metric  ", "\nas expected: ", "\nfinding 1: ", "\nnext\n"]);
+    let result = "wrack-sweep/a/blind_rmw/0";
+    assert!(out.ends_with(&format!("wrack shrink {result}\n")), "{out}");
+    run_in(&folder, &["shrink", "wrack-sweep"]).exits(74).eprints(result);
+}
+
+#[test]
+fn a_sweep_names_what_it_missed_and_lists_the_rest_on_request() {
+    let folder = tempfile::tempdir().unwrap();
+    short_scenario(folder.path(), "a", &[]);
+    let words = ["sweep", "a.toml", "--seeds", "0..1", "--resume", "-v"];
+    let brief = run_in(&folder, &words[..4]).out;
+    assert!(brief.contains("never reached: ") && !brief.contains("reached in "), "{brief}");
+    run_in(&folder, &words).prints("reached in 0 seeds: ");
+}
+
+#[test]
+fn a_system_file_is_no_scenario() {
+    let folder = tempfile::tempdir().unwrap();
+    run_in(&folder, &["new", "shop", "--service"]).exits(0);
+    for command in ["keep", "run", "sweep", "gate"] {
+        run_in(&folder, &[command, "shop.toml"])
+            .exits(65)
+            .eprints("wrack sweep --system shop.toml");
+    }
+}
