@@ -135,7 +135,7 @@ const METRICS: &str = "\
 # Metrics
 
 An [`[[slo]]`](../scenario-file.md#slo) sets a limit on one of these metrics. [Objectives](../../concepts/objectives.md) explains how
-operations and faults are counted. The gate also compares [a few more](../../reference/gate.md#policy).
+operations and faults are counted. The gate also compares [a few more](../gate.md#policy).
 
 | metric | limit | definition |
 |---|---|---|
