@@ -15,7 +15,7 @@ Start:
 
 Test:
   run        Run scenarios on a design or on real programs, and write a report
-  sweep      Search either for unknown bugs, run many seeds, or compare settings
+  sweep      Search a design or real programs for unknown bugs, or compare settings
   check      Check a history that another program recorded
   maelstrom  Test nodes that speak Maelstrom's protocol
 

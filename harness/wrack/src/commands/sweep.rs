@@ -94,7 +94,7 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     let exit = sweeps::finish(&options.out, &plan, &tallies, &view)?;
     for (case, tally) in cases.iter().zip(&tallies) {
         // A finding has its own command.
-        let is_untold = case.design.abilities.is_black_box && tally.sightings().is_empty();
+        let is_untold = tally.sightings().is_empty();
         if let Some(seed) =
             tally.first_failure().filter(|_| is_untold && !json && plan.grid.is_none())
         {

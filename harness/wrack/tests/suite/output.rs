@@ -45,6 +45,15 @@ fn a_sweep_names_what_it_missed_and_lists_the_rest_on_request() {
 }
 
 #[test]
+fn a_sweep_that_misses_an_objective_ends_with_the_command_of_that_run() {
+    let folder = tempfile::tempdir().unwrap();
+    let objective = "[[slo]]\nmetric = 'latency'\nat_most = '1us'\n[[fault]]";
+    short_scenario(folder.path(), "a", &[("[[fault]]", objective)]);
+    let ran = run_in(&folder, &["sweep", "a.toml", "--seeds", "0..1"]);
+    assert_order(&ran.exits(1).out, &["MISSED in 1 seed", " ms (", "\nnext\n", "wrack run a.toml"]);
+}
+
+#[test]
 fn a_system_file_is_no_scenario() {
     let folder = tempfile::tempdir().unwrap();
     run_in(&folder, &["new", "shop", "--service"]).exits(0);

@@ -108,7 +108,8 @@ fn the_wait_hides_no_read_that_is_not_linearizable() {
     let Some(project) = Project::new("late", "", "") else { return };
     project.change("keys = 1,", "keys = 1, mix = { add = 1, read = 0 },");
     let all = project.change("['LOST']", "['LIN', 'LOST']").check(RUN, 1, &["not linearizable"]);
-    assert!(all.contains("valid    no-lost-writes"), "{all}");
+    let held = all.lines().find(|line| line.starts_with("  guarantees that held: "));
+    assert!(held.is_some_and(|line| line.contains("no-lost-writes")), "{all}");
 }
 
 #[test]

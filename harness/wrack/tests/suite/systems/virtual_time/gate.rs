@@ -106,7 +106,7 @@ fn the_gate_of_a_sweep_says_what_that_has_not_tested() {
     {
         let ran = check(folder, words, 0, "to try all themes");
         assert!(
-            ran.out.contains("only crash") && !ran.out.contains("another description"),
+            ran.out.contains("only crash") && !ran.out.contains("another system file"),
             "{}",
             ran.out
         );
@@ -116,6 +116,6 @@ fn the_gate_of_a_sweep_says_what_that_has_not_tested() {
     for name in ["system.toml", "other.toml"] {
         fs::write(folder.join(name), system("drops")).unwrap();
     }
-    wrack(folder, "gate wrack-sweep --system system.toml", 0, "another description");
+    wrack(folder, "gate wrack-sweep --system system.toml", 0, "another system file");
     wrack(folder, "gate wrack-sweep --system other.toml", 64, "not of the system other");
 }
