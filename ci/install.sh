@@ -45,6 +45,7 @@ find_missing() {
     has /usr/bin/skopeo || portable+=(skopeo)
     has /usr/sbin/gosu || portable+=(gosu)
     [ -d /usr/share/doc/busybox-static ] || portable+=(busybox-static)
+    [ -d /usr/share/zoneinfo ] || fixed+=(tzdata)
     has /usr/bin/openssl || fixed+=(openssl)
     has /usr/bin/c++ || fixed+=(g++)
     has /usr/bin/node || fixed+=(nodejs)

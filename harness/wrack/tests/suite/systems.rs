@@ -44,7 +44,7 @@ use std::{fs, thread};
 use crate::program::{Ran, ran, root, wrack};
 use described::{MINIMUM, together};
 use needs::{Need, lacks, refused_run};
-use time::{PREFERRED, retry_in_real_time, retry_unknown};
+use time::retry_unknown;
 
 /// The user `nobody`, as an example of an ordinary one.
 const ORDINARY: u32 = 65_534;
@@ -291,8 +291,9 @@ fn cut_leader_off(system: &str, options: &[&str]) -> Ran {
     let folder = tempfile::tempdir().unwrap();
     let scenario = scenario + DESIGN + MINIMUM;
     fs::write(folder.path().join("cut-off.toml"), scenario).unwrap();
-    let words = [&["run", "./cut-off.toml", "--system", system], options].concat();
-    retry_in_real_time(&words, 0, || run(program(folder.path(), true), &words))
+    let words =
+        [&["run", "./cut-off.toml", "--system", system, "--time", "real"], options].concat();
+    retry_unknown(|| run(program(folder.path(), true), &words))
 }
 
 #[test]
@@ -302,13 +303,13 @@ fn redis_lacks_orders_after_a_dual_write_and_has_all_of_an_outbox() {
     }
     let cases = [("dual-write", "INVALID", "a lost write: "), ("outbox", "valid", "valid: 1 seed")];
     together(&cases, |(system, verdict, text)| {
-        let ran = cut_leader_off(system, &["--time", "real"]);
+        let ran = cut_leader_off(system, &[]);
         assert!(ran.exits(0).prints(text).out.starts_with(verdict), "{ran}");
     });
 }
 
 fn check_etcd(options: &[&str]) {
-    let ran = cut_leader_off("etcd", &[&["--time", "real"], options].concat());
+    let ran = cut_leader_off("etcd", options);
     ran.exits(0).prints("valid: 1 seed").prints("1 of 1 fault had an effect");
 }
 
@@ -332,7 +333,7 @@ fn the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
     if lacks(&[Need::Namespaces, Need::Redis, Need::Sentinel]) {
         return;
     }
-    let ran = cut_leader_off("redis", &["--time", "real"]);
+    let ran = cut_leader_off("redis", &[]);
     assert!(matches!(ran.code, 0 | 1), "{ran}");
     assert!(ran.out.contains("1 of 1 fault had an effect"), "{}\n{}", ran.out, ran.err);
 }
@@ -357,7 +358,7 @@ scenario = "short.toml"
     let page = fs::read_to_string(root().join("docs/start/service.md")).unwrap();
     let scenario =
         block(&page, "`cut-off.toml`:").replace("\"3s\"", "\"1s\"").replace("\"5s\"", "\"2s\"");
-    fs::write(path.join("short.toml"), scenario + DESIGN).unwrap();
+    fs::write(path.join("short.toml"), scenario + DESIGN + MINIMUM).unwrap();
     fs::write(path.join("day.toml"), DAY).unwrap();
     let expected: [(&[&str], &[&str]); 3] = [
         (&["matrix", "./short.toml", "--seeds", "0..1"], &["raft (sim)", "shop (external)"]),
@@ -366,8 +367,8 @@ scenario = "short.toml"
     ];
     together(&expected, |&(words, expected)| {
         let words =
-            [words, &["--system", "shop.toml", "--time", PREFERRED, "--out", words[0]]].concat();
-        let ran = retry_in_real_time(&words, 0, || run(program(path, false), &words));
+            [words, &["--system", "shop.toml", "--time", "real", "--out", words[0]]].concat();
+        let ran = retry_unknown(|| run(program(path, false), &words));
         assert!(ran.code == 0 && expected.iter().all(|text| ran.out.contains(text)), "{ran}");
     });
     let dashboard = fs::read_to_string(path.join("gameday/dashboard-1.html")).unwrap();

@@ -1,5 +1,6 @@
 //! What tests of running systems need of the machine. `ci/install.sh` gets the packages.
 
+use std::path::Path;
 use std::sync::LazyLock;
 
 use wrack_skip::{packaged, postgresql};
@@ -44,6 +45,7 @@ impl Need {
         let is_there = |path: &str| packaged(path).is_some();
         let (is_there, package) = match self {
             Self::Namespaces => return REFUSAL.clone(),
+            Self::Django if !Path::new("/usr/share/zoneinfo").exists() => (false, "tzdata"),
             Self::Django => return missing_for_django(),
             Self::Busybox if !is_there("sbin/gosu") => (false, "gosu"),
             Self::Busybox => (is_there("share/doc/busybox-static"), "busybox-static"),

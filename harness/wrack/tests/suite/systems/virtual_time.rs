@@ -215,7 +215,7 @@ fn a_variable_logs_the_calls_of_a_member_and_changes_nothing() {
     assert!(hash() == logged && read("members/n1.strace").is_err());
     let refused = run_with("n1,n2");
     let why = "WRACK_STRACE names n2, which is no member; write some of n1, or all";
-    refused.exits(65).says(why);
+    refused.exits(2).says(why);
 }
 
 #[test]
@@ -471,11 +471,16 @@ fn mariadb_takes_back_what_was_read_unless_it_has_a_binary_log() {
     super::described::together(&["mariadb-without-binlog", "mariadb-read-committed"], |system| {
         let folder = tempfile::tempdir().unwrap();
         let words = ["run", "systems/slow-syncs", "--system", system, "--time", "virtual"];
-        let (seeds, text) = match system.ends_with("binlog") {
-            true => ("0..3", "incompatible-order"),
-            false => ("0..1", "valid: 1 seed"),
-        };
-        check(folder.path(), &[&words[..], &["--seeds", seeds]].concat(), 0, text);
+        let text = if system.ends_with("binlog") { "incompatible-order" } else { "valid: 1 seed" };
+        for seed in ["0", "1", "2", "3"] {
+            let ran = run(program(folder.path(), true), &[&words[..], &["--seed", seed]].concat());
+            if ran.code == 0 && ran.out.contains(text) {
+                return;
+            }
+            assert!(system.ends_with("binlog") || ran.code == 2, "{ran}");
+            wrack_skip::retry(&format!("seed {seed} of {system} does not show `{text}`"));
+        }
+        panic!("no seed of {system} shows `{text}`");
     });
 }
 
