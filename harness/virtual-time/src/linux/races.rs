@@ -50,8 +50,8 @@ pub struct Races {
     processes: FxHashMap<Tid, Box<Process>>,
     /// By the positions of their modules.
     bodies: FxHashMap<usize, Rc<[Body]>>,
-    /// By hosts, the last process with machine code that has ended.
-    ended: FxHashMap<usize, Box<Process>>,
+    /// By hosts: of the ended processes with machine code, the one with the latest round.
+    ended: FxHashMap<usize, (Tid, Box<Process>)>,
     work: Work,
     /// By hosts.
     allowances: FxHashMap<usize, Allowance>,
@@ -109,7 +109,15 @@ impl Races {
     /// A process has ended, or replaced its program.
     pub fn forget(&mut self, pid: Tid, host: usize) {
         let process = self.processes.remove(&pid).filter(|process| process.survey.has_files());
-        self.ended.extend(process.map(|process| (host, process)));
+        process.into_iter().for_each(|process| self.note_ended(host, (pid, process)));
+    }
+
+    /// Processes that are killed together end in any order, so that order must not count.
+    fn note_ended(&mut self, host: usize, ended: (Tid, Box<Process>)) {
+        let rank = |(pid, process): &(Tid, Box<Process>)| (process.next_round_ns, *pid);
+        if self.ended.get(&host).is_none_or(|other| rank(other) <= rank(&ended)) {
+            self.ended.insert(host, ended);
+        }
     }
 
     pub fn has_breakpoint(&self, pid: Tid, address: u64) -> bool {
@@ -213,5 +221,26 @@ impl Visit<'_> {
     /// Tells the user of code in which no thread stalls.
     fn note_unsupported(&mut self, code: &str) {
         self.machine.record.note_caveat(format!("{UNSEARCHED}: {code}"));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Process, Races, Tid};
+
+    #[test]
+    fn a_restart_adopts_the_sites_of_the_same_process_whichever_has_ended_last() {
+        let mut all = [(Tid(2), 9), (Tid(3), 9), (Tid(4), 5)];
+        for _ in 0..all.len() {
+            let mut races = Races::default();
+            for (pid, next_round_ns) in all {
+                races.note_ended(
+                    1,
+                    (pid, Box::new(Process { next_round_ns, ..Process::default() })),
+                );
+            }
+            assert_eq!(races.ended[&1].0, Tid(3));
+            all.rotate_left(1);
+        }
     }
 }

@@ -131,7 +131,7 @@ impl Visit<'_> {
         process.survey.add_file(file, bodies, chance);
         let host = self.thread().host;
         // After a restart, the file is at the same address.
-        if let Some(ended) = self.machine.races.ended.get(&host) {
+        if let Some((_, ended)) = self.machine.races.ended.get(&host) {
             self.process.sites.adopt(&ended.sites, |address| ended.survey.is_in(file, address));
         }
     }
