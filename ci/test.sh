@@ -139,6 +139,7 @@ step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash tool
 step "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
 $all || finish
 
+step "regressions of a tokio service" with_all_cases cargo_test --test planted
 step "documentation without warnings" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
 step "unit tests with all cases and debug assertions, seed $first" all_cases
 step "build of the program for packages" build_release

@@ -92,8 +92,8 @@ fn main() -> ExitCode {
     }
     the_gate_fails_on_a_broken_reference_and_names_it();
     the_gate_fails_on_a_design_that_is_not_deterministic();
-    regressions::BUGS.iter().copied().for_each(regressions::stays_red_until_it_is_fixed);
-    println!("\ntest result: ok. {} passed; 0 failed; 0 ignored", 2 + regressions::BUGS.len());
+    let count = 2 + regressions::run_tests();
+    println!("\ntest result: ok. {count} passed; 0 failed; 0 ignored");
     ExitCode::SUCCESS
 }
 

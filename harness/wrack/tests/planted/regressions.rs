@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use wrack::Catalogue;
+use wrack::{Catalogue, Verdict};
 
 use crate::AS_WRACK;
 use crate::edit::{EDIT, FIX};
@@ -12,15 +12,29 @@ use crate::edit::{EDIT, FIX};
 pub const AS_TEST: &str = "as-test";
 const KEPT: &str = "scenarios/regressions/001-bug.toml";
 
-/// Each has a program, its variant, and the guarantee that this violates.
-pub const BUGS: &[[&str; 3]] = &[
-    ["sets", "reference", "no-lost-writes"],
-    ["sets", "waits", "liveness"],
-    #[cfg(feature = "service")]
-    ["sets-service", "reference", "no-lost-writes"],
-    #[cfg(feature = "service")]
-    ["sets-service", "waits", "liveness"],
-];
+/// The variants, each with the guarantee that it violates.
+const BUGS: [[&str; 2]; 2] = [["reference", "no-lost-writes"], ["waits", "liveness"]];
+
+/// Returns the number of tests.
+pub fn run_tests() -> usize {
+    BUGS.into_iter().for_each(|bug| stays_red_until_it_is_fixed("sets", bug));
+    if !cfg!(feature = "service") {
+        return BUGS.len();
+    }
+    // On an unoptimised turmoil, all variations take minutes.
+    if std::env::var_os("WRACK_ALL_CASES").is_none() {
+        a_variation_finds_the_bug_of_a_service();
+        return BUGS.len() + 1;
+    }
+    BUGS.into_iter().for_each(|bug| stays_red_until_it_is_fixed("sets-service", bug));
+    2 * BUGS.len()
+}
+
+fn a_variation_finds_the_bug_of_a_service() {
+    let trial = wrack::scenario("tests/planted/shifted.toml").catalogue(catalogue());
+    assert_ne!(trial.clone().seed(0).runs()[0].verdict, Verdict::Invalid);
+    assert_eq!(trial.runs()[0].verdict, Verdict::Invalid);
+}
 
 pub fn catalogue() -> Catalogue {
     let catalogue = Catalogue::builtin();
@@ -34,7 +48,7 @@ pub fn test_of_project(variant: &str) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-pub fn stays_red_until_it_is_fixed([name, variant, guarantee]: [&str; 3]) {
+fn stays_red_until_it_is_fixed(name: &str, [variant, guarantee]: [&str; 2]) {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let text = format!(
