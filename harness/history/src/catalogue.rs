@@ -49,7 +49,7 @@ macro_rules! built_without {
             $feature,
             "`: add `--features wrack/",
             $feature,
-            "` to the command that builds it"
+            "` to the command that builds it. In a clone of Wrack, `cargo run --features clients --` has it"
         )
     };
 }
