@@ -2,7 +2,7 @@
 # Runs the tests of the project, locally and in CI. CONTRIBUTING.md lists what is tested where.
 #
 # Requires Rust, a C compiler and Python; ci/install.sh unpacks other programs into target/programs. The end of the output
-# lists each test that failed, did not run or repeated a run. With CI=true, a test that did not run is a failure.
+# lists each test that failed, did not run or repeated a run. With CI=true, a warning or a test that did not run is a failure.
 #
 # usage: ci/test.sh [--all] [--install]
 #   --all       adds slow tests that rarely find bugs
@@ -43,6 +43,19 @@ cargo_test() {
     cargo test "${build[@]}" --no-fail-fast "$@"
 }
 
+build_all() {
+    cargo build "${build[@]}" --all-targets --keep-going "$@"
+}
+
+# Cargo repeats the messages of crates that it has built before.
+no_warnings() {
+    clippy-driver --version || { echo "install clippy: rustup component add clippy" && exit 77; }
+    build_all --message-format json >"$scratch/messages.json"
+    if grep -q '"reason":"compiler-message"' "$scratch/messages.json"; then
+        echo "the build above has warnings" && return 1
+    fi
+}
+
 # The slow ones are in the suite, which --all runs as a whole.
 quick_tests() {
     mapfile -t slow <ci/slow-tests.txt
@@ -51,6 +64,7 @@ quick_tests() {
 
 # `cargo fmt` misses templates, and modules that a macro declares.
 formatting() {
+    rustfmt --version || { echo "install rustfmt: rustup component add rustfmt" && exit 77; }
     git ls-files --error-unmatch Cargo.toml >/dev/null || { echo "this needs a clone of the repository" && exit 77; }
     git ls-files '*.rs' '*.rs.in' | grep -vxFf <(git ls-files --deleted) |
         xargs rustfmt --check --edition 2024 --config skip_children=true
@@ -89,9 +103,12 @@ packages() {
 }
 
 installs_from_git() {
-    cargo install --git "file://$PWD" --locked --quiet --root "$scratch" wrack
+    cargo install --git "file://$PWD" --locked --quiet --root "$target/installed" --features clients wrack
     cd "$scratch"
-    bin/wrack run raft/leader-isolated
+    "$target/installed/bin/wrack" run raft/leader-isolated
+    "$target/installed/bin/wrack" init project
+    grep '^wrack = { git = ' project/Cargo.toml
+    cargo tree --manifest-path project/Cargo.toml --depth 1
 }
 
 on_madsim() {
@@ -118,14 +135,15 @@ python=$(python3 -c 'import sys; print(sys.executable)') || { echo "install the 
 # Version managers such as pyenv start a script before each Python program, which takes longer than the program.
 [ "$python" = "$(command -v python3)" ] || PATH=$(dirname "$python"):$PATH
 
-step "formatting" formatting
-step "lints of Python" bash tools/lint-scripts.sh python
-step "lints of shell scripts" bash tools/lint-scripts.sh shell
+step "formatting" lint formatting
+step "lints of Python" lint bash tools/lint-scripts.sh python
+step "lints of shell scripts" lint bash tools/lint-scripts.sh shell
 step "licences and sources of dependencies" bash tools/audit.sh licences
-step "advisories of dependencies" bash tools/audit.sh advisories
+step "advisories of dependencies" lint bash tools/audit.sh advisories
 step "tests of this script and its tools" python3 -B -m unittest discover -s tools/tests
-step "build of program and tests, with lints" cargo build "${build[@]}" --all-targets --keep-going
+step "build of program and tests" build_all
 if failed; then finish; fi
+step "lints of Rust" lint no_warnings
 
 step "tests, except the $(wc -l <ci/slow-tests.txt) of ci/slow-tests.txt" quick_tests
 step "examples in the documentation" cargo_test --doc
@@ -140,7 +158,7 @@ step "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifact
 $all || finish
 
 step "regressions of a tokio service" with_all_cases cargo_test --test planted
-step "documentation without warnings" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
+step "documentation without warnings" lint env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
 step "unit tests with all cases and debug assertions, seed $first" all_cases
 step "build of the program for packages" build_release
 failed || wrack=$(cat "$scratch/program")

@@ -17,6 +17,8 @@ from pathlib import Path
 
 # The exit code of a script that cannot run on this machine. Its last line says why.
 CANNOT_RUN = 77
+# The exit code of a lint that has found something, outside of CI.
+WARNED = 76
 
 RESULT = re.compile(r"^test result: \w+\. (\d+) passed;", re.MULTILINE)
 FAILED = re.compile(r"^test (.+) \.\.\. FAILED$", re.MULTILINE)
@@ -48,6 +50,7 @@ class Tally:
     skipped: list[str] = field(default_factory=list)
     optional: list[str] = field(default_factory=list)
     retried: list[str] = field(default_factory=list)
+    warned: list[str] = field(default_factory=list)
     advice: list[str] = field(default_factory=list)
 
     def add(self, step: Step) -> None:
@@ -57,6 +60,9 @@ class Tally:
         if step.code == CANNOT_RUN:
             reason = step.log.strip().rpartition("\n")[2]
             self.skipped.append(f"{step.name}: {reason}")
+            return
+        if step.code == WARNED:
+            self.warned.append(step.name)
             return
         results = RESULT.findall(step.log)
         passed = sum(map(int, results)) if results else int(step.code == 0)
@@ -101,6 +107,7 @@ def main(folder: Path) -> int:
     is_strict = os.environ.get("CI") == "true"
     for heading, lines in [
         ("retried", tally.retried),
+        ("with warnings, which is a failure with CI=true", tally.warned),
         ("skipped, because optional data are missing", tally.optional),
         ("skipped, which is a failure with CI=true", tally.skipped + tally.advice),
         ("failed", tally.failed),

@@ -15,7 +15,7 @@ def run(steps, ci):
     with tempfile.TemporaryDirectory() as folder:
         script = f'set -euo pipefail; logs=$1/logs; source "$2"\n{steps}\nfinish'
         words = ["bash", "-c", script, "-", folder, STEPS]
-        environment = {**os.environ, "CI": ci}
+        environment = {**os.environ, "CI": ci, "WRACK_DENY_WARNINGS": ""}
         ran = subprocess.run(words, env=environment, capture_output=True, text=True, check=False)
     return ran.returncode, ran.stdout.partition(" in total\n")[2]
 
@@ -48,6 +48,15 @@ class Steps(unittest.TestCase):
     def test_a_skipped_test_is_listed_and_fails_in_ci(self):
         steps = f"step a echo 'not run: x::y: install redis\n{TWO}'"
         self.check(steps, (0, 1), "x::y: install redis", "1 passed, 0 failed, 1 skipped")
+
+    def test_a_lint_is_listed_and_fails_only_in_ci(self):
+        steps = "two() { false; true; }; step a lint two; step b lint true"
+        code, summary = run(steps, "")
+        self.assertEqual(code, 0)
+        self.assertIn("with warnings, which is a failure with CI=true:\n  a\n\n1 passed", summary)
+        code, summary = run(steps, "true")
+        self.assertEqual(code, 1)
+        self.assertIn("failed:\n  a: exit code 1\n\n1 passed", summary)
 
     def test_a_retry_is_listed(self):
         steps = f"step a echo 'retried: x::y: unknown\n{TWO}'"
