@@ -17,9 +17,9 @@ on:
         type: number
         default: 4
       package:
-        description: The wheel to install, with its checksum (each release lists this line)
+        description: The wheel to install, with its checksum
         type: string
-        default: https://github.com/OWNER/wrack/releases/download/v0.3.0/wrack-0.3.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
+        default: https://packages.example.com/wrack-0.3.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
       install:
         description: The command that installs wrack
         type: string

@@ -14,7 +14,7 @@ inputs:
     description: The folder for reports
     default: wrack-gate
   package:
-    description: The wheel to install, with its checksum (each release lists this line); optional
+    description: The wheel to install, with its checksum; optional
     default: ""
   wrack:
     description: The wrack command
