@@ -14,9 +14,12 @@ page=$folder/raft/leader-isolated/stale_local_read/0/report.html
 python3 "$tools/browser.py" --pictures chromium "$page" "$pictures"/{report,timeline}.png
 
 cd "$folder"
-sed '0,/^at_least = .*/s//at_least = "95%"/' "$tools/../scenarios/raft/leader-isolated.toml" >strict.toml
-WRACK_PROGRAM=wrack "$wrack" run strict.toml --out . >/dev/null || [ $? = 1 ]
-python3 "$tools/browser.py" --pictures chromium strict/reference/0/report.html "$pictures/missed.png"
+cp "$tools/../docs/start/failover.toml" .
+WRACK_PROGRAM=wrack "$wrack" run failover.toml --out . >/dev/null || [ $? = 1 ]
+python3 "$tools/browser.py" --pictures chromium failover/reference/0/report.html "$pictures/missed.png"
+
+WRACK_PROGRAM=wrack "$wrack" gameday run on-call --out day >/dev/null
+python3 "$tools/browser.py" --pictures chromium day/dashboard-1.html "$pictures/game-day.png"
 
 for study in designs lease retries outbox; do
     WRACK_PROGRAM=wrack "$wrack" sweep "studies/$study" --out "$study" >/dev/null

@@ -1,6 +1,6 @@
 //! The policy of `wrack gate`: seeds, minimums, known anomalies, and tolerances of metrics.
 //!
-//! A policy is a separate TOML file that is read as strictly as a scenario: see `docs/guides/ci.md`.
+//! A policy is a separate TOML file that is read as strictly as a scenario: see `docs/reference/gate.md`.
 
 use std::ops::Range;
 

@@ -1,22 +1,20 @@
 //! Every command in the README and in some pages runs, and prints what the page shows.
 
+use std::collections::BTreeSet;
 use std::path::Path;
+use std::process::Command;
 
 use crate::program::{Ran, root, wrack};
 
 /// Commands in `sh` blocks that this module does not run, and why.
-const ELSEWHERE: [(&str, &str); 4] = [
+const ELSEWHERE: [(&str, &str); 2] = [
     ("bash ci/test.sh", "it runs this test"),
-    ("sudo apt install redis-server redis-sentinel", "`ci/install.sh` installs them"),
-    (
-        "cargo install --locked --path harness/wrack --features clients",
-        "`ci/test.sh --all` installs from the repository",
-    ),
     (REAL_FAILURE, "it is among the tests of virtual time"),
 ];
 
 /// The README's command that shows a failure of a real program.
-pub const REAL_FAILURE: &str = "wrack run systems/failover --system redis --time virtual";
+pub const REAL_FAILURE: &str =
+    "cargo wrack-systems run systems/failover --system redis --time virtual";
 
 /// Later commands read what earlier ones have written.
 const USUAL: &str = "```sh
@@ -29,8 +27,8 @@ wrack shrink wrack-out/raft/leader-isolated/stale_local_read/0
 wrack replay wrack-out/raft/leader-isolated/stale_local_read/0
 wrack gate crdt --seeds 0..2
 wrack run raft/append-retried --engine turmoil
-wrack check harness/importers/tests/data/lost-update.plume.txt --model rw-register
-wrack check wrack-out/raft/leader-isolated/stale_local_read/0/history.jsonl --model cas-register --follow
+wrack check harness/importers/tests/data/lost-update.plume.txt --model rw-register # exits 1
+wrack check wrack-out/raft/leader-isolated/stale_local_read/0/history.jsonl --model cas-register --follow # exits 1
 wrack gameday run leaders-go-away
 wrack scoreboard outbox
 wrack references paxos --seeds 0..20
@@ -42,22 +40,34 @@ wrack new --copy raft/leader-isolated
 wrack verify-determinism raft
 ```";
 
-/// The lines of all fenced blocks of this language.
-fn blocks(text: &str, language: &str) -> Vec<Vec<String>> {
-    let mut blocks = Vec::new();
-    let mut lines = text.lines();
-    while let Some(line) = lines.next() {
-        if line.trim() == format!("```{language}") {
-            let block = lines.by_ref().take_while(|line| line.trim() != "```");
-            blocks.push(block.map(str::to_owned).collect());
-        }
+/// A fenced block of a page.
+struct Block<'a> {
+    /// The text between the previous block and this one.
+    before: &'a str,
+    language: &'a str,
+    text: &'a str,
+}
+
+impl Block<'_> {
+    /// The file that the block shows, if the text before it ends with its name and a colon.
+    fn file(&self) -> Option<&str> {
+        let (_, name) = self.before.trim_end().strip_suffix("`:")?.rsplit_once('`')?;
+        name.ends_with(".toml").then_some(name)
     }
-    blocks
+}
+
+fn blocks(page: &str) -> Vec<Block<'_>> {
+    let parts = Vec::from_iter(page.split("```"));
+    let blocks = parts.chunks_exact(2).map(|pair| {
+        let (language, text) = pair[1].split_once('\n').unwrap();
+        Block { before: pair[0], language, text }
+    });
+    blocks.collect()
 }
 
 /// Runs a command of a page with the program under test.
-fn execute(command: &str, folder: &Path) -> crate::program::Ran {
-    let programs = ["cargo run --release -- ", "cargo run -- ", "cargo wrack ", "wrack "];
+fn execute(command: &str, folder: &Path) -> Ran {
+    let programs = ["cargo wrack ", "wrack "];
     let words = programs.iter().find_map(|program| command.strip_prefix(program));
     let words = words.unwrap_or_else(|| panic!("`{command}` is not a command of wrack"));
     Ran::of(wrack().args(words.split_whitespace()).current_dir(folder))
@@ -71,7 +81,7 @@ pub fn page(name: &str) -> String {
 #[track_caller]
 fn follow(page: &str, least: usize) {
     let folder = tempfile::tempdir().unwrap();
-    for name in ["scenarios", "harness"] {
+    for name in ["docs", "scenarios", "harness"] {
         std::os::unix::fs::symlink(root().join(name), folder.path().join(name)).unwrap();
     }
     let executed = execute_all(page, folder.path());
@@ -79,8 +89,18 @@ fn follow(page: &str, least: usize) {
 }
 
 #[test]
-fn every_command_of_the_manual_runs_and_prints_what_it_shows() {
-    follow(&page("README.md"), 1);
+fn the_commands_of_the_readme_print_what_it_shows() {
+    follow(&page("README.md"), 4);
+}
+
+#[test]
+fn the_commands_of_the_first_tutorials_print_what_they_show() {
+    follow(&page("docs/start/first-bug.md"), 4);
+    follow(&page("docs/start/scenario.md"), 5);
+}
+
+#[test]
+fn the_commands_for_comparisons_histories_and_game_days_print_what_their_pages_show() {
     follow(&page("docs/guides/comparisons.md"), 3);
     follow(&page("docs/start/history.md"), 3);
     follow(&page("docs/guides/game-days.md"), 3);
@@ -96,24 +116,83 @@ fn each_command_works_with_usual_arguments() {
     follow(USUAL, 20);
 }
 
+/// Writes the files of a page, and runs its commands. A `text` block right after a command is a part of its output, and
+/// a `console` block has all of it.
 fn execute_all(page: &str, folder: &Path) -> usize {
-    let mut executed = 0;
-    for command in blocks(page, "sh").concat() {
-        let command = command.split(" #").next().unwrap().trim().to_owned();
-        if command.is_empty() || ELSEWHERE.iter().any(|(other, _)| command == *other) {
-            continue;
+    let (mut executed, mut last) = (0, None);
+    for block in blocks(page) {
+        let previous = last.take().filter(|_| block.before.trim().is_empty());
+        match (block.language, block.file(), previous) {
+            ("sh", ..) => {
+                for line in block.text.lines() {
+                    last = execute_line(line, folder);
+                    executed += usize::from(last.is_some());
+                }
+            }
+            ("console", ..) => {
+                let (command, shown) = block.text.split_once('\n').unwrap();
+                let ran = execute(command.strip_prefix("$ ").unwrap(), folder);
+                assert_eq!(ran.out.trim_end(), shown.trim_end(), "{command}");
+                executed += 1;
+            }
+            ("text", _, Some(ran)) => assert_shows(&ran, block.text),
+            ("toml", Some(name), _) => match std::fs::read_to_string(folder.join(name)) {
+                Ok(text) => assert_eq!(text, block.text, "{name}"),
+                Err(_) => std::fs::write(folder.join(name), block.text).unwrap(),
+            },
+            _ => {}
         }
-        let ran = execute(&command, folder);
-        assert!(ran.code <= 1, "{command} exits {}: {}{}", ran.code, ran.out, ran.err);
-        executed += 1;
-    }
-    for block in blocks(page, "console") {
-        let (command, shown) = block.split_first().unwrap();
-        let ran = execute(command.strip_prefix("$ ").unwrap(), folder);
-        assert_eq!(ran.out.trim_end(), shown.join("\n").trim_end(), "{command}");
-        executed += 1;
     }
     executed
+}
+
+/// A command must succeed, unless its comment is `# exits N`.
+fn execute_line(line: &str, folder: &Path) -> Option<Ran> {
+    let (command, comment) = line.split_once(" # ").unwrap_or((line, ""));
+    if ELSEWHERE.iter().any(|(other, _)| command.trim() == *other) {
+        return None;
+    }
+    let ran = execute(command, folder);
+    assert_eq!(
+        ran.code.to_string(),
+        comment.strip_prefix("exits ").unwrap_or("0"),
+        "{line}: {ran}"
+    );
+    Some(ran)
+}
+
+/// The output has each line of the sample, in its order. `…` stands for any text.
+fn assert_shows(ran: &Ran, sample: &str) {
+    let spaced = |text: &str| Vec::from_iter(text.split_whitespace()).join(" ");
+    let output = spaced(&ran.out);
+    let mut rest = output.as_str();
+    for part in sample.split(['\n', '…']).map(spaced) {
+        rest = rest.split_once(&part).unwrap_or_else(|| panic!("no `{part}` in {ran}")).1;
+    }
+}
+
+/// The packages that an alias of cargo builds, each with its features.
+fn packages_of(alias: &str) -> BTreeSet<String> {
+    let config: toml::Table = page(".cargo/config.toml").parse().unwrap();
+    let words =
+        config["alias"][alias].as_array().unwrap().iter().map(|word| word.as_str().unwrap());
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["tree", "--locked", "--no-default-features", "--edges=no-dev", "--prefix=none"]);
+    cargo.arg("--format={p} {f}").args(words.skip_while(|word| *word != "--features").take(2));
+    let ran = Ran::of(cargo.current_dir(root()));
+    ran.out.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+}
+
+#[test]
+fn the_commands_of_the_readme_share_one_build() {
+    let (first, second) = (packages_of("wrack"), packages_of("wrack-systems"));
+    let built_twice =
+        Vec::from_iter(first.difference(&second).filter_map(|line| line.split(' ').next()));
+    assert_eq!(
+        built_twice,
+        ["wrack", "wrack-coverage", "wrack-search"],
+        "align the features in harness/wrack/Cargo.toml"
+    );
 }
 
 #[test]

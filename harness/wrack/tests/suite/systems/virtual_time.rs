@@ -503,7 +503,7 @@ fn redis_fails_as_the_readme_shows() {
     if lacks(&[Need::Redis, Need::Sentinel, Need::Namespaces]) {
         return;
     }
-    let words = Vec::from_iter(readme::REAL_FAILURE.split(' ').skip(1));
+    let words = Vec::from_iter(readme::REAL_FAILURE.split(' ').skip(2));
     let ran = check(tempfile::tempdir().unwrap().path(), &words, 0, "INVALID");
     // The rest depends on the version of Redis.
     for shown in ["INVALID: not linearizable: ", "cause: ", "deterministic: a rerun matched all"] {
