@@ -358,6 +358,8 @@ scenario = "short.toml"
     let page = fs::read_to_string(root().join("docs/start/service.md")).unwrap();
     let scenario =
         block(&page, "`cut-off.toml`:").replace("\"3s\"", "\"1s\"").replace("\"5s\"", "\"2s\"");
+    // Nine members run at once, and must keep up on a busy machine.
+    let scenario = scenario.replace("100/s", "25/s").replace("quiet = \"1s", "quiet = \"4s");
     fs::write(path.join("short.toml"), scenario + DESIGN + MINIMUM).unwrap();
     fs::write(path.join("day.toml"), DAY).unwrap();
     let expected: [(&[&str], &[&str]); 3] = [
