@@ -189,7 +189,7 @@ fn a_baseline_of_an_earlier_release_passes_and_the_gate_says_what_it_left_out() 
     upgraded
         .exits(0)
         .says("no figure was compared")
-        .says("service-time-p50  was 1ns")
+        .says("service-time-p50  was 1 ns")
         .says("raft/removed");
     gated.gate(&BASELINE).exits(0).says("pass: ");
 }

@@ -59,7 +59,9 @@ fn program(folder: &Path, is_ordinary: bool) -> Command {
         // An ordinary user may not be able to read the folder of the program.
         let copy = folder.join("program");
         if !copy.exists() {
-            fs::copy(command.get_program(), &copy).unwrap();
+            if fs::hard_link(command.get_program(), &copy).is_err() {
+                fs::copy(command.get_program(), &copy).unwrap();
+            }
             chown(folder, Some(ORDINARY), Some(ORDINARY)).unwrap();
         }
         command = Command::new(copy);
@@ -358,8 +360,7 @@ scenario = "short.toml"
     let page = fs::read_to_string(root().join("docs/start/service.md")).unwrap();
     let scenario =
         block(&page, "`cut-off.toml`:").replace("\"3s\"", "\"1s\"").replace("\"5s\"", "\"2s\"");
-    // Nine members run at once, and must keep up on a busy machine.
-    let scenario = scenario.replace("100/s", "25/s").replace("quiet = \"1s", "quiet = \"4s");
+    let scenario = scenario.replace("100/s", "50/s");
     fs::write(path.join("short.toml"), scenario + DESIGN + MINIMUM).unwrap();
     fs::write(path.join("day.toml"), DAY).unwrap();
     let expected: [(&[&str], &[&str]); 3] = [
@@ -369,8 +370,9 @@ scenario = "short.toml"
     ];
     together(&expected, |&(words, expected)| {
         let words =
-            [words, &["--system", "shop.toml", "--time", "real", "--out", words[0]]].concat();
-        let ran = retry_unknown(|| run(program(path, false), &words));
+            [words, &["--system", "shop.toml", "--time", time::PREFERRED, "--out", words[0]]]
+                .concat();
+        let ran = time::retry_in_real_time(&words, 0, || run(program(path, false), &words));
         assert!(ran.code == 0 && expected.iter().all(|text| ran.out.contains(text)), "{ran}");
     });
     let dashboard = fs::read_to_string(path.join("gameday/dashboard-1.html")).unwrap();

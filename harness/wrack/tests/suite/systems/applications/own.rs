@@ -21,7 +21,7 @@ fn own_operations_run_alone_and_are_shrunk_to_what_breaks_an_invariant() {
     let Some(shop) = Shop::new("own", ORDERS) else { return };
     let sent = [r#"{"item": "apple", "quantity": 1}"#, "/orders/0/cancel"];
     shop.expect(&format!("{RUN} --rehearse"), 0, &sent);
-    shop.expect(RUN, 0, &["valid", "cancel"]);
+    shop.expect(&format!("{RUN} -v"), 0, &["valid", "cancel"]);
     let history = shop.read(&format!("{RESULT}/history.jsonl"));
     assert!(history.contains(r#"[["item","pear"],["quantity",3]]"#), "{history}");
     shop.edit("'once'", "'again'").expect(
@@ -43,7 +43,7 @@ write = { request = 'PUT /kv/{key}', body = '{value}' }
 cancel = { command = 'python3 -S {here}/shop.py call POST web:8080/orders/{order}/cancel', mismatch = 9 }\n#";
     shop.edit("cancel = ", functions);
     for time in ["virtual", "real"] {
-        shop.expect(&format!("{RUN} --time {time}"), 0, &["valid", "linearizable", "cancel"]);
+        shop.expect(&format!("{RUN} -v --time {time}"), 0, &["valid", "linearizable", "cancel"]);
     }
     shop.edit(", mismatch = 9", "").edit("keep.order = 'id'", "keep.order = 'number'");
     shop.expect(RUN, 65, &["the response has no `number`", "in `order`, correct `keep`"]);
