@@ -2,23 +2,32 @@
 # Runs the tests of the project, locally and in CI. CONTRIBUTING.md lists what is tested where.
 #
 # Requires Rust, a C compiler and Python; ci/install.sh unpacks other programs into target/programs. The end of the output
-# lists each test that failed, did not run or repeated a run. With CI=true, a warning or a test that did not run is a failure.
+# lists each test that failed, did not run or repeated a run. With CI=true, a test that did not run is a failure.
 #
-# usage: ci/test.sh [--all] [--install]
-#   --all       adds slow tests that rarely find bugs
+# usage: ci/test.sh [--ci] [--all] [--install]
+#   --ci        adds further cases of the command line, and fails on warnings; so does CI=true
+#   --all       also adds slow tests that rarely find bugs
 #   --install   installs missing programs as packages of the system; so does CI=true
 # shellcheck disable=SC2317,SC2329 # `step` calls the functions
 set -euo pipefail
 cd "$(dirname "$0")/.."
-all=false seeds=3 releases=newest
+ci=${CI:-false} all=false
 export WRACK_INSTALL=${CI:-false}
 for option; do
     case $option in
-        --all) all=true seeds=20 releases=all ;;
+        --ci) ci=true ;;
+        --all) ci=true all=true ;;
         --install) WRACK_INSTALL=true ;;
-        *) echo "usage: ci/test.sh [--all] [--install]" >&2 && exit 64 ;;
+        *) echo "usage: ci/test.sh [--ci] [--all] [--install]" >&2 && exit 64 ;;
     esac
 done
+seeds=1 releases=newest left_out=(ci/ci-only-tests.txt ci/slow-tests.txt)
+if $all; then
+    # A later step runs the whole suite.
+    seeds=20 releases=all
+elif [ "$ci" = true ]; then
+    seeds=3 left_out=(ci/slow-tests.txt)
+fi
 
 target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
 # The folder for the logs of the steps, the reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.
@@ -43,8 +52,9 @@ cargo_test() {
     cargo test "${build[@]}" --no-fail-fast "$@"
 }
 
+# Huge pages make the compiler faster.
 build_all() {
-    cargo build "${build[@]}" --all-targets --keep-going "$@"
+    MALLOC_CONF=thp:always,metadata_thp:always cargo build "${build[@]}" --all-targets --keep-going "$@"
 }
 
 # Cargo repeats the messages of crates that it has built before.
@@ -56,10 +66,10 @@ no_warnings() {
     fi
 }
 
-# The slow ones are in the suite, which --all runs as a whole.
 quick_tests() {
-    mapfile -t slow <ci/slow-tests.txt
-    cargo_test --tests -- --exact "${slow[@]/#/--skip=}"
+    local skips
+    mapfile -t skips < <(sed 's/^/--skip=/' "${left_out[@]}")
+    cargo_test --tests -- --exact "${skips[@]}"
 }
 
 # `cargo fmt` misses templates, and modules that a macro declares.
@@ -120,7 +130,8 @@ on_madsim() {
 # Two that take seconds, and need only small packages.
 real_bugs() {
     command -v micromamba >/dev/null || { echo "this needs micromamba" && exit 77; }
-    python3 -B bugs/run.py write-file-atomic-64 redis-py-977 --wrack "$wrack" --searches 1 --control-budget 0 \
+    MAMBA_ROOT_PREFIX=$target/micromamba MAMBA_REGISTER_ENVS=false \
+        python3 -B bugs/run.py write-file-atomic-64 redis-py-977 --wrack "$wrack" --searches 1 --control-budget 0 \
         --results "$scratch/bugs" | tee "$scratch/bugs.md"
     grep -q ': 2 of 2\.$' "$scratch/bugs.md"
 }
@@ -145,12 +156,12 @@ step "build of program and tests" build_all
 if failed; then finish; fi
 step "lints of Rust" lint no_warnings
 
-step "tests, except the $(wc -l <ci/slow-tests.txt) of ci/slow-tests.txt" quick_tests
+step "tests, except the $(cat "${left_out[@]}" | wc -l) in ${left_out[*]}" quick_tests
 step "examples in the documentation" cargo_test --doc
 step "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
 step "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
 step "examples and new projects of releases: $releases" python3 -B tools/promise/projects.py "$releases" "${build[@]}"
-step "gate: all variants over $seeds seeds, one of them twice" gate
+step "gate: all variants over the seeds 0..$seeds, the first one twice" gate
 step "reference designs with other clients and networks, seed $first" \
     "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"
 step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash tools/systems.sh "$wrack"

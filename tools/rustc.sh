@@ -6,12 +6,12 @@
 # usage: tools/rustc.sh RUSTC ARGUMENT...
 set -euo pipefail
 
-# The crates whose optimisation saves the tests more time than it takes. Level 1 compiles faster, but calls the generic
+# The crates whose optimisation saves the tests more time than it takes. Level z compiles fastest, but calls the generic
 # functions of unoptimised crates where they have them.
 case ${CARGO_PKG_NAME:-} in
-    wrack-design-kit | wrack-designs | wrack-engines | wrack-history | wrack-nemesis) level=2 ;;
+    wrack-design-kit | wrack-engines | wrack-history | wrack-nemesis) level=2 ;;
     wrack-redaction | wrack-sequential | wrack-sim | wrack-symbols | wrack-tracee | wrack-workloads) level=2 ;;
-    wrack-checkers | wrack-metrics | wrack-runner | wrack-virtual-time) level=1 ;;
+    wrack-checkers | wrack-designs | wrack-metrics | wrack-runner | wrack-virtual-time) level=z ;;
     *) level=0 ;;
 esac
 

@@ -21,13 +21,13 @@ step() {
     printf '%s\t%s\t%s\n' "$code" "$(tr , . <"$file.time")" "$name" >"$file.step"
 }
 
-# lint COMMAND...: a check that a newer compiler or linter can fail. That is an error in CI, and a warning for users.
+# lint COMMAND...: a check that a newer compiler or linter can fail. That is an error if `ci` is true, else a warning.
 lint() {
     local code
     set +e
     (set -e && "$@")
     code=$?
-    [[ $code = 0 || $code = 77 || ${WRACK_DENY_WARNINGS:-${CI:-}} = true ]] || code=76
+    [[ $code = 0 || $code = 77 || ${ci:-} = true ]] || code=76
     return "$code"
 }
 

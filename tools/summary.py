@@ -107,7 +107,7 @@ def main(folder: Path) -> int:
     is_strict = os.environ.get("CI") == "true"
     for heading, lines in [
         ("retried", tally.retried),
-        ("with warnings, which is a failure with CI=true", tally.warned),
+        ("with warnings, which is a failure with --ci", tally.warned),
         ("skipped, because optional data are missing", tally.optional),
         ("skipped, which is a failure with CI=true", tally.skipped + tally.advice),
         ("failed", tally.failed),

@@ -15,7 +15,7 @@ def run(steps, ci):
     with tempfile.TemporaryDirectory() as folder:
         script = f'set -euo pipefail; logs=$1/logs; source "$2"\n{steps}\nfinish'
         words = ["bash", "-c", script, "-", folder, STEPS]
-        environment = {**os.environ, "CI": ci, "WRACK_DENY_WARNINGS": ""}
+        environment = {**os.environ, "CI": ci}
         ran = subprocess.run(words, env=environment, capture_output=True, text=True, check=False)
     return ran.returncode, ran.stdout.partition(" in total\n")[2]
 
@@ -50,10 +50,10 @@ class Steps(unittest.TestCase):
         self.check(steps, (0, 1), "x::y: install redis", "1 passed, 0 failed, 1 skipped")
 
     def test_a_lint_is_listed_and_fails_only_in_ci(self):
-        steps = "two() { false; true; }; step a lint two; step b lint true"
+        steps = "ci=$CI; two() { false; true; }; step a lint two; step b lint true"
         code, summary = run(steps, "")
         self.assertEqual(code, 0)
-        self.assertIn("with warnings, which is a failure with CI=true:\n  a\n\n1 passed", summary)
+        self.assertIn("with warnings, which is a failure with --ci:\n  a\n\n1 passed", summary)
         code, summary = run(steps, "true")
         self.assertEqual(code, 1)
         self.assertIn("failed:\n  a: exit code 1\n\n1 passed", summary)
