@@ -6,10 +6,14 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault::failpoints::{KNOWN_PLACE, NEW_PLACE};
 use wrack_history::{Operation, Run, ScheduledFault, Setting, TraceKind, When};
 use wrack_scenario::{ExplicitOperation, Scenario};
+
+/// The longest time that the injection of a fault into a running system takes: a power failure waits for a sync.
+const INJECTION_NS_MAX: u64 = 50 * MILLISECOND;
 
 /// The operations that clients of `run` invoked, without the final reads.
 ///
@@ -53,7 +57,10 @@ fn number(operation: &Operation, run: &Run) -> u32 {
 
 /// Whether the operation results from this explicit operation.
 pub fn is_of(operation: &Operation, explicit: &ExplicitOperation, run: &Run) -> bool {
-    (operation.client(run.clients), number(operation, run)) == (explicit.client, explicit.number)
+    // One of the smoke test can have the same client and number, but takes no time.
+    operation.complete.ns > 0
+        && (operation.client(run.clients), number(operation, run))
+            == (explicit.client, explicit.number)
 }
 
 /// The node that received the first attempt of an operation, by invocation time and client.
@@ -106,8 +113,14 @@ pub fn faults(scenario: &Scenario, run: &Run) -> Vec<ScheduledFault> {
             When::At(ns) => entry.jitter_ns == 0 && ns != injected_ns,
             When::OnFact { delay_ns, .. } => delay_ns == 0,
         };
+        // The time of the injection would be added again in each run.
+        let is_on_time = scenario.system().is_some()
+            && entry.jitter_ns == 0
+            && matches!(entry.when, When::At(ns) if injected_ns <= ns + INJECTION_NS_MAX);
         let mut one = entry;
-        one.when = When::At(injected_ns + u64::from(triggered));
+        if !is_on_time {
+            one.when = When::At(injected_ns + u64::from(triggered));
+        }
         one.jitter_ns = 0;
         one.fault.settings = resolved.settings.clone();
         Some(at_place(one, run))

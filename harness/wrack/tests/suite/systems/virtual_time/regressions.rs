@@ -45,8 +45,15 @@ fn edit(folder: &TempDir, file: &str, from: &str, to: &str) {
 
 /// A project with a regression that crashes the store at this point.
 fn kept(point: &str) -> TempDir {
+    let folder = failing(point, "");
+    check(folder.path(), &["keep", RESULT], 0, " of 20 variations; if the exact run passes");
+    folder
+}
+
+/// A project with the result of such a crash, and of these further faults.
+fn failing(point: &str, faults: &str) -> TempDir {
     let crash = fault("failpoint", &format!("point = '{point}'\ndown = '10ms'"));
-    let folder = project(&store("{here}/store"), "", &crash.replace("1500ms", "900ms"));
+    let folder = project(&store("{here}/store"), "", &(crash.replace("1500ms", "900ms") + faults));
     edit(&folder, "faults.toml", "keys = 8", "keys = 1");
     edit(&folder, "system.toml", "GET /{key}\"", "GET /{key}\", absent = 404");
     edit(&folder, "faults.toml", "\"3s\"\nquiet = \"2s\"", "'2s'\nquiet = '1s'");
@@ -56,9 +63,21 @@ fn kept(point: &str) -> TempDir {
     fs::write(folder.path().join("store.c"), STORE).unwrap();
     build(&folder, BUILD);
     check(folder.path(), &RUN, 1, "INVALID");
-    check(folder.path(), &["keep", RESULT], 0, " of 20 variations; if the exact run passes");
-    assert!(!fs::read_to_string(folder.path().join(KEPT)).unwrap().contains("at = \"0s\""));
     folder
+}
+
+#[test]
+fn a_kept_run_has_the_planned_times_of_power_failures_and_nothing_of_the_smoke_test() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let power = "\n[[fault]]\nkind = 'power-failure'\ntarget = 'n1'\nat = '100ms'\nfor = '60ms'\nevery = '100ms'\ntimes = 4\n";
+    let folder = failing("function:save", power);
+    check(folder.path(), &["keep", RESULT, "--max-runs", "1", "--jobs", "1"], 0, "wrote ");
+    let file = fs::read_to_string(folder.path().join(KEPT)).unwrap();
+    assert!((1..=4).all(|n| file.contains(&format!("\nat = \"{n}00ms\""))), "{file}");
+    assert!(!file.contains("at = \"0s\""), "{file}");
+    check(folder.path(), &["run", "--system", "system.toml", "--rehearse"], 0, "GET ");
 }
 
 #[test]
