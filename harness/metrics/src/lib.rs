@@ -187,13 +187,14 @@ fn slo(objective: &Objective, run: &Run, sources: &MetricSources<'_>) -> Slo {
     let observed = observe(objective, run, sources);
     let pooled = pooled(objective, &observed);
     let met = pooled.map_or_else(|| observed.meets(objective.bound), |pooled| pooled.met());
+    let quantile = objective.unnamed_quantile().map(|quantile| format!(" at {quantile}"));
     Slo {
         name: objective.short_name(),
         objective: objective.bound.to_string(),
         met,
         observed: match (met, pooled) {
             (None, None) => advice::after(&observed, objective),
-            _ => observed.beside(objective.bound),
+            _ => observed.beside(objective.bound) + &quantile.unwrap_or_default(),
         },
         measured: observed.measured(matches!(objective.bound, Bound::AtLeast(_))),
         limit: Some(match objective.bound {

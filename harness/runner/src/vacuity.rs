@@ -91,9 +91,11 @@ fn too_little(scenario: &Scenario, minimum: Minimum, history: &History) -> Vec<S
     .collect()
 }
 
-/// Names a minimum with its key.
+/// Names a minimum with its key and the remedy.
 fn needed(least: u64, key: &str) -> String {
-    format!("at least {least} are needed (`{key}` in `[minimum]`)")
+    format!(
+        "at least {least} are needed (`{key}` in `[minimum]`): raise the `rate`, or lower that minimum"
+    )
 }
 
 /// Whether a mix contains observations and changes. Taking an item from a queue is both.
@@ -130,7 +132,7 @@ fn too_weak(
     if fault.effect < entry.min_effect {
         let (effect, unit, least) = (fault.effect, &fault.unit, entry.min_effect);
         return Some(format!(
-            "fault {name} had too little effect while operations were open: {effect} {unit}, at least {least} are needed (`min_effect` of the fault)"
+            "fault {name} had too little effect while operations were open: {effect} {unit}, at least {least} are needed (`min_effect` of the fault): raise the load, or set `min_effect = 0` if the fault matters without that"
         ));
     }
     let lasted = injected..fault.healed_ns.filter(|healed| *healed > injected)?;

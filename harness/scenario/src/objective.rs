@@ -40,10 +40,15 @@ impl Objective {
 
     /// What determines its figure and is not in the short name: `within 1s`, or `p50`.
     pub fn terms(&self) -> Option<String> {
-        let is_quantile = matches!(self.bound, Bound::AtMost(_)) && has_quantile(&self.metric);
-        let is_unnamed = is_quantile && !WITH_QUANTILE.contains(&self.metric.as_str());
         let deadline = self.deadline_ns.map(|ns| format!("within {}", duration(ns)));
-        deadline.or_else(|| is_unnamed.then(|| self.quantile()))
+        deadline.or_else(|| self.unnamed_quantile())
+    }
+
+    /// Its quantile, if the short name lacks it.
+    #[doc(hidden)]
+    pub fn unnamed_quantile(&self) -> Option<String> {
+        let is_quantile = matches!(self.bound, Bound::AtMost(_)) && has_quantile(&self.metric);
+        (is_quantile && !WITH_QUANTILE.contains(&self.metric.as_str())).then(|| self.quantile())
     }
 
     fn quantile(&self) -> String {

@@ -254,6 +254,7 @@ pub enum ExportKind {
 }
 
 #[derive(Debug, Args)]
+#[command(mut_arg("paths", |paths| paths.required(false).required_unless_present_all(["system", "rehearse"])))]
 pub struct Run {
     #[command(flatten)]
     pub scenarios: Scenarios,
@@ -745,11 +746,13 @@ pub struct Regression {
     /// Largest number of variations with which to measure how often the bug shows
     #[arg(long, value_name = "N", default_value_t = 200)]
     pub max_runs: u32,
+    #[command(flatten)]
+    pub jobs: Jobs,
     /// Output folder for the scenario
     #[arg(long, value_name = "DIR", default_value = "scenarios/regressions")]
     pub out: PathBuf,
     /// Name of the new scenario, such as `leader-isolated`; by default the name of the original
-    #[arg(long, value_name = "EVENT", value_parser = event)]
+    #[arg(long, value_name = "NAME", value_parser = event)]
     pub name: Option<String>,
     /// Use the current scenario file instead of the copy in the result
     #[arg(long)]

@@ -333,7 +333,9 @@ fn write_baseline(path: &Path, gate: &Gate, baseline: &Baseline) -> Result<(), F
         anstream::eprintln!("{shown} was not written: a baseline needs conclusive results");
         return Ok(());
     }
-    write_file(path, |to| to.write_all(baseline.write().as_bytes()))
+    write_file(path, |to| to.write_all(baseline.write().as_bytes()))?;
+    anstream::eprintln!("wrote the baseline {}", path.display());
+    Ok(())
 }
 
 /// The current date in UTC, which decides whether an allowed anomaly has expired.

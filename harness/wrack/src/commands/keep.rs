@@ -23,6 +23,7 @@ use crate::output::{print, write_new_file};
 
 /// Writes the run of a result as a scenario with explicit operations and faults.
 pub fn keep(designs: &Catalogue, options: &cli::Regression) -> Result<Exit, Failure> {
+    super::limit_jobs(options.jobs)?;
     let rerun = match options.result.extension().is_some_and(|it| it == "toml") {
         true => run_file(designs, options)?,
         false => Rerun::read(&options.result, designs, options.force, options.on)?,

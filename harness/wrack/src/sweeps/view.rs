@@ -70,7 +70,9 @@ impl View<'_> {
             ),
             None => format!("{} in {found} of {seeds} seeds", shown(expected)),
         };
-        let mut text = format!("{}: {}: {found}\n", group.standing, case(scenario, variant));
+        let problems = problems(&group.summary);
+        let mut text =
+            format!("{}: {}: {found}{problems}\n", group.standing, case(scenario, variant));
         if let Some(first) = group.failures.first() {
             let count = group.failures.len();
             text += &format!("  {count} not as expected, the first with seed {first}\n");
@@ -81,6 +83,14 @@ impl View<'_> {
         text += &indented(group.late_recoveries.line().into_iter().chain(group.missing.clone()));
         text + &objectives(&group.summary)
     }
+}
+
+/// The end of a headline: `; linearizable violated in 3; availability missed in 2`.
+fn problems(group: &GroupSummary) -> String {
+    let anomalies =
+        group.foreign.iter().map(|(code, seeds)| format!("; {} in {seeds}", shown(code)));
+    let missed = group.objectives.iter().filter(|one| one.missed > 0 && !one.miss_expected);
+    anomalies.chain(missed.map(|one| format!("; {} missed in {}", one.name, one.missed))).collect()
 }
 
 /// The report, and the command for the most urgent finding that has a stored result.

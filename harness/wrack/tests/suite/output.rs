@@ -50,7 +50,23 @@ fn a_sweep_that_misses_an_objective_ends_with_the_command_of_that_run() {
     let objective = "[[slo]]\nmetric = 'latency'\nat_most = '1us'\n[[fault]]";
     short_scenario(folder.path(), "a", &[("[[fault]]", objective)]);
     let ran = run_in(&folder, &["sweep", "a.toml", "--seeds", "0..1"]);
-    assert_order(&ran.exits(1).out, &["MISSED in 1 seed", " ms (", "\nnext\n", "wrack run a.toml"]);
+    assert_order(
+        &ran.exits(1).out,
+        &[
+            "seeds; latency p99 of all missed in 1\n",
+            "MISSED in 1 seed",
+            " ms (",
+            "\nnext\n",
+            "wrack run a.toml",
+        ],
+    );
+}
+
+#[test]
+fn an_objective_shows_its_quantile() {
+    let folder = tempfile::tempdir().unwrap();
+    let objective = "slo.0={ metric = 'event-lag', quantile = 'p50', at_most = '1h' }";
+    run_in(&folder, &["run", "outbox/relay-down", "--set", objective]).prints(" events) at p50\n");
 }
 
 #[test]
