@@ -486,6 +486,8 @@ def take_tall_picture(chromium, page, picture):
 def take_pictures(chromium, page, first_screen, timeline=None):
     with started(chromium) as browser:
         browser.open(pathlib.Path(page).resolve())
+        if pathlib.Path(page).name.startswith("dashboard"):
+            browser.key("End")
         browser.picture(pathlib.Path(first_screen), whole=False)
         if timeline:
             browser.each("#timeline", "e.scrollIntoView()")
