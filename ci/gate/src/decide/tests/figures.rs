@@ -16,7 +16,12 @@ fn a_metric_that_is_worse_is_a_regression() {
         now.metrics.get_mut(name).unwrap().number = number;
         gate(&default(), Some(&before), &[now])
     };
-    check(&with("latency-p99", 1_001), Level::Regression, Class::Metric, "was 1us, is 1.001us");
+    check(
+        &with("latency-p99", 1_001),
+        Level::Regression,
+        Class::Metric,
+        "was 1.00 us, is 1.001 us",
+    );
     check(&with("ok-share", 989_999), Level::Regression, Class::Metric, "was 99%, is 98.9999%");
     check(
         &with("latency-p99", 999),
@@ -92,9 +97,14 @@ fn edited(figures: &[(&str, u64)]) -> Observed {
 fn after_an_edit_figures_are_judged_and_those_of_other_runs_also_shown_side_by_side() {
     let before = baseline(&[good()]);
     let slower = edited(&[("latency-p99", 2_000)]);
-    check(&against(&before, slower.clone()), Level::Regression, Class::Metric, "was 1us, is 2us");
+    check(
+        &against(&before, slower.clone()),
+        Level::Regression,
+        Class::Metric,
+        "was 1.00 us, is 2.00 us",
+    );
     let meaning = Meaning { runs: "89ab".into(), ..Meaning::default() };
-    let table = "\nlatency-p99  was 1us  is 2us  worse\nok-share     was 99%  is 99%";
+    let table = "\nlatency-p99  was 1.00 us  is 2.00 us  worse\nok-share     was 99%      is 99%";
     let other_runs = Observed { meaning: meaning.clone(), ..slower };
     assert!(against(&before, other_runs).all()[1].1.text.ends_with(table));
     assert_eq!(against(&before, Observed { meaning, ..edited(&[]) }).all().len(), 0);

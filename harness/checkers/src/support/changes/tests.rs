@@ -34,7 +34,7 @@ fn a_read_of_a_set_is_behind_from_the_first_add_that_it_lacks() {
                    p1 add  k 2 1000..1010
                    p2 read k - 3010..3020 [2]";
     case("STALE", "set", history).settings(bound(2_999)).rejects(
-        "process 2 read k = [2] at 3.020 s, which lacks add(1) by process 1, acknowledged 3.000 \
+        "process 2 read k = [2] at 3.020 s, which lacks add(1) by process 1, acknowledged 3.00 \
          s before the read began: more than 2.999s",
     );
     let observed = |history: &str| case("STALE", "set", history).judge().observed.unwrap();

@@ -274,8 +274,8 @@ proptest! {
             // With too small a budget, the limits enclose the bound.
             let brief = judge_within(code, &text, bound_ms, 3);
             prop_assert!([expected, Verdict::Unknown].contains(&brief.verdict), "{}", code);
-            let numbers = smallest_told(&brief).split(' ').filter_map(|word| word.parse::<f64>().ok());
-            let limits: Vec<u64> = numbers.map(|seconds| (seconds * 1e3).round() as u64 * MS).collect();
+            let words = Vec::from_iter(smallest_told(&brief).split([' ', ',', ':']));
+            let limits = Vec::from_iter(words.windows(2).filter_map(|pair| wrack_history::duration::parse(&pair.concat()).ok()));
             prop_assert!(limits.first().is_none_or(|lower| *lower <= smallest), "{:?}", brief);
             prop_assert!(limits.get(1).is_none_or(|upper| *upper >= smallest), "{:?}", brief);
         }
