@@ -59,9 +59,7 @@ fn program(folder: &Path, is_ordinary: bool) -> Command {
         // An ordinary user may not be able to read the folder of the program.
         let copy = folder.join("program");
         if !copy.exists() {
-            if fs::hard_link(command.get_program(), &copy).is_err() {
-                fs::copy(command.get_program(), &copy).unwrap();
-            }
+            fs::copy(command.get_program(), &copy).unwrap();
             chown(folder, Some(ORDINARY), Some(ORDINARY)).unwrap();
         }
         command = Command::new(copy);
