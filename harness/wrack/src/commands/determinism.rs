@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use wrack_history::catalogue::EngineInfo;
+use wrack_history::event::EventKind;
 use wrack_history::picture::Picture;
 use wrack_history::{Run, codec, shell};
 use wrack_runner::{Case, Catalogue, determinism, parallel};
@@ -74,6 +75,8 @@ pub(super) fn digests(run: Run) -> String {
     codec::write(&run.history, &mut history).expect("writing to memory succeeds");
     // Only stored results have a picture.
     let mut run = Run { picture: Picture::default(), ..run };
+    // Notes tell of the machine, such as a file that has changed during one of the runs.
+    run.events.retain(|event| !matches!(event.kind, EventKind::Note(_)));
     let result = wrack_compat::stored::result_json(&mut run).into_bytes();
     let report = wrack_reports::html(&run);
     format!(

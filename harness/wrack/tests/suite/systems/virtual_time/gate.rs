@@ -95,6 +95,23 @@ fn the_gate_of_a_system_runs_its_regressions_and_names_those_of_others() {
 }
 
 #[test]
+fn a_file_that_appears_during_one_of_two_runs_is_no_nondeterminism() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let project = compiled("none", "");
+    let system = store(": >>{here}/mark; exec {here}/store none");
+    fs::write(project.path().join("system.toml"), system).unwrap();
+    wrack(
+        project.path(),
+        "gate ./faults.toml --system system.toml --seeds 0..1",
+        0,
+        "1 of 1 group passed",
+    );
+    assert!(project.path().join("mark").exists());
+}
+
+#[test]
 fn the_gate_of_a_sweep_says_what_that_has_not_tested() {
     if lacks(&[Need::Namespaces]) {
         return;
