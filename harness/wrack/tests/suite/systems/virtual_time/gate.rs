@@ -100,7 +100,7 @@ fn a_file_that_appears_during_one_of_two_runs_is_no_nondeterminism() {
         return;
     }
     let project = compiled("none", "");
-    let system = store(": >>{here}/mark; exec {here}/store none");
+    let system = store("sh -c ': >>{here}/mark; exec {here}/store none'");
     fs::write(project.path().join("system.toml"), system).unwrap();
     wrack(
         project.path(),
