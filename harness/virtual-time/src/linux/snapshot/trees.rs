@@ -232,7 +232,7 @@ impl Tree {
                 Body::Link(target) => at::symlinkat(target, folder, name),
                 Body::Name(first) => at::linkat(root, first, folder, name, AtFlags::empty()),
                 Body::Folder(_) => at::mkdirat(folder, name, Mode::RWXU),
-                _ => at::mknodat(folder, name, kind(status), Mode::RUSR, 0),
+                _ => at::mknodat(folder, name, kind(status), Mode::RUSR | Mode::WUSR, 0),
             });
             named(path, created)?;
         }
