@@ -5,7 +5,7 @@
 # lists each test that failed, did not run or repeated a run. With CI=true, a test that did not run is a failure.
 #
 # usage: ci/test.sh [--ci] [--all] [--install]
-#   --ci        adds further cases of the command line, and fails on warnings; so does CI=true
+#   --ci        adds further cases, released projects and the gate, and fails on warnings; so does CI=true
 #   --all       also adds slow tests that rarely find bugs
 #   --install   installs missing programs as packages of the system; so does CI=true
 # shellcheck disable=SC2317,SC2329 # `step` calls the functions
@@ -21,12 +21,12 @@ for option; do
         *) echo "usage: ci/test.sh [--ci] [--all] [--install]" >&2 && exit 64 ;;
     esac
 done
-seeds=1 releases=newest left_out=(ci/ci-only-tests.txt ci/slow-tests.txt)
+seeds=3 releases=newest left_out=(ci/ci-only-tests.txt ci/slow-tests.txt)
 if $all; then
     # A later step runs the whole suite.
     seeds=20 releases=all
 elif [ "$ci" = true ]; then
-    seeds=3 left_out=(ci/slow-tests.txt)
+    left_out=(ci/slow-tests.txt)
 fi
 
 target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
@@ -158,14 +158,16 @@ step "lints of Rust" lint no_warnings
 
 step "tests, except the $(cat "${left_out[@]}" | wc -l) in ${left_out[*]}" quick_tests
 step "examples in the documentation" cargo_test --doc
-step "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
 step "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
+step "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
+[ "$ci" = true ] || finish
+
+step "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
 step "examples and new projects of releases: $releases" python3 -B tools/promise/projects.py "$releases" "${build[@]}"
-step "gate: all variants over the seeds 0..$seeds, the first one twice" gate
+step "gate: all variants over $seeds seeds, one of them twice" gate
 step "reference designs with other clients and networks, seed $first" \
     "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"
 step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash tools/systems.sh "$wrack"
-step "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
 $all || finish
 
 step "regressions of a tokio service" with_all_cases cargo_test --test planted
