@@ -1,13 +1,14 @@
 """Measures one build of Wrack, and prints the tables of docs/results/performance.md.
 
-Times are wall-clock times of whole processes, so leave a core idle. The running systems need etcd,
-Redis with Sentinel, and PostgreSQL.
+Times are wall-clock times of whole processes, so leave a core idle. Those of running systems are
+CPU times; they need etcd, and Redis with Sentinel.
 """
 
 from __future__ import annotations
 
 import argparse
 import os
+import re
 import shlex
 import shutil
 import statistics
@@ -45,6 +46,11 @@ class Cost:
 
     seconds: float
     megabytes: int
+    output: str
+
+    def counted_seconds(self) -> float:
+        """The CPU time that a sweep reports. The kernel's count for its process lacks members."""
+        return float(re.findall(r"([\d.]+) s of CPU time", self.output)[-1])
 
     def cells(self) -> list[str]:
         """Time and memory, for a table."""
@@ -64,10 +70,10 @@ def measure(words: list[str], code: int = 0) -> Cost:
         _, status, usage = os.wait4(process.pid, 0)
         seconds = time.monotonic() - began
         process.returncode = os.waitstatus_to_exitcode(status)
+        output.seek(0)
         if process.returncode != code:
-            output.seek(0)
             sys.exit(f"{shlex.join(words)} exits with {process.returncode}:\n{output.read()}")
-    return Cost(seconds, usage.ru_maxrss // 1000)
+        return Cost(seconds, usage.ru_maxrss // 1000, output.read())
 
 
 def runs(wrack: str) -> Rows:
@@ -86,13 +92,12 @@ def runs(wrack: str) -> Rows:
 def virtual_time(wrack: str) -> Rows:
     """Sweeps of real programs."""
     yield ["system", "with snapshots", "without"]
-    for system in ["redis", "etcd", "postgresql-serializable"]:
+    # The file of Redis expects an anomaly, which needs a fault.
+    for system, code in [("redis", 1), ("etcd", 0)]:
         sweep = [wrack, "sweep", str(CALM), "--system", system, "--seeds", "0..8", "--jobs", "1"]
-        if system.startswith("postgresql"):
-            sweep += ["--set", "workload.name=transactions-lists", "--set", "minimum.reads=0"]
-        warm = measure([*sweep, "--out", f"{system}-warm"])
-        cold = measure(["env", "WRACK_SNAPSHOT_MB=0", *sweep, "--out", f"{system}-cold"])
-        yield [f"`{system}`", duration(warm.seconds), duration(cold.seconds)]
+        warm = measure([*sweep, "--out", f"{system}-warm"], code)
+        cold = measure(["env", "WRACK_SNAPSHOT_MB=0", *sweep, "--out", f"{system}-cold"], code)
+        yield [f"`{system}`", duration(warm.counted_seconds()), duration(cold.counted_seconds())]
 
 
 def histories(wrack: str) -> Rows:
@@ -111,7 +116,7 @@ def histories(wrack: str) -> Rows:
 def beside_peer(wrack: str, peer: str, folder: Path) -> Rows:
     """Checks of Jepsen's logs of etcd, of which some are invalid, in turns with another checker."""
     yield ["logs", "Wrack", "peer", "ratio"]
-    logs = sorted(map(str, folder.glob("*.log")))
+    logs = sorted(str(log) for log in folder.glob("*.log") if log.stat().st_size)
     check = [wrack, "check", *logs, "--model", "cas-register"]
     pairs = [(measure(check, 1).seconds, measure([peer, *logs]).seconds) for _ in range(PAIRS)]
     ours, theirs = map(statistics.median, zip(*pairs, strict=True))
