@@ -6,7 +6,9 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
 use wrack_scenario::system::{Requests, TOPOLOGIES};
 
-use super::{Format, seed};
+use super::Format;
+use super::level::LevelParser;
+use super::values::seed;
 
 #[derive(Debug, Subcommand)]
 pub enum Maelstrom {
@@ -79,7 +81,7 @@ pub struct MaelstromTest {
     #[arg(help_heading = "What must hold")]
     pub availability: Option<f64>,
     /// Isolation levels that transactions must satisfy, separated by commas; strict-serializable by default
-    #[arg(long, value_name = "MODELS", value_delimiter = ',', value_parser = super::levels())]
+    #[arg(long, value_name = "MODELS", value_delimiter = ',', value_parser = LevelParser)]
     #[arg(help_heading = "What must hold")]
     pub consistency_models: Vec<String>,
     /// Number of keys that are in use at a time; by default 3, and for lin-kv one for two clients per node

@@ -1,0 +1,43 @@
+//! The flags of the commands that create files and projects.
+
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+
+use super::SCENARIO;
+
+#[derive(Debug, Args)]
+pub struct New {
+    /// Name: `my-scenario` or `folder/my-scenario`, or a compose file; a copy by default keeps the name of the original
+    #[arg(required_unless_present = "from")]
+    pub name: Option<String>,
+    /// Create a game day instead: a playlist and the scenario that it runs
+    #[arg(long, conflicts_with = "from")]
+    pub gameday: bool,
+    /// Create a system file instead, and a small HTTP service that it starts
+    #[arg(long = "service", alias = "system", conflicts_with_all = ["from", "gameday"])]
+    pub system: bool,
+    /// Scenario or game day to copy: a file or a name such as raft/leader-isolated; or a compose file to describe
+    #[arg(long = "copy", alias = "from", value_name = SCENARIO)]
+    pub from: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub struct Init {
+    /// Folder of the project; the package gets the same name
+    pub dir: PathBuf,
+    /// Source of the dependency on Wrack; by default the git revision or the clone that built this program
+    #[arg(long, value_name = "PATH|GIT|VERSION")]
+    pub wrack: Option<String>,
+    /// Add the configuration for this CI system
+    #[arg(long, value_enum)]
+    pub ci: Option<CiSystem>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum CiSystem {
+    /// GitHub Actions
+    Github,
+    /// GitLab CI
+    Gitlab,
+}
