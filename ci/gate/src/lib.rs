@@ -17,3 +17,4 @@ pub use decide::{Known, decide};
 pub use figures::METRICS;
 pub use meaning::Meaning;
 pub use observed::{Observed, Seen, Tally, speaks_against};
+pub use problem::Problem;

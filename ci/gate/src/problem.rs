@@ -6,7 +6,7 @@ const INVALID: &str = "invalid";
 
 /// What is not as the scenario expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Problem<'a> {
+pub enum Problem<'a> {
     /// An unexpected anomaly with this code.
     Anomaly(&'a str),
     /// The objective of this name was missed.
@@ -18,6 +18,7 @@ pub(crate) enum Problem<'a> {
 }
 
 impl<'a> Problem<'a> {
+    /// Its name as a finding.
     pub fn name(self) -> String {
         match self {
             Self::Anomaly(code) => code.into(),
@@ -27,6 +28,7 @@ impl<'a> Problem<'a> {
         }
     }
 
+    /// The problem of a finding with this name.
     pub fn named(name: &'a str) -> Self {
         match (name.strip_prefix(OBJECTIVE), name.strip_prefix(MISSED)) {
             (Some(objective), _) => Self::Objective(objective),

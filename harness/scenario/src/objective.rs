@@ -1,5 +1,6 @@
 //! The names of objectives. Results, baselines, policies and playlists tell objectives apart by them.
 
+use toml::de::DeTable;
 use wrack_history::duration::format as duration;
 use wrack_history::setting::percent;
 
@@ -71,6 +72,23 @@ impl Scenario {
     /// A different name for each of `slos`, in their order, and then that of the error budget.
     pub fn objective_names(&self) -> Vec<String> {
         names(&self.slos, self.alert.is_some())
+    }
+
+    /// The names of the objectives that the text of the scenario's file has, each with its line. `source` cannot tell these:
+    /// it also has the objectives of an OpenSLO file, and `--set` can replace sections.
+    #[doc(hidden)]
+    pub fn objective_lines(&self, file: &str) -> Vec<(String, usize)> {
+        let Ok(document) = DeTable::parse(file) else { return Vec::new() };
+        let section = |key| document.get_ref().get(key);
+        let slo = |(index, objective): (usize, &Objective)| {
+            let written = section("slo")?.get_ref().get(index)?;
+            let metric = written.get_ref().get("metric")?.get_ref().as_str()?;
+            (metric == objective.metric).then_some(written)
+        };
+        let sections = self.slos.iter().enumerate().map(slo).chain([section("alert")]);
+        let named = self.objective_names().into_iter().zip(sections);
+        let line = |start: usize| file[..start].matches('\n').count() + 1;
+        named.filter_map(|(name, section)| Some((name, line(section?.span().start)))).collect()
     }
 }
 

@@ -13,7 +13,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use wrack_gate::{Baseline, Known, METRICS, Observed, Tally, decide};
+use wrack_gate::{Baseline, Known, METRICS, Observed, Problem, Tally, decide};
 use wrack_history::gameday::Standing;
 use wrack_history::gate::{Class, Gate, Level};
 use wrack_history::{Run, shell};
@@ -118,6 +118,7 @@ impl Job<'_> {
         let runs = Some(runs.fold(0, u64::saturating_add));
         let (mut work, mut groups) = (Work::begin(Terms { runs, ..Terms::default() }), Vec::new());
         for (case, tally) in cases {
+            self.locate_objectives(case);
             let mut group =
                 GroupRun { case, group: Group::for_case(case), tally, digests: Vec::new() };
             if self.options.judge_times {
@@ -134,6 +135,18 @@ impl Job<'_> {
         verify_determinism(&mut groups, self.options, paths, &self.seeds())?;
         work.verify_uninterrupted()?;
         Ok(groups.into_iter().map(GroupRun::finish).collect())
+    }
+
+    /// Puts the findings about each objective at its section. A built-in scenario has no file.
+    fn locate_objectives(&mut self, Case { scenario, variant, .. }: Case<'_>) {
+        // A pipe cannot be read again.
+        let path = Some(Path::new(&scenario.path)).filter(|path| path.is_file());
+        let Some(text) = path.and_then(|path| read_text(path).ok()) else { return };
+        for (name, line) in scenario.objective_lines(&text) {
+            let finding =
+                [&scenario.name, variant.variant.as_str(), &Problem::Objective(&name).name()];
+            self.locations.add(finding, (scenario.path.clone(), line));
+        }
     }
 
     /// Adds the picture to a run, and the lines of a program to which its anomalies belong.

@@ -299,6 +299,20 @@ fn an_exhausted_error_budget_fails_and_shows_which_alerts_fire() {
 }
 
 #[test]
+fn a_missed_objective_is_at_the_line_of_its_section() {
+    let gated = Gated::good();
+    let start = std::fs::read_to_string(&gated.scenario).unwrap();
+    let slo =
+        |bound| format!("\n[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nat_most = '{bound}'\n");
+    std::fs::write(&gated.scenario, format!("{start}{}{}", slo("1h"), slo("1us"))).unwrap();
+    let line = start.lines().count() + 7;
+    gated.gate(&[]).exits(1).says(&format!("short.toml:{line}\n"));
+    let sarif = read_json(gated.path("out/wrack.sarif"));
+    let location = &sarif["runs"][0]["results"][0]["locations"][0]["physicalLocation"];
+    assert_eq!(location["region"]["startLine"], line);
+}
+
+#[test]
 fn a_path_without_a_folder_names_the_same_scenario_in_the_second_process() {
     let gated = Gated::good();
     let here = |words: &[&str]| run_in(&gated.folder, words);
