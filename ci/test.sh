@@ -21,6 +21,9 @@ for option; do
         *) echo "usage: ci/test.sh [--ci] [--all] [--install]" >&2 && exit 64 ;;
     esac
 done
+# Benchmarks are built for their lints, and only --all runs them.
+targets=(--lib --bins --tests --examples)
+[ "$ci" != true ] || targets+=(--benches)
 seeds=3 releases=newest left_out=(ci/ci-only-tests.txt ci/slow-tests.txt)
 if $all; then
     # A later step runs the whole suite.
@@ -54,7 +57,7 @@ cargo_test() {
 
 # Huge pages make the compiler faster.
 build_all() {
-    MALLOC_CONF=thp:always,metadata_thp:always cargo build "${build[@]}" --all-targets --keep-going "$@"
+    MALLOC_CONF=thp:always,metadata_thp:always cargo build "${build[@]}" "${targets[@]}" --keep-going "$@"
 }
 
 # Cargo repeats the messages of crates that it has built before.
@@ -112,8 +115,9 @@ packages() {
     bash ci/packages-test.sh
 }
 
+# The program for packages has shown that an optimised build works.
 installs_from_git() {
-    cargo install --git "file://$PWD" --locked --quiet --root "$target/installed" --features clients wrack
+    cargo install --git "file://$PWD" --debug --locked --quiet --root "$target/installed" --features clients wrack
     cd "$scratch"
     "$target/installed/bin/wrack" run raft/leader-isolated
     "$target/installed/bin/wrack" init project
