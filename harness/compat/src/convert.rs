@@ -141,6 +141,7 @@ impl From<released::ResolvedFault> for ResolvedFault {
             kind: fault.kind,
             nodes: fault.nodes,
             injected_ns: fault.injected_ns,
+            delay_ns: 0,
             healed_ns: fault.healed_ns,
             effect: fault.effect,
             unit: fault.unit,

@@ -78,6 +78,7 @@ fn run() -> Run {
         detail: FaultDetail::Nodes { effect: NodeEffect::DiskFull { spare_bytes: 20 }, members },
         nodes: vec!["n2".into()],
         injected_ns: Some(1),
+        delay_ns: 0,
         healed_ns: None,
         effect: 1,
         unit: "syncs".into(),

@@ -6,14 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault::failpoints::{KNOWN_PLACE, NEW_PLACE};
 use wrack_history::{Operation, Run, ScheduledFault, Setting, TraceKind, When};
 use wrack_scenario::{ExplicitOperation, Scenario};
-
-/// The longest time that the injection of a fault into a running system takes: a power failure waits for a sync.
-const INJECTION_NS_MAX: u64 = 50 * MILLISECOND;
 
 /// The operations that clients of `run` invoked, without the final reads.
 ///
@@ -25,9 +21,10 @@ pub fn operations(scenario: &Scenario, run: &Run) -> Vec<ExplicitOperation> {
     let due_by_ns = (scenario.phases.faults_ns + scenario.phases.quiet_ns).saturating_sub(1);
     let servers = run.nodes.len() as u32 - run.clients;
     let first_nodes = first_node(run);
-    // Each run of a system repeats its smoke test, whose changes can begin the history.
-    let is_of_smoke_test = |one: &&Operation| scenario.system().is_some() && one.complete.ns == 0;
-    let by_client = run.history.operations.iter().skip_while(is_of_smoke_test);
+    let by_client = run.history.operations.iter();
+    // Each run of a system repeats its smoke test.
+    let by_client =
+        by_client.skip_while(|one| scenario.system().is_some() && is_of_smoke_test(one));
     let by_client =
         by_client.filter(|operation| operation.client(run.clients) < scenario.workload.clients);
     by_client
@@ -55,10 +52,15 @@ fn number(operation: &Operation, run: &Run) -> u32 {
     (operation.id / u64::from(run.clients)) as u32
 }
 
+/// The changes of a system's smoke test begin the history, and are complete before the run starts.
+fn is_of_smoke_test(operation: &Operation) -> bool {
+    operation.complete.ns == 0
+}
+
 /// Whether the operation results from this explicit operation.
 pub fn is_of(operation: &Operation, explicit: &ExplicitOperation, run: &Run) -> bool {
-    // One of the smoke test can have the same client and number, but takes no time.
-    operation.complete.ns > 0
+    // One of the smoke test can have the same client and number.
+    !is_of_smoke_test(operation)
         && (operation.client(run.clients), number(operation, run))
             == (explicit.client, explicit.number)
 }
@@ -106,21 +108,16 @@ pub(crate) fn split(entry: &ScheduledFault) -> impl Iterator<Item = ScheduledFau
 pub fn faults(scenario: &Scenario, run: &Run) -> Vec<ScheduledFault> {
     let resolve = |entry: ScheduledFault| {
         let resolved = result_of(&entry, run)?;
-        let injected_ns = resolved.injected_ns?;
+        // A run of the new scenario has the same delay again.
+        let due_ns = resolved.injected_ns? - resolved.delay_ns;
         // A fault that is triggered by a fact comes after all other events of that instant; a fault
         // with a fixed time comes before them. One nanosecond more keeps the order.
         let triggered = match entry.when {
-            When::At(ns) => entry.jitter_ns == 0 && ns != injected_ns,
+            When::At(ns) => entry.jitter_ns == 0 && ns != due_ns,
             When::OnFact { delay_ns, .. } => delay_ns == 0,
         };
-        // The time of the injection would be added again in each run.
-        let is_on_time = scenario.system().is_some()
-            && entry.jitter_ns == 0
-            && matches!(entry.when, When::At(ns) if injected_ns <= ns + INJECTION_NS_MAX);
         let mut one = entry;
-        if !is_on_time {
-            one.when = When::At(injected_ns + u64::from(triggered));
-        }
+        one.when = When::At(due_ns + u64::from(triggered));
         one.jitter_ns = 0;
         one.fault.settings = resolved.settings.clone();
         Some(at_place(one, run))

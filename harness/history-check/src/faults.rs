@@ -25,6 +25,7 @@ pub(super) fn faults(history: &History, end_ns: u64) -> Vec<ResolvedFault> {
                 detail: FaultDetail::Stored(event.detail.clone()),
                 nodes: Vec::new(),
                 injected_ns: Some(event.at.ns),
+                delay_ns: 0,
                 healed_ns: None,
                 effect: 0,
                 unit: UNIT.into(),

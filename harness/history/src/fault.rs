@@ -127,6 +127,9 @@ pub struct ResolvedFault {
     pub nodes: Vec<SmolStr>,
     /// When it was injected, in virtual nanoseconds; absent if it never was.
     pub injected_ns: Option<u64>,
+    /// How long after its due time that was. On a running system, a power failure waits for a sync, and later faults wait for it.
+    /// Results do not store this.
+    pub delay_ns: u64,
     /// When it was healed.
     pub healed_ns: Option<u64>,
     /// Size of the effect while operations were pending.

@@ -350,6 +350,7 @@ mod tests {
             detail: wrack_history::fault_detail::FaultDetail::Stored("".into()),
             nodes: Vec::new(),
             injected_ns: Some(10 * SECOND),
+            delay_ns: 0,
             healed_ns: None,
             effect: 1,
             unit: "messages dropped".into(),

@@ -145,11 +145,11 @@ impl Nemesis {
         }
     }
 
-    fn take(&mut self, step: Step, name: Name, world: &mut dyn World) {
+    fn take(&mut self, due_ns: u64, step: Step, name: Name, world: &mut dyn World) {
         let within_ns = self.entry(name).within_ns;
         let occurrence = self.occurrences.get_mut(&name).expect("every occurrence is kept");
         match step {
-            Step::Inject => self.inject(name, world),
+            Step::Inject => self.inject(due_ns, name, world),
             Step::Turn => {
                 if let Some(next_ns) = occurrence.turn(&self.terms, world) {
                     self.agenda.push(next_ns, Step::Turn, name);
@@ -164,7 +164,7 @@ impl Nemesis {
         }
     }
 
-    fn inject(&mut self, name: Name, world: &mut dyn World) {
+    fn inject(&mut self, due_ns: u64, name: Name, world: &mut dyn World) {
         let now = world.now_ns();
         let entry = self.entry(name);
         let (within_ns, lasts_ns) = (entry.within_ns, entry.lasts_ns);
@@ -172,7 +172,7 @@ impl Nemesis {
         if !occurrence.is_planned() {
             return;
         }
-        if !occurrence.inject(&self.terms, world) {
+        if !occurrence.inject(due_ns, &self.terms, world) {
             if self.waiting.insert(name) {
                 let until_ns = now.saturating_add(within_ns).min(self.terms.heal_ns);
                 self.agenda.push(until_ns, Step::GiveUp, name);
@@ -197,8 +197,8 @@ impl Controller for Nemesis {
     }
 
     fn act(&mut self, world: &mut dyn World) {
-        while let Some((step, name)) = self.agenda.pop(world.now_ns()) {
-            self.take(step, name, world);
+        while let Some((due_ns, step, name)) = self.agenda.pop(world.now_ns()) {
+            self.take(due_ns, step, name, world);
         }
     }
 

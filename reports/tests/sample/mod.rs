@@ -239,6 +239,7 @@ fn faults() -> Vec<ResolvedFault> {
                 detail: wrack_history::fault_detail::FaultDetail::Stored(detail.into()),
                 nodes: nodes.iter().map(|name| (*name).into()).collect(),
                 injected_ns: Some(span.0),
+                delay_ns: 0,
                 healed_ns: Some(span.1),
                 effect,
                 unit: unit.into(),

@@ -28,14 +28,14 @@ impl Agenda {
         self.next_ns = self.items.first().map(|(ns, ..)| *ns);
     }
 
-    /// Takes the next action that is due by `now`.
-    pub fn pop(&mut self, now: u64) -> Option<(Step, Name)> {
+    /// Takes the next action that is due by `now`, with its due time.
+    pub fn pop(&mut self, now: u64) -> Option<(u64, Step, Name)> {
         if self.next_ns? > now {
             return None;
         }
-        let (_, step, name) = self.items.pop_first()?;
+        let item = self.items.pop_first();
         self.next_ns = self.items.first().map(|(ns, ..)| *ns);
-        Some((step, name))
+        item
     }
 
     /// Takes the actions on some occurrences from another agenda, in place of its own.

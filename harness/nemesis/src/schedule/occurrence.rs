@@ -54,6 +54,7 @@ pub(super) struct Occurrence {
     /// What the fault does; until the injection, the reason why it has not happened.
     pub detail: FaultDetail,
     injected_ns: Option<u64>,
+    delay_ns: u64,
     healed_ns: Option<u64>,
 }
 
@@ -70,6 +71,7 @@ impl Occurrence {
             nodes: Vec::new(),
             detail: FaultDetail::NotInjected(Obstacle::RunEnded),
             injected_ns: None,
+            delay_ns: 0,
             healed_ns: None,
         }
     }
@@ -83,7 +85,7 @@ impl Occurrence {
     }
 
     /// Injects the fault; returns `false` if no node matches its target yet.
-    pub fn inject(&mut self, terms: &Terms, world: &mut dyn World) -> bool {
+    pub fn inject(&mut self, due_ns: u64, terms: &Terms, world: &mut dyn World) -> bool {
         self.handle.get_or_insert_with(|| world.open_fault());
         let inject = |behaviour: &mut dyn FaultBehaviour, context: &mut FaultContext<'_>| {
             let injected = behaviour.inject(context)?;
@@ -103,7 +105,8 @@ impl Occurrence {
                 self.nodes = names.collect();
                 self.detail = injected.detail;
                 self.state = State::Active;
-                self.injected_ns = Some(world.now_ns());
+                let now = world.now_ns();
+                (self.injected_ns, self.delay_ns) = (Some(now), now - due_ns);
                 world.record(self.event(true));
                 true
             }
@@ -165,6 +168,7 @@ impl Occurrence {
             detail: self.detail,
             nodes: self.nodes,
             injected_ns: self.injected_ns,
+            delay_ns: self.delay_ns,
             healed_ns: self.healed_ns,
             effect: effect.count,
             unit: self.info.effect.into(),

@@ -3,6 +3,7 @@
 use std::fs;
 
 use tempfile::TempDir;
+use wrack_history::duration::{self, MILLISECOND};
 
 use super::super::needs::{Need, lacks};
 use super::stacks::build;
@@ -71,11 +72,16 @@ fn a_kept_run_has_the_planned_times_of_power_failures_and_nothing_of_the_smoke_t
     if lacks(&[Need::Namespaces]) {
         return;
     }
-    let power = "\n[[fault]]\nkind = 'power-failure'\ntarget = 'n1'\nat = '100ms'\nfor = '60ms'\nevery = '100ms'\ntimes = 4\n";
+    let power = "\n[[fault]]\nkind = 'power-failure'\ntarget = 'n1'\nat = '100ms'\nfor = '60ms'\nevery = '100ms'\ntimes = 4\njitter = '1ms'\n";
     let folder = failing("function:save", power);
     check(folder.path(), &["keep", RESULT, "--max-runs", "1", "--jobs", "1"], 0, "wrote ");
     let file = fs::read_to_string(folder.path().join(KEPT)).unwrap();
-    assert!((1..=4).all(|n| file.contains(&format!("\nat = \"{n}00ms\""))), "{file}");
+    let kept: toml::Table = file.parse().unwrap();
+    let failures = kept["fault"].as_array().unwrap().iter();
+    let failures = failures.filter(|fault| fault["kind"].as_str() == Some("power-failure"));
+    let times = failures.map(|fault| duration::parse(fault["at"].as_str().unwrap()).unwrap());
+    let rounded = times.map(|ns| (ns + MILLISECOND) / (2 * MILLISECOND) * 2);
+    assert!(rounded.eq([100, 200, 300, 400]), "{file}");
     assert!(!file.contains("at = \"0s\""), "{file}");
     check(folder.path(), &["run", "--system", "system.toml", "--rehearse"], 0, "GET ");
 }
