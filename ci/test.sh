@@ -6,7 +6,7 @@
 #
 # usage: ci/test.sh [--ci] [--all] [--install]
 #   --ci        adds further cases, released projects and the gate, and fails on warnings; so does CI=true
-#   --all       also adds slow tests that rarely find bugs
+#   --all       also adds slow tests that rarely find bugs, and tests the program of the packages
 #   --install   installs missing programs as packages of the system; so does CI=true
 # shellcheck disable=SC2317,SC2329 # `step` calls the functions
 set -euo pipefail
@@ -25,12 +25,7 @@ done
 targets=(--lib --bins --tests --examples)
 [ "$ci" != true ] || targets+=(--benches)
 seeds=3 releases=newest left_out=(ci/ci-only-tests.txt ci/slow-tests.txt)
-if $all; then
-    # A later step runs the whole suite.
-    seeds=20 releases=all
-elif [ "$ci" = true ]; then
-    left_out=(ci/slow-tests.txt)
-fi
+[ "$ci" != true ] || left_out=(ci/slow-tests.txt)
 
 target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
 # The folder for the logs of the steps, the reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.
@@ -45,6 +40,10 @@ first=$((RANDOM << 15 | RANDOM))
 
 # Each of these makes a first build slower. Overflows are still checked.
 export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false
+if $all; then
+    seeds=20 releases=all
+    export CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true WRACK_ALL_CASES=1
+fi
 export CARGO_TERM_COLOR=never
 # Tests in real time mostly wait. On a single thread, a test that is skipped would not know its name.
 export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(getconf _NPROCESSORS_ONLN) + 1))}
@@ -73,6 +72,10 @@ quick_tests() {
     local skips
     mapfile -t skips < <(sed 's/^/--skip=/' "${left_out[@]}")
     cargo_test --tests -- --exact "${skips[@]}"
+}
+
+all_tests() {
+    PROPTEST_RNG_SEED=$first with_release cargo_test --tests
 }
 
 # `cargo fmt` misses templates, and modules that a macro declares.
@@ -106,10 +109,6 @@ with_release() {
     WRACK=$wrack "$@"
 }
 
-with_all_cases() {
-    WRACK_ALL_CASES=1 "$@"
-}
-
 packages() {
     bash ci/package.sh
     bash ci/packages-test.sh
@@ -140,10 +139,6 @@ real_bugs() {
     grep -q ': 2 of 2\.$' "$scratch/bugs.md"
 }
 
-all_cases() {
-    CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true PROPTEST_RNG_SEED=$first WRACK_ALL_CASES=1 cargo_test --lib
-}
-
 step "programs that the tests need" bash ci/install.sh "$@"
 use_programs "$target/programs"
 python=$(python3 -c 'import sys; print(sys.executable)') || { echo "install the package python3" >&2 && exit 1; }
@@ -160,7 +155,13 @@ step "build of program and tests" build_all
 if failed; then finish; fi
 step "lints of Rust" lint no_warnings
 
-step "tests, except the $(cat "${left_out[@]}" | wc -l) in ${left_out[*]}" quick_tests
+if $all; then
+    step "build of the program for packages" build_release
+    failed || wrack=$(cat "$scratch/program")
+    step "all tests, with that program, all cases and debug assertions, seed $first" all_tests
+else
+    step "tests, except the $(cat "${left_out[@]}" | wc -l) in ${left_out[*]}" quick_tests
+fi
 step "examples in the documentation" cargo_test --doc
 step "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
 step "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
@@ -174,12 +175,7 @@ step "reference designs with other clients and networks, seed $first" \
 step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash tools/systems.sh "$wrack"
 $all || finish
 
-step "regressions of a tokio service" with_all_cases cargo_test --test planted
 step "documentation without warnings" lint env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
-step "unit tests with all cases and debug assertions, seed $first" all_cases
-step "build of the program for packages" build_release
-failed || wrack=$(cat "$scratch/program")
-step "tests of the command line with that program, with all cases" with_all_cases with_release cargo_test --test suite
 step "scoreboard: broken variants over 20 seeds" scoreboard_is_current
 step "search for two real bugs" real_bugs
 step "the same verdicts on simulator and turmoil" with_release bash tools/engines.sh

@@ -17,8 +17,12 @@ esac
 
 # Clippy makes code slower. It sees each library together with its unit tests.
 if [[ " $* " == *" --crate-type lib "* ]]; then
-    [ "$level" = 0 ] || set -- "$@" -C opt-level="$level" -C codegen-units=1
-elif clippy-driver --version >/dev/null 2>&1; then
-    set -- clippy-driver "$@"
+    [ "$level" = 0 ] || set -- "$@" -C opt-level="$level" -C codegen-units=1 -C overflow-checks=on
+else
+    # With ten times the cases, these unit tests take longer to run than to optimise.
+    if [[ ${WRACK_ALL_CASES:-} && ${CARGO_CRATE_NAME:-} = wrack_checkers ]]; then
+        set -- "$@" -C opt-level=1 -C debug-assertions=on
+    fi
+    if clippy-driver --version >/dev/null 2>&1; then set -- clippy-driver "$@"; fi
 fi
 exec "$@" --cap-lints warn
