@@ -117,7 +117,11 @@ impl Moments {
     /// Selects the digits for the invocations and completions of these operations.
     pub fn of<'a>(operations: impl IntoIterator<Item = &'a Operation>) -> Self {
         let both = |one: &Operation| [one.invoke.ns, one.complete.ns];
-        let all: BTreeSet<u64> = operations.into_iter().flat_map(both).collect();
+        Self::apart(operations.into_iter().flat_map(both).collect())
+    }
+
+    /// Selects the digits for these times.
+    pub fn apart(all: BTreeSet<u64>) -> Self {
         let differ = |moments: &Self| {
             let told: BTreeSet<String> = all.iter().map(|ns| moments.at(*ns)).collect();
             told.len() == all.len()

@@ -9,6 +9,15 @@ use crate::program::{
 };
 
 #[test]
+fn a_write_that_began_just_after_the_read_has_a_later_time_in_the_explanation() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("history.csv");
+    let rows = "0,read,x,1,1040000,1050010\n1,write,x,1,1050020,1060000\n";
+    std::fs::write(&path, format!("process,f,key,value,call_us,return_us\n{rows}")).unwrap();
+    run(&["check", path.to_str().unwrap()]).exits(1).says("only later, at 1.050020 s");
+}
+
+#[test]
 fn the_exit_code_is_the_verdict() {
     let cas = ["--model", "cas-register"];
     check_data("etcd-fresh.log", &cas).exits(0);

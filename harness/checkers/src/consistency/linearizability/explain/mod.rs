@@ -23,13 +23,12 @@ mod unique_ids;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Operation, Outcome, Value};
 
 use super::counterexample::counterexample;
 use super::shrink::Small;
 use crate::support::anomaly::named_key;
-use crate::support::words::{done_at, noun, of, sentence, span};
+use crate::support::words::{Moments, done_at, noun, of, sentence, span};
 
 const OPERATIONS_MAX: usize = 20;
 
@@ -139,7 +138,9 @@ impl<'a> Explainer<'a> {
 
     /// Why a change cannot explain the operation that the text has just named.
     fn failed_or_late(&self, change: &Operation) -> String {
-        let (what, at) = (self.noun(change), seconds(change.invoke.ns));
+        let earlier = self.small.iter().filter(|one| one.precedes(change));
+        let times = earlier.map(|one| one.complete.ns).max().into_iter().chain([change.invoke.ns]);
+        let (what, at) = (self.noun(change), Moments::apart(times.collect()).at(change.invoke.ns));
         match change.outcome {
             Outcome::Fail => format!("{what} had failed"),
             _ => format!("{what} was invoked only later, at {at}"),
