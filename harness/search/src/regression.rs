@@ -10,7 +10,7 @@ mod variations;
 
 use wrack_explain::narrator::story;
 use wrack_explain::resolve;
-use wrack_history::fault::{NO_EFFECT, ResolvedFault};
+use wrack_history::fault::ResolvedFault;
 use wrack_history::{Catalogue, Run, SmolStr, shell};
 use wrack_plain_text::operation::outcome;
 use wrack_plain_text::{asserted, text};
@@ -128,11 +128,8 @@ fn remarks(scenario: &Scenario, run: &Run) -> Remarks {
         found.map_or_else(|| "never invoked".into(), outcome)
     };
     let touched = |fault: &ResolvedFault| {
-        let (detail, unit) = (wrack_plain_text::fault::detail(fault), &fault.unit);
-        match fault.effect {
-            0 => format!("{detail}: {NO_EFFECT}"),
-            effect => format!("{detail}: {effect} {unit}"),
-        }
+        let effect = wrack_plain_text::text::effect(fault.effect, &fault.unit);
+        format!("{}: {effect}", wrack_plain_text::fault::detail(fault))
     };
     let faults = scenario.faults.iter().map(|entry| {
         resolve::result_of(entry, run).map_or_else(|| "never injected".into(), touched)
