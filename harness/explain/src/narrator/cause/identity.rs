@@ -12,6 +12,7 @@ const SAME_NS: u64 = 20 * MILLISECOND;
 const ALIKE_NS: u64 = 300 * MILLISECOND;
 
 /// An anomaly without its run.
+#[derive(Clone)]
 pub(super) struct Trail {
     anomaly: Anomaly,
     /// When it was seen. If only the end of the run showed it: when its last earlier operation was invoked, if any.
@@ -59,14 +60,16 @@ impl<'a> Identity<'a> {
     }
 
     pub fn is_among(&self, shown: &[Trail]) -> bool {
-        self.of_its_code(shown).filter(|one| one.anomaly.key == self.anomaly.key).any(|one| match (
-            &self.marks[..],
-            self.origin_ns,
-        ) {
-            (_, None) => true,
-            ([], _) => one.anomaly.nodes == self.anomaly.nodes && self.is_near(one, SAME_NS),
-            (marks, _) => marks.iter().any(|id| one.anomaly.operations.contains(id)),
-        })
+        shown.iter().any(|one| self.is(one))
+    }
+
+    pub fn is(&self, one: &Trail) -> bool {
+        (&one.anomaly.code, &one.anomaly.key) == (&self.anomaly.code, &self.anomaly.key)
+            && match (&self.marks[..], self.origin_ns) {
+                (_, None) => true,
+                ([], _) => one.anomaly.nodes == self.anomaly.nodes && self.is_near(one, SAME_NS),
+                (marks, _) => marks.iter().any(|id| one.anomaly.operations.contains(id)),
+            }
     }
 
     /// Whether the guarantee breaks at about the same time.

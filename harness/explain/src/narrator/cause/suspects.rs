@@ -76,6 +76,19 @@ pub fn changes<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
         .collect()
 }
 
+/// The other anomalies of the guarantee that are not this one at another moment: a power failure lost data between
+/// their last change and that of this one, so it can have lost only one of the two.
+pub(super) fn separate<'a>(timeline: &Timeline<'a>, anomaly: &Anomaly) -> Vec<&'a Anomaly> {
+    let run = timeline.run;
+    let change_ns = |one| changes(run, one).iter().map(|change| change.invoke.ns).max();
+    let Some(own_ns) = change_ns(anomaly) else { return Vec::new() };
+    let mut losses = Stop::all(timeline, &Vec::from_iter(0..run.faults.len()));
+    losses.retain(|stop| is_lossy(timeline, *stop));
+    let is_apart = |ns: u64| losses.iter().any(|loss| (ns <= loss.ns) != (own_ns <= loss.ns));
+    let others = run.anomalies().filter(|other| other.code == anomaly.code);
+    others.filter(|other| change_ns(other).is_some_and(is_apart)).collect()
+}
+
 /// The index of the most likely one.
 pub fn likeliest(suspects: &[Suspect]) -> Option<usize> {
     (0..suspects.len()).max_by_key(|at| suspects[*at].likelihood)

@@ -44,10 +44,13 @@ impl Reruns for Trials<'_> {
     }
 
     fn blame(&mut self, anomaly: &Anomaly) -> Blame {
-        let this = Identity::from_anomaly(anomaly, self.timeline.run);
+        let identity = |one| Identity::from_anomaly(one, self.timeline.run);
+        let this = identity(anomaly);
+        let separate = suspects::separate(self.timeline, anomaly);
+        let separate = Vec::from_iter(separate.into_iter().map(identity));
         self.may_run = self.codes.insert(anomaly.code.clone());
         search::blame(&suspects::find_all(self.timeline, anomaly), &mut |trial| {
-            Some(self.judged(trial, SEARCH_RUNS_MAX)?.seen(&this))
+            Some(self.judged(trial, SEARCH_RUNS_MAX)?.seen_beside(&this, &separate))
         })
     }
 

@@ -5,8 +5,10 @@ use std::fs;
 use tempfile::TempDir;
 
 use super::super::needs::{Need, lacks};
+use super::stacks::build;
 use super::{RESULT, RUN, check, fault, of_python, project, store, store_in_python};
 use crate::causes::cause_in;
+use crate::program::root;
 
 /// The store of the benchmarks, but it syncs each write only when the next one arrives.
 fn syncs_late() -> String {
@@ -63,6 +65,40 @@ fn a_cause_has_the_line_of_the_one_fault_that_it_needs_and_what_the_disk_lost() 
         ],
     );
     assert!(["pause", "crash", "unread"].iter().all(|it| !cause.contains(it)), "{cause}");
+}
+
+#[test]
+fn a_power_failure_is_not_blamed_for_a_write_that_came_after_it() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // It renames files without a sync of their folder.
+    let source = r#"#include "server.h"
+static long get(struct request *request) { return load(request->key, ABSENT); }
+static long put(struct request *request) {
+    pthread_mutex_lock(&lock);
+    replace(request->key, request->number);
+    return pthread_mutex_unlock(&lock);
+}
+int main(void) { return serve(get, put); }
+"#;
+    let power = fault("power-failure", "lucky = '0%'\ntorn = '0%'\nevery = '200ms'\ntimes = 2");
+    // Each failure loses the write just before it, and the second loss is read first. The read of k2 connects again.
+    let writes = [(100, "k1"), (200, "k0"), (300, "k2"), (1490, "k0"), (1690, "k1")];
+    let writes = writes.map(|(ms, key)| (ms, key, format!("'write'\nvalue = {ms}")));
+    let reads = [(1600, "k2"), (1800, "k1"), (1850, "k0")];
+    let reads = reads.map(|(ms, key)| (ms, key, "'read'".to_owned()));
+    let operations = String::from_iter(writes.into_iter().chain(reads).map(|(ms, key, function)| {
+        format!("[[operation]]\nat = '{ms}ms'\nclient = 'client-1'\nkey = '{key}'\nfunction = {function}\n")
+    }));
+    let system = store("{here}/store").replace("GET /{key}\"", "GET /{key}\", absent = 404");
+    let folder = project(&system, "", &(power.replace("\"1s\"", "'50ms'") + &operations));
+    edit(&folder, "keys = 8\nrate = \"40/s\"", "");
+    edit(&folder, "[minimum]", "[minimum]\nok_operations = 0\nreads = 0");
+    fs::copy(root().join("bugs/mutations/c/server.h"), folder.path().join("server.h")).unwrap();
+    fs::write(folder.path().join("store.c"), source).unwrap();
+    build(&folder, "cc -g -pthread store.c -o store");
+    check_cause(&folder, &["write(1690) on k1", "It occurs with the power failure of n1 (1.7"]);
 }
 
 #[test]
