@@ -183,10 +183,13 @@ fn from_snapshot(
     let restored = snapshot.map_err(|why| Obstacle { why, cpu_ns: report.cpu_ns })?;
     let files =
         report.inputs.iter().map(|it| input.layout.recognisable(&it.path.to_string_lossy()));
+    // The run may have continued from one later snapshot, and then taken another.
+    let skipped_ns = supervisor.shared_ns(script);
     let is_new = supervisor.note(restored, script, files);
 
     let mut pool = pool();
     pool.totals.note(restored, is_new);
+    pool.totals.note_skipped(skipped_ns);
     pool.has_branches |= !resume_config.branches.is_empty();
     let dismissed = match &report.spoiled {
         Some(why) => {

@@ -39,7 +39,7 @@ impl Totals {
         obstacles: BTreeMap::new(),
     };
 
-    pub fn note(&mut self, Restored { at_ns, bytes, save_ns, restore_ns }: Restored, is_new: bool) {
+    pub fn note(&mut self, Restored { bytes, save_ns, restore_ns, .. }: Restored, is_new: bool) {
         if is_new {
             self.taken += 1;
             self.save_ns += save_ns;
@@ -47,10 +47,12 @@ impl Totals {
         }
         self.runs += 1;
         self.restore_ns += restore_ns;
-        if at_ns > 0 && !is_new {
-            self.later += 1;
-            self.skipped_ns += at_ns;
-        }
+    }
+
+    /// Notes the time from which a run has continued; 0 is the start.
+    pub fn note_skipped(&mut self, ns: u64) {
+        self.later += u64::from(ns > 0);
+        self.skipped_ns += ns;
     }
 
     pub fn note_later_obstacle(&mut self, why: &str) {
