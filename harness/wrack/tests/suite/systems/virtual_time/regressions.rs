@@ -72,18 +72,33 @@ fn a_kept_run_has_the_planned_times_of_power_failures_and_nothing_of_the_smoke_t
     if lacks(&[Need::Namespaces]) {
         return;
     }
-    let power = "\n[[fault]]\nkind = 'power-failure'\ntarget = 'n1'\nat = '100ms'\nfor = '60ms'\nevery = '100ms'\ntimes = 4\njitter = '1ms'\n";
-    let folder = failing("function:save", power);
-    check(folder.path(), &["keep", RESULT, "--max-runs", "1", "--jobs", "1"], 0, "wrote ");
-    let file = fs::read_to_string(folder.path().join(KEPT)).unwrap();
+    let (folder, file) = kept_with_power_failures("");
+    assert!((1..=4).all(|n| file.contains(&format!("\nat = \"{n}00ms\""))), "{file}");
+    assert!(!file.contains("at = \"0s\""), "{file}");
+    check(folder.path(), &["run", "--system", "system.toml", "--rehearse"], 0, "GET ");
+}
+
+#[test]
+fn a_kept_power_failure_stays_within_its_jitter() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let (_, file) = kept_with_power_failures("jitter = '1ms'\n");
     let kept: toml::Table = file.parse().unwrap();
     let failures = kept["fault"].as_array().unwrap().iter();
     let failures = failures.filter(|fault| fault["kind"].as_str() == Some("power-failure"));
     let times = failures.map(|fault| duration::parse(fault["at"].as_str().unwrap()).unwrap());
     let rounded = times.map(|ns| (ns + MILLISECOND) / (2 * MILLISECOND) * 2);
     assert!(rounded.eq([100, 200, 300, 400]), "{file}");
-    assert!(!file.contains("at = \"0s\""), "{file}");
-    check(folder.path(), &["run", "--system", "system.toml", "--rehearse"], 0, "GET ");
+}
+
+/// A project with a regression that has four power failures with these further settings, and the text of its file.
+fn kept_with_power_failures(settings: &str) -> (TempDir, String) {
+    let power = "\n[[fault]]\nkind = 'power-failure'\ntarget = 'n1'\nat = '100ms'\nfor = '60ms'\nevery = '100ms'\ntimes = 4\n";
+    let folder = failing("function:save", &format!("{power}{settings}"));
+    check(folder.path(), &["keep", RESULT, "--max-runs", "1", "--jobs", "1"], 0, "wrote ");
+    let file = fs::read_to_string(folder.path().join(KEPT)).unwrap();
+    (folder, file)
 }
 
 #[test]
