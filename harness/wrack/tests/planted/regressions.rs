@@ -26,7 +26,11 @@ pub fn run_tests() -> usize {
         a_variation_finds_the_bug_of_a_service();
         return BUGS.len() + 1;
     }
-    BUGS.into_iter().for_each(|bug| stays_red_until_it_is_fixed("sets-service", bug));
+    std::thread::scope(|scope| {
+        for bug in BUGS {
+            scope.spawn(move || stays_red_until_it_is_fixed("sets-service", bug));
+        }
+    });
     2 * BUGS.len()
 }
 
