@@ -772,5 +772,12 @@ fn an_empty_run_has_reports() {
 fn hostile_cause() -> wrack_history::picture::CauseAccount {
     use wrack_history::picture::{CauseAccount, CauseStep};
     let steps = vec![CauseStep { text: HOSTILE.into(), frames: vec![HOSTILE.into()] }];
-    CauseAccount { summary: HOSTILE.into(), steps, remarks: vec![HOSTILE.into()] }
+    CauseAccount {
+        summary: HOSTILE.into(),
+        steps,
+        remarks: vec![HOSTILE.into()],
+        documented_bug: Some(HOSTILE.into()),
+        trigger: Some(HOSTILE.into()),
+        comparison: Some(HOSTILE.into()),
+    }
 }

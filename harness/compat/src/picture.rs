@@ -52,6 +52,7 @@ impl From<released::Picture> for Picture {
             stories: picture.stories,
             causes: picture.causes,
             why: picture.why.into_iter().map(Into::into).collect(),
+            ..Self::default()
         }
     }
 }

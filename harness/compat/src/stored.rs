@@ -5,7 +5,10 @@
 
 use serde::{Deserialize, Serialize};
 use wrack_history::capacity::Usage;
+use wrack_history::cluster::Cluster;
+use wrack_history::diagram::Diagram;
 use wrack_history::event::{Event, LogLine};
+use wrack_history::extent::Extent;
 use wrack_history::fault_detail::FaultDetail;
 use wrack_history::function::Functions;
 use wrack_history::objective_chart::ObjectiveChart;
@@ -58,6 +61,11 @@ struct TypedPicture {
     syncs: Vec<DiskSync>,
     objectives: Vec<ObjectiveChart>,
     why: Option<Vec<Cause>>,
+    #[serde(default)]
+    diagrams: Vec<Diagram>,
+    cluster: Option<Cluster>,
+    #[serde(default)]
+    extents: Vec<Extent>,
 }
 
 /// The content of `result.json`. The run is the same afterwards; its history, picture and trace are not copied.
@@ -119,6 +127,9 @@ pub fn picture_json(picture: &Picture) -> String {
         syncs: picture.syncs.clone(),
         objectives: picture.objectives.clone(),
         why: Some(picture.why.clone()),
+        diagrams: picture.diagrams.clone(),
+        cluster: picture.cluster.clone(),
+        extents: picture.extents.clone(),
     };
     let stored = Stored { released: released::Picture::from(picture.clone()), typed };
     serde_json::to_string(&stored).expect("a picture is plain data")
@@ -129,11 +140,16 @@ pub fn picture_json(picture: &Picture) -> String {
 /// Errors: where the text is no picture.
 pub fn read_picture(text: &str) -> serde_json::Result<Picture> {
     let picture = Picture::from(serde_json::from_str::<released::Picture>(text)?);
-    Ok(match readable(text) {
-        Some(TypedPicture { logs, syncs, objectives, why }) => {
-            Picture { logs, syncs, objectives, why: why.unwrap_or(picture.why), ..picture }
-        }
-        None => picture,
+    let Some(typed) = readable::<TypedPicture>(text) else { return Ok(picture) };
+    Ok(Picture {
+        logs: typed.logs,
+        syncs: typed.syncs,
+        objectives: typed.objectives,
+        why: typed.why.unwrap_or(picture.why),
+        diagrams: typed.diagrams,
+        cluster: typed.cluster,
+        extents: typed.extents,
+        ..picture
     })
 }
 

@@ -8,7 +8,10 @@ use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
 use crate::NodeIndex;
+use crate::cluster::Cluster;
+use crate::diagram::Diagram;
 use crate::event::LogLine;
+use crate::extent::Extent;
 use crate::gate::Unit;
 use crate::objective_chart::{Blame, Curve, ObjectiveChart};
 
@@ -37,6 +40,12 @@ pub struct Picture {
     pub causes: Option<Causes>,
     /// Why the anomalies happened, beginning with the first reported one.
     pub why: Vec<Cause>,
+    /// The sequence diagrams of the first reported anomalies.
+    pub diagrams: Vec<Diagram>,
+    /// The state of the nodes and links over time.
+    pub cluster: Option<Cluster>,
+    /// How far each violated guarantee was violated.
+    pub extents: Vec<Extent>,
 }
 
 /// The cause of one or more anomalies of a guarantee.
@@ -59,6 +68,15 @@ pub struct CauseAccount {
     pub steps: Vec<CauseStep>,
     /// What reruns have shown, and what is not known.
     pub remarks: Vec<String>,
+    /// The bug that a built-in variant documents, if this is the anomaly that the variant expects.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub documented_bug: Option<String>,
+    /// The faults that triggered the anomaly, in a short sentence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<String>,
+    /// How the run differs from the same run of the correct design.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comparison: Option<String>,
 }
 
 /// One step towards an anomaly.

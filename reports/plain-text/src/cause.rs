@@ -61,7 +61,7 @@ fn details(account: &CauseAccount) -> Vec<String> {
 }
 
 /// A cause without its stacks, for formats that have one text for it.
-pub fn paragraph(CauseAccount { summary, steps, remarks }: &CauseAccount) -> String {
+pub fn paragraph(CauseAccount { summary, steps, remarks, .. }: &CauseAccount) -> String {
     let all = [summary].into_iter().chain(steps.iter().map(|step| &step.text)).chain(remarks);
     Vec::from_iter(all.map(String::as_str)).join(" ")
 }

@@ -34,6 +34,7 @@ mod relations;
 mod results;
 mod scenarios;
 mod secrets;
+mod shown;
 mod shrink;
 mod sre;
 mod staleness;

@@ -25,6 +25,9 @@ pub(super) fn tell(
         None => NOT_FOUND.into(),
     };
     let account = CauseAccount {
+        documented_bug: None,
+        trigger: None,
+        comparison: None,
         summary: summary + ".",
         steps: in_order(rule.sentences.into_iter().chain(departure.sentences)),
         remarks: remarks.into_iter().chain(rule.remarks).map(|words| words + ".").collect(),

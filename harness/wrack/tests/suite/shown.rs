@@ -1,0 +1,10 @@
+//! How reports and the terminal show a failure.
+
+mod causes;
+mod charts;
+mod cluster;
+mod comparisons;
+mod diagrams;
+mod findings;
+mod impact;
+mod terminal;

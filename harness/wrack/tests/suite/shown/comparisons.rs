@@ -1,0 +1,1 @@
+//! The answer that a comparison leads with.

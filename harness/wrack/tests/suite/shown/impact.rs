@@ -1,0 +1,1 @@
+//! The extent of a violation, and the mechanism of a missed SLO.

@@ -1,0 +1,1 @@
+//! Colour, wrapping and length of terminal output.
