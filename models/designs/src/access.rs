@@ -53,7 +53,8 @@ design! {
         ..DesignInfo::BLANK
     };
     variants {
-        /// An API that cannot reach the directory goes on with its copy, however old.
+        /// An API server that cannot reach the directory keeps using its cached permissions,
+        /// however old they are.
         CachedAcl = "cached_acl",
         /// An API checks only the signature of a token. A revoked one works until it expires.
         NoRevocation = "no_revocation",

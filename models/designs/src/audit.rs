@@ -45,9 +45,11 @@ design! {
         ..DesignInfo::BLANK
     };
     variants {
-        /// The store sends an entry after the commit, once, as a logging library does.
+        /// The store sends each audit entry once, after the commit, and never retries. The entry is
+        /// lost if the audit trail is down.
         AsyncAudit = "async_audit",
-        /// The trail deletes what its setting of retention says, without regard to a hold.
+        /// The audit trail deletes entries as soon as its retention setting allows, even if they
+        /// are under a hold.
         EarlyRotation = "early_rotation",
     }
     parameters {

@@ -133,31 +133,26 @@ const INFO: DesignInfo = DesignInfo {
 
 declare_rules! {
     variants {
-        /// A merge takes the count of each replica from the received state, instead of the greater
-        /// of the two. A delayed old state sets a counter back, permanently if it is the replica's
-        /// own count. Hand-written gossip has had this bug. Needs `form` to be states or deltas.
+        /// A merge copies the counts of the incoming state instead of keeping the larger count, so
+        /// an outdated state sets the counter back. This applies when `form` is states or deltas.
         BadMerge = "bad_merge",
-        /// A merge unites the elements of both sides, so an element that one side removed comes
-        /// back from the other. Deleted items reappeared in this way in the shopping cart of
-        /// Dynamo. Needs `form` to be states.
+        /// A merge takes the union of both sets, so an item that one replica removed comes back
+        /// from the other, as in Dynamo's shopping cart. This applies when `form` is states.
         NaiveSetRemove = "naive_set_remove",
-        /// An operation is applied each time that it arrives. The queue between the regions
-        /// delivers at least once, and a counter counts the second delivery too. Needs `form` to be
-        /// operations.
+        /// Replicas do not deduplicate operations, so an increment that is delivered twice is
+        /// counted twice. This applies when `form` is operations.
         OpNoDedupe = "op_no_dedupe",
-        /// An edit of a text contains the position at which a word is inserted or deleted. A
-        /// concurrent insert before that position shifts the words, so the same edit has different
-        /// results on the two sides, and the texts diverge. Editors that send positions without
-        /// transforming them have this bug. Needs `objects = "text"` and `form` to be operations.
+        /// A text edit refers to a position instead of a stable ID. A concurrent insert shifts the
+        /// positions, so the same edit has different results on two replicas. This applies when
+        /// `objects` is text and `form` is operations.
         PlaceNotName = "place_not_name",
-        /// The version of a register is one number for all replicas, which each write increments.
-        /// Of two writes on the two sides of a partition, the one with the greater number replaces
-        /// the other, which is lost. If the numbers are equal, each side keeps its own value
-        /// permanently (timestamps as version numbers, before version vectors).
+        /// A register has a single version number instead of a version vector, so it cannot detect
+        /// concurrent writes. The higher number silently wins, and on a tie each replica keeps its
+        /// own value.
         ScalarVersion = "scalar_version",
-        /// A tombstone expires after `tombstone_ttl` (500 ms if that is not set), even if a replica
-        /// has not received the removal. A replica that was away for longer brings the deleted item
-        /// back, as in Cassandra after `gc_grace_seconds`. Needs `form` to be states.
+        /// The record of a removal (its tombstone) expires after `tombstone_ttl`, 500 ms by
+        /// default, even if a replica has not seen it yet. That replica then brings the item back,
+        /// as in Cassandra after `gc_grace_seconds`. This applies when `form` is states.
         TombstonesExpireEarly = "tombstones_expire_early",
     }
 }

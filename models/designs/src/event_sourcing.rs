@@ -63,7 +63,8 @@ design! {
         ..DesignInfo::BLANK
     };
     variants {
-        /// The handler ignores deposits that have expired, and asks the clock whether they have. In a rebuild all old ones have.
+        /// The event handler uses the current time to skip expired deposits. When the view is
+        /// rebuilt later, all old deposits look expired.
         ClockInHandler = "clock_in_handler",
         /// The view answers reads while it is being rebuilt, from the events that it has so far.
         EarlyServe = "early_serve",

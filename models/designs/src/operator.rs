@@ -73,7 +73,8 @@ design! {
         /// The finalizer is stored after the creation. An object that is removed in between disappears at once, and nothing
         /// remembers its machine.
         LateFinalizer = "late_finalizer",
-        /// Nothing collects machines by their labels. Those whose finalizer was removed by force stay.
+        /// There is no garbage collector for machines, so a machine leaks if the finalizer of its
+        /// object is removed by force.
         NoGc = "no_gc",
         /// Each creation has a new token, and only the status prevents a second one. The operator's cache does not show the
         /// status that it has just written.

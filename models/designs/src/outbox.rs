@@ -124,21 +124,18 @@ design! {
         /// relay the events happen to arrive in order. With several relays, a cancellation
         /// overtakes the order that it cancels.
         ApplyAsItComes = "apply_as_it_comes",
-        /// The consumer does not recognise duplicates. Relays claim their rows, so duplicates seem
-        /// impossible. But after a relay crashes between publishing and marking, another relay
-        /// publishes the same rows again. Claims do not replace a consumer that recognises
-        /// duplicates.
+        /// The consumer does not deduplicate events. Relays claim their rows, but if one crashes
+        /// between publishing a row and marking it as sent, another relay publishes it again.
         ClaimedWithoutDedupe = "claimed_without_dedupe",
-        /// A claim never expires: after a relay crashed, its rows stay in the state `processing`.
-        /// No other relay takes them, and the orders are never shipped. This happens to every table
-        /// with a status column and no lease.
+        /// A relay's claim on outbox rows never expires. If the relay crashes, no other relay takes
+        /// over its rows, and they are never published.
         DeadRelay = "dead_relay",
         /// There is no outbox: the service commits the order and then publishes it. After a crash
         /// or a lost message between the two steps, the order exists but is never announced. The
         /// customer has paid, and the warehouse does not know.
         DualWrite = "dual_write",
-        /// The relay marks its rows before it publishes them, so that no row is published twice. If
-        /// the broker is unavailable, or the relay crashes in between, they are never published.
+        /// The relay marks outbox rows as sent before it publishes them. If the broker is down, or
+        /// the relay crashes in between, they are never published.
         MarkBeforePublish = "mark_before_publish",
         /// Relays read the oldest rows without claiming them, and the consumer does not recognise
         /// duplicates. This works with one relay, until the deployment is scaled out and two relays

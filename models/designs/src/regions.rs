@@ -46,7 +46,8 @@ design! {
         /// A home answers a write only when every other region has confirmed it. That is correct, but each write takes the
         /// longest round trip once more, and clients give up.
         SyncEverywhere = "sync_everywhere",
-        /// A region that gets no answer from the home of a key serves the key itself, from its copy. The home goes on, too.
+        /// A region that cannot reach a key's home region serves the key from its own copy, while
+        /// the home region keeps serving it too.
         TwoHomes = "two_homes",
     }
     parameters {

@@ -87,8 +87,8 @@ design! {
         /// Gateways retry at once, and the backend accepts every call, as with a hand-written loop
         /// around a call.
         RetriesOnly = "retries_only",
-        /// The same breaker, but it waits a minute before it tries again. An outage of seconds
-        /// becomes one of a minute.
+        /// The circuit breaker stays open for a minute before it tries the backend again, so an
+        /// outage of a few seconds lasts a minute.
         SlowBreaker = "slow_breaker",
         /// Retries have a budget, but the backend accepts every call. After an outage it first
         /// works through calls whose callers have given up, while new requests time out behind

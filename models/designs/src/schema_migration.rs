@@ -65,8 +65,8 @@ design! {
         ..DesignInfo::BLANK
     };
     variants {
-        /// Version 2 writes the new column with a second statement. Those of two writers overtake each other,
-        /// and the columns disagree when the old one is dropped.
+        /// Version 2 writes the new column in a separate statement. The statements of two writers
+        /// can overtake each other, so the columns disagree when the old one is dropped.
         DualWriteUnordered = "dual_write_unordered",
         /// The old column is dropped while version 1 can still return. After a rollback it finds no data.
         EarlyContract = "early_contract",
@@ -74,7 +74,8 @@ design! {
         InPlace = "in_place",
         /// The backfill does not track which batches have succeeded. The rows of a failed one are dropped with the old column.
         NoCheckpoint = "no_checkpoint",
-        /// The router takes missing metrics for no errors, and lets a broken release pass the point of no return.
+        /// The router treats missing metrics as zero errors, so it lets a broken release pass the
+        /// point of no return.
         NoDataIsGood = "no_data_is_good",
     }
     parameters {

@@ -109,31 +109,28 @@ design! {
         ..DesignInfo::BLANK
     };
     variants {
-        /// The owner answers once a command is appended, before its fsync. This is fast, and
-        /// correct until a crash: then commands that were answered and not yet synced are lost
-        /// (MongoDB before write concerns, and every database with fsync turned off).
+        /// The owner acknowledges a write before it is synced to disk, so a crash loses
+        /// acknowledged writes, as in any database with fsync turned off.
         AckEarly = "ack_early",
         /// There is no owner: each service reads a value, computes the next one and writes it back.
         /// If two services do so at the same time, one overwrites the other's update. This is what
         /// happens when a second service "just updates that one field".
         BlindWriters = "blind_writers",
-        /// The owner has missed a renewal, and a health check declares it failed. The standby is
-        /// promoted under the same epoch while the lease is still running. Both nodes are owners
-        /// now, and the store cannot distinguish them. Failover scripts have made two masters out
-        /// of one slow link in this way (GitHub, October 2018).
+        /// A health check promotes the standby while the owner's lease is still valid, and gives it
+        /// the same epoch. Both nodes now act as the owner, and the store cannot tell them apart.
+        /// Failover scripts have turned one slow link into two masters in this way (GitHub, October
+        /// 2018).
         DualOwner = "dual_owner",
-        /// The store accepts writes of any epoch. An owner pauses between the check of its lease
-        /// and its write, loses the lease in the meantime, continues and writes (HBase before it
-        /// fenced its region servers).
+        /// The store has no fencing: it accepts writes from any epoch. An owner that pauses and
+        /// loses its lease can still write when it resumes (HBase before it fenced its region
+        /// servers).
         NoFencing = "no_fencing",
-        /// The store keeps the highest epoch in memory only. It rejects late writes until it
-        /// restarts. Then it accepts whichever epoch writes first, as with a fencing token in a
-        /// cache beside the database.
+        /// The store keeps the highest fencing token (epoch) only in memory. After a restart it has
+        /// forgotten the token, and accepts writes from a former owner.
         TokenVolatile = "token_volatile",
-        /// Every write carries the epoch of its owner. The store compares epochs when an owner
-        /// loads the state and when it asks for a confirmation of its ownership, but not when it
-        /// writes. Most users of distributed locks have such tokens, which are passed along and
-        /// never checked.
+        /// Every write carries its owner's fencing token (epoch), but the store checks tokens only
+        /// when an owner loads the state or confirms its ownership. A former owner can therefore
+        /// still write.
         UncheckedToken = "unchecked_token",
     }
     parameters {

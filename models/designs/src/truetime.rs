@@ -71,9 +71,11 @@ design! {
         ..DesignInfo::BLANK
     };
     variants {
-        /// A gateway answers at once. A read that begins later, at a gateway with an earlier clock, misses the write.
+        /// A gateway answers without waiting out its clock uncertainty. A later read at a gateway
+        /// whose clock is behind misses the write.
         NoCommitWait = "no_commit_wait",
-        /// A gateway waits for the uncertainty in its configuration, whatever its time service states.
+        /// A gateway waits out a fixed, configured clock uncertainty, even when its time service
+        /// reports a larger one.
         UnderstatedEpsilon = "understated_epsilon",
     }
     parameters {
