@@ -771,7 +771,8 @@ fn an_empty_run_has_reports() {
 
 fn hostile_cause() -> wrack_history::picture::CauseAccount {
     use wrack_history::picture::{CauseAccount, CauseStep};
-    let steps = vec![CauseStep { text: HOSTILE.into(), frames: vec![HOSTILE.into()] }];
+    let steps =
+        vec![CauseStep { text: HOSTILE.into(), frames: vec![HOSTILE.into()], anchors: vec![] }];
     CauseAccount {
         summary: HOSTILE.into(),
         steps,

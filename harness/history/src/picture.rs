@@ -62,7 +62,7 @@ pub struct Cause {
 /// A cause in words.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CauseAccount {
-    /// The decisive statement.
+    /// The mechanism, in one plain sentence.
     pub summary: String,
     /// What happened, in order of time.
     pub steps: Vec<CauseStep>,
@@ -80,12 +80,52 @@ pub struct CauseAccount {
 }
 
 /// One step towards an anomaly.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CauseStep {
     /// What happened.
     pub text: String,
     /// The stack that belongs to it, the innermost frame first.
     pub frames: Vec<String>,
+    /// The events of the run that it names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub anchors: Vec<Anchor>,
+}
+
+/// An event that a cause names, so that diagrams can show it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Anchor {
+    /// When it happened; for a message, when it was sent.
+    pub ns: u64,
+    /// Where it happened; for a message, the sender.
+    pub node: NodeIndex,
+    /// A few words without the node: `still thinks it is the leader`. May be empty for a message or an answer.
+    pub label: String,
+    /// What kind of event it is.
+    pub kind: AnchorKind,
+}
+
+/// The kind of an [`Anchor`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AnchorKind {
+    /// The node's state changed.
+    State,
+    /// The node took the step that went wrong.
+    Mistake,
+    /// A fault hit the node.
+    Fault,
+    /// The node sent a message.
+    Message {
+        /// The receiver.
+        to: NodeIndex,
+        /// When it arrived; absent if it was lost.
+        arrived_ns: Option<u64>,
+    },
+    /// The node answered an operation.
+    Answer {
+        /// The operation's id in the history.
+        operation: u64,
+    },
 }
 
 impl From<String> for CauseAccount {

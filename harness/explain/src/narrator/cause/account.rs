@@ -38,7 +38,7 @@ pub(super) fn tell(
 fn in_order(sentences: impl Iterator<Item = Sentence>) -> Vec<CauseStep> {
     let mut timed = Vec::from_iter(sentences.scan(0, |ns, sentence| {
         *ns = sentence.ns.unwrap_or(*ns);
-        Some((*ns, CauseStep { text: sentence.words + ".", frames: sentence.frames }))
+        Some((*ns, CauseStep { text: sentence.words + ".", frames: sentence.frames, anchors: vec![] }))
     }));
     timed.sort_by_key(|(ns, _)| *ns);
     timed.into_iter().map(|(_, step)| step).collect()
