@@ -15,6 +15,7 @@ pub mod cluster;
 pub mod codec;
 pub mod comparison;
 pub mod diagram;
+pub mod digest;
 pub mod duration;
 pub mod event;
 pub mod extent;
