@@ -118,8 +118,8 @@ mod tests {
             "valid in 1 of 3, linearizable violated in 2 of 3",
             "99.5%",
             "97.5%",
-            "12.3 ms",
-            "1.50 s",
+            "12 ms",
+            "1.5 s",
         ] {
             assert!(table.contains(cell), "{cell}\n{table}");
         }

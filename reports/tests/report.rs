@@ -603,7 +603,7 @@ fn an_outage_is_visible_although_every_operation_ends_ok() {
     let signals = signals(&page);
     let shows = |words: &str| signals.iter().any(|(_, seen)| seen.contains(words));
     assert!(shows("no client has received a response since 19.9"), "{signals:?}");
-    assert!(shows("more than 1% of operations take longer than 50.0 ms"), "{signals:?}");
+    assert!(shows("more than 1% of operations take longer than 50 ms"), "{signals:?}");
     let bins = page.split("id=\"blast-numbers\"").nth(1).unwrap();
     assert!(bins.contains("<th scope=\"row\">25 s</th><td>1</td><td>0</td><td>1</td>"));
 }

@@ -83,32 +83,48 @@ pub fn in_largest_unit(ns: u64) -> (String, &'static str) {
     (format!("{whole}.{}", fraction.trim_end_matches('0')), unit)
 }
 
-/// Writes a duration for people, with three significant digits: `1.23 ms`, `45.6 s`, `812 us`.
+/// Writes a duration for people, rounded: `1.23 ms`, `18 ms`, `29.5 s`, `10 min`.
 #[doc(hidden)]
 pub fn short(ns: u64) -> String {
-    spelled(rounded(ns, DIGITS))
+    spelled(readable(ns))
 }
 
-/// As [`short`], with more digits where three would reach or cross the limit. A duration that equals the limit is exact.
+/// As [`short`], with more digits where rounding would reach or cross the limit. A duration that equals the limit is exact.
 #[doc(hidden)]
 pub fn beside(ns: u64, limit_ns: u64) -> String {
-    let mut choices = (DIGITS..=u64::MAX.ilog10()).map(|digits| rounded(ns, digits));
+    let finer = (DIGITS..=u64::MAX.ilog10()).map(|digits| rounded(ns, digits));
+    let mut choices = [readable(ns)].into_iter().chain(finer);
     spelled(choices.find(|shown| shown.cmp(&limit_ns) == ns.cmp(&limit_ns)).unwrap_or(ns))
 }
 
+fn readable(ns: u64) -> u64 {
+    match long_unit(ns) {
+        Some((_, tenth)) => nearest(ns, tenth),
+        None if (10 * MILLISECOND..SECOND).contains(&ns) => nearest(ns, MILLISECOND),
+        None => rounded(ns, DIGITS),
+    }
+}
+
+/// The unit for a duration of two minutes or more, and a tenth of that unit.
+fn long_unit(ns: u64) -> Option<(&'static str, u64)> {
+    [("h", 6 * MINUTE), ("min", 6 * SECOND)].into_iter().find(|(_, tenth)| ns >= 20 * tenth)
+}
+
 fn rounded(ns: u64, digits: u32) -> u64 {
-    let step = 10u64.pow(ns.checked_ilog10().unwrap_or(0).saturating_sub(digits - 1));
+    nearest(ns, 10u64.pow(ns.checked_ilog10().unwrap_or(0).saturating_sub(digits - 1)))
+}
+
+fn nearest(ns: u64, step: u64) -> u64 {
     ns.saturating_add(step / 2) / step * step
 }
 
-/// All digits of a duration, and zeros if they are fewer than three.
+/// Writes a duration exactly.
 fn spelled(ns: u64) -> String {
-    let (number, unit) = in_largest_unit(ns);
-    let (whole, fraction) = number.split_once('.').unwrap_or((number.as_str(), ""));
-    match (DIGITS as usize).saturating_sub(whole.len()) {
-        width if width > 0 && ns >= MICROSECOND => format!("{whole}.{fraction:0<width$} {unit}"),
-        _ => format!("{number} {unit}"),
+    if let Some((unit, tenth)) = long_unit(ns).filter(|(_, tenth)| ns.is_multiple_of(*tenth)) {
+        return format!("{} {unit}", (ns / tenth) as f64 / 10.0);
     }
+    let (number, unit) = in_largest_unit(ns);
+    format!("{number} {unit}")
 }
 
 /// Formats a point in time for a sentence, in milliseconds: `12.031 s`. The first tenth of a second
@@ -126,15 +142,18 @@ mod tests {
     use super::{SECOND, beside, format, parse, parse_signed, seconds, short};
 
     #[test]
-    fn a_duration_has_three_significant_digits() {
+    fn a_duration_is_rounded_for_people() {
         let texts = [0, 9, 1_234, 37_846_000, 9_996_000, 999_600_000, 120_031_900_000].map(short);
-        assert_eq!(texts, ["0 s", "9 ns", "1.23 us", "37.8 ms", "10.0 ms", "1.00 s", "120 s"]);
+        assert_eq!(texts, ["0 s", "9 ns", "1.23 us", "38 ms", "10 ms", "1 s", "2 min"]);
+        let long = [119, 305, 7_199, 9_000].map(|seconds| short(seconds * SECOND));
+        assert_eq!(long, ["119 s", "5.1 min", "2 h", "2.5 h"]);
     }
 
     #[test]
     fn a_duration_stays_on_its_side_of_a_limit() {
         let texts = [37_846_000, 999_640_000, SECOND, SECOND + 1].map(|ns| beside(ns, SECOND));
-        assert_eq!(texts, ["37.8 ms", "999.6 ms", "1.00 s", "1.000000001 s"]);
+        assert_eq!(texts, ["38 ms", "999.6 ms", "1 s", "1.000000001 s"]);
+        assert_eq!(beside(301 * SECOND, 300 * SECOND), "301 s");
         assert_eq!(beside(1_234_400, 1_233_000), "1.234 ms");
         assert_eq!(beside(1_234_400, 1_234_400), "1.2344 ms");
     }

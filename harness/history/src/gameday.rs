@@ -55,10 +55,10 @@ pub enum Standing {
 impl std::fmt::Display for Standing {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.pad(match self {
-            Self::AsExpected => "as expected",
+            Self::AsExpected => "PASS",
             Self::Open => "open",
             Self::Unknown => "UNKNOWN",
-            Self::NotAsExpected => "NOT AS EXPECTED",
+            Self::NotAsExpected => "FAIL",
         })
     }
 }

@@ -128,6 +128,23 @@ pub fn percent(per_million: u32) -> String {
     format!("{whole}.{}%", format!("{rest:04}").trim_end_matches('0'))
 }
 
+/// Writes millionths as a rounded percentage: `89.6%`, `99.95%`. It shows 0% and 100% only if they are exact.
+#[doc(hidden)]
+pub fn rounded_percent(per_million: u64) -> String {
+    percent_beside(per_million, 0)
+}
+
+/// As [`rounded_percent`], with more digits where rounding would reach or cross the limit.
+#[doc(hidden)]
+pub fn percent_beside(per_million: u64, limit: u64) -> String {
+    let is_near_an_end = matches!(per_million, ..10_000 | 990_000..1_000_000);
+    let steps = [1_000, 100, 10].into_iter().skip(is_near_an_end.into());
+    let mut choices = steps.map(|step| per_million.saturating_add(step / 2) / step * step);
+    let sides = |share: u64| [0, limit, 1_000_000].map(|mark| share.cmp(&mark));
+    let shown = choices.find(|shown| sides(*shown) == sides(per_million)).unwrap_or(per_million);
+    format!("{}%", shown as f64 / 10_000.0)
+}
+
 /// Parameters by name. A getter asserts the type, because the settings were validated against the
 /// [`ParameterInfo`](crate::catalogue::ParameterInfo) of the catalogue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -187,5 +204,13 @@ mod tests {
         assert_eq!(percent(20_000), "2%");
         assert_eq!(percent(500), "0.05%");
         assert_eq!(percent(999_000), "99.9%");
+    }
+
+    #[test]
+    fn a_rounded_percentage_stays_on_its_side_of_a_limit() {
+        let rounded = [0, 1, 895_861, 999_512, 999_999].map(super::rounded_percent);
+        assert_eq!(rounded, ["0%", "0.0001%", "89.6%", "99.95%", "99.9999%"]);
+        let near = [949_712, 950_000, 950_020].map(|share| super::percent_beside(share, 950_000));
+        assert_eq!(near, ["94.97%", "95%", "95.002%"]);
     }
 }

@@ -3,7 +3,7 @@
 use wrack_history::duration::{self, MICROSECOND, MILLISECOND, SECOND};
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::setting::percent;
-use wrack_plain_text::text::{counted, share_rounded_up};
+use wrack_plain_text::text::{count, counted, percent_beside, share_rounded_up};
 use wrack_scenario::Bound;
 
 /// The minimum number of events for judging a share or a quantile.
@@ -192,6 +192,21 @@ impl Observed {
                 }
                 _ => self.to_string(),
             },
+            Bound::AtLeast(least) => {
+                let share =
+                    |part: u64, whole: u64| percent_beside(part * 1_000_000 / whole, least.into());
+                match *self {
+                    Self::Share { part, whole: whole @ 1.. } => {
+                        format!("{} ({} of {})", share(part, whole), count(part), count(whole))
+                    }
+                    Self::GoodTime { good_ms, whole_ms: whole_ms @ 1.. } => {
+                        let good = duration::beside(good_ms * MILLISECOND, whole_ms * MILLISECOND);
+                        let whole = duration::beside(whole_ms * MILLISECOND, good_ms * MILLISECOND);
+                        format!("{} ({good} of {whole})", share(good_ms, whole_ms))
+                    }
+                    _ => self.to_string(),
+                }
+            }
             _ => self.to_string(),
         }
     }

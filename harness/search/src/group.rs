@@ -14,7 +14,7 @@ use wrack_history::{Seed, SmolStr, Verdict};
 use wrack_plain_text::text;
 use wrack_runner::result::objective_standing;
 
-use self::objective::ObjectiveSummary;
+pub use self::objective::ObjectiveSummary;
 use crate::sweep::SweepRecord;
 
 /// The outcome of a variant over many seeds.
@@ -302,6 +302,9 @@ pub struct GroupSummary {
     /// The number of seeds with the expected verdict, whatever became of their objectives.
     #[serde(skip)]
     pub verdicts: u64,
+    /// The number of seeds without a verdict.
+    #[serde(skip)]
+    pub unknown: u64,
     /// The total number of seeds.
     pub seeds: u64,
     /// The share of seeds with the expected result.
@@ -330,6 +333,7 @@ impl From<&Group> for GroupSummary {
             expected: group.expected.clone(),
             found: group.found,
             verdicts: group.verdicts,
+            unknown: group.unknown(),
             seeds: group.seeds,
             share: group.share(),
             as_expected: group.standing == Standing::AsExpected,

@@ -7,8 +7,10 @@ use std::thread;
 use std::time::Duration;
 
 use wrack_history::gameday::Standing;
+use wrack_plain_text::document::{Document, Line};
+use wrack_plain_text::text;
 use wrack_runner::Refusal;
-use wrack_search::group::GroupSummary;
+use wrack_search::group::{GroupSummary, ObjectiveSummary};
 use wrack_sim::wait_for_stuck;
 
 use crate::results::not_listed;
@@ -52,9 +54,42 @@ pub fn shortfalls(group: &GroupSummary) -> String {
     not_listed(group) + &reasons.collect::<String>()
 }
 
-/// An indented line for each objective of a group.
-pub fn objectives(group: &GroupSummary) -> String {
-    group.objectives.iter().map(|objective| format!("  {objective}\n")).collect()
+/// The result of a group in one line: `FAIL failover: missed the availability SLO in 5 of 5 seeds`.
+pub fn headline(group: &GroupSummary, standing: Standing) -> Line {
+    let subject = text::case(&group.scenario, &group.variant);
+    Line::from(standing).text(format!(" {subject}: {}", outcome(group, "seeds"))).hang_at(2)
+}
+
+/// What the runs of a group showed, problems first. `runs` is the plural noun for them.
+pub fn outcome(group: &GroupSummary, runs: &str) -> String {
+    let share = |count: u64| format!("in {count} of {}", text::counted(group.seeds, runs));
+    let violations = |code: &str, count| format!("{} {}", text::shown(code), share(count));
+    let mut parts =
+        Vec::from_iter(group.foreign.iter().map(|(code, count)| violations(code, *count)));
+    for slo in group.objectives.iter().filter(|slo| slo.missed > 0 && !slo.miss_expected) {
+        parts.push(format!("missed the {} SLO {}", slo.name, share(slo.missed)));
+    }
+    if group.unknown > 0 {
+        parts.push(format!("no verdict {}", share(group.unknown)));
+    }
+    let is_broken = group.expected != "valid";
+    if parts.is_empty() || group.verdicts > 0 {
+        let note = if is_broken && group.as_expected { ", as expected" } else { "" };
+        let result = violations(&group.expected, group.verdicts) + note;
+        parts.insert(if group.as_expected { 0 } else { parts.len() }, result);
+    }
+    parts.join("; ")
+}
+
+/// An indented line for each SLO of a group.
+pub fn objectives(group: &GroupSummary) -> Document {
+    let line = |slo: &ObjectiveSummary| {
+        let line = Line::from(format!("  SLO {} {}: ", slo.name, slo.objective));
+        let line = line.toned(slo.standing, slo.seeds()).hang_at(4);
+        // The reasons of the group explain an SLO that no seed could measure.
+        if slo.met + slo.missed == 0 { line } else { line.text(format!("; {}", slo.figure())) }
+    };
+    group.objectives.iter().map(line).collect()
 }
 
 /// The table that `wrack explain exit-codes` prints.

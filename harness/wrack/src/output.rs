@@ -27,7 +27,7 @@ pub use file::{
 pub use gate::GateFolder;
 pub use kind::Kind;
 pub use lock::{claim_seeds, lock_folder};
-pub use terminal::{print, print_with};
+pub use terminal::{print, print_with, show, show_diagnostic};
 
 /// Reads a text file, or standard input for `-`.
 pub fn read_text(path: &Path) -> Result<String, Failure> {

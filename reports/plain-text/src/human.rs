@@ -7,6 +7,7 @@ use wrack_history::event::{EventKind, Severity};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Judgement, Run, Verdict};
 
+use crate::document::printable;
 use crate::headline::{self, Headline};
 use crate::members::{self, Summary};
 use crate::{
@@ -77,7 +78,7 @@ fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
     if lines.len() > GLANCE_LINES {
         lines.extend(section("verdict", [verdict(run)]));
     }
-    lines.extend(section("objectives", objective::lines(run)));
+    lines.extend(section("objectives", slo_lines(run)));
     document(lines) + &ending(links)
 }
 
@@ -155,7 +156,7 @@ fn remarks(run: &Run) -> impl Iterator<Item = String> {
 
 /// Joins lines and replaces control characters by spaces.
 pub fn document(lines: Vec<String>) -> String {
-    lines.iter().map(|line| plain(line.trim_end()) + "\n").collect()
+    lines.iter().map(|line| printable(line.trim_end()) + "\n").collect()
 }
 
 /// The verdict with its evidence or reason.
@@ -326,9 +327,17 @@ fn left_out(total: usize, shown_max: usize) -> Option<String> {
     (left_out > 0).then(|| format!("and {} more, in the report", text::count(left_out)))
 }
 
-/// Replaces control characters and bidirectional overrides, which could control the terminal.
-fn plain(line: &str) -> String {
-    let steers =
-        |c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    line.replace(steers, " ")
+/// `met     availability at least 99.9%: 99.95% (3010 of 3012)`, and below a miss its cause, unless a report begins with that.
+fn slo_lines(run: &Run) -> impl Iterator<Item = String> {
+    objective::worst_first(run).into_iter().flat_map(|(place, slo)| {
+        let word = match slo.met {
+            Some(true) => "met",
+            Some(false) => "MISSED",
+            None => "unknown",
+        };
+        let line = format!("{word:<8}{} {}: {}", slo.name, slo.objective, objective::observed(slo));
+        let cause =
+            objective::cause(run, place).filter(|_| objective::leading_miss(run) != Some(place));
+        [line].into_iter().chain(cause.map(|cause| format!("{:8}cause: {cause}", "")))
+    })
 }

@@ -116,17 +116,3 @@ pub fn notes(run: &Run) -> Vec<String> {
     }
     notes
 }
-
-/// `met     availability at least 99.9%: 99.95% (3010 of 3012)`, and below a miss its cause, unless a report begins with that.
-pub(crate) fn lines(run: &Run) -> impl Iterator<Item = String> {
-    worst_first(run).into_iter().flat_map(|(place, slo)| {
-        let word = match slo.met {
-            Some(true) => "met",
-            Some(false) => "MISSED",
-            None => "unknown",
-        };
-        let line = format!("{word:<8}{} {}: {}", slo.name, slo.objective, observed(slo));
-        let cause = cause(run, place).filter(|_| leading_miss(run) != Some(place));
-        [line].into_iter().chain(cause.map(|cause| format!("{:8}cause: {cause}", "")))
-    })
-}

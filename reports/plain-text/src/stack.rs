@@ -11,7 +11,7 @@ const EXCERPT_FRAMES: usize = 14;
 const NAME_CHARS_MAX: usize = 80;
 
 /// What follows "n1 lost power at 2.104 s": `in wal.(*WAL).sync (wal.go:803), called from
-/// wal.(*WAL).Save`, or `3.20 ms after its last send, in …`.
+/// wal.(*WAL).Save`, or `3.2 ms after its last send, in …`.
 pub fn stood(stood: &FaultBacktrace) -> String {
     let words = words(&stood.stack);
     match stood.passed_ns.zip(stood.place) {
@@ -296,7 +296,7 @@ mod tests {
             passed_ns: Some(3_200_000),
             stack: stack(&["write|||libc.so.6+0x10", "*reply|src/a.c|7|db+0x20"]),
         };
-        assert_eq!(stood(&stored), "3.20 ms after its last send, in reply (a.c:7)");
+        assert_eq!(stood(&stored), "3.2 ms after its last send, in reply (a.c:7)");
         assert_eq!(lines(&stored.stack), ["write (libc.so.6+0x10)", "reply (src/a.c:7)"]);
     }
 }

@@ -1,11 +1,12 @@
 //! Formats numbers, names and operations in the same way for all reports.
 
 use wrack_checkers::phrase;
-pub use wrack_history::duration::short as short_duration;
+pub use wrack_history::duration::{beside as duration_beside, short as short_duration};
 use wrack_history::fault::NO_EFFECT;
 use wrack_history::gameday::Sign;
-use wrack_history::setting::percent;
-use wrack_history::{NodeIndex, Operation, Outcome, Run};
+use wrack_history::gate::Unit;
+pub use wrack_history::setting::{percent_beside, rounded_percent as percent};
+use wrack_history::{NodeIndex, Operation, Outcome, Run, setting};
 
 /// The default variant, and the only one of a running system.
 pub const REFERENCE: &str = "reference";
@@ -72,10 +73,19 @@ pub fn first_few(items: impl IntoIterator<Item = String>, most: usize) -> Vec<St
     few
 }
 
+/// A rounded value with its unit. It has more digits if it would otherwise seem to be on the wrong side of the limit.
+pub fn quantity(number: u64, unit: Unit, limit: Option<u64>) -> String {
+    match unit {
+        Unit::Ns => duration_beside(number, limit.unwrap_or(0)),
+        Unit::PerMillion => percent_beside(number, limit.unwrap_or(0)),
+        Unit::Count => count(number),
+    }
+}
+
 /// A share of any size, rounded up: to whole percents from 10% on.
 pub fn share_rounded_up(per_million: u128) -> String {
     match u32::try_from(per_million) {
-        Ok(small @ ..100_000) => percent(small.next_multiple_of(100)),
+        Ok(small @ ..100_000) => setting::percent(small.next_multiple_of(100)),
         _ => format!("{}%", per_million.div_ceil(10_000)),
     }
 }

@@ -37,7 +37,7 @@ const COLUMNS: [&str; 19] = [
     "command",
 ];
 
-/// `12.3 ms`, `≥ 1.50 s`, `99.95%`. Rounding gives neither 0% nor 100%.
+/// `12 ms`, `≥ 1.5 s`, `99.95%`. Rounding gives neither 0% nor 100%.
 pub(crate) fn amount(amount: Amount, unit: Unit) -> String {
     amount_beside(amount, unit, None)
 }

@@ -230,7 +230,7 @@ fn slack(tolerance: &Tolerance, before: &Measured) -> i128 {
         + i128::from(tolerance.floor)
 }
 
-/// `12.0 ms to 14.0 ms`.
+/// `12 ms to 14 ms`.
 fn range(samples: &[Option<u64>], like: Measured) -> String {
     let ends = [samples.iter().flatten().min(), samples.iter().flatten().max()];
     let mut ends = Vec::from_iter(

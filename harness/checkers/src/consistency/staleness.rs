@@ -176,7 +176,7 @@ mod tests {
                            p1 write k 3 9000..?
                            p2 read  k - 5010..5020 1";
 
-    const NEVER: &str = "at least 3.00 s, because write(2) on k by process 1 never arrives";
+    const NEVER: &str = "at least 3 s, because write(2) on k by process 1 never arrives";
 
     fn case(bound_ms: u64) -> Case<'static> {
         let bound = Setting::Duration(bound_ms * 1_000_000);
@@ -198,7 +198,7 @@ mod tests {
     fn an_older_read_is_stale() {
         case(2_999).rejects(
             "process 2 read k = 1 at 5.020 s, but the newer write(2) by process 1 had completed \
-             at 2.010 s, 3.00 s before the read began: more than 2.999s",
+             at 2.010 s, 3 s before the read began: more than 2.999s",
         );
         let judgement = case(2_999).judge();
         let observed = format!("{NEVER}; violated by 1 of 1 keys (k) and 1 of 1 sessions (0)");
@@ -218,7 +218,7 @@ mod tests {
             .settings(Settings::default().with("bound", Setting::Duration(0)))
             .rejects(
                 "process 2 read k = 0 at 5.020 s, but the newer write(2) by process 1 had \
-                 completed at 2.010 s, 3.00 s before the read began: more than 0s",
+                 completed at 2.010 s, 3 s before the read began: more than 0s",
             );
     }
 

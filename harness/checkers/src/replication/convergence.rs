@@ -195,7 +195,7 @@ mod tests {
         let case = GUARANTEE.on("register", history);
         case.accepts();
         let judgement = case.judge();
-        assert_eq!(judgement.observed.as_deref(), Some("converged after 9.00 ms at most"));
+        assert_eq!(judgement.observed.as_deref(), Some("converged after 9 ms at most"));
         GUARANTEE.on("set", "p1 read k - 1..2 [1,2]\n p2 read k - 1..2 [2,1]").accepts();
     }
 

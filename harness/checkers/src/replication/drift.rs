@@ -295,7 +295,7 @@ mod tests {
         let judgement = case(&copy).judge();
         assert_eq!(
             judgement.observed.as_deref(),
-            Some("0 of 1 copies drifted; 3 of 4 changes applied later than 5s, 6.00 s at most"),
+            Some("0 of 1 copies drifted; 3 of 4 changes applied later than 5s, 6 s at most"),
         );
     }
 

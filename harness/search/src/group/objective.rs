@@ -239,11 +239,3 @@ impl ObjectiveSummary {
         }
     }
 }
-
-impl std::fmt::Display for ObjectiveSummary {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "objective {} {}: {}", self.name, self.objective, self.seeds())?;
-        // The reason says why it is unknown.
-        if self.met + self.missed > 0 { write!(f, "; {}", self.figure()) } else { Ok(()) }
-    }
-}

@@ -301,7 +301,7 @@ fn group_line(group: &Group, case: Case<'_>) -> String {
         let (system, found) = (case.design.info.name, found_in_runs(group));
         return format!("{standing}: {scenario} on {system}: {found}\n")
             + &reasons(group)
-            + &objectives(&summary);
+            + &objectives(&summary).to_string();
     }
     let expected = shown(expected);
     let result = match group.unknown() {
@@ -314,7 +314,7 @@ fn group_line(group: &Group, case: Case<'_>) -> String {
         _ => format!("{scenario} {variant}"),
     };
     let line = format!("{standing}: {subject} → {result}\n");
-    line + &shortfalls(&summary) + &objectives(&summary)
+    line + &shortfalls(&summary) + &objectives(&summary).to_string()
 }
 
 fn reasons(group: &Group) -> String {

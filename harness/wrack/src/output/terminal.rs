@@ -1,8 +1,18 @@
 //! Standard output and standard error.
+//!
+//! Text for people goes through [`show`]. On a terminal it is wrapped and, unless `NO_COLOR` is set, coloured.
 
-use std::io::{self, BufWriter, ErrorKind, Write};
+use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
+use std::os::fd::AsFd;
+
+use anstyle::{AnsiColor, Style};
+use terminal_size::{Width, terminal_size_of};
+use wrack_plain_text::document::{Document, Tone};
 
 use crate::exit::Failure;
+
+/// The width of a terminal that does not report its size.
+const DEFAULT_WIDTH: usize = 100;
 
 /// Like `eprint!`, but never panics.
 macro_rules! err {
@@ -18,13 +28,60 @@ macro_rules! errln {
     };
 }
 
+/// Like `errln!`, for sentences that a terminal may wrap. Put commands in backticks.
+macro_rules! notice {
+    ($($argument:tt)*) => {
+        $crate::output::show_diagnostic(format!($($argument)*))
+    };
+}
+
+/// Writes text for people to standard output.
+pub fn show(document: impl Into<Document>) -> Result<(), Failure> {
+    print(render(&document.into(), io::stdout()))
+}
+
+/// Writes text for people to standard error.
+pub fn show_diagnostic(document: impl Into<Document>) {
+    err!("{}", render(&document.into(), io::stderr()));
+}
+
+/// Lays a document out for a stream. `anstream` later removes the colours where they are not wanted.
+fn render(document: &Document, stream: impl AsFd + IsTerminal) -> String {
+    let width = if stream.is_terminal() {
+        terminal_size_of(stream).map_or(DEFAULT_WIDTH, |(Width(columns), _)| columns.into())
+    } else {
+        usize::MAX
+    };
+    let mut text = String::new();
+    for row in document.rows(width) {
+        for span in row.spans() {
+            let style = style(span.tone);
+            text += &format!("{style}{}{style:#}", span.text);
+        }
+        text.truncate(text.trim_end_matches(' ').len());
+        text.push('\n');
+    }
+    text
+}
+
+fn style(tone: Tone) -> Style {
+    match tone {
+        Tone::Plain => Style::new(),
+        Tone::Good => AnsiColor::Green.on_default().bold(),
+        Tone::Bad => AnsiColor::Red.on_default().bold(),
+        Tone::Doubt => AnsiColor::Yellow.on_default().bold(),
+        Tone::Strong => Style::new().bold(),
+        Tone::Faint => Style::new().dimmed(),
+    }
+}
+
 /// Writes to standard error. A failure is ignored: there is nowhere to report it, and the exit code still carries the result.
 pub fn print_diagnostic(text: std::fmt::Arguments<'_>, end: &str) {
     let text = without_ci_commands(&format!("{text}{end}"));
     let _ = anstream::stderr().lock().write_all(text.as_bytes());
 }
 
-/// Writes text to standard output.
+/// Writes text to standard output without wrapping it, such as JSON or Markdown.
 pub fn print(text: impl AsRef<str>) -> Result<(), Failure> {
     let text = without_ci_commands(text.as_ref());
     let mut out = anstream::stdout().lock();

@@ -81,7 +81,7 @@ impl View<'_> {
         }
         text += &shortfalls(&group.summary);
         text += &indented(group.late_recoveries.line().into_iter().chain(group.missing.clone()));
-        text + &objectives(&group.summary)
+        text + &objectives(&group.summary).to_string()
     }
 }
 

@@ -24,11 +24,11 @@ fn the_output_has_the_smallest_bound_of_puts_deletes_and_cas() {
     let path = write(&folder, "sessions.jsonl", operations.map(line).concat());
     for code in ["STALE", "DELTA"] {
         let check = |bound| run(&["check", &path, "--guarantee", &format!("{code}:bound={bound}")]);
-        check("3s").exits(0).prints("3.00 s would hold");
-        check("2s").exits(1).prints("3.00 s would hold; violated by 1 of 2 keys (ann)");
+        check("3s").exits(0).prints("3 s would hold");
+        check("2s").exits(1).prints("3 s would hold; violated by 1 of 2 keys (ann)");
         check("500ms")
             .exits(1)
-            .prints("had replaced that value by 0.210 s, 1.00 s before the read began");
+            .prints("had replaced that value by 0.210 s, 1 s before the read began");
     }
 }
 
@@ -50,8 +50,8 @@ fn sets_counters_and_concurrent_values_of_a_recorded_history_have_a_smallest_bou
         };
         let path = write(&folder, "replicas.jsonl", operations.map(line).concat());
         let check = |guarantee| run(&["check", &path, "--guarantee", guarantee]);
-        check("STALE:bound=3s").exits(0).prints("2.50 s would hold");
-        check("DELTA:bound=2s").exits(1).prints("acknowledged 2.50 s before the read began");
+        check("STALE:bound=3s").exits(0).prints("2.5 s would hold");
+        check("DELTA:bound=2s").exits(1).prints("acknowledged 2.5 s before the read began");
         check("RYW").exits(1).prints("although its session had made that change at 1.000 s");
         check("MR").exits(0).prints("examined 2 reads");
     }

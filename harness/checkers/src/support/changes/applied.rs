@@ -293,13 +293,13 @@ mod tests {
     fn sums_alone_give_a_lower_limit() {
         let verdicts = [0, 8, 9].map(|bound| judge(HISTORY, Vec::new(), bound).verdict);
         assert_eq!(verdicts, [Verdict::Invalid, Verdict::Unknown, Verdict::Valid]);
-        assert_eq!(judge(HISTORY, Vec::new(), 9).observed.unwrap(), "at least 1.00 s");
+        assert_eq!(judge(HISTORY, Vec::new(), 9).observed.unwrap(), "at least 1 s");
     }
 
     #[test]
     fn the_order_of_an_authority_decides() {
         let judgement = judge(HISTORY, effects("k", &[(0, 1, 1), (1, 1, 2)]), 5);
-        assert_eq!(judgement.observed.unwrap(), "1.00 s would hold");
+        assert_eq!(judgement.observed.unwrap(), "1 s would hold");
     }
 
     #[test]

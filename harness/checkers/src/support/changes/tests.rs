@@ -38,11 +38,8 @@ fn a_read_of_a_set_is_behind_from_the_first_add_that_it_lacks() {
          s before the read began: more than 2.999s",
     );
     let observed = |history: &str| case("STALE", "set", history).judge().observed.unwrap();
-    assert_eq!(
-        observed(history),
-        "at least 3.00 s, because add(1) on k by process 1 never arrives"
-    );
-    assert_eq!(observed(&format!("{history}\n p2 read k - 4000..4010 [1,2]")), "3.00 s would hold");
+    assert_eq!(observed(history), "at least 3 s, because add(1) on k by process 1 never arrives");
+    assert_eq!(observed(&format!("{history}\n p2 read k - 4000..4010 [1,2]")), "3 s would hold");
 }
 
 #[test]
@@ -143,7 +140,7 @@ fn a_consumer_lacks_a_change_until_its_effect() {
             .settings(bound(bound_ms))
             .judge()
     };
-    let observed = "4.00 s would hold (consumer 4.00 s, reads 0 s)";
+    let observed = "4 s would hold (consumer 4 s, reads 0 s)";
     assert_eq!(case(Some(4_010), 4_000).observed.as_deref(), Some(observed));
     assert_eq!(
         case(Some(4_010), 4_000).distribution("time to visibility").unwrap().max,
@@ -151,9 +148,9 @@ fn a_consumer_lacks_a_change_until_its_effect() {
     );
     assert_eq!(
         case(Some(4_010), 3_000).anomalies[0].explanation,
-        "add(7) on k by process 1 was acknowledged at 0.010 s, but n3 processed it only 4.00 s later: more than 3s"
+        "add(7) on k by process 1 was acknowledged at 0.010 s, but n3 processed it only 4 s later: more than 3s"
     );
-    assert!(case(None, 3_000).observed.unwrap().starts_with("at least 9.00 s, because add(7)"));
+    assert!(case(None, 3_000).observed.unwrap().starts_with("at least 9 s, because add(7)"));
     assert_eq!(
         [3_000, 9_000].map(|ms| case(None, ms).verdict),
         [Verdict::Invalid, Verdict::Unknown]

@@ -95,7 +95,7 @@ fn the_load_goes_on_while_the_service_hangs() {
 #[test]
 fn work_is_lost_only_after_the_bound() {
     let Some(project) = Project::new("never", "", "") else { return };
-    project.check(RUN, 1, &["a lost write", "after a wait of 301 s (`settles_within` is 300s)"]);
+    project.check(RUN, 1, &["a lost write", "after a wait of 5 min (`settles_within` is 300s)"]);
     project.change("py never", "py late").change("promises", "settles_within = '1s'\npromises");
     project.check(RUN, 1, &["a lost write", "(`settles_within` is 1s)"]);
     let invariant =
