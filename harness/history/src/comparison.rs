@@ -41,6 +41,9 @@ pub struct ComparedKey {
     pub values: Vec<String>,
     /// Ascending numbers in proportion to the values, if these are quantities.
     pub magnitudes: Option<Vec<i64>>,
+    /// What the key belongs to, where the key does not say: the kind of `fault.0`, the metric of `slo.0`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<String>,
 }
 
 /// One combination of values, over all seeds.

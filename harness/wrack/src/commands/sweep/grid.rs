@@ -100,7 +100,12 @@ impl Settings {
             let count = axis.values().len();
             stride /= count;
             let values = (0..count).map(|place| points[place * stride].values[index].clone());
-            ComparedKey { key: axis.key(), values: values.collect(), magnitudes: axis.magnitudes() }
+            ComparedKey {
+                key: axis.key(),
+                values: values.collect(),
+                magnitudes: axis.magnitudes(),
+                subject: None,
+            }
         });
         Some(Grid {
             title: first.scenario.title.clone(),
