@@ -147,7 +147,7 @@ fn hostile_picture() -> Picture {
         why: vec![wrack_history::picture::Cause {
             anomalies: vec![0],
             account: hostile_cause(),
-            faults: vec![],
+            ..Default::default()
         }],
         causes: Some(Causes {
             code: HOSTILE.into(),

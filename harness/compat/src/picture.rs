@@ -58,14 +58,14 @@ impl From<released::Picture> for Picture {
 }
 
 impl From<Cause> for released::Cause {
-    fn from(Cause { anomalies, account, faults }: Cause) -> Self {
+    fn from(Cause { anomalies, account, faults, .. }: Cause) -> Self {
         Self { anomalies, text: cause::paragraph(&account), faults }
     }
 }
 
 impl From<released::Cause> for Cause {
     fn from(released::Cause { anomalies, text, faults }: released::Cause) -> Self {
-        Self { anomalies, account: text.into(), faults }
+        Self { anomalies, account: text.into(), faults, ..Self::default() }
     }
 }
 

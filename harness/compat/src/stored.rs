@@ -6,7 +6,6 @@
 use serde::{Deserialize, Serialize};
 use wrack_history::capacity::Usage;
 use wrack_history::cluster::Cluster;
-use wrack_history::diagram::Diagram;
 use wrack_history::event::{Event, LogLine};
 use wrack_history::extent::Extent;
 use wrack_history::fault_detail::FaultDetail;
@@ -61,8 +60,6 @@ struct TypedPicture {
     syncs: Vec<DiskSync>,
     objectives: Vec<ObjectiveChart>,
     why: Option<Vec<Cause>>,
-    #[serde(default)]
-    diagrams: Vec<Diagram>,
     cluster: Option<Cluster>,
     #[serde(default)]
     extents: Vec<Extent>,
@@ -127,7 +124,6 @@ pub fn picture_json(picture: &Picture) -> String {
         syncs: picture.syncs.clone(),
         objectives: picture.objectives.clone(),
         why: Some(picture.why.clone()),
-        diagrams: picture.diagrams.clone(),
         cluster: picture.cluster.clone(),
         extents: picture.extents.clone(),
     };
@@ -146,7 +142,6 @@ pub fn read_picture(text: &str) -> serde_json::Result<Picture> {
         syncs: typed.syncs,
         objectives: typed.objectives,
         why: typed.why.unwrap_or(picture.why),
-        diagrams: typed.diagrams,
         cluster: typed.cluster,
         extents: typed.extents,
         ..picture

@@ -40,8 +40,6 @@ pub struct Picture {
     pub causes: Option<Causes>,
     /// Why the anomalies happened, beginning with the first reported one.
     pub why: Vec<Cause>,
-    /// The sequence diagrams of the first reported anomalies.
-    pub diagrams: Vec<Diagram>,
     /// The state of the nodes and links over time.
     pub cluster: Option<Cluster>,
     /// How far each violated guarantee was violated.
@@ -49,14 +47,17 @@ pub struct Picture {
 }
 
 /// The cause of one or more anomalies of a guarantee.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cause {
     /// The indices of the anomalies among all of the run. The account tells the first one.
     pub anomalies: Vec<u32>,
     /// What went wrong.
     pub account: CauseAccount,
-    /// The indices of the faults that the account names.
+    /// The numbers of the faults that the account names, from 1.
     pub faults: Vec<u32>,
+    /// The sequence diagram of the first of these anomalies.
+    #[serde(default)]
+    pub diagram: Diagram,
 }
 
 /// A cause in words.

@@ -132,7 +132,7 @@ mod tests {
         let why = |anomalies: &[u32], text: &str| Cause {
             anomalies: anomalies.into(),
             account: text.to_owned().into(),
-            faults: vec![],
+            ..Cause::default()
         };
         run.picture.why = vec![why(&[0, 2], "One."), why(&[1], "Another.")];
         assert_eq!(grouped(&run).iter().map(Vec::len).collect::<Vec<_>>(), [2, 1]);

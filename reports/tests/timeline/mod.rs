@@ -35,7 +35,7 @@ fn mark(ms: u64, text: &str) -> Mark {
 fn the_first_screen_tells_the_anomaly_and_nothing_repeats_it() {
     let mut run = sample::invalid(50);
     let text = "n1 sent `Ok(<4>)` and one `.".to_owned();
-    run.picture.why = vec![Cause { anomalies: vec![0], account: text.into(), faults: vec![] }];
+    run.picture.why = vec![Cause { anomalies: vec![0], account: text.into(), ..Cause::default() }];
     let page = html(&run);
     let (first, rest) = page.split_once("id=\"timeline\"").unwrap();
     let cause = "n1 sent <code>Ok(&#60;4&#62;)</code> and one `.";

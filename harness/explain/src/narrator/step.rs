@@ -187,7 +187,7 @@ impl<'a> Timeline<'a> {
         }
     }
 
-    pub(super) fn responder(&self, operation: &Operation) -> Option<Responder<'a>> {
+    pub(crate) fn responder(&self, operation: &Operation) -> Option<Responder<'a>> {
         let (ns, client) = (
             operation.complete.ns,
             self.servers() + operation.client(self.run.clients) as NodeIndex,
@@ -223,7 +223,7 @@ impl<'a> Timeline<'a> {
 }
 
 /// The node that answered a client, as it was at that time.
-pub(super) struct Responder<'a> {
+pub(crate) struct Responder<'a> {
     pub node: NodeIndex,
     role: Option<Role<'a>>,
     /// The same exclusive role of another node, in a later epoch.
