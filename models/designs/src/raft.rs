@@ -1,11 +1,11 @@
 //! Raft: a replicated log that a majority agrees on. Clients see a single state machine.
 //!
 //! ```text
-//!   client ── write ──▶ leader ── Append ──▶ followers         a majority has it on disk
-//!                         │    ◀─ Appended ──    │             → committed → applied → ok
-//!   client ── read ──▶ leader ── Append (round) ▶ followers    a majority still follows
-//!                         │    ◀─ Appended ──                  → answered from its own state
-//!                      leader ── Install ──▶ follower          its log no longer holds what it lacks
+//!   client ── write ──▶ leader ── AppendEntries ───▶ followers    a majority has it on disk
+//!                              ◀─ AppendEntriesOk ──              → committed → applied → ok
+//!   client ── read ───▶ leader ── AppendEntries ───▶ followers    a majority still follows
+//!                              ◀─ AppendEntriesOk ──              → answered from its own state
+//!                       leader ── InstallSnapshot ─▶ follower     its log no longer holds what it lacks
 //! ```
 //! Source: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended
 //! version, 2014), cited as §; Ongaro's thesis (2014), cited as thesis §. Each rule is implemented in
@@ -32,7 +32,7 @@
 //!
 //! The state that a message reports is durable before the message is sent (Figure 2: "updated on stable
 //! storage before responding to RPCs"). `Raft::send_durably` implements this rule. Only a leader's
-//! `Append` may be sent before its own disk has synced (thesis §10.2.1), because the leader then counts
+//! `AppendEntries` may be sent before its own disk has synced (thesis §10.2.1), because the leader then counts
 //! its own copy only once it is durable.
 //!
 //! Entries are pipelined: a leader sends new entries without waiting for the answers to earlier ones
@@ -58,7 +58,7 @@ use self::info::{INFO, Rules, Variant};
 use self::log::{Log, Record};
 use self::machine::Machine;
 use self::membership::{Members, Membership};
-use self::message::{Ask, Content, Rpc};
+use self::message::{Content, Rpc, VoteKind};
 use self::reads::{Reader, Reads};
 use self::replication::Progress;
 use self::snapshot::{Checkpoint, Snapshot};
@@ -94,7 +94,7 @@ impl Design for RaftDesign {
 
     fn kind(message: &Rpc) -> &'static str {
         match message {
-            Rpc::Install(_) => "snapshot",
+            Rpc::InstallSnapshot(_) => "snapshot",
             _ => "",
         }
     }
@@ -119,7 +119,7 @@ wrack_sim::timers! {
 #[derive(Debug)]
 enum Role {
     Follower { leader: Option<NodeId> },
-    Candidate { votes: BTreeSet<NodeId>, ask: Ask },
+    Candidate { votes: BTreeSet<NodeId>, kind: VoteKind },
     Leader { progress: Vec<Progress> },
 }
 
@@ -305,7 +305,7 @@ impl Node for Raft {
         self.draw_election_timeout(cx);
         self.await_leader(cx);
         if self.is_first_leader && self.hard.term == 0 {
-            self.stand_for_election(Ask::Vote, cx);
+            self.stand_for_election(VoteKind::Vote, cx);
             self.flush(cx);
         }
     }
@@ -323,17 +323,17 @@ impl Node for Raft {
                 self.see_term(rpc.term(), cx);
                 match rpc {
                     Rpc::RequestVote(request) => self.on_request_vote(from, request, cx),
-                    Rpc::Vote(ballot) => self.on_vote(from, ballot, cx),
+                    Rpc::VoteResponse(vote) => self.on_vote(from, vote, cx),
                     Rpc::TimeoutNow { term } => self.on_timeout_now(term, cx),
-                    Rpc::Append(append) => self.on_append(from, append, cx),
-                    Rpc::Install(install) => self.on_install(from, install, cx),
-                    Rpc::Appended { term, index, round } if term == self.hard.term => {
+                    Rpc::AppendEntries(append) => self.on_append(from, append, cx),
+                    Rpc::InstallSnapshot(install) => self.on_install(from, install, cx),
+                    Rpc::AppendEntriesOk { term, index, round } if term == self.hard.term => {
                         self.on_appended(from, (index, round), cx);
                     }
-                    Rpc::Refused { term, previous_index, index, round }
+                    Rpc::AppendEntriesRejected { term, prev_log_index, index, round }
                         if term == self.hard.term =>
                     {
-                        self.on_refused(from, (previous_index, index), round, cx);
+                        self.on_refused(from, (prev_log_index, index), round, cx);
                     }
                     Rpc::Propose { request, .. } if self.accepts_writes() => {
                         self.propose(request, cx)
@@ -341,9 +341,9 @@ impl Node for Raft {
                     Rpc::ReadIndex { id, .. } if self.is_leader() => {
                         self.read(Reader::Follower { node: from, id }, cx);
                     }
-                    Rpc::ReadAt { id, index, .. } => self.forwarded.confirm(id, index),
-                    Rpc::Appended { .. }
-                    | Rpc::Refused { .. }
+                    Rpc::ReadIndexResponse { id, index, .. } => self.forwarded.confirm(id, index),
+                    Rpc::AppendEntriesOk { .. }
+                    | Rpc::AppendEntriesRejected { .. }
                     | Rpc::Propose { .. }
                     | Rpc::ReadIndex { .. } => {}
                 }
@@ -356,7 +356,7 @@ impl Node for Raft {
     fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_, Self>) {
         match timer {
             Timer::Election if self.is_leader() => self.check_quorum(cx),
-            Timer::Election => self.seek_leader(cx),
+            Timer::Election => self.on_election_timeout(cx),
             Timer::Transfer => self.transfer(cx),
             Timer::Reconfigure => self.reconfigure(cx),
             Timer::Heartbeat => self.heartbeat(cx),

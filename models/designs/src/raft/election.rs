@@ -12,36 +12,36 @@ use std::sync::Arc;
 use wrack_history::{Fact, SmolStr};
 use wrack_sim::{Cx, NodeId, Wire};
 
-use super::message::{Ask, Ballot, Entry, RequestVote, Rpc};
+use super::message::{Entry, RequestVote, Rpc, VoteKind, VoteResponse};
 use super::replication::Progress;
 use super::storage::HardState;
 use super::{Raft, Role};
 
 impl Raft {
     /// There has been no leader for an election timeout.
-    pub(super) fn seek_leader(&mut self, cx: &mut Cx<'_, Self>) {
+    pub(super) fn on_election_timeout(&mut self, cx: &mut Cx<'_, Self>) {
         if !self.is_member || self.stopping.is_some() {
             self.await_leader(cx);
         } else if self.rules.pre_vote && self.majority > 1 {
-            self.ask_votes(Ask::Before, self.hard.term + 1, cx);
+            self.ask_votes(VoteKind::PreVote, self.hard.term + 1, cx);
         } else {
-            self.stand_for_election(Ask::Vote, cx);
+            self.stand_for_election(VoteKind::Vote, cx);
         }
     }
 
     /// §5.2: increments its term, votes for itself, and requests the votes of all members.
-    pub(super) fn stand_for_election(&mut self, ask: Ask, cx: &mut Cx<'_, Self>) {
+    pub(super) fn stand_for_election(&mut self, kind: VoteKind, cx: &mut Cx<'_, Self>) {
         let term = self.hard.term + 1;
         self.set_hard_state(HardState { term, vote: Some(self.id) }, cx);
         cx.note(Fact::Role { role: SmolStr::new_static("candidate"), epoch: term });
         self.vote_durably(self.id, cx);
-        self.ask_votes(ask, term, cx);
+        self.ask_votes(kind, term, cx);
     }
 
-    fn ask_votes(&mut self, ask: Ask, term: u64, cx: &mut Cx<'_, Self>) {
-        self.role = Role::Candidate { votes: [self.id].into(), ask };
+    fn ask_votes(&mut self, kind: VoteKind, term: u64, cx: &mut Cx<'_, Self>) {
+        self.role = Role::Candidate { votes: [self.id].into(), kind };
         let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
-        let request = RequestVote { ask, term, last_index, last_term };
+        let request = RequestVote { kind, term, last_index, last_term };
         let (id, members) = (self.id, Arc::clone(self.membership.current()));
         for peer in members.iter().copied().filter(|member| *member != id) {
             self.send_durably(peer, Rpc::RequestVote(request), cx);
@@ -59,13 +59,13 @@ impl Raft {
     ) {
         let ours = (self.log.last_term(), self.log.last_index());
         let up_to_date = (request.last_term, request.last_index) >= ours;
-        let (ask, mut term) = (request.ask, self.hard.term);
-        if ask == Ask::Before {
+        let (kind, mut term) = (request.kind, self.hard.term);
+        if kind == VoteKind::PreVote {
             let granted = request.term > term && up_to_date;
             if granted {
                 term = request.term;
             }
-            self.send_now(candidate, Rpc::Vote(Ballot { ask, term, granted }), cx);
+            self.send_now(candidate, Rpc::VoteResponse(VoteResponse { kind, term, granted }), cx);
             return;
         }
         let free = self.hard.vote.is_none_or(|vote| vote == candidate);
@@ -79,7 +79,7 @@ impl Raft {
             self.vote_durably(candidate, cx);
             self.await_leader(cx);
         }
-        self.send_durably(candidate, Rpc::Vote(Ballot { ask, term, granted }), cx);
+        self.send_durably(candidate, Rpc::VoteResponse(VoteResponse { kind, term, granted }), cx);
     }
 
     /// Whether to ignore a request for a vote: the leader was active less than the shortest election timeout ago,
@@ -91,29 +91,29 @@ impl Raft {
             Role::Follower { .. } => cx.now() < self.leader_active_until_ns,
             Role::Candidate { .. } => false,
         };
-        is_active && request.ask != Ask::Transfer && request.term > self.hard.term
+        is_active && request.kind != VoteKind::Transfer && request.term > self.hard.term
     }
 
     /// §5.2: a majority of votes makes a leader, and a majority of pre-votes makes a candidate.
-    pub(super) fn on_vote(&mut self, voter: NodeId, ballot: Ballot, cx: &mut Cx<'_, Self>) {
+    pub(super) fn on_vote(&mut self, voter: NodeId, vote: VoteResponse, cx: &mut Cx<'_, Self>) {
         let majority = self.majority;
         if !self.membership.current().contains(&voter) {
             return;
         }
-        let asked_in = self.hard.term + u64::from(ballot.ask == Ask::Before);
-        let Role::Candidate { votes, ask } = &mut self.role else {
+        let asked_in = self.hard.term + u64::from(vote.kind == VoteKind::PreVote);
+        let Role::Candidate { votes, kind } = &mut self.role else {
             return;
         };
-        if !ballot.granted || ballot.ask != *ask || ballot.term != asked_in {
+        if !vote.granted || vote.kind != *kind || vote.term != asked_in {
             return;
         }
         votes.insert(voter);
         if votes.len() < majority {
             return;
         }
-        match ballot.ask {
-            Ask::Before => self.stand_for_election(Ask::Vote, cx),
-            Ask::Vote | Ask::Transfer => self.become_leader(cx),
+        match vote.kind {
+            VoteKind::PreVote => self.stand_for_election(VoteKind::Vote, cx),
+            VoteKind::Vote | VoteKind::Transfer => self.become_leader(cx),
         }
     }
 

@@ -4,7 +4,7 @@
 use wrack_sim::Cx;
 
 use super::info::Variant;
-use super::message::{Ask, Rpc};
+use super::message::{Rpc, VoteKind};
 use super::{Raft, Role, Timer};
 
 impl Raft {
@@ -81,7 +81,7 @@ impl Raft {
             && self.stopping.is_none()
             && matches!(self.role, Role::Follower { .. })
         {
-            self.stand_for_election(Ask::Transfer, cx);
+            self.stand_for_election(VoteKind::Transfer, cx);
         }
     }
 }

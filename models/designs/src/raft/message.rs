@@ -85,9 +85,9 @@ impl<'de> Deserialize<'de> for Command {
 
 /// What a node requests from the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ask {
+pub enum VoteKind {
     /// Whether they would vote for it (pre-vote).
-    Before,
+    PreVote,
     Vote,
     /// Their votes, because the leader wants this node as its successor.
     Transfer,
@@ -97,7 +97,7 @@ pub enum Ask {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct RequestVote {
     /// The kind of the request.
-    pub ask: Ask,
+    pub kind: VoteKind,
     /// The candidate's term. A pre-vote has the term in which the candidate would start an election.
     pub term: u64,
     /// Index of the candidate's last entry.
@@ -108,9 +108,9 @@ pub struct RequestVote {
 
 /// The answer to a request for a vote.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct Ballot {
+pub struct VoteResponse {
     /// The kind of the request.
-    pub ask: Ask,
+    pub kind: VoteKind,
     /// The voter's term. A granted pre-vote has the term of the request.
     pub term: u64,
     /// Whether the voter grants its vote or pre-vote.
@@ -119,13 +119,13 @@ pub struct Ballot {
 
 /// The entries of a leader, or its heartbeat.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Append {
+pub struct AppendEntries {
     /// The leader's term.
     pub term: u64,
     /// Index of the entry before the first of `entries`.
-    pub previous_index: u64,
+    pub prev_log_index: u64,
     /// The term of that entry.
-    pub previous_term: u64,
+    pub prev_log_term: u64,
     /// The entries after it; absent from a heartbeat. Followers that need the same entries share them.
     pub entries: Option<Arc<[Entry]>>,
     /// The commit index of the leader.
@@ -136,28 +136,28 @@ pub struct Append {
 
 /// The snapshot of a leader whose log no longer has the entries that the follower needs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Install {
+pub struct InstallSnapshot {
     /// The leader's term.
     pub term: u64,
     /// The state after a committed entry.
     pub snapshot: Snapshot,
-    /// As in [`Append`].
+    /// As in [`AppendEntries`].
     pub round: u64,
 }
 
 /// A message between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Rpc {
-    /// RequestVote.
+    /// A candidate asks for a vote.
     RequestVote(RequestVote),
     /// The answer to `RequestVote`.
-    Vote(Ballot),
-    /// AppendEntries.
-    Append(Append),
-    /// InstallSnapshot. The answer is the same as to an `Append` whose entries end at its last index.
-    Install(Install),
+    VoteResponse(VoteResponse),
+    /// The leader sends entries or a heartbeat.
+    AppendEntries(AppendEntries),
+    /// The leader sends a snapshot. The answer is the same as to an `AppendEntries` whose entries end at its last index.
+    InstallSnapshot(InstallSnapshot),
     /// The answer to both from a follower that has stored the message.
-    Appended {
+    AppendEntriesOk {
         /// The follower's term.
         term: u64,
         /// Up to which index it has the leader's log on disk.
@@ -166,11 +166,11 @@ pub enum Rpc {
         round: u64,
     },
     /// The answer from a follower that could not use the message.
-    Refused {
+    AppendEntriesRejected {
         /// The follower's term.
         term: u64,
         /// The previous entry of the message, which the follower lacks.
-        previous_index: u64,
+        prev_log_index: u64,
         /// The previous entry that the leader should try next.
         index: u64,
         /// The round that it answers.
@@ -196,7 +196,7 @@ pub enum Rpc {
         id: u64,
     },
     /// The answer to `ReadIndex`.
-    ReadAt {
+    ReadIndexResponse {
         /// The leader's term.
         term: u64,
         /// Identifies the read.
@@ -210,17 +210,17 @@ impl Rpc {
     /// The sender's term; 0 in pre-votes about a term that no node has entered yet.
     pub fn term(&self) -> u64 {
         match self {
-            Self::RequestVote(RequestVote { ask: Ask::Before, .. })
-            | Self::Vote(Ballot { ask: Ask::Before, granted: true, .. }) => 0,
+            Self::RequestVote(RequestVote { kind: VoteKind::PreVote, .. })
+            | Self::VoteResponse(VoteResponse { kind: VoteKind::PreVote, granted: true, .. }) => 0,
             Self::RequestVote(request) => request.term,
-            Self::Vote(ballot) => ballot.term,
-            Self::Append(append) => append.term,
-            Self::Install(install) => install.term,
-            Self::Appended { term, .. }
-            | Self::Refused { term, .. }
+            Self::VoteResponse(vote) => vote.term,
+            Self::AppendEntries(append) => append.term,
+            Self::InstallSnapshot(install) => install.term,
+            Self::AppendEntriesOk { term, .. }
+            | Self::AppendEntriesRejected { term, .. }
             | Self::Propose { term, .. }
             | Self::ReadIndex { term, .. }
-            | Self::ReadAt { term, .. }
+            | Self::ReadIndexResponse { term, .. }
             | Self::TimeoutNow { term } => *term,
         }
     }

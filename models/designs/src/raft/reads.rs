@@ -133,7 +133,7 @@ impl Raft {
                 cx.respond(&request, Reply::Ok(self.machine.read(&request.key)));
             }
             Reader::Follower { node, id } => {
-                self.send_now(node, Rpc::ReadAt { term: self.hard.term, id, index }, cx);
+                self.send_now(node, Rpc::ReadIndexResponse { term: self.hard.term, id, index }, cx);
             }
         }
     }

@@ -8,7 +8,7 @@ use wrack_sim::{Cx, NodeId, Request};
 use super::forwarded::FollowerReads;
 use super::info::{Rules, Variant};
 use super::log::{Log, Record};
-use super::message::{Append, Command, Content, Entry, Rpc};
+use super::message::{AppendEntries, Command, Content, Entry, Rpc};
 use super::{Raft, Role, Timer};
 
 impl Rules {
@@ -20,22 +20,22 @@ impl Rules {
 
 /// How a leader brings a follower up to date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Feed {
+pub enum ProgressState {
     /// Each entry is sent once, without waiting for answers.
-    Replicates,
+    Replicate,
     /// The follower has refused a message, so the leader searches for the last entry that both logs share, one
     /// message at a time. The follower refuses all other messages in flight, too, and the leader ignores that. If it
     /// answered each refusal with entries, the number of messages would grow each time.
-    Probes,
+    Probe,
     /// A snapshot is in flight, until it counts as lost.
-    Installs { lost_ns: u64 },
+    Snapshot { lost_ns: u64 },
 }
 
 /// The leader's view of a follower (Figure 2: nextIndex, matchIndex).
 #[derive(Clone, Copy, Debug)]
 pub struct Progress {
     pub peer: NodeId,
-    pub feed: Feed,
+    pub state: ProgressState,
     /// The next entry to send. It runs ahead of what has arrived (thesis §10.2.2).
     pub next: u64,
     /// Entries are sent only while `next` is not beyond this index.
@@ -55,11 +55,11 @@ pub struct Progress {
 impl Progress {
     /// A follower that is assumed to have all entries before `next`, until it refuses a message.
     pub fn new(peer: NodeId, next: u64, in_flight_max: u64) -> Self {
-        let (feed, matched, round) = (Feed::Replicates, 0, 0);
+        let (state, matched, round) = (ProgressState::Replicate, 0, 0);
         let limit = next + in_flight_max;
         Self {
             peer,
-            feed,
+            state,
             next,
             limit,
             matched,
@@ -71,31 +71,31 @@ impl Progress {
     }
 
     /// The follower has the leader's log up to `index`.
-    fn has(&mut self, index: u64, in_flight_max: u64) {
+    fn on_match(&mut self, index: u64, in_flight_max: u64) {
         self.matched = self.matched.max(index);
         // An answer about earlier entries does not show that the follower has the probed one.
         if index + 1 >= self.next {
-            self.feed = Feed::Replicates;
+            self.state = ProgressState::Replicate;
         }
         self.next = self.next.max(self.matched + 1);
         self.limit = self.limit.max(self.matched + in_flight_max);
     }
 
-    /// The follower lacks the entry at `previous_index`, and proposes another one. Returns whether the leader should
+    /// The follower lacks the entry at `prev_log_index`, and proposes another one. Returns whether the leader should
     /// send a message for it at once.
-    fn lacks(&mut self, previous_index: u64, place: u64, now_ns: u64) -> bool {
-        let is_old = match self.feed {
-            Feed::Replicates => previous_index <= self.matched,
-            Feed::Probes => previous_index + 1 != self.next,
-            Feed::Installs { lost_ns } => now_ns < lost_ns,
+    fn on_reject(&mut self, prev_log_index: u64, hint_index: u64, now_ns: u64) -> bool {
+        let is_old = match self.state {
+            ProgressState::Replicate => prev_log_index <= self.matched,
+            ProgressState::Probe => prev_log_index + 1 != self.next,
+            ProgressState::Snapshot { lost_ns } => now_ns < lost_ns,
         };
         if is_old {
             return false;
         }
-        let before = (self.feed, self.next);
-        (self.feed, self.next) = (Feed::Probes, (place + 1).max(self.matched + 1));
+        let before = (self.state, self.next);
+        (self.state, self.next) = (ProgressState::Probe, (hint_index + 1).max(self.matched + 1));
         // A follower that has lost entries refuses the same place again. Then the next heartbeat probes it again.
-        before != (self.feed, self.next)
+        before != (self.state, self.next)
     }
 }
 
@@ -166,7 +166,7 @@ impl Raft {
         if next <= self.log.base() {
             return self.send_snapshot(place, cx);
         }
-        let replicates = follower.feed == Feed::Replicates && next <= follower.limit;
+        let replicates = follower.state == ProgressState::Replicate && next <= follower.limit;
         let entries = match last {
             _ if !replicates => None,
             Some(same) if same.0 == next => same.1.clone(),
@@ -183,51 +183,62 @@ impl Raft {
         (next, entries): (u64, Option<Arc<[Entry]>>),
         cx: &mut Cx<'_, Self>,
     ) {
-        let previous_index = next - 1;
-        let append = Append {
+        let prev_log_index = next - 1;
+        let append = AppendEntries {
             term: self.hard.term,
-            previous_index,
-            previous_term: self.log.term(previous_index).expect("the leader has what it sent"),
+            prev_log_index,
+            prev_log_term: self.log.term(prev_log_index).expect("the leader has what it sent"),
             entries,
             commit: self.commit,
             round: self.reads.round(),
         };
-        self.send_now(peer, Rpc::Append(append), cx);
+        self.send_now(peer, Rpc::AppendEntries(append), cx);
     }
 
     /// A follower appends entries if it has the entry before them (§5.3).
-    pub(super) fn on_append(&mut self, leader: NodeId, append: Append, cx: &mut Cx<'_, Self>) {
-        let Append { term, previous_index, previous_term, entries, commit, round } = append;
-        if !self.follow(leader, term, cx) {
+    pub(super) fn on_append(
+        &mut self,
+        leader: NodeId,
+        append: AppendEntries,
+        cx: &mut Cx<'_, Self>,
+    ) {
+        let AppendEntries { term, prev_log_index, prev_log_term, entries, commit, round } = append;
+        if !self.accept_leader(leader, term, cx) {
             return;
         }
         // Entries that a snapshot has replaced are committed, so the leader has the same ones.
-        let known = self.log.base().saturating_sub(previous_index) as usize;
-        let fits = known > 0 || self.log.term(previous_index) == Some(previous_term);
+        let known = self.log.base().saturating_sub(prev_log_index) as usize;
+        let fits = known > 0 || self.log.term(prev_log_index) == Some(prev_log_term);
         if !fits {
-            let index = self.log.conflict(previous_index).min(previous_index.saturating_sub(1));
-            let refusal = Rpc::Refused { term, previous_index, index, round };
+            let index = self.log.conflict(prev_log_index).min(prev_log_index.saturating_sub(1));
+            let refusal = Rpc::AppendEntriesRejected { term, prev_log_index, index, round };
             self.send_now(leader, refusal, cx);
             return;
         }
         let entries = entries.as_deref().unwrap_or_default();
-        let last = previous_index + entries.len() as u64;
+        let last = prev_log_index + entries.len() as u64;
         let new = entries.get(known..).unwrap_or_default();
-        self.take(previous_index + 1 + known as u64, new, cx);
+        self.append_from(prev_log_index + 1 + known as u64, new, cx);
         if self.rules.variant == Variant::TruncateCommitted {
             self.cut_behind(last.max(self.log.base()), cx);
         }
         self.learn_commit(commit.min(last), cx);
-        self.send_durably(leader, Rpc::Appended { term, index: last, round }, cx);
+        self.send_durably(leader, Rpc::AppendEntriesOk { term, index: last, round }, cx);
     }
 
     /// Follows the leader of this term. If the message is of an older term, refuses it and returns `false`.
-    pub(super) fn follow(&mut self, leader: NodeId, term: u64, cx: &mut Cx<'_, Self>) -> bool {
+    pub(super) fn accept_leader(
+        &mut self,
+        leader: NodeId,
+        term: u64,
+        cx: &mut Cx<'_, Self>,
+    ) -> bool {
         if term < self.hard.term {
             let term = self.hard.term;
             // Without the round: the leader may now lead in the new term, and have begun to count again after a crash.
             // Such an answer would confirm a read that no majority has confirmed.
-            let refusal = Rpc::Refused { term, previous_index: 0, index: 0, round: 0 };
+            let refusal =
+                Rpc::AppendEntriesRejected { term, prev_log_index: 0, index: 0, round: 0 };
             self.send_now(leader, refusal, cx);
             return false;
         }
@@ -242,7 +253,7 @@ impl Raft {
     }
 
     /// Appends the missing entries from `index` on. Removes a conflicting entry and all later ones first.
-    fn take(&mut self, index: u64, entries: &[Entry], cx: &mut Cx<'_, Self>) {
+    fn append_from(&mut self, index: u64, entries: &[Entry], cx: &mut Cx<'_, Self>) {
         for (index, entry) in (index..).zip(entries) {
             match self.log.term(index) {
                 Some(term) if term == entry.term => continue,
@@ -299,8 +310,10 @@ impl Raft {
             return;
         };
         let advanced = index > follower.matched;
-        follower.has(index, in_flight_max);
-        if follower.feed == Feed::Replicates && follower.next <= last_index.min(follower.limit) {
+        follower.on_match(index, in_flight_max);
+        if follower.state == ProgressState::Replicate
+            && follower.next <= last_index.min(follower.limit)
+        {
             self.send_append(place, &mut None, cx);
         }
         if advanced && index > self.commit {
@@ -316,7 +329,7 @@ impl Raft {
     pub(super) fn on_refused(
         &mut self,
         from: NodeId,
-        (previous_index, place): (u64, u64),
+        (prev_log_index, hint_index): (u64, u64),
         round: u64,
         cx: &mut Cx<'_, Self>,
     ) {
@@ -324,7 +337,7 @@ impl Raft {
         let Some((position, follower)) = self.answering(from, round) else {
             return;
         };
-        let next = follower.lacks(previous_index, place, now_ns).then_some(follower.next);
+        let next = follower.on_reject(prev_log_index, hint_index, now_ns).then_some(follower.next);
         match next {
             Some(next) if next <= base => self.send_snapshot(position, cx),
             Some(next) => {

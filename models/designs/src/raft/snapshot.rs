@@ -19,8 +19,8 @@ use wrack_sim::{Cx, NodeId};
 
 use super::info::Variant;
 use super::membership::{Members, Membership};
-use super::message::{Entry, Install, Rpc};
-use super::replication::Feed;
+use super::message::{Entry, InstallSnapshot, Rpc};
+use super::replication::ProgressState;
 use super::storage::HardState;
 use super::{Raft, Role};
 
@@ -113,17 +113,22 @@ impl Raft {
         let snapshot = self.snapshot.clone().expect("a snapshot contains what the log has removed");
         let follower = &mut progress[place];
         follower.next = snapshot.index + 1;
-        follower.feed = Feed::Installs { lost_ns: cx.now() + self.longest_election_ns };
+        follower.state = ProgressState::Snapshot { lost_ns: cx.now() + self.longest_election_ns };
         let peer = follower.peer;
         let (term, round) = (self.hard.term, self.reads.round());
         cx.sometimes("a leader sends a snapshot");
-        self.send_now(peer, Rpc::Install(Install { term, snapshot, round }), cx);
+        self.send_now(peer, Rpc::InstallSnapshot(InstallSnapshot { term, snapshot, round }), cx);
     }
 
     /// Installs a snapshot if the follower lacks any of its entries (Figure 13, InstallSnapshot).
-    pub(super) fn on_install(&mut self, leader: NodeId, install: Install, cx: &mut Cx<'_, Self>) {
-        let Install { term, snapshot, round } = install;
-        if !self.follow(leader, term, cx) {
+    pub(super) fn on_install(
+        &mut self,
+        leader: NodeId,
+        install: InstallSnapshot,
+        cx: &mut Cx<'_, Self>,
+    ) {
+        let InstallSnapshot { term, snapshot, round } = install;
+        if !self.accept_leader(leader, term, cx) {
             return;
         }
         let index = snapshot.index;
@@ -136,7 +141,7 @@ impl Raft {
                 self.install(snapshot, cx);
             }
         }
-        self.send_durably(leader, Rpc::Appended { term, index, round }, cx);
+        self.send_durably(leader, Rpc::AppendEntriesOk { term, index, round }, cx);
     }
 
     fn install(&mut self, snapshot: Snapshot, cx: &mut Cx<'_, Self>) {

@@ -13,7 +13,7 @@ use wrack_sim::{Cx, NodeId, Wire};
 use super::Raft;
 use super::info::Variant;
 use super::log::Record;
-use super::message::{Ballot, Rpc};
+use super::message::{Rpc, VoteResponse};
 use super::snapshot::Checkpoint;
 
 /// The state that a node must not lose during a term (Figure 2: currentTerm, votedFor).
@@ -174,8 +174,8 @@ impl Raft {
 /// Sends a message that no longer has to wait for the disk.
 #[inline(always)]
 fn send_released(to: NodeId, rpc: Rpc, cx: &mut Cx<'_, Raft>) {
-    let voted = matches!(rpc, Rpc::Vote(Ballot { granted: true, .. }));
-    let stored = matches!(rpc, Rpc::Appended { .. });
+    let voted = matches!(rpc, Rpc::VoteResponse(VoteResponse { granted: true, .. }));
+    let stored = matches!(rpc, Rpc::AppendEntriesOk { .. });
     if stored {
         cx.failpoint("raft.entry_stored");
     }

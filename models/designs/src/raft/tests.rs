@@ -5,7 +5,9 @@ use std::ops::{Deref, DerefMut};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, Setting, Value};
 
-use super::message::{Append, Ask, Ballot, Command, Content, Entry, Install, RequestVote};
+use super::message::{
+    AppendEntries, Command, Content, Entry, InstallSnapshot, RequestVote, VoteKind, VoteResponse,
+};
 use super::snapshot::State;
 use super::*;
 use crate::bench::{peers, read, request};
@@ -57,7 +59,7 @@ impl Bench {
     fn stored_by_two(&mut self, index: u64) {
         let term = self.node.hard.term;
         for follower in [1, 2] {
-            self.receive(follower, Rpc::Appended { term, index, round: 0 });
+            self.receive(follower, Rpc::AppendEntriesOk { term, index, round: 0 });
         }
     }
 
@@ -76,20 +78,27 @@ impl Bench {
 
 fn append(
     term: u64,
-    (previous_index, previous_term): (u64, u64),
+    (prev_log_index, prev_log_term): (u64, u64),
     entries: Vec<Entry>,
     commit: u64,
 ) -> Rpc {
     let entries = (!entries.is_empty()).then(|| entries.into());
-    Rpc::Append(Append { term, previous_index, previous_term, entries, commit, round: 1 })
+    Rpc::AppendEntries(AppendEntries {
+        term,
+        prev_log_index,
+        prev_log_term,
+        entries,
+        commit,
+        round: 1,
+    })
 }
 
 fn ask(term: u64, last_index: u64, last_term: u64) -> Rpc {
-    Rpc::RequestVote(RequestVote { ask: Ask::Vote, term, last_index, last_term })
+    Rpc::RequestVote(RequestVote { kind: VoteKind::Vote, term, last_index, last_term })
 }
 
 fn granted(answer: &[(NodeId, Rpc)]) -> bool {
-    matches!(answer, [(_, Rpc::Vote(Ballot { granted: true, .. }))])
+    matches!(answer, [(_, Rpc::VoteResponse(VoteResponse { granted: true, .. }))])
 }
 
 /// Figure 2, RequestVote: a vote is on stable storage before it is answered.
@@ -165,18 +174,18 @@ fn figure_7_a_leader_repairs_every_follower() {
         for step in 0.. {
             assert!(step < 10, "{log:?} is repaired in a few steps");
             let previous = next - 1;
-            let previous_term = if previous == 0 { 0 } else { leader[previous - 1] };
+            let prev_log_term = if previous == 0 { 0 } else { leader[previous - 1] };
             let mut entries = leader[previous..].to_vec();
             entries.push(8);
             let entries = entries.iter().map(|term| Entry::empty(*term)).collect();
-            let message = append(8, (previous as u64, previous_term), entries, 0);
+            let message = append(8, (previous as u64, prev_log_term), entries, 0);
             let answers = bench.receive_and_sync(2, message);
             match answers.last() {
-                Some((_, Rpc::Appended { index, .. })) => {
+                Some((_, Rpc::AppendEntriesOk { index, .. })) => {
                     assert_eq!(*index, 11);
                     break;
                 }
-                Some((_, Rpc::Refused { index, .. })) => {
+                Some((_, Rpc::AppendEntriesRejected { index, .. })) => {
                     assert!((*index as usize) < previous);
                     next = *index as usize + 1;
                 }
@@ -198,8 +207,8 @@ fn a_delayed_append_does_not_remove_newer_entries() {
     }
 }
 
-fn ballot(ask: Ask, term: u64) -> Rpc {
-    Rpc::Vote(Ballot { ask, term, granted: true })
+fn vote(kind: VoteKind, term: u64) -> Rpc {
+    Rpc::VoteResponse(VoteResponse { kind, term, granted: true })
 }
 
 fn elected(variant: &str, log: &[u64]) -> Bench {
@@ -214,8 +223,8 @@ fn elect(mut bench: Bench) -> Bench {
     bench.fire(Timer::Election);
     bench.synced();
     let term = bench.node.hard.term;
-    bench.receive(2, ballot(Ask::Vote, term));
-    bench.receive(3, ballot(Ask::Vote, term));
+    bench.receive(2, vote(VoteKind::Vote, term));
+    bench.receive(3, vote(VoteKind::Vote, term));
     assert!(bench.node.is_leader());
     bench.synced();
     bench
@@ -260,8 +269,8 @@ fn figure_8_an_entry_of_an_earlier_term_is_not_committed_by_counting() {
 /// The index before the entries of an append, and their number.
 fn carried(rpc: &Rpc) -> (u64, usize) {
     match rpc {
-        Rpc::Append(append) => {
-            (append.previous_index, append.entries.as_ref().map_or(0, |entries| entries.len()))
+        Rpc::AppendEntries(append) => {
+            (append.prev_log_index, append.entries.as_ref().map_or(0, |entries| entries.len()))
         }
         other => panic!("{other:?}"),
     }
@@ -273,7 +282,7 @@ fn a_leader_sends_the_second_command_before_the_first_is_answered() {
     let mut bench = elected("reference", &[]);
     let mut sent = Vec::new();
     for number in [1, 2] {
-        sent.extend(peers(bench.ask(&request(number, "add", Value::Nil))));
+        sent.extend(peers(bench.kind(&request(number, "add", Value::Nil))));
     }
     for follower in (1..5).map(NodeId) {
         let to_it = sent.iter().filter(|(to, _)| *to == follower);
@@ -291,13 +300,13 @@ fn a_follower_that_lags_receives_batches() {
         bench.fill(&[1, 1]);
         let mut bench = elect(bench);
         let term = bench.node.hard.term;
-        let mut answer = Rpc::Refused { term, previous_index: 2, index: 0, round: 0 };
+        let mut answer = Rpc::AppendEntriesRejected { term, prev_log_index: 2, index: 0, round: 0 };
         let mut batches = Vec::new();
         while let [(NodeId(1), rpc)] = &bench.receive(1, answer)[..] {
             let (previous, entries) = carried(rpc);
             batches.push(entries);
             let index = previous + entries as u64;
-            answer = Rpc::Appended { term, index, round: 0 };
+            answer = Rpc::AppendEntriesOk { term, index, round: 0 };
         }
         assert_eq!(batches, expected, "batches of {batch}");
     }
@@ -312,13 +321,14 @@ fn refusals_of_messages_in_flight_are_answered_once() {
     for _ in 0..10 {
         bench.call(|node, cx| node.append_as_leader(Entry::empty(term), cx));
     }
-    let refused = |previous_index| Rpc::Refused { term, previous_index, index: 2, round: 0 };
+    let refused =
+        |prev_log_index| Rpc::AppendEntriesRejected { term, prev_log_index, index: 2, round: 0 };
     let sent: Vec<_> = (3..13).flat_map(|previous| bench.receive(1, refused(previous))).collect();
     assert_eq!(sent.iter().map(|(_, rpc)| carried(rpc)).collect::<Vec<_>>(), [(2, 11)]);
     // Until it answers, it receives only heartbeats.
     let sent = bench.call(|node, cx| node.append_as_leader(Entry::empty(term), cx));
     assert_eq!(carried(&sent[0].1), (2, 0));
-    let rest = bench.receive(1, Rpc::Appended { term, index: 13, round: 0 });
+    let rest = bench.receive(1, Rpc::AppendEntriesOk { term, index: 13, round: 0 });
     assert_eq!(rest.iter().map(|(_, rpc)| carried(rpc)).collect::<Vec<_>>(), [(13, 1)]);
 }
 
@@ -341,9 +351,11 @@ fn a_read_waits_for_a_majority_that_still_follows() {
     let mut bench = elected("reference", &[]);
     let term = bench.node.hard.term;
     bench.stored_by_two(1);
-    let sent = peers(bench.ask(&read(1)));
-    let Some((_, Rpc::Append(Append { round, .. }))) = sent.first() else { panic!("{sent:?}") };
-    let answer = |round| Rpc::Appended { term, index: 1, round };
+    let sent = peers(bench.kind(&read(1)));
+    let Some((_, Rpc::AppendEntries(AppendEntries { round, .. }))) = sent.first() else {
+        panic!("{sent:?}")
+    };
+    let answer = |round| Rpc::AppendEntriesOk { term, index: 1, round };
     bench.receive(1, answer(*round));
     assert_eq!(bench.node.reads.waiting(), 1);
     bench.receive(2, answer(*round - 1));
@@ -357,7 +369,7 @@ fn a_read_waits_for_a_majority_that_still_follows() {
 fn a_new_leader_accepts_no_read_before_its_first_commit() {
     for (variant, waiting) in [("reference", 0), ("read_before_own_commit", 1)] {
         let mut bench = elected(variant, &[]);
-        bench.ask(&read(1));
+        bench.kind(&read(1));
         assert_eq!(bench.node.reads.waiting(), waiting, "{variant}");
     }
 }
@@ -412,7 +424,7 @@ fn install(term: u64, (index, of): (u64, u64)) -> Rpc {
     let state = State(Machine::new(true).encode(true).into());
     let members = (0..5).map(NodeId).collect();
     let snapshot = Snapshot { index, term: of, members, state };
-    Rpc::Install(Install { term, snapshot, round: 1 })
+    Rpc::InstallSnapshot(InstallSnapshot { term, snapshot, round: 1 })
 }
 
 /// Figure 13: a snapshot replaces a log that lacks its last entry. In a log that has this entry, the later
@@ -427,7 +439,7 @@ fn figure_13_a_snapshot_replaces_what_a_follower_lacks() {
         assert!(bench.receive(1, install(3, snapshot)).is_empty(), "it is not durable yet");
         let answer = bench.synced();
         let index = snapshot.0;
-        assert!(matches!(answer[..], [(_, Rpc::Appended { index: i, .. })] if i == index));
+        assert!(matches!(answer[..], [(_, Rpc::AppendEntriesOk { index: i, .. })] if i == index));
         assert_eq!((bench.node.log.base(), bench.node.log.last_index()), (base, last), "{log:?}");
         assert_eq!((bench.node.commit, bench.node.machine.applied()), (index, index));
         bench.receive(1, install(3, (1, 1)));
@@ -444,9 +456,11 @@ fn a_leader_sends_its_snapshot_to_a_follower_that_needs_removed_entries() {
     bench.call(|node, cx| node.flush(cx));
     bench.synced();
     assert_eq!(bench.node.log.base(), 4);
-    let refused = Rpc::Refused { term, previous_index: 5, index: 2, round: 0 };
+    let refused = Rpc::AppendEntriesRejected { term, prev_log_index: 5, index: 2, round: 0 };
     let sent = bench.receive(3, refused);
-    let [(_, Rpc::Install(Install { snapshot, .. }))] = &sent[..] else { panic!("{sent:?}") };
+    let [(_, Rpc::InstallSnapshot(InstallSnapshot { snapshot, .. }))] = &sent[..] else {
+        panic!("{sent:?}")
+    };
     assert_eq!((snapshot.index, snapshot.term), (4, 1));
 }
 
@@ -456,18 +470,18 @@ fn a_node_asks_for_pre_votes_before_an_election() {
     let mut bench = Bench::with("reference", &[("pre_vote", Setting::Flag(true))]);
     for _ in 0..3 {
         let sent = peers(bench.fire(Timer::Election));
-        let before = |rpc: &Rpc| matches!(rpc, Rpc::RequestVote(r) if r.ask == Ask::Before);
+        let before = |rpc: &Rpc| matches!(rpc, Rpc::RequestVote(r) if r.kind == VoteKind::PreVote);
         assert!(sent.len() == 4 && sent.iter().all(|(_, rpc)| before(rpc)), "{sent:?}");
         assert_eq!(bench.node.hard.term, 0);
     }
-    bench.receive(1, ballot(Ask::Before, 1));
+    bench.receive(1, vote(VoteKind::PreVote, 1));
     assert_eq!(bench.node.hard.term, 0);
-    bench.receive(2, ballot(Ask::Before, 1));
+    bench.receive(2, vote(VoteKind::PreVote, 1));
     assert_eq!(bench.node.hard.term, 1);
     let sent = bench.synced();
-    assert!(matches!(sent[0].1, Rpc::RequestVote(r) if r.ask == Ask::Vote && r.term == 1));
-    bench.receive(3, ballot(Ask::Before, 1));
-    bench.receive(4, ballot(Ask::Before, 1));
+    assert!(matches!(sent[0].1, Rpc::RequestVote(r) if r.kind == VoteKind::Vote && r.term == 1));
+    bench.receive(3, vote(VoteKind::PreVote, 1));
+    bench.receive(4, vote(VoteKind::PreVote, 1));
     assert!(!bench.node.is_leader(), "a pre-vote is not a vote");
 }
 
@@ -475,19 +489,20 @@ fn a_node_asks_for_pre_votes_before_an_election() {
 /// the leader has chosen (§3.10).
 #[test]
 fn a_node_does_not_vote_while_its_leader_is_active() {
-    let request = |ask| Rpc::RequestVote(RequestVote { ask, term: 5, last_index: 9, last_term: 2 });
+    let request =
+        |kind| Rpc::RequestVote(RequestVote { kind, term: 5, last_index: 9, last_term: 2 });
     let mut bench = Bench::with("reference", &[("pre_vote", Setting::Flag(true))]);
     bench.fill(&[1, 1]);
-    for ask in [Ask::Before, Ask::Vote] {
-        assert!(bench.receive(2, request(ask)).is_empty());
+    for kind in [VoteKind::PreVote, VoteKind::Vote] {
+        assert!(bench.receive(2, request(kind)).is_empty());
     }
     assert_eq!(bench.node.hard.term, 1);
     bench.now_ns += 151 * MILLISECOND;
-    let pre_vote = bench.receive(2, request(Ask::Before));
+    let pre_vote = bench.receive(2, request(VoteKind::PreVote));
     assert!(granted(&pre_vote));
     assert_eq!(bench.node.hard.term, 1);
     bench.now_ns = 1;
-    bench.receive(2, request(Ask::Transfer));
+    bench.receive(2, request(VoteKind::Transfer));
     assert!(granted(&bench.synced()));
 }
 
@@ -501,7 +516,7 @@ fn a_leader_without_followers_steps_down() {
         bench.fire(Timer::Election);
         assert!(bench.node.is_leader());
     }
-    bench.receive(1, Rpc::Appended { term, index: 1, round: 0 });
+    bench.receive(1, Rpc::AppendEntriesOk { term, index: 1, round: 0 });
     bench.fire(Timer::Election);
     assert!(!bench.node.is_leader());
     assert_eq!(bench.node.hard.term, term);
@@ -514,7 +529,7 @@ fn a_leader_transfers_its_leadership_to_a_follower_with_the_whole_log() {
     let every = Setting::Duration(1_000 * MILLISECOND);
     let mut bench = elect(Bench::with("reference", &[("transfer_every", every)]));
     let term = bench.node.hard.term;
-    let stored = |index| Rpc::Appended { term, index, round: 0 };
+    let stored = |index| Rpc::AppendEntriesOk { term, index, round: 0 };
     bench.receive(3, stored(0));
     let sent = peers(bench.fire(Timer::Transfer));
     assert!(sent.is_empty(), "n4 lacks the first entry of the term");
@@ -526,7 +541,7 @@ fn a_leader_transfers_its_leadership_to_a_follower_with_the_whole_log() {
     successor.receive(1, Rpc::TimeoutNow { term });
     let sent = successor.synced();
     assert!(
-        matches!(sent[0].1, Rpc::RequestVote(r) if r.ask == Ask::Transfer && r.term == term + 1)
+        matches!(sent[0].1, Rpc::RequestVote(r) if r.kind == VoteKind::Transfer && r.term == term + 1)
     );
 }
 
@@ -536,7 +551,7 @@ fn a_leader_also_hands_over_after_the_last_entry_is_committed() {
     let every = Setting::Duration(1_000 * MILLISECOND);
     let mut bench = elect(Bench::with("reference", &[("transfer_every", every)]));
     let term = bench.node.hard.term;
-    let stored = |index| Rpc::Appended { term, index, round: 0 };
+    let stored = |index| Rpc::AppendEntriesOk { term, index, round: 0 };
     bench.receive(3, stored(0));
     bench.fire(Timer::Transfer);
     bench.receive(1, stored(1));
@@ -553,7 +568,7 @@ fn under_lease(variant: &str) -> Bench {
     let mut bench = elect(Bench::with(variant, &[lease, every]));
     bench.now_ns = 0;
     let term = bench.node.hard.term;
-    let stored = |round| Rpc::Appended { term, index: 1, round };
+    let stored = |round| Rpc::AppendEntriesOk { term, index: 1, round };
     bench.receive(1, stored(0));
     bench.receive(2, stored(0));
     bench.fire(Timer::Heartbeat);
@@ -569,10 +584,15 @@ fn under_lease(variant: &str) -> Bench {
 fn the_refusal_of_an_older_term_answers_no_round() {
     let mut bench = Bench::new("reference");
     bench.receive(1, append(4, (0, 0), vec![], 0));
-    let Rpc::Append(mut old) = append(3, (0, 0), vec![], 0) else { unreachable!("it is one") };
+    let Rpc::AppendEntries(mut old) = append(3, (0, 0), vec![], 0) else {
+        unreachable!("it is one")
+    };
     old.round = 15;
-    let answer = bench.receive(1, Rpc::Append(old));
-    assert!(matches!(answer[..], [(_, Rpc::Refused { term: 4, round: 0, .. })]), "{answer:?}");
+    let answer = bench.receive(1, Rpc::AppendEntries(old));
+    assert!(
+        matches!(answer[..], [(_, Rpc::AppendEntriesRejected { term: 4, round: 0, .. })]),
+        "{answer:?}"
+    );
 }
 
 /// Thesis §6.4.1: the successor does not wait for the end of the lease, so the leader gives it up first.
@@ -582,7 +602,7 @@ fn a_leader_that_hands_over_has_no_lease() {
         let mut bench = under_lease(variant);
         let sent = peers(bench.fire(Timer::Transfer));
         assert!(matches!(sent[..], [(_, Rpc::TimeoutNow { .. })]), "{sent:?}");
-        bench.ask(&read(1));
+        bench.kind(&read(1));
         assert_eq!(bench.node.reads.waiting(), waiting, "{variant}");
     }
 }
@@ -601,7 +621,7 @@ fn a_lease_ends_before_another_node_can_lead() {
         let mut bench = under_lease(variant);
         bench.now_ns = at_ms * MILLISECOND;
         bench.wall_ns = Some(wall_ms * MILLISECOND);
-        bench.ask(&read(1));
+        bench.kind(&read(1));
         assert_eq!(bench.node.reads.waiting() == 0, answered, "{variant} at {at_ms} ms");
     }
 }
@@ -669,7 +689,7 @@ fn the_single_server_bug_a_change_waits_for_a_commit_of_the_leaders_own_term() {
         let parameters = [("nodes", Setting::Integer(4)), ("reconfigure_every", every)];
         let mut bench = elect(Bench::with(variant, &parameters));
         let term = bench.node.hard.term;
-        let stored = |index| Rpc::Appended { term, index, round: 0 };
+        let stored = |index| Rpc::AppendEntriesOk { term, index, round: 0 };
         let members = |bench: &Bench| bench.node.membership.current().to_vec();
         bench.receive(2, stored(1));
         bench.fire(Timer::Reconfigure);
