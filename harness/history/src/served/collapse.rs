@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::service::{Grade, Request, Service, sent_in};
-use super::stretch::{Tally, bad_prefix, stretches};
+use super::stretch::{Tally, bad_prefix, good_rate, stretches};
 use crate::duration::SECOND;
 use crate::{Operation, Outcome};
 
@@ -52,7 +52,9 @@ impl<'a> Service<'a> {
                 requests[stretch.end..].iter().filter(|one| one.grade != Grade::Failed);
             let inside = &requests[stretch];
             // A service that sheds a growing load still serves as many requests per second as before.
-            let keeps_goodput = has_baseline && goodput(inside) > goodput(before) * 2.0 * REMAINING;
+            let keeps_goodput = has_baseline
+                && good_rate(inside, Grade::Failed)
+                    > good_rate(before, Grade::Failed) * 2.0 * REMAINING;
             let is_significant = Tally::of(inside, Grade::Failed).is_worse_than(baseline);
             if !is_significant || keeps_goodput || is_refusal_by_rule(inside) {
                 continue;
@@ -82,13 +84,6 @@ impl<'a> Service<'a> {
         let is_long = length >= SAMPLES_MIN && ended.last()?.sent_ns - since_ns >= SECOND;
         is_long.then_some(since_ns)
     }
-}
-
-/// Successful requests per nanosecond.
-fn goodput(requests: &[Request<'_>]) -> f64 {
-    let [first, .., last] = requests else { return 0.0 };
-    let tally = Tally::of(requests, Grade::Failed);
-    (tally.all - tally.bad) as f64 / (last.sent_ns - first.sent_ns).max(1) as f64
 }
 
 /// Whether the service refuses one function and serves another in full, as a shop does when it has sold out.

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::service::{Fault, Grade, Request, Service, first_success_ns, sent_in};
-use super::stretch::{Tally, bad_prefix, dispersion, stretches};
+use super::stretch::{Tally, bad_prefix, dispersion, good_rate, stretches};
 use crate::Run;
 use crate::duration::{SECOND, seconds, short};
 
@@ -30,6 +30,8 @@ const SEVERE_MARGIN: f64 = 0.5;
 const DISPERSION_MAX: f64 = 6.0;
 /// Errors come in bursts under load, so a relapse has this many times the errors of the worst earlier burst.
 const BURST_FACTOR: usize = 3;
+/// Random arrivals make a service at its capacity shed at most this much more than before.
+const SATURATION_MARGIN: f64 = 0.3;
 /// After a relapse, the service must be seen to stay up for at least this long.
 const HOLD_NS: u64 = SECOND;
 /// Latency has not returned if the share of slow requests stays this much higher than before.
@@ -232,6 +234,14 @@ impl<'a> Service<'a> {
     }
 }
 
+/// The median latency of the requests that were served without a stall.
+fn median_latency_ns(requests: &[Request<'_>]) -> Option<u64> {
+    let served = requests.iter().filter(|one| one.grade < Grade::Stalled);
+    let mut latencies = Vec::from_iter(served.map(Request::took_ns));
+    latencies.sort_unstable();
+    latencies.get(latencies.len() / 2).copied()
+}
+
 fn grouped<'a>(
     requests: &[Request<'a>],
     group_of: fn(&Request<'_>) -> u32,
@@ -324,12 +334,26 @@ impl Comparison<'_> {
                     && is_steady
                     && is_large
                     && tally.is_worse_in_bursts(baseline, burstiness)
+                    && !self.is_only_saturated(inside)
                 {
                     end = end.max(Some(from + stretch.end));
                 }
             }
         }
         end
+    }
+
+    /// Whether more arrivals explain the errors among these requests: the others waited in a longer queue, and the
+    /// service completed as many per second as before. A short baseline can have a lighter load by chance.
+    fn is_only_saturated(&self, requests: &[Request<'_>]) -> bool {
+        let share = Tally::of(requests, Grade::Stalled).bad_share();
+        let latencies = median_latency_ns(self.before).zip(median_latency_ns(requests));
+        let has_longer_queue =
+            latencies.is_some_and(|(then_ns, now_ns)| now_ns > then_ns + then_ns / 10);
+        has_longer_queue
+            && share < self.baseline(Grade::Stalled).bad_share() + SATURATION_MARGIN
+            && good_rate(requests, Grade::Stalled)
+                >= good_rate(self.before, Grade::Stalled) * (1.0 - MARGIN)
     }
 
     /// Whether the service stayed up after these requests for long enough to rule out flapping: twice as long as it

@@ -1,5 +1,6 @@
 //! Recovery, failover time and collapses of synthetic services under Poisson arrivals.
 
+use std::cell::Cell;
 use std::ops::RangeInclusive;
 
 use super::testing::history;
@@ -145,6 +146,30 @@ fn errors_in_bursts_are_weaker_evidence_of_a_relapse_than_steady_errors() {
     let steady = relapses(|one| one.luck < 0.1);
     let bursts = relapses(|one| one.ms % 1_200 < 400 && one.luck < 0.3);
     assert!(steady > 20 && bursts + 5 <= steady, "{steady} and {bursts} of 30");
+}
+
+#[test]
+fn a_full_queue_is_a_relapse_only_if_the_service_has_lost_capacity() {
+    // One worker with a queue of eight, which takes 10 ms for a request until the fault.
+    let recovery = |seed, later_service_ms: u64| {
+        let idle_from_ms = Cell::new(0);
+        let fate = |one: &Arrival| {
+            let service_ms = if one.ms < 4_000 { 10 } else { later_service_ms };
+            let done_ms = one.ms.max(idle_from_ms.get()) + service_ms;
+            if matches!(one.ms, 4_000..6_000) || done_ms - one.ms > 9 * service_ms {
+                return REFUSED;
+            }
+            idle_from_ms.set(done_ms);
+            (Ok, done_ms - one.ms)
+        };
+        service(&load(seed, 100.0, FAULT, fate)).recoveries()[0]
+    };
+    for seed in 0..200 {
+        assert!(recovery(seed, 10).took_ns < 1_000 * MS, "seed {seed}");
+    }
+    for seed in 0..30 {
+        assert!(recovery(seed, 18).took_ns > 10_000 * MS, "seed {seed}");
+    }
 }
 
 #[test]

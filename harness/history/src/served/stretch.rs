@@ -59,6 +59,13 @@ impl Tally {
     }
 }
 
+/// Requests per nanosecond that are not bad.
+pub(super) fn good_rate(requests: &[Request<'_>], bad: Grade) -> f64 {
+    let [first, .., last] = requests else { return 0.0 };
+    let tally = Tally::of(requests, bad);
+    (tally.all - tally.bad) as f64 / (last.sent_ns - first.sent_ns).max(1) as f64
+}
+
 /// How much more the number of bad requests varies than it would if each failed independently; at least 1.
 ///
 /// It compares neighbouring blocks of requests, so that a trend is not mistaken for bursts.
