@@ -2,7 +2,9 @@
 
 use std::ops::Range;
 
+use wrack_history::answer::is_given_up;
 use wrack_history::duration::{SECOND, format, seconds, short};
+use wrack_history::event::late_recovery_ns;
 use wrack_history::served::{Collapse, Service};
 use wrack_history::{Anomaly, Judgement};
 
@@ -11,6 +13,8 @@ use crate::Evidence;
 
 /// A shorter collapse at the end of the load may be an ordinary election.
 const SUSPICIOUS_NS: u64 = 2 * SECOND;
+/// Real programs take longer to start and to elect a leader.
+const PROGRAM_SUSPICIOUS_NS: u64 = 5 * SECOND;
 
 /// Adds the first collapse that lasts for the bound in a period without faults, unless there already is an anomaly.
 pub(super) fn judge(
@@ -33,15 +37,30 @@ pub(super) fn judge(
         // If a short load fails almost throughout, only the final reads would show any progress.
         let load_ns = evidence.phases.quiet_end_ns.saturating_sub(period.start);
         let is_suspicious = lasted_ns >= SUSPICIOUS_NS.min(load_ns / 4 * 3);
-        // After the load, probes find out whether a running system comes back.
-        if outlasts_load && is_suspicious && !evidence.derived.is_black_box {
+        if !outlasts_load || !is_suspicious {
+            continue;
+        }
+        let lasted = short(lasted_ns);
+        if !evidence.derived.is_black_box {
+            let bound = format(within_ns);
             judgement.doubt(format!(
-                "the service had been failing for {} when the load ended, and the bound is {}: lengthen `quiet`",
-                short(lasted_ns),
-                format(within_ns),
+                "the service had been failing for {lasted} when the load ended, and the bound is {bound}: lengthen `quiet`"
+            ));
+        } else if lasted_ns >= PROGRAM_SUSPICIOUS_NS && may_be_overload(&collapse, evidence) {
+            judgement.doubt(format!(
+                "the service had been failing for {lasted} when the load ended, and may never recover under load: \
+                 lengthen `quiet`, or set `within` for liveness"
             ));
         }
     }
+}
+
+/// Whether the end of the load may be what let a real program recover. An overloaded program either returns at once or
+/// lets requests time out until its backlog is gone. A program that waits for a lease keeps refusing them while idle.
+fn may_be_overload(collapse: &Collapse<'_>, evidence: &Evidence<'_>) -> bool {
+    let failed_while_idle = late_recovery_ns(evidence.history, evidence.derived.events).is_some();
+    let timeouts = collapse.failed.iter().filter(|one| is_given_up(one)).count();
+    !failed_while_idle || 2 * timeouts > collapse.failed.len()
 }
 
 /// Keeps readers from blaming a fault for an outage that began before it.
@@ -61,7 +80,7 @@ fn anomaly(collapse: &Collapse<'_>, period: &Range<u64>, within_ns: u64) -> Anom
     ended.retain(|one| one.complete.ns < period.end);
     Anomaly {
         explanation: format!(
-            "the service collapsed: between {} and {}, while no fault was active, {} of {} operations failed{}",
+            "Lasting outage: the service collapsed between {} and {}, while no fault was active, and {} of {} operations failed{}",
             seconds(collapse.from_ns),
             seconds(collapse.to_ns),
             collapse.failed.len(),

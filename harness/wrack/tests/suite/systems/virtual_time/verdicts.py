@@ -36,6 +36,9 @@ def answer(target):
     is_out = is_leased or (MODE == "shard" and key == "k0") or (MODE == "frozen" and elements)
     if (has_restarted and is_out) or (MODE == "broken" and elements):
         return 500, "out of order"
+    if has_restarted and MODE == "overloaded":
+        with worker:
+            time.sleep(0.2)
     for element in elements:
         os.write(log, f"{key} {element}\n".encode())
         if MODE == "temporary":
@@ -71,6 +74,7 @@ def keep_synchronising():
 
 
 sets, reads, started = {"k0": set(), "k1": set()}, itertools.count(1), time.time()
+worker = _thread.allocate_lock()
 if MODE == "client":
     _thread.start_new_thread(keep_synchronising, ())
     for operation in map(json.loads, sys.stdin):

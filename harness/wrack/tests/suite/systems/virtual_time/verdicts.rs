@@ -72,6 +72,13 @@ fn a_slow_recovery_breaks_only_a_stated_bound() {
 }
 
 #[test]
+fn a_recovery_that_may_need_the_load_to_stop_is_unknown() {
+    let Some(case) = Case::crashed("overloaded") else { return };
+    case.change("quiet = \"2s\"", "quiet = '7s'").run(2, "may never recover under load");
+    case.change("overloaded", "lease").run(0, "recovered after 4");
+}
+
+#[test]
 fn a_function_that_never_works_again_on_a_key_is_an_anomaly() {
     let Some(case) = Case::crashed("shard") else { return };
     case.run(1, "read on k0 kept failing");
