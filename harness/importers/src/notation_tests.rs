@@ -92,6 +92,17 @@ proptest! {
     }
 
     #[test]
+    fn a_silence_after_a_clock_fault_may_be_a_jump(silence in 0..1800_u32, moves_clock: bool) {
+        let fault = if moves_clock { "bump" } else { "kill" };
+        let log = logged("0\t:invoke\t:write\t1\n", 0)
+            + &logged(&format!(":nemesis\t:info\t:{fault}\tnil\n"), 0)
+            + &logged("0\t:ok\t:write\t1\n", silence);
+        let assumed = import(&log).unwrap().assumed;
+        let is_doubted = assumed.iter().any(|said| said.words.contains("jumped forward"));
+        prop_assert_eq!(is_doubted, silence > if moves_clock { 1 } else { 900 });
+    }
+
+    #[test]
     fn a_log_can_have_its_newest_line_first(events in events()) {
         let timed = events.iter().zip(0..100).map(|(event, second)| logged(event, second));
         prop_assert_eq!(operations(&String::from_iter(timed.rev())), operations(&events.concat()));

@@ -16,6 +16,10 @@ use crate::{Stop, assume};
 
 /// Threads that share a log can read the clock in a different order. A larger step back is a jump.
 const JITTER_NS: u64 = SECOND;
+/// Without a clock fault, only a silence this long may be a jump, such as the start of daylight saving time.
+const SILENCE_MAX_NS: u64 = 15 * 60 * SECOND;
+/// Parts of the names of nemesis operations that move clocks.
+const CLOCK_FAULTS: [&str; 4] = ["bump", "strobe", "skew", "clock"];
 /// The number of events after which a clock that mostly advances settles the direction of the log.
 const SAMPLE: usize = 64;
 
@@ -28,7 +32,9 @@ pub struct Timeline {
     is_forward: bool,
     /// The sum of the jumps so far, which is added to later times.
     offset_ns: u64,
-    latest_ns: u64,
+    latest_ns: Option<u64>,
+    has_clock_fault: bool,
+    doubts_durations: bool,
 }
 
 impl Timeline {
@@ -75,21 +81,38 @@ impl Timeline {
     fn record(&mut self, place: Place, event: Event, recorder: &mut Recorder) -> Result<(), Stop> {
         let Some(time) = event.time else { return recorder.event(place, event) };
         let ns = time.number().saturating_add(self.offset_ns);
-        let back_ns = self.latest_ns.saturating_sub(ns);
+        let latest_ns = self.latest_ns.unwrap_or(ns);
+        let back_ns = latest_ns.saturating_sub(ns);
+        let forward_ns = ns.saturating_sub(latest_ns);
+        self.has_clock_fault |= moves_clocks(&event);
+        let silence_max_ns = if self.has_clock_fault { JITTER_NS } else { SILENCE_MAX_NS };
         if back_ns > JITTER_NS {
             self.offset_ns += back_ns;
-            if !recorder.has_clock_jump {
-                recorder.has_clock_jump = true;
-                let words = format!(
-                    "the clock jumps back by {} at line {}: events keep the order of their lines, \
-                     and durations cannot be checked",
-                    duration::format(back_ns),
-                    place.line
-                );
-                recorder.assumed.push(assume(DOUBT, "durations", words));
-            }
+            recorder.has_clock_jump = true;
+            self.doubt_durations("jumps back", back_ns, &place, recorder);
+        } else if forward_ns > silence_max_ns {
+            self.doubt_durations("may have jumped forward", forward_ns, &place, recorder);
         }
-        self.latest_ns = self.latest_ns.max(ns);
-        recorder.event(place, Event { time: Some(Written::Ns(self.latest_ns)), ..event })
+        self.latest_ns = Some(latest_ns.max(ns));
+        recorder.event(place, Event { time: self.latest_ns.map(Written::Ns), ..event })
     }
+
+    fn doubt_durations(&mut self, jump: &str, by_ns: u64, place: &Place, recorder: &mut Recorder) {
+        if self.doubts_durations {
+            return;
+        }
+        self.doubts_durations = true;
+        let words = format!(
+            "the clock {jump} by {} at line {}: events keep the order of their lines, \
+             and durations cannot be checked",
+            duration::format(by_ns),
+            place.line
+        );
+        recorder.assumed.push(assume(DOUBT, "durations", words));
+    }
+}
+
+fn moves_clocks(event: &Event) -> bool {
+    event.subject == Subject::Nemesis
+        && CLOCK_FAULTS.iter().any(|name| event.function.contains(name))
 }
