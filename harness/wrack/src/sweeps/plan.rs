@@ -54,7 +54,7 @@ pub struct Plan {
     pub systems: BTreeMap<String, SweptSystem>,
     /// The hashes of what the runs have tested. Plans of earlier versions have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) provenance: Option<Provenance>,
+    pub provenance: Option<Provenance>,
 }
 
 /// The part of the seeds that one of several processes runs. In JSON: `[number, count]`.

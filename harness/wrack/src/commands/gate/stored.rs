@@ -66,6 +66,8 @@ impl Job<'_> {
             let mut observer =
                 self.observer(group.clone(), context, plan.commands.get(index).cloned());
             observer.observed.is_stored = true;
+            // A gate never passes a sweep that was itself unknown.
+            observer.tally = observer.tally.requiring_coverage();
             match search {
                 Some(search) => self.explain_all(&mut observer, &own, search.case())?,
                 None => own
@@ -83,7 +85,16 @@ impl Job<'_> {
                 observer.warn("description", text.clone());
             }
             observer.tally.compare_with(plan.runs().map_or(0, |_| plan.runs_of(group)));
-            observed.push(observer.finish());
+            let mut result = observer.finish();
+            if plan.provenance.is_none()
+                && let Some(system) = plan.systems.get(&group.scenario)
+            {
+                result.missing.push(format!(
+                    "the sweep may be out of date: an older Wrack stored no hashes of {}'s programs; repeat it with --replace",
+                    system.name
+                ));
+            }
+            observed.push(result);
         }
         Ok(observed)
     }

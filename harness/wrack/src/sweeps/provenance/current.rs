@@ -10,7 +10,6 @@ use super::programs::Programs;
 use super::{Difference, Differences, Hashes, Provenance, hash, scenarios_in};
 use crate::exit::Failure;
 use crate::sweeps::Plan;
-use crate::sweeps::system::SweptSystem;
 
 #[derive(Default)]
 struct Comparison {
@@ -30,7 +29,7 @@ pub fn verify_current(
     designs: &Catalogue,
 ) -> Result<BTreeMap<String, String>, Failure> {
     let Some(provenance) = &plan.provenance else {
-        return Ok(warnings_without_hashes(plan, given));
+        return Ok(BTreeMap::new());
     };
     let mut comparison = compare(provenance, folder, given.and_then(Programs::of).as_ref());
     if provenance.has_own_code && provenance.build != hash::of_executable() {
@@ -58,22 +57,6 @@ pub fn warn_if_outdated(plan: &Plan, folder: &Path) {
     if let Err(changed) = compare(provenance, folder, None).changed.into_result() {
         errln!("warning: these results are out of date: {changed} changed after the sweep ran");
     }
-}
-
-/// Sweeps of earlier releases have only a digest of the system file.
-fn warnings_without_hashes(plan: &Plan, given: Option<&Scenario>) -> BTreeMap<String, String> {
-    let given = given.and_then(SweptSystem::of);
-    let warning = |swept: &SweptSystem| {
-        let name = &swept.name;
-        let differs = |given: &SweptSystem| given.name == *name && given.digest != swept.digest;
-        let reason = if given.as_ref().is_some_and(differs) {
-            format!("it ran with another system file for {name}")
-        } else {
-            format!("it comes from an older Wrack, which stored no hashes of {name}'s programs")
-        };
-        format!("the sweep may be out of date: {reason}; repeat it with --replace")
-    };
-    plan.systems.iter().map(|(scenario, swept)| (scenario.clone(), warning(swept))).collect()
 }
 
 fn compare(provenance: &Provenance, folder: &Path, given: Option<&Programs>) -> Comparison {

@@ -120,6 +120,9 @@ fn a_change_of_an_imported_module_outdates_a_sweep() {
     write(&project.0, "starts.log", "");
     project.run("merge first second --out merged").exits(0);
     assert!(!project.run("gate merged").exits(0).out.contains("out of date"));
+    project.run("merge first second --out older").exits(0);
+    project.edit_plan("older", |provenance| *provenance = Value::Null);
+    project.run("gate older").exits(3).prints("stored no hashes");
 
     project.edit("store.py", "os.fsync(log)", "pass");
     project.run("gate merged").exits(65).eprints("store.py changed");
