@@ -73,9 +73,9 @@ fn folded(steps: impl Iterator<Item = Panel>) -> Vec<Panel> {
 /// The mark of an outcome.
 fn mark(standing: Standing) -> Mark {
     match standing {
-        Standing::AsExpected => Mark::good("as expected"),
-        Standing::NotAsExpected => Mark::bad("not as expected"),
-        Standing::Unknown => Mark::doubt("unknown"),
+        Standing::AsExpected => Mark::good("PASS"),
+        Standing::NotAsExpected => Mark::bad("FAIL"),
+        Standing::Unknown => Mark::doubt("UNKNOWN"),
         Standing::Open => Mark { kind: "none", word: "open" },
     }
 }

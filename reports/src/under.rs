@@ -57,7 +57,7 @@ pub(crate) fn faults(run: &Run) -> Vec<String> {
             String::new()
         };
         format!(
-            "{}: {} open, {} of them not ok{found}",
+            "{}: {} in flight, {} of them unsuccessful{found}",
             named(place, fault),
             text::counted(fault.operations_open, "operations"),
             text::count(fault.effect),

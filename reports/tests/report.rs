@@ -611,7 +611,7 @@ fn an_outage_is_visible_although_every_operation_ends_ok() {
 #[test]
 fn a_history_without_times_has_no_charts_over_time() {
     let measured =
-        ["id=\"latency-title\"", "ok per second", "id=\"by-function-title\"", "visible at "];
+        ["id=\"latency-title\"", "Successes per second", "id=\"by-function-title\"", "visible at "];
     let mut check = Check { run: sample::invalid(300), ..Check::default() };
     let page = check_html(&check);
     assert!(measured.iter().all(|words| page.contains(words)));
@@ -678,7 +678,7 @@ fn signals(page: &str) -> Vec<(f64, &str)> {
 fn the_requests_to_a_running_system_are_not_called_its_messages() {
     let has_requests = |engine: &str, peer_messages| {
         let run = Run { engine: engine.into(), messages: 9, peer_messages, ..sample::valid(50) };
-        html(&run).contains("Requests of clients")
+        html(&run).contains("Client requests")
     };
     assert!(has_requests("virtual", None) && has_requests("external", None));
     // The messages of designs and of Maelstrom's nodes all pass through Wrack.

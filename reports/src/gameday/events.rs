@@ -51,7 +51,7 @@ fn healed(run: &Run, rows: &mut Vec<Event>) {
     let heal_ns = run.phases.heal_ns;
     if heal_ns > 0 {
         let words = match &never_restarted(run)[..] {
-            [] => "all faults are healed; clients continue".into(),
+            [] => "all faults have ended; the load continues".into(),
             down => format!("the fault phase ends; still down at the end: {}", text::list(down)),
         };
         rows.push(happened(heal_ns, "node", "phase", words));

@@ -42,7 +42,7 @@ impl Figures {
             (TIME_TO_RECOVER, time_to_recover(run, &symptoms)),
             ("Error budget spent", budget(run)),
             ("First symptom", first_symptom(run, &symptoms)),
-            ("Recovery after the heal", recovery(run)),
+            ("Recovery after the fault ended", recovery(run)),
             ("Time without service", without_service(run)),
         ])
     }
@@ -96,7 +96,7 @@ fn first_alert(run: &Run, start_ns: Option<u64>) -> Figure {
         return Figure::new("unknown", why.unwrap_or_else(|| no_budget(run).into()));
     }
     let source = match run.alerts.is_empty() {
-        true => format!("; {NO_ALERT}, so its objective of availability applies"),
+        true => format!("; {NO_ALERT}, so its availability SLO applies"),
         false => String::new(),
     };
     let fired = all.iter().filter_map(|alert| Some((alert.fired_ns?, alert)));
@@ -120,7 +120,7 @@ fn first_alert(run: &Run, start_ns: Option<u64>) -> Figure {
 fn recovery(run: &Run) -> Figure {
     let Some(recovery) = longest_recovery(run) else {
         return match first_fault_ns(run) {
-            Some(_) => Figure::new("unknown", "no fault was healed while clients asked"),
+            Some(_) => Figure::new("unknown", "no fault ended during the load"),
             None => Figure::new("does not apply", "no fault was injected"),
         };
     };
@@ -133,7 +133,7 @@ fn recovery(run: &Run) -> Figure {
         }
     };
     match run.anomalies().any(|anomaly| anomaly.code == "LIVE") && recovery.is_over() {
-        true => Figure::new("not in full", format!("liveness is violated; {recovery}")),
+        true => Figure::new("incomplete", format!("liveness is violated; {recovery}")),
         false => figure,
     }
 }
@@ -143,7 +143,7 @@ fn budget(run: &Run) -> Figure {
         let Some(spent) = slo.measured.filter(|_| slo.met.is_some()) else {
             return Figure::new("unknown", &slo.observed);
         };
-        let note = format!("of the budget of this run: {}", slo.observed);
+        let note = format!("of this run's budget: {}", slo.observed);
         return Figure::new(text::share_rounded_up(spent.number.into()), note);
     }
     if Demand::pacing_of(run).is_none_or(|pacing| pacing == Pacing::TooFast) {
@@ -155,13 +155,13 @@ fn budget(run: &Run) -> Figure {
     let objective = budget.objective_per_million;
     let allowed = u128::from(all) * u128::from(1_000_000u32.saturating_sub(objective));
     let spent = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed.max(1));
-    let note = format!("{note}, so its objective of {} availability applies", percent(objective));
+    let note = format!("{note}, so its {} availability SLO applies", percent(objective));
     Figure::new(text::share_rounded_up(spent), note)
 }
 
 /// Why a run has no objective for its budget.
 fn no_budget(run: &Run) -> &'static str {
-    if run.demand.is_some() { NO_ALERT } else { "the run has no figures of its load" }
+    if run.demand.is_some() { NO_ALERT } else { "the run has no load metrics" }
 }
 
 fn no_symptom() -> Figure {
@@ -207,6 +207,6 @@ fn without_service(run: &Run) -> Figure {
     let outages = time_without_service(run);
     let lasts = outages.last().is_some_and(|last| last.to_ns >= run.phases.quiet_end_ns);
     let total = time(outages.iter().map(|one| one.to_ns - one.from_ns).sum());
-    let note = "stretches of over a second in which no operation ends ok";
+    let note = "periods of over a second in which no request succeeds";
     Figure::new(if lasts { format!("at least {total}") } else { total }, note)
 }

@@ -71,7 +71,7 @@ fn statement(day: &GameDay) -> String {
     let judged = signals.clone().filter(|signal| signal.standing != Standing::Open).count();
     let seen = signals.filter(|signal| signal.standing == Standing::AsExpected).count();
     format!(
-        "{} of {} ran, {as_expected} of them as expected; {seen} of {} seen.",
+        "{} of {} ran, {as_expected} passed; {seen} of {} seen.",
         ran.count(),
         text::counted(day.steps.len() as u64, "steps"),
         text::counted(judged as u64, "expected signals"),

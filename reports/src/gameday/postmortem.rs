@@ -47,7 +47,7 @@ struct Blanks;
 /// Bounds: at most 400 events of a step are listed; the others are counted.
 pub fn page(day: &GameDay, runs: &[StepRuns]) -> String {
     let commands = vec![("Repeat", day.replay.clone())];
-    let head = brief::head_of("Post-mortem of a game day", &day.title, &day.objective, commands);
+    let head = brief::head_of("Game day post-mortem", &day.title, &day.objective, commands);
     let mut panels = vec![head, overview::summary(day)];
     panels.extend(overview::steps(day, runs, |step, number, run| match run {
         Some(run) => after(step, number, run),
@@ -100,7 +100,7 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
         ("Cause", cause::leading(run).as_ref().map_or_else(unknown, cause::in_lines)),
         ("First fault", first_fault.map_or("none was injected".into(), text::moment)),
         ("First anomaly", diverged(run, after)),
-        ("Last fault healed", healed.map_or("–".into(), after)),
+        ("Last fault ended", healed.map_or("–".into(), after)),
     ]
 }
 

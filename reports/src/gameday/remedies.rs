@@ -59,7 +59,7 @@ impl<'a> Remedies<'a> {
 fn compare<'a>(played: Side<'_>, run: &'a Run) -> Comparison<'a> {
     let remedy = Side { run, dashboard: &Dashboard::of(run) };
     let is_same = !run.not_deterministic && run.trace_hash == played.run.trace_hash;
-    let same = if is_same { "It changes no event of this run. " } else { "" };
+    let same = if is_same { "It makes no difference in this run. " } else { "" };
     let rows = rows([played, remedy]);
     let recovery = rows.iter().find(|row| row.name == TIME_TO_RECOVER).expect("each run has it");
     let [before, after] = recovery.figures.each_ref().map(|figure| &figure.value);

@@ -35,7 +35,7 @@ impl<'a> Reveal<'a> {
         let mut about = vec![
             ("Story", text::paragraph(&run.story)),
             ("Scenario", html::name(run)),
-            ("Result", format!("{} The step is {}.", headline::statement(run), done.standing)),
+            ("Result", format!("{} Step result: {}.", headline::statement(run), done.standing)),
         ];
         about.extend(cause::leading(run).map(|cause| ("Cause", cause::in_lines(&cause))));
         Self {

@@ -50,11 +50,7 @@ fn is_of_system(run: &Run) -> bool {
 
 /// What [`Run::messages`] counts.
 pub(super) fn messages(run: &Run) -> &'static str {
-    if is_of_system(run) && run.peer_messages.is_none() {
-        "Requests of clients"
-    } else {
-        "Messages"
-    }
+    if is_of_system(run) && run.peer_messages.is_none() { "Client requests" } else { "Messages" }
 }
 
 fn identity(run: &Run) -> Vec<(&'static str, String)> {

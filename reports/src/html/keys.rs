@@ -49,11 +49,11 @@ pub(crate) fn meaning(check: &Check) -> Panel {
     let (title, words) = match check.run.verdict {
         Verdict::Valid => (
             "Limits of a valid verdict",
-            "No judged guarantee is violated in this history, under the assumptions above.",
+            "This history passed every check, under the assumptions above.",
         ),
         Verdict::Unknown => (
             "Limits of an unknown verdict",
-            "This history could not be judged completely, so it may contain anomalies that were not found.",
+            "This history could not be checked completely, so it may contain anomalies that were not found.",
         ),
         Verdict::Invalid => (
             "Limits of an invalid verdict",

@@ -50,8 +50,7 @@ impl Events {
 
 /// The exits of members with their last lines, and the damage to their disks.
 pub(crate) fn exits_and_damage(context: &RunContext<'_>) -> Option<Panel> {
-    let lead =
-        "Damage to the disks of members, and members that exited although no fault killed them.";
+    let lead = "Disk damage, and members that exited although no fault killed them.";
     let mut events = members::events(context.run);
     events.iter_mut().for_each(|event| event.words.push('.'));
     Events { lead, events }.panel(context, ["members", "Exits and damage"])
@@ -86,7 +85,7 @@ pub(crate) fn assertions(context: &RunContext<'_>) -> Option<Panel> {
     let lines = Vec::from_iter(asserted::lines(context.run, true).into_iter().map(Into::into));
     let words = text::counted(lines.len() as u64, "assertions") + ":";
     let events = Vec::from_iter((!lines.is_empty()).then_some(Summary { words, lines }));
-    Events { lead, events }.panel(context, ["assertions", "Assertions of the programs"])
+    Events { lead, events }.panel(context, ["assertions", "Program assertions"])
 }
 
 #[derive(Template)]

@@ -85,9 +85,7 @@ fn every_text_of_a_day_is_escaped_and_the_pages_are_the_same_twice() {
 fn a_report_has_a_summary_and_a_part_for_each_step_that_ran() {
     let (day, runs) = day("Leaders go away");
     let html = gameday_report(&day, &runs);
-    for words in
-        ["2 of 3 steps ran, 2 of them as expected; 2 of 2 expected signals seen.", "not run"]
-    {
+    for words in ["2 of 3 steps ran, 2 passed; 2 of 2 expected signals seen.", "not run"] {
         assert!(html.contains(words), "{words}");
     }
     assert!(html.contains("Stopped after step 2: Leaders go away."));

@@ -70,7 +70,7 @@ fn is_near(text: &str, expected: f64, tolerance: f64) {
 fn a_miss_is_as_expected_only_if_a_signal_announces_it() {
     let (_folder, path) = hidden(LAG, LAG_SIGNAL);
     assert!(!go("run", &path, &[]).exits(0).out.contains("case"));
-    assert!(!left(&path, "report.html").to_lowercase().contains("not as expected"));
+    assert!(!left(&path, "report.html").contains("FAIL"));
     let strict = format!("{OUTAGE}slo = [{{ metric = \"availability\", at_least = \"99%\" }}]");
     for signal in [PAGE_SIGNAL, "[[step.signal]]\nslo = \"availability\""] {
         let (_folder, path) = hidden(&strict, signal);
@@ -108,7 +108,7 @@ fn what_did_not_happen_has_no_number() {
     go("run", &path, &[]);
     go("postmortem", &path, &[]).exits(0);
     let page = left(&path, "postmortem.html");
-    let figures = ["Time to detect", "Time to recover", "Recovery after the heal"]
+    let figures = ["Time to detect", "Time to recover", "Recovery after the fault ended"]
         .map(|it| figure(&page, it));
     assert_eq!(figures, ["never detected", "never recovered", "unknown"]);
     assert!(page.contains("still down at the end: orders") && !page.contains("reader is paused"));
