@@ -9,10 +9,12 @@
 //! by one.
 
 mod application;
+pub mod clients;
 mod commit;
 mod consistency;
 mod effects;
 mod evidence;
+pub mod explanation;
 pub mod guards;
 mod health;
 mod isolation;
@@ -27,7 +29,7 @@ mod support;
 use std::sync::LazyLock;
 
 use wrack_history::catalogue::{GuaranteeInfo, defaults};
-use wrack_history::{FactRecord, Judgement, Settings, SmolStr};
+use wrack_history::{FactRecord, History, Judgement, Settings, SmolStr};
 
 use self::profile::{Operations, Profile};
 
@@ -50,6 +52,7 @@ pub use isolation::anomalies::ANOMALIES;
 pub use isolation::names::level_named;
 pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
 pub use objects::watch::{WATCH, has_watched_change, is_watch_behind};
+pub use replication::replica_value::replica_value;
 pub use sessions::is_one as is_of_sessions;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
@@ -96,6 +99,11 @@ pub trait Invariant {
     fn configure(&mut self, _settings: &Settings) {}
     /// Judges all facts that it has processed. `nodes` contains the names of the nodes by index.
     fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement;
+    /// Like [`Self::judgement`], for invariants whose anomalies name the operations of `history`.
+    #[doc(hidden)]
+    fn judgement_with_history(&mut self, nodes: &[SmolStr], _history: &History) -> Judgement {
+        self.judgement(nodes)
+    }
 }
 
 /// How a guarantee is judged.
@@ -137,7 +145,7 @@ impl Guarantee {
                     invariant.observe(record);
                 }
                 invariant.configure(&all);
-                invariant.judgement(evidence.nodes)
+                invariant.judgement_with_history(evidence.nodes, evidence.history)
             }
         }
     }

@@ -38,13 +38,14 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, dur
 
 use crate::Evidence;
 use crate::consistency::timing::Clocks;
-use crate::phrase::is_read;
+use crate::explanation::PROOF;
+use crate::phrase::{call, is_read};
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::{anomaly_of, named_key};
 use crate::support::changes::{Kind, Objects, Seen, Sight};
 use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::versions::versions;
-use crate::support::words::{done_at, list, noun, of, sentence, told};
+use crate::support::words::{list, of, sentence, told};
 use known::Known;
 use merged::Merged;
 use some::{AnyOrder, Cycle};
@@ -81,8 +82,18 @@ pub(crate) struct Rule {
     pub owed_by: OwedBy,
     /// The noun phrase after the count of violations.
     pub broken: &'static str,
-    /// Describes the learned version and its source, to follow a comma.
+    /// Describes the learned version and its source, as the rest of a sentence about the operation.
     pub known: fn(Knowledge<'_>) -> String,
+}
+
+/// The kind that starts the headline of an anomaly of the session guarantee with this code.
+pub(crate) fn kind(code: &str) -> &'static str {
+    match code {
+        "MR" => "Read went backwards",
+        "MW" => "Writes out of order",
+        "RYW" => "Own write not seen",
+        _ => "Causality violation",
+    }
 }
 
 /// The source of the version that an operation violates.
@@ -302,25 +313,30 @@ fn older(operation: &Operation, knowledge: Knowledge<'_>, rule: Rule) -> Anomaly
     operations.extend(followed.into_iter().flatten());
     operations.sort_unstable();
     operations.dedup();
-    let explanation = format!("{what} at {}, {why}", done_at(operation));
+    let explanation = format!(
+        "{}: {what}{why}{PROOF}{}, and {}",
+        kind(rule.code),
+        told(knowledge.origin),
+        told(operation)
+    );
     Anomaly { operations, ..anomaly_of(operation, explanation) }
 }
 
 /// The anomaly of a read or cas that found a value before any write of it.
 pub(crate) fn unwritten(operation: &Operation, later: Option<&Operation>) -> Anomaly {
-    let why = later.map_or("no write of it took effect before".to_owned(), |write| {
-        format!("{} began only at {}", noun(write), duration::seconds(write.invoke.ns))
+    let why = later.map_or("no earlier write of that value took effect".to_owned(), |write| {
+        format!("{} did not begin until {}", call(write), duration::seconds(write.invoke.ns))
     });
-    let why = format!("but the value that it found is not the initial one, and {why}");
+    let explanation = format!("Unwritten value: {}, but {why}", told(operation));
     Anomaly {
         operations: some_ids(later.into_iter().chain([operation])),
-        ..unplaced(operation, &why)
+        ..anomaly_of(operation, explanation)
     }
 }
 
 /// The anomaly of an operation that has no place among the changes of its key.
 fn unplaced(operation: &Operation, why: &str) -> Anomaly {
-    anomaly_of(operation, format!("{}, {why}", told(operation)))
+    anomaly_of(operation, format!("Impossible read: {}, {why}", told(operation)))
 }
 
 /// How a session made a version: `wrote`.
@@ -335,8 +351,8 @@ fn contradiction(culprits: &[&Operation], [one, other]: [String; 2], with: &str)
     operations.sort_unstable();
     Anomaly {
         explanation: format!(
-            "{with}no order of versions explains these operations, because {one}{of} would have to \
-             be both newer and older than {other}: {}",
+            "Conflicting versions: the value {one}{of} would have to be both newer and older than \
+             {other}{PROOF}{with}no order of versions explains these operations: {}",
             list(&told)
         ),
         operations,
@@ -352,7 +368,7 @@ fn examine(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
     let unplaced = timeline.unplaced.iter().filter(|(operation, _)| is_read(operation)).count();
     judgement.examine("reads", (reads + unplaced) as u64);
     if reads + unplaced == 0 {
-        judgement.doubt("no read ended ok");
+        judgement.doubt("no read succeeded");
     }
     if rule.owed_by == OwedBy::Followers {
         judgement.examine("writes", (timeline.accesses.len() - reads) as u64);

@@ -85,7 +85,7 @@ pub fn drive(
     }
     doubts.extend(unsettled);
     doubts.extend((late_ns > LATE_NS_MAX).then_some(Doubt::Stalled(late_ns)));
-    let (watched, samples) = taken_back(watch).finish(&names);
+    let (watched, samples) = taken_back(watch).finish(&names, &recording.history);
     let faults = taken_back(nemesis).finish(&recording.effects);
     add_details(&mut recording, &faults);
     let mut record = Record {

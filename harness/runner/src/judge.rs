@@ -177,6 +177,7 @@ pub fn judge(
     if request.design.abilities.is_black_box {
         wrack_checkers::judge_damage(&modelled, &mut judgements);
     }
+    wrack_checkers::clients::name_in_run(&mut judgements, &of_all);
     judgements
 }
 

@@ -1,7 +1,7 @@
 //! Watches the facts of a run as they occur, since most of them are not kept.
 
 use wrack_checkers::{Invariant, Judge};
-use wrack_history::{Fact, FactRecord, Judgement, Settings, SmolStr};
+use wrack_history::{Fact, FactRecord, History, Judgement, Settings, SmolStr};
 use wrack_sim::Observer;
 
 use crate::judge::promises;
@@ -58,10 +58,10 @@ impl Watch {
     }
 
     /// The judgements of the guarantees, and the samples.
-    pub fn finish(self, names: &[SmolStr]) -> (Vec<Judgement>, Samples) {
+    pub fn finish(self, names: &[SmolStr], history: &History) -> (Vec<Judgement>, Samples) {
         let judge = |(mut invariant, settings): (Box<dyn Invariant>, Settings)| {
             invariant.configure(&settings);
-            invariant.judgement(names)
+            invariant.judgement_with_history(names, history)
         };
         let states = self.states.map(|states| states.moments).unwrap_or_default();
         (self.invariants.into_iter().map(judge).collect(), Samples { states, ..self.samples })

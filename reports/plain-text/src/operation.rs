@@ -18,14 +18,13 @@ pub fn invocation(operation: &Operation, run: &Run) -> String {
     format!("{}: {}", client(operation, run), request(operation))
 }
 
-/// Like [`invocation`], with the process number that anomalies use, and the steps of a transaction.
+/// Like [`invocation`], with the steps of a transaction.
 pub fn process_invocation(operation: &Operation, run: &Run) -> String {
-    let (client, process) = (client(operation, run), operation.process);
-    format!("{client} (process {process}): {}", whole(operation))
+    format!("{}: {}", client(operation, run), whole(operation))
 }
 
 fn client(operation: &Operation, run: &Run) -> String {
-    text::client(run, operation).unwrap_or_else(|| format!("session {}", operation.session))
+    text::client(run, operation).unwrap_or_else(|| format!("process {}", operation.process))
 }
 
 /// The request, with the steps of a transaction: `T15 (read x = 1, write y = 2)`.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use wrack_checkers::explanation;
 use wrack_history::history::Counts;
 use wrack_history::run::FINAL_READER;
 use wrack_history::verdict::Counterexample;
@@ -20,10 +21,10 @@ pub fn evidence(run: &Run) -> String {
     parts.join("; ")
 }
 
-/// `3,012 operations (2,941 ok, 60 fail, 11 info)`.
+/// `3,012 operations (2,941 ok, 60 failed, 11 timed out)`.
 fn operations(counts: &Counts) -> String {
     format!(
-        "{} ({} ok, {} fail, {} info)",
+        "{} ({} ok, {} failed, {} timed out)",
         text::counted(counts.total(), "operations"),
         text::count(counts.ok),
         text::count(counts.fail),
@@ -62,7 +63,7 @@ pub fn blocked(found: &Counterexample) -> Vec<String> {
     blocked.map(|(place, step)| format!("({}) {}", place + 1, step.text)).collect()
 }
 
-/// `linearizable examined 1,480 reads on 5 keys`.
+/// `linearizable checked 1,480 reads on 5 keys`.
 fn examined(judgement: &Judgement) -> String {
     let counts = match (judgement.examined.get("reads"), judgement.examined.get("keys")) {
         (Some(reads), Some(keys)) => {
@@ -70,7 +71,7 @@ fn examined(judgement: &Judgement) -> String {
         }
         _ => examined_counts(judgement),
     };
-    format!("{} examined {counts}", text::name_of(&judgement.code))
+    format!("{} checked {counts}", text::name_of(&judgement.code))
 }
 
 /// `1,480 reads on 5 keys`. Keys always come last.
@@ -97,7 +98,7 @@ pub fn violating_keys(judgement: &Judgement) -> Option<String> {
 pub fn faults(run: &Run) -> String {
     let effective = run.faults.iter().filter(|fault| fault.effect > 0).count();
     // The others can still have caused an anomaly, such as by a failover before the first operation.
-    let scope = if effective < run.faults.len() { " on open operations" } else { "" };
+    let scope = if effective < run.faults.len() { " on in-flight requests" } else { "" };
     let (effective, all) = (text::count(effective as u64), run.faults.len() as u64);
     match all {
         0 => "no faults".into(),
@@ -105,11 +106,11 @@ pub fn faults(run: &Run) -> String {
     }
 }
 
-/// `1 of 3 objectives missed`, and how many are unknown.
+/// `1 of 3 SLOs missed`, and how many are unknown.
 fn unmet_slos(run: &Run) -> impl Iterator<Item = String> {
     let missed = run.slos.iter().filter(|slo| slo.met == Some(false)).count();
     let unknown = run.slos.iter().filter(|slo| slo.met.is_none()).count();
-    let all = text::counted(run.slos.len() as u64, "objectives");
+    let all = text::counted(run.slos.len() as u64, "SLOs");
     let unmet = [(missed, "missed"), (unknown, "unknown")].into_iter();
     unmet
         .filter(|(count, _)| *count > 0)
@@ -135,9 +136,25 @@ fn rank(run: &Run, anomaly: &Anomaly) -> (u64, bool, bool) {
     (at_ns.unwrap_or(u64::MAX), !run.foreign.contains(code), *code != run.expected)
 }
 
-/// An anomaly in plain words: `not linearizable: process 2 read …`.
+/// What went wrong, in one sentence: `Stale read: client-3 read k1 = 249 after …`.
+///
+/// Explanations from earlier releases and from users' checkers get their guarantee as the kind.
 pub fn finding(anomaly: &Anomaly) -> String {
-    format!("{}: {}", violation(&anomaly.code), text::paragraph(&anomaly.explanation))
+    let headline = text::paragraph(explanation::headline(anomaly));
+    if explanation::kind(anomaly).is_some() {
+        return headline;
+    }
+    format!("{}: {headline}", violation(&anomaly.code))
+}
+
+/// The words that [`finding`] starts with: `Stale read`.
+pub fn kind(anomaly: &Anomaly) -> &str {
+    explanation::kind(anomaly).unwrap_or_else(|| violation(&anomaly.code))
+}
+
+/// The details that [`finding`] omits, such as times or a cycle of transactions.
+pub fn proof(anomaly: &Anomaly) -> Option<String> {
+    explanation::proof(anomaly).map(text::paragraph)
 }
 
 /// An anomaly of a guarantee in a few words: `not linearizable`.
@@ -165,7 +182,7 @@ pub fn anomalies(run: &Run) -> Vec<&Anomaly> {
 /// The keys of these anomalies of one guarantee, each once and sorted: `key k0`, `keys k0, k1 and k4`.
 pub fn keys(run: &Run, anomalies: &[&Anomaly]) -> Option<String> {
     let judgement = run.judgements.iter().find(|one| one.code == anomalies[0].code)?;
-    let more = if may_omit_keys(judgement) { ", and perhaps others later" } else { "" };
+    let more = if may_omit_keys(judgement) { ", and possibly others" } else { "" };
     let keys: BTreeSet<_> = anomalies.iter().filter_map(|one| one.key.as_ref()).collect();
     let keys: Vec<String> = keys.into_iter().map(|key| text::label(key)).collect();
     let noun = if keys.len() == 1 { "key" } else { "keys" };
@@ -264,12 +281,11 @@ pub fn confidence(run: &Run) -> String {
     match run.verdict {
         Verdict::Invalid => "certain. The anomalies below prove the violation.".into(),
         Verdict::Unknown => {
-            "none. There was too little data, or a limit was reached; the reason is given above."
-                .into()
+            "none. The run produced too little data or hit a limit; see the reason above.".into()
         }
         Verdict::Valid => format!(
-            "high for this seed only. {examined} examined the whole run and found no anomaly; \
-             `{} sweep` tests many seeds.",
+            "high, but only for this seed. {examined} found no anomaly in the whole run. Use `{} \
+             sweep` to test more seeds.",
             shell::program()
         ),
     }
@@ -305,7 +321,7 @@ mod tests {
         assert_eq!(keys(&run, &anomalies(&run)).unwrap(), "keys a, b, c and d");
         let many = [judgement("LIN", &[(Some(1), "a"); 10]), judgement("STALE", &[(Some(2), "b")])];
         let run = Run { judgements: many.into(), ..Run::default() };
-        assert_eq!(keys(&run, &anomalies(&run)[..10]).unwrap(), "key a, and perhaps others later");
+        assert_eq!(keys(&run, &anomalies(&run)[..10]).unwrap(), "key a, and possibly others");
         let others = crate::human::anomalies(&run);
         assert!(others[9].starts_with(super::violation("STALE")), "{others:?}");
     }

@@ -18,9 +18,10 @@ use wrack_history::duration::{self, seconds};
 use wrack_history::fact::Reported;
 use wrack_history::{Anomaly, FactRecord, Judgement, Settings};
 
+use crate::phrase::request;
 use crate::profile::{End, Needs, Profile};
 use crate::support::tally::KeepFirst;
-use crate::support::words::keyed;
+use crate::support::words::times;
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -95,10 +96,11 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut missing = 0;
     for operation in &evidence.history.operations {
         let found = entries.get(&operation.id).map_or(&[][..], Vec::as_slice);
-        let (wrong, at_ns) = match (took_effect.contains(&operation.id), found) {
+        let (kind, wrong, at_ns) = match (took_effect.contains(&operation.id), found) {
             (true, []) => {
                 missing += 1;
                 (
+                    "Missing audit entry",
                     "took effect, but the audit trail has no entry for it".into(),
                     operation.complete.ns,
                 )
@@ -108,16 +110,24 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             {
                 missing += 1;
                 let (written, purged) = (seconds(*written_ns), seconds(*ns));
-                (format!("got its entry at {written}, which was deleted at {purged}"), *ns)
+                (
+                    "Audit entry deleted early",
+                    format!("was logged at {written}, but its entry was deleted at {purged}"),
+                    *ns,
+                )
             }
             (true, [_]) | (false, []) => continue,
-            (true, [.., last]) => (format!("has {} entries", found.len()), last.written_ns),
+            (true, [.., last]) => (
+                "Duplicate audit entry",
+                format!("was logged {}", times(found.len())),
+                last.written_ns,
+            ),
             (false, [first, ..]) => {
-                ("has an entry, but never took effect".into(), first.written_ns)
+                ("False audit entry", "was logged but never took effect".into(), first.written_ns)
             }
         };
         judgement.keep_first(Anomaly {
-            explanation: format!("{} {wrong}", keyed(operation)),
+            explanation: format!("{kind}: {} {wrong}", request(operation)),
             operations: vec![operation.id],
             key: Some(operation.key.clone()),
             at_ns: Some(at_ns),

@@ -90,7 +90,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let by_key = evidence.by_key();
     let has_lists = by_key.values().flatten().any(|one| matches!(one.result, Value::List(_)));
     if evidence.model != "bank" && !has_lists {
-        judgement.doubt("no book has an entry, and reads return no balances");
+        judgement.doubt("the design recorded no ledger entries, and no read returned balances");
         return judgement;
     }
     let mut tally = Tally::default();
@@ -108,13 +108,13 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             let (process, at) = (read.process, done_at(read));
             judgement.keep_first(anomaly_of(
                 read,
-                format!("process {process} read {why}{} at {at}", within(read)),
+                format!("Wrong balances: process {process} read {why}{} at {at}", within(read)),
             ));
         }
         totals.extend(expected.total);
     }
     if judgement.examined.is_empty() {
-        judgement.doubt("there is no ok read of balances");
+        judgement.doubt("no read of the balances succeeded");
     }
     let totals: Vec<i128> = totals.into_iter().collect();
     judgement.bound = Some(format!("a total of {}", list(&totals)));
@@ -254,7 +254,7 @@ mod tests {
         for model in ["counter", "stock", "register"] {
             GUARANTEE
                 .on(model, "p1 read k - 1..2 5")
-                .doubts("no book has an entry, and reads return no balances");
+                .doubts("the design recorded no ledger entries, and no read returned balances");
         }
     }
 
@@ -262,6 +262,6 @@ mod tests {
     fn a_history_without_reads_is_unknown() {
         GUARANTEE
             .on("bank", "p1 transfer - [a,b,3] 3..9")
-            .doubts("there is no ok read of balances");
+            .doubts("no read of the balances succeeded");
     }
 }

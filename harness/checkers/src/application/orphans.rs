@@ -20,6 +20,7 @@ use wrack_history::fact::Reported;
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
+use crate::explanation::PROOF;
 use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
 use crate::{Evidence, Guarantee, Judge};
@@ -141,7 +142,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     if resources.is_empty() {
         judgement.doubt("no resource was created");
     } else if end_ns <= heal_ns.saturating_add(within_ns) {
-        judgement.doubt("the run ended before the bound had passed");
+        judgement.doubt("the run ended before the time limit was up");
     }
     judgement.bound = Some(duration::format(within_ns));
     judgement.observed = Some(format!("{} at most", duration::beside(longest_ns, within_ns)));
@@ -155,10 +156,12 @@ fn anomaly(orphan: Orphan, Resource { owner, by, .. }: &Resource, due_ns: u64) -
     Anomaly {
         explanation: match beside {
             Some(older) => format!(
-                "{resource} was created at {from} for {owner}, which had {older} already, and both still existed at {due}"
+                "Duplicate resource: {resource} was created for {owner}, which already had \
+                 {older}{PROOF}it was created at {from}, and both still existed at {due}"
             ),
             None => format!(
-                "{resource} has had no owner since {from}, because {owner} is deleted, and it still existed at {due}"
+                "Orphaned resource: {resource} still existed at {due}, although its owner {owner} \
+                 had been deleted{PROOF}it had had no owner since {from}"
             ),
         },
         key: Some(owner.clone()),

@@ -23,11 +23,11 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 
+use crate::phrase::request;
 use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
 use crate::support::effects::by_operation;
 use crate::support::tally::KeepFirst;
-use crate::support::words::keyed;
 use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -36,8 +36,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
         name: "no oversell",
         doc: "At every moment, the confirmed orders of an item need no more pieces than there are.\n\n\
               An order is confirmed when its client is told so, or when it takes effect: its \
-              customer has paid. The stock is `stock` if it is set, else the initial value. If the \
-              orders of no item exceed its stock, the result is unknown, because nothing could \
+              customer has paid. The stock is `stock` if it is set, else the initial value. If demand never exceeded the stock of any item, the result is unknown, because nothing could \
               have gone wrong.\n\n\
               Typical causes of a violation: the stock is checked on a replica that lags; two \
               regions sell from a counter that they merge later; a reservation runs out while its \
@@ -64,7 +63,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         return doubted(judgement, "the stock is not known");
     };
     let stock = i128::from(stock);
-    judgement.bound = Some(format!("{stock} pieces of each item"));
+    judgement.bound = Some(format!("{stock} units of each item"));
     let effects = by_operation(evidence.lasting_effects());
     let effect_ns = |one: &Operation| effects.get(&one.id)?.iter().map(|effect| effect.ns).min();
     let (mut is_short, mut most) = (false, 0);
@@ -84,18 +83,19 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             let before = sold;
             sold += pieces(order);
             if before <= stock && sold > stock {
-                let (what, at) = (keyed(order), seconds(ns));
+                let (what, at) = (request(order), seconds(ns));
                 let why = format!(
-                    "{what} was confirmed at {at}, when {before} of {stock} pieces were sold"
+                    "Oversold: {what} was confirmed at {at}, when {before} of the {stock} in \
+                     stock had already been sold"
                 );
                 judgement.keep_first(Anomaly { at_ns: Some(ns), ..anomaly_of(order, why) });
             }
         }
         most = most.max(sold);
     }
-    judgement.observed = Some(format!("{most} pieces of an item sold at most"));
+    judgement.observed = Some(format!("at most {most} units of an item sold"));
     if !is_short {
-        judgement.doubt("the orders of no item exceed its stock");
+        judgement.doubt("demand never exceeded the stock of any item");
     }
     judgement
 }
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn too_few_orders_prove_nothing() {
-        case("p1 buy k 3 10..20 true").doubts("the orders of no item exceed its stock");
+        case("p1 buy k 3 10..20 true").doubts("demand never exceeded the stock of any item");
         GUARANTEE.on("stock", HISTORY).doubts("the stock is not known");
     }
 }

@@ -17,6 +17,7 @@ use wrack_history::gate::Unit;
 use wrack_history::value::short;
 use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Settings, Value};
 
+use crate::explanation::PROOF;
 use crate::phrase::place;
 use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
@@ -119,7 +120,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement.examine("accesses after a revocation", late.len() as u64);
     doubt_misfits(&mut judgement, evidence);
     if late.is_empty() {
-        judgement.doubt("no principal tried an access later than the bound after its revocation");
+        judgement.doubt("no revoked user attempted access after the time limit");
     }
     for attempt in late {
         let Some(after_ns) = attempt.allowed_after_ns() else { continue };
@@ -135,7 +136,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 
 fn anomaly(Attempt { access, revocation }: &Attempt<'_>, after: &str) -> Anomaly {
     let explanation = format!(
-        "user {} was granted access{} at {}, {after} after the revocation was acknowledged at {}",
+        "Access after revocation: user {} was granted access{} {after} after it had been \
+         revoked{PROOF}access was granted at {}, and the revocation was acknowledged at {}",
         short(&access.argument),
         place("to", &access.key),
         done_at(access),
@@ -170,7 +172,7 @@ mod tests {
 
     #[test]
     fn a_revocation_that_no_client_tests_shows_nothing() {
-        let why = "no principal tried an access later than the bound after its revocation";
+        let why = "no revoked user attempted access after the time limit";
         GUARANTEE.on("set", "p1 remove k 5 20..30\np2 contains k 5 40..50 false").doubts(why);
     }
 

@@ -23,9 +23,11 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 use wrack_sequential::may_change;
 
 use crate::commit::promised::{Transaction, transactions};
+use crate::explanation::PROOF;
+use crate::phrase::request;
 use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
-use crate::support::words::{done_at, node, noun};
+use crate::support::words::{done_at, node};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -94,11 +96,12 @@ fn torn(
     transaction: &Transaction,
 ) -> Option<Anomaly> {
     let name = |index| node(evidence.nodes, index);
-    let what = noun(operation);
+    let what = request(operation);
     let both = transaction.parts.iter().find_map(|(node, part)| Some((*node, part.contradicted?)));
     if let Some((node, ns)) = both {
         let explanation = format!(
-            "{} both committed and aborted its part of {what}, the second of them at {}",
+            "Conflicting outcomes: {} both committed and aborted its part of {what}{PROOF}it \
+             changed the outcome at {}",
             name(node),
             seconds(ns)
         );
@@ -112,7 +115,7 @@ fn torn(
             _ => None,
         })?;
     let explanation = format!(
-        "{} committed its part of {what} at {}, but {} {why} at {}",
+        "Partial commit: {} committed its part of {what} at {}, but {} {why} at {}",
         name(done),
         seconds(done_ns),
         name(other),
@@ -134,8 +137,8 @@ fn missing(operation: &Operation, transactions: &[&Transaction]) -> Option<Anoma
         return None;
     }
     let explanation = format!(
-        "{} completed with ok at {}, but every node aborted or forgot its part",
-        noun(operation),
+        "Lost transaction: {} was acknowledged at {}, but every node aborted or forgot its part",
+        request(operation),
         done_at(operation),
     );
     Some(anomaly(operation, operation.complete.ns, explanation))

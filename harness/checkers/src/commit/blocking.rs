@@ -21,9 +21,11 @@ use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, NodeIndex, Settings, duration};
 
 use crate::commit::promised::{Part, transactions};
+use crate::explanation::PROOF;
+use crate::phrase::request;
 use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
-use crate::support::words::{self, noun};
+use crate::support::words::{self};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -87,7 +89,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         Some(format!("in doubt for {} at most", duration::beside(longest, within)));
     judgement.compare(within, longest, Unit::Ns);
     if early > 0 && evidence.phases.end_ns < evidence.phases.heal_ns.saturating_add(within) {
-        judgement.doubt("the run ended before the bound had passed");
+        judgement.doubt("the run ended before the time limit was up");
     }
     judgement
 }
@@ -108,17 +110,14 @@ fn anomaly(
 ) -> Anomaly {
     let participant = words::node(evidence.nodes, node);
     let what = match evidence.history.operation(operation) {
-        Some(operation) => noun(operation),
+        Some(operation) => request(operation),
         None => format!("transaction {number}"),
     };
-    let settled = match until == evidence.phases.end_ns {
-        true => "it was still in doubt when the run ended",
-        false => "it learned the outcome only then",
-    };
+    let settled = if until == evidence.phases.end_ns { "the run ended at " } else { "" };
     Anomaly {
         explanation: format!(
-            "{participant} prepared its part of {what} at {} and was in doubt until {}, although \
-             the faults were healed at {}: {settled}",
+            "Blocked transaction: {participant} prepared {what} at {} and was left in doubt until \
+             {settled}{}{PROOF}the faults had ended at {}",
             duration::seconds(from),
             duration::seconds(until),
             duration::seconds(evidence.phases.heal_ns),
@@ -150,7 +149,7 @@ mod tests {
         case("1 n1 prepared 0\n140 n1 committed 0", 300).accepts();
         case("260 n1 prepared 0", 300).accepts();
         case("1 n1 prepared 0\n2 n1 booted", 300).accepts();
-        case("1 n1 prepared 0", 120).doubts("the run ended before the bound had passed");
+        case("1 n1 prepared 0", 120).doubts("the run ended before the time limit was up");
         case("", 300).doubts("no node recorded a prepared transaction");
     }
 

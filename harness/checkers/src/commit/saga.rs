@@ -24,10 +24,11 @@ use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Fact, Judgement, Operation, Settings, SmolStr, Value};
 
 use crate::application::conservation::books::Books;
+use crate::phrase::request;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{keyed, list};
+use crate::support::words::list;
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -98,13 +99,15 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             Some(format!("was half done from {} to {end}", seconds(from)))
         } else {
             match told {
-                Some(true) if !is_open && !is_done => Some("was confirmed, but undone".to_owned()),
-                Some(false) if is_done => Some("was refused, but not undone".to_owned()),
+                Some(true) if !is_open && !is_done => {
+                    Some("was confirmed but then rolled back".to_owned())
+                }
+                Some(false) if is_done => Some("was refused but never rolled back".to_owned()),
                 _ => None,
             }
         };
         if is_open && why.is_none() {
-            judgement.doubt("the run ended before the bound had passed");
+            judgement.doubt("the run ended before the time limit was up");
         }
         if let Some(why) = why {
             judgement.keep_first(anomaly(operation, &steps, &why));
@@ -147,7 +150,7 @@ fn steps<'a>(evidence: &Evidence<'a>) -> BTreeMap<u64, Steps<'a>> {
 fn anomaly(operation: &Operation, steps: &Steps<'_>, why: &str) -> Anomaly {
     let amounts = steps.amounts.iter().map(|(book, amount)| format!("{amount} in the {book}"));
     let amounts = list(&amounts.collect::<Vec<_>>());
-    let explanation = format!("{} {why}: {amounts}", keyed(operation));
+    let explanation = format!("Inconsistent saga: {} {why}, leaving {amounts}", request(operation));
     Anomaly {
         at_ns: Some(steps.longest.1).filter(|ns| *ns > 0),
         ..anomaly_of(operation, explanation)

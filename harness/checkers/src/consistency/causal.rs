@@ -40,11 +40,13 @@ mod patterns;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Settings};
 
+use crate::explanation::PROOF;
+use crate::phrase::call;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::{anomaly_among, named_key};
 use crate::support::tally::{KeepFirst, Tally};
 use crate::support::unique::Unique;
-use crate::support::words::{list, told};
+use crate::support::words::{brief_list, keyed, list, sentence, told};
 use crate::{Evidence, Guarantee, Judge, doubted};
 use graph::{Graph, Unit};
 pub(crate) use patterns::{Pattern, contradiction};
@@ -124,7 +126,22 @@ pub(crate) fn anomaly(unique: &Unique<'_>, pattern: &Pattern) -> Anomaly {
     let operation = |access: &u32| unique.accesses[*access as usize].operation;
     let operations: Vec<_> = pattern.accesses.iter().map(operation).collect();
     let told: Vec<String> = operations.iter().copied().map(told).collect();
-    let explanation = format!("{}: {}: {}", pattern.name, pattern.meaning(), list(&told));
+    let headline = match (pattern.name, operations.as_slice()) {
+        ("ThinAirRead", [read]) => {
+            format!("Unwritten value: {}, but no client wrote that value", sentence(read))
+        }
+        ("WriteCOInitRead" | "WriteHBInitRead" | "WriteCORead", [.., write, read]) => format!(
+            "Causality violation: {} and missed {}, which causally preceded it",
+            sentence(read),
+            call(write)
+        ),
+        _ => {
+            let nouns: Vec<String> = operations.iter().copied().map(keyed).collect();
+            format!("Ordering cycle: no single order fits {}", brief_list(&nouns))
+        }
+    };
+    let explanation =
+        format!("{headline}{PROOF}{}: {}: {}", pattern.name, pattern.meaning(), list(&told));
     let key = operations.first().and_then(|first| named_key(&first.key));
     Anomaly { key, ..anomaly_among(&operations, explanation) }
 }

@@ -8,6 +8,7 @@ use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Value};
 
 use crate::consistency::phantom::GUARANTEE;
+use crate::explanation::PROOF;
 use crate::support::anomaly::anomaly_of;
 use crate::support::register::is_refused;
 use crate::support::tally::KeepFirst;
@@ -77,10 +78,11 @@ fn anomaly(read: &Operation, data: &str, change: Option<&Operation>) -> Anomaly 
             true => format!("acknowledged at {}", done_at(change)),
             false => format!("invoked at {} with unknown outcome", seconds(change.invoke.ns)),
         };
-        format!("; the last change was {}, {end}", noun(change))
+        format!("{PROOF}the last change was {}, {end}", noun(change))
     });
     let (process, key, at) = (read.process, of(read), done_at(read));
-    let explanation = format!("process {process} read damaged data{key} at {at}: {data}{last}");
+    let explanation =
+        format!("Corrupt read: process {process} read damaged data{key} at {at}: {data}{last}");
     let operations = change.into_iter().chain([read]).map(|operation| operation.id).collect();
     Anomaly { operations, ..anomaly_of(read, explanation) }
 }

@@ -16,13 +16,14 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, duration};
 
+use crate::phrase::call;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::Kind;
 use crate::support::register::{found, is_refused, left};
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{done_at, noun, reading, within};
+use crate::support::words::{done_at, reading, within};
 use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -147,11 +148,11 @@ impl<'a> Sources<'a> {
         let source = self.best.get(value).copied();
         let why = match source {
             None => "no client wrote it".to_owned(),
-            Some(source) if is_refused(source) => format!("{} was refused", noun(source)),
-            Some(source) if is_void(source) => format!("{} had failed", noun(source)),
+            Some(source) if is_refused(source) => format!("{} was refused", call(source)),
+            Some(source) if is_void(source) => format!("{} had failed", call(source)),
             Some(source) => format!(
-                "{} was invoked only at {}",
-                noun(source),
+                "{} did not begin until {}",
+                call(source),
                 duration::seconds(source.invoke.ns)
             ),
         };
@@ -163,7 +164,8 @@ impl<'a> Sources<'a> {
             false => format!("{value}{}", within(read)),
         };
         let (process, at) = (read.process, done_at(read));
-        let explanation = format!("process {process} read {found} at {at}, but {why}");
+        let explanation =
+            format!("Unwritten value: process {process} read {found} at {at}, but {why}");
         Anomaly { operations, ..anomaly_of(read, explanation) }
     }
 }

@@ -32,6 +32,7 @@ use wrack_sequential::is_ok_observation;
 use crate::consistency::causal::graph::{Graph, Unit};
 use crate::consistency::causal::{self, Pattern};
 use crate::consistency::linearizability;
+use crate::explanation::PROOF;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_among;
 use crate::support::unique::Unique;
@@ -160,8 +161,9 @@ fn anomaly(evidence: &Evidence<'_>, stuck: &Stuck) -> Anomaly {
         stuck.next.iter().map(|place| &operations[*place as usize]).collect();
     let told: Vec<String> = next.iter().map(|operation| sentence(operation)).collect();
     let explanation = format!(
-        "no legal order of all operations respects the order of each process: the longest valid \
-         beginning contains {} of {}, and none of these can follow it: {}",
+        "Not sequentially consistent: no single order of the operations explains what every \
+         client saw{PROOF}the longest valid order contains {} of {}, and none of these can follow \
+         it: {}",
         count(stuck.done, "operation"),
         stuck.all,
         list(&told)

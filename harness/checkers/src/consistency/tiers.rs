@@ -9,10 +9,11 @@
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, defaults};
 use wrack_history::duration::{self, SECOND};
-use wrack_history::{Anomaly, History, Judgement, Operation, Setting, Settings};
+use wrack_history::{History, Judgement, Operation, Setting, Settings};
 use wrack_sequential::only_observes;
 
 use crate::consistency::{linearizability, staleness};
+use crate::explanation::extend_headline;
 use crate::profile::Profile;
 use crate::{Evidence, Guarantee, Judge, StalenessSeries};
 
@@ -71,9 +72,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 format!("{} for {function}", duration::beside(one.observed, one.bound))
             }));
         tier.reason.into_iter().for_each(|reason| judgement.doubt(format!("{function}: {reason}")));
-        for anomaly in tier.anomalies {
-            let explanation = format!("with {function}, {}", anomaly.explanation);
-            judgement.contradict(Anomaly { explanation, ..anomaly });
+        for mut anomaly in tier.anomalies {
+            extend_headline(&mut anomaly.explanation, &format!(", using {function}"));
+            judgement.contradict(anomaly);
         }
         for mut distribution in tier.distributions {
             distribution.name = format!("{} of {function}", distribution.name).into();
@@ -81,7 +82,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         }
     }
     if judgement.examined.is_empty() {
-        judgement.doubt("no read ended ok");
+        judgement.doubt("no read succeeded");
     }
     let joined = |parts: Vec<String>| (!parts.is_empty()).then(|| parts.join(", "));
     (judgement.bound, judgement.observed) = (joined(bounds), joined(observed));

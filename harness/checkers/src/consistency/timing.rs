@@ -34,6 +34,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::{History, Judgement, Operation, Settings, Verdict, duration};
 
+use crate::explanation::PROOF;
 use crate::isolation::is_level;
 use crate::support::anomaly::anomaly_among;
 use crate::support::changes::Kind;
@@ -268,8 +269,8 @@ impl Rough<'_, '_> {
         judgement.keys.clear();
         judgement.algorithm = Some("search in the order of clients".to_owned());
         let explanation = format!(
-            "no legal order of all operations respects both the times and the order within each \
-             client: it fails where {}",
+            "Impossible order: no order of the operations fits both their timestamps and each \
+             client's own order{PROOF}it fails where {}",
             list(&told)
         );
         judgement.contradict(anomaly_among(&operations, explanation));
@@ -285,12 +286,11 @@ impl Rough<'_, '_> {
             Some(Answer::Unknown(reason)) => format!(" ({reason})"),
             _ => String::new(),
         };
-        let first = exact.anomalies.first().map(|anomaly| &anomaly.explanation);
-        let first = first.or(exact.reason.as_ref()).map_or("", String::as_str);
+        let first = exact.anomalies.first().map(crate::explanation::headline);
+        let first = first.or(exact.reason.as_deref()).unwrap_or_default();
         format!(
-            "{open} orders between clients open, and no choice of them was found that keeps both \
-             the guarantee and the order within each client{search}; with the recorded times: \
-             {first}"
+            "{open} the order between clients uncertain, and Wrack found no order that satisfies \
+             the guarantee{search}; with the recorded times: {first}"
         )
     }
 }

@@ -16,6 +16,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Settings};
 
+use crate::explanation::PROOF;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
@@ -148,10 +149,10 @@ fn anomaly(key: &Versioned<'_>, read: &Operation, version: Version) -> Anomaly {
     let mut operations: Vec<u64> = newer.iter().take(20).map(|write| write.id).collect();
     operations.push(read.id);
     let explanation = format!(
-        "{} at {}, but {} had completed before the read began: {}",
+        "Stale read: {} after {} had completed{PROOF}the read ended at {} and missed {}",
         sentence(read),
-        done_at(read),
         count(newer.len(), "newer write"),
+        done_at(read),
         list(&nouns),
     );
     Anomaly { operations, ..anomaly_of(read, explanation) }

@@ -13,14 +13,17 @@
 //! [`crate::effects::missing`] is the other half of exactly-once.
 
 use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::may_change;
 
+use crate::explanation::PROOF;
+use crate::phrase::request;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::effects::{Effect, by_operation};
 use crate::support::tally::KeepFirst;
-use crate::support::words::{keyed, list};
+use crate::support::words::{list, noun, times};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -75,15 +78,21 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
 }
 
 fn anomaly(operation: &Operation, effects: &[&Effect]) -> Anomaly {
-    let positions: Vec<u64> = effects.iter().map(|effect| effect.position).collect();
-    let (places, what) = (list(&positions), keyed(operation));
-    let explanation = match operation.outcome {
-        Outcome::Fail => format!("{what} failed, but took effect at position {places}"),
-        _ if !may_change(operation) => {
-            format!("{what} was refused, but took effect at position {places}")
+    let when =
+        |effect: &&Effect| format!("at {} (position {})", seconds(effect.ns), effect.position);
+    let applied: Vec<String> = effects.iter().map(when).collect();
+    let what = request(operation);
+    let headline = match operation.outcome {
+        Outcome::Fail => {
+            format!("Unexpected effect: {what} was reported as failed but was applied anyway")
         }
-        _ => format!("{what} took effect {} times, at positions {places}", positions.len()),
+        _ if !may_change(operation) => {
+            format!("Unexpected effect: {what} was refused but was applied anyway")
+        }
+        _ => format!("Duplicate effect: {what} was applied {}", times(effects.len())),
     };
+    let explanation =
+        format!("{headline}{PROOF}{} took effect {}", noun(operation), list(&applied));
     let at_ns = effects.iter().map(|effect| effect.ns).max();
     Anomaly { at_ns, ..anomaly_of(operation, explanation) }
 }

@@ -47,7 +47,8 @@ use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, V
 use wrack_sequential::is_acknowledged_change;
 
 use crate::effects::lost_update::Sum;
-use crate::phrase::place;
+use crate::explanation::PROOF;
+use crate::phrase::{call, place, request};
 use crate::profile::{End, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::Kind;
@@ -56,7 +57,7 @@ use crate::support::final_reads::final_reads;
 use crate::support::register::left;
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{count, done_at, keyed, list, noun, short};
+use crate::support::words::{brief_list, count, done_at, keyed, short};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -176,12 +177,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     }
     let looked_at = ["final reads", "recoveries"];
     if looked_at.iter().all(|what| judgement.examined.get(*what).is_none_or(|count| *count == 0)) {
-        judgement.doubt("there is neither a final read nor a recovery");
+        judgement.doubt("there was no final read or restart that could reveal a lost write");
     } else if evidence.phases.quiet_end_ns == 0 && evidence.facts.is_empty() {
         let unread = unread(evidence);
         if unread > 0 {
             judgement.doubt(format!(
-                "{} no later ok read",
+                "{} no later successful read",
                 count_of(unread, "acknowledged write has", "acknowledged writes have")
             ));
         }
@@ -200,7 +201,8 @@ fn doubt_unwritten(judgement: &mut Judgement, evidence: &Evidence<'_>) {
         if let Some(read) =
             reads.iter().find(|read| replaced(operations, read, evidence.initial).is_none())
         {
-            judgement.doubt(format!("the final {} is not the value of a write", keyed(read)));
+            judgement
+                .doubt(format!("the final {} returned a value that no client wrote", keyed(read)));
         }
     }
 }
@@ -349,7 +351,7 @@ impl Lost<'_> {
         let Self { writes, read, instead, causally } = self;
         let first = writes[0];
         let what = match writes.as_slice() {
-            [only] => format!("{} was", keyed(only)),
+            [only] => format!("{} was", request(only)),
             writes
                 if writes.iter().any(|one| {
                     one.function == "cas"
@@ -357,19 +359,19 @@ impl Lost<'_> {
                         || one.function != first.function
                 }) =>
             {
-                let nouns: Vec<String> = writes.iter().map(|write| noun(write)).collect();
+                let nouns: Vec<String> = writes.iter().map(|write| call(write)).collect();
                 format!(
                     "{}{} ({}) were",
                     count(writes.len(), "change"),
                     place("to", &first.key),
-                    list(&nouns)
+                    brief_list(&nouns)
                 )
             }
             writes => {
                 let values: Vec<String> =
                     writes.iter().map(|write| short(&write.argument)).collect();
                 let kind = count(writes.len(), &first.function);
-                format!("{kind}{} ({}) were", place("on", &first.key), list(&values))
+                format!("{kind}{} ({}) were", place("on", &first.key), brief_list(&values))
             }
         };
         let last = done_at(writes[writes.len() - 1]);
@@ -377,13 +379,9 @@ impl Lost<'_> {
         let why = match instead {
             Some(_) if *causally => {
                 let replica = if writes.len() == 1 { "its replica" } else { "their replicas" };
-                format!("returned {found}, which {replica} had already applied")
+                format!("returned the older value {found}, which {replica} had already applied")
             }
-            Some(instead) => format!(
-                "returned {found}, the value of an earlier {} that had completed at {}",
-                instead.function,
-                done_at(instead)
-            ),
+            Some(_) => format!("returned the older value {found}"),
             None if is_delete(first) && read.result.as_list().is_some() => {
                 format!(
                     "returned the deleted {}",
@@ -393,13 +391,19 @@ impl Lost<'_> {
             None if first.function != "write" && read.result.as_list().is_some() => {
                 format!("did not return {}", it(writes.len()))
             }
-            None => format!("returned {found}, the initial value"),
+            None => format!("returned the initial value {found}"),
         };
         let operations = writes.iter().take(20).chain([read]).chain(instead);
         let mut operations: Vec<u64> = operations.map(|operation| operation.id).collect();
         operations.sort_unstable();
-        let explanation =
-            format!("{what} acknowledged by {last}, but the final read at {at} {why}");
+        let mut explanation = format!(
+            "Lost write: {what} acknowledged, but the final read {why}{PROOF}the last \
+             acknowledgement was at {last}, and the final read at {at}"
+        );
+        if let Some(instead) = instead.filter(|_| !causally) {
+            explanation +=
+                &format!("; {} had completed earlier, at {}", call(instead), done_at(instead));
+        }
         Anomaly { operations, ..anomaly_of(read, explanation) }
     }
 }
@@ -456,7 +460,8 @@ mod tests {
         );
         let history = "p1 write k 1 10..20
                        p4 read  k - 100..110";
-        case(history).doubts("the final read of k = nil by process 4 is not the value of a write");
+        case(history)
+            .doubts("the final read of k = nil by process 4 returned a value that no client wrote");
     }
 
     #[test]
@@ -528,10 +533,10 @@ mod tests {
         GUARANTEE.on("g-set", read).accepts();
         GUARANTEE
             .on("g-set", &format!("{read}\n p1 add k 2 5..6\n p1 read k - 7..8 fail"))
-            .doubts("1 acknowledged write has no later ok read");
+            .doubts("1 acknowledged write has no later successful read");
         GUARANTEE
             .on("register", "p1 write a 1 1..2\n p1 write b 2 1..2\n p1 read a - 3..4 1")
-            .doubts("1 acknowledged write has no later ok read");
+            .doubts("1 acknowledged write has no later successful read");
         // A write that an overlapping read returned is not lost.
         GUARANTEE.on("register", "p1 write k 1 1..9\n p2 read k - 3..4 1").accepts();
     }
@@ -541,6 +546,6 @@ mod tests {
         GUARANTEE
             .on("register", "p1 read k - 10..20")
             .phases(50, 90, 120)
-            .doubts("there is neither a final read nor a recovery");
+            .doubts("there was no final read or restart that could reveal a lost write");
     }
 }

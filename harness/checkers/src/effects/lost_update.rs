@@ -24,6 +24,8 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 use wrack_sequential::counter::is_increment;
 
+use crate::explanation::PROOF;
+use crate::phrase::binding;
 use crate::profile::Profile;
 use crate::support::anomaly::{anomaly_of, named_key};
 use crate::support::effects::by_operation;
@@ -31,7 +33,7 @@ use crate::support::final_reads::final_reads;
 use crate::support::register::{found, left};
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{count, done_at, keyed, sentence};
+use crate::support::words::{count, done_at, noun, reading, short, told};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -88,7 +90,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     }
     doubt_misfits(&mut judgement, evidence);
     if judgement.examined.get("updates").is_none_or(|updates| *updates == 0) {
-        judgement.doubt("there is no ok add to a counter and no successful cas");
+        judgement.doubt("no counter increment or cas succeeded");
     }
     judgement
 }
@@ -125,12 +127,13 @@ fn same_base(operations: &[&Operation], initial: &Value) -> Option<Anomaly> {
         if let Some(other) = bases.insert(base.clone(), update) {
             return Some(Anomaly {
                 explanation: format!(
-                    "{} at {}, and {} at {}: both updated the value {base}, so one of the updates \
-                     is lost",
-                    sentence(other),
-                    done_at(other),
-                    sentence(update),
-                    done_at(update),
+                    "Lost update: {} and {} both started from {}, so one overwrote the \
+                     other{PROOF}{}, and {}",
+                    noun(other),
+                    noun(update),
+                    binding(&update.key, &short(&base)),
+                    told(other),
+                    told(update),
                 ),
                 operations: vec![other.id, update.id],
                 key: named_key(&update.key),
@@ -206,7 +209,8 @@ impl<'a> Sum<'a> {
 
     /// An acknowledged add is missing.
     pub fn too_small(&self) -> Option<Anomaly> {
-        (self.value? < self.least).then(|| self.anomaly(&format!("at least {}", self.least)))
+        (self.value? < self.least)
+            .then(|| self.anomaly("Counter too low", &format!("at least {}", self.least)))
     }
 
     /// The fewest acknowledged adds whose loss explains a sum that is too small.
@@ -224,16 +228,17 @@ impl<'a> Sum<'a> {
     }
 
     fn too_large(&self) -> Option<Anomaly> {
-        (self.value? > self.most).then(|| self.anomaly(&format!("at most {}", self.most)))
+        (self.value? > self.most)
+            .then(|| self.anomaly("Counter too high", &format!("at most {}", self.most)))
     }
 
-    fn anomaly(&self, bound: &str) -> Anomaly {
+    fn anomaly(&self, kind: &str, bound: &str) -> Anomaly {
         let Self { read, doubtful, .. } = self;
         let adds = count(self.ok, "increment");
         let explanation = format!(
-            "the final {} at {} should have returned {bound}: {adds} acknowledged, \
-             {doubtful} with unknown outcome",
-            keyed(read),
+            "{kind}: the final read returned {}, expected {bound}{PROOF}{adds} acknowledged and \
+             {doubtful} with unknown outcome before the read at {}",
+            reading(read),
             done_at(read),
         );
         anomaly_of(read, explanation)

@@ -17,10 +17,11 @@ use wrack_history::fact::Reported;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 use wrack_sequential::is_acknowledged_change;
 
+use crate::phrase::request;
 use crate::profile::{End, Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{done_at, keyed};
+use crate::support::words::done_at;
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -108,9 +109,12 @@ fn dead_letters(evidence: &Evidence<'_>) -> FxHashSet<u64> {
 }
 
 fn anomaly(operation: &Operation, is_dead_letter: bool) -> Anomaly {
-    let why = if is_dead_letter { ": its event became a dead letter" } else { "" };
-    let (what, at) = (keyed(operation), done_at(operation));
-    anomaly_of(operation, format!("{what} was acknowledged at {at}, but never took effect{why}"))
+    let why = if is_dead_letter { ", because its event became a dead letter" } else { "" };
+    let (what, at) = (request(operation), done_at(operation));
+    anomaly_of(
+        operation,
+        format!("Missing effect: {what} was acknowledged at {at} but never took effect{why}"),
+    )
 }
 
 #[cfg(test)]

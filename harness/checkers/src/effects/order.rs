@@ -20,10 +20,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, Value, duration};
+use wrack_history::{
+    Anomaly, Fact, FactRecord, History, Judgement, NodeIndex, SmolStr, Value, duration,
+};
 
+use crate::explanation::PROOF;
+use crate::phrase::place;
 use crate::profile::{Needs, Profile};
-use crate::support::words::node;
+use crate::support::words::{node, request_of};
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -133,6 +137,10 @@ impl Invariant for Order {
     }
 
     fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement {
+        self.judgement_with_history(nodes, &History::default())
+    }
+
+    fn judgement_with_history(&mut self, nodes: &[SmolStr], history: &History) -> Judgement {
         let mut judgement = Judgement::new(GUARANTEE.info.code);
         judgement.examine("first effects", self.steps);
         judgement.examine("keys of consumers", self.furthest.len() as u64);
@@ -145,7 +153,7 @@ impl Invariant for Order {
         let (broken, all) = (self.violations.len(), self.furthest.len());
         judgement.observed = Some(format!("{broken} of {all} keys of consumers out of order"));
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
-            judgement.contradict(violation.anomaly(nodes));
+            judgement.contradict(violation.anomaly(nodes, history));
         }
         judgement
     }
@@ -169,17 +177,18 @@ impl Order {
 }
 
 impl Violation {
-    fn anomaly(&self, nodes: &[SmolStr]) -> Anomaly {
+    fn anomaly(&self, nodes: &[SmolStr], history: &History) -> Anomaly {
         let Self { key, before, after, .. } = self;
+        let older = request_of(history, after.operation);
+        let newer = request_of(history, before.operation);
         Anomaly {
             explanation: format!(
-                "on {}, operation {} on {key} took effect at {}, although the later operation {} \
-                 had already taken effect at {}",
+                "Out of order: {} applied {newer} before {older}{}, although {older} was \
+                 committed first{PROOF}they took effect at {} and {}",
                 node(nodes, self.node),
-                after.operation,
-                duration::seconds(after.ns),
-                before.operation,
+                place("on", key),
                 duration::seconds(before.ns),
+                duration::seconds(after.ns),
             ),
             operations: vec![after.operation, before.operation],
             key: Some(key.clone()),

@@ -66,9 +66,11 @@ impl Invariant for Assertions {
             };
             let (node, at) = (node(nodes, record.node), duration::seconds(record.ns));
             let explanation = match (name.as_str(), message.as_str()) {
-                ("panic", message) => format!("{node} panicked at {at}: {message}"),
-                (name, "") => format!("\"{name}\" was false on {node} at {at}"),
-                (name, message) => format!("\"{name}\" was false on {node} at {at}: {message}"),
+                ("panic", message) => format!("Panic: {node} panicked at {at}: {message}"),
+                (name, "") => format!("Assertion failed: \"{name}\" was false on {node} at {at}"),
+                (name, message) => {
+                    format!("Assertion failed: \"{name}\" was false on {node} at {at}: {message}")
+                }
             };
             judgement.contradict(Anomaly {
                 explanation,

@@ -94,7 +94,10 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
                 (
                     *first_ns,
                     first,
-                    format!("{}which its `exits` forbids", after_fault(evidence, *first_ns)),
+                    format!(
+                        "{}which its `exits` setting forbids",
+                        after_fault(evidence, *first_ns)
+                    ),
                 )
             }
             None => continue,
@@ -105,7 +108,9 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             line => format!("it logged: {line}"),
         };
         judgement.keep_first(Anomaly {
-            explanation: format!("{name} exited with {status} at {at}, {why}; {log}"),
+            explanation: format!(
+                "Unexpected exit: {name} exited with {status} at {at}, {why}; {log}"
+            ),
             at_ns: Some(ns),
             nodes: vec![*member],
             ..Anomaly::default()
@@ -124,8 +129,8 @@ fn stays_down<'a>(
     let (ns, exit) = exits.iter().find(|(_, exit)| exit.is_like(last)).expect("the last one is");
 
     let end = match event {
-        MemberEvent::NotRestarted => "stays down, because of its `restart`".to_owned(),
-        _ => format!("cannot stay up after the heal ({} in all)", count(exits.len(), "exit")),
+        MemberEvent::NotRestarted => "stayed down because of its `restart` setting".to_owned(),
+        _ => format!("kept exiting after the faults ended ({} in all)", count(exits.len(), "exit")),
     };
     (*ns, exit, format!("{}and {end}", after_fault(evidence, *ns)))
 }

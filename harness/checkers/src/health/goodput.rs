@@ -18,8 +18,10 @@
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
 use wrack_history::setting::percent;
+use wrack_history::setting::percent_beside;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, duration};
 
+use crate::explanation::PROOF;
 use crate::profile::Profile;
 use crate::support::words::count;
 use crate::{Evidence, Guarantee, Judge, doubted};
@@ -83,25 +85,27 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         let found = count(offered.len(), "operation");
         return doubted(
             judgement,
-            format!("only {found} after the time to recover, and the check needs at least {least}"),
+            format!(
+                "only {found} ran after the recovery period, but the check needs at least {least}"
+            ),
         );
     }
     let failed: Vec<u64> =
         offered.iter().filter(|operation| !operation.is_ok()).map(|one| one.id).collect();
     let ok = offered.len() - failed.len();
     let served = (ok as u64 * 1_000_000 / offered.len() as u64) as u32;
-    judgement.observed = Some(percent(served));
+    judgement.observed = Some(percent_beside(served.into(), share.into()));
     judgement.compare(share.into(), served.into(), Unit::PerMillion);
     if served < share {
         judgement.contradict(Anomaly {
             explanation: format!(
-                "of {} invoked from {} on ({} after the heal), {} completed with ok instead of at \
-                 least {}",
-                count(offered.len(), "operation"),
-                duration::seconds(from_ns),
+                "No recovery: {} after the faults ended, only {} of requests were succeeding \
+                 (expected at least {}){PROOF}{ok} of the {} sent from {} on succeeded",
                 duration::format(within),
-                percent(served),
+                percent_beside(served.into(), share.into()),
                 percent(share),
+                count(offered.len(), "request"),
+                duration::seconds(from_ns),
             ),
             operations: failed.into_iter().take(5).collect(),
             at_ns: Some(from_ns),
@@ -149,7 +153,8 @@ mod tests {
 
     #[test]
     fn too_few_operations_are_unknown() {
-        case("p1 write k 1 1200..1210")
-            .doubts("only 1 operation after the time to recover, and the check needs at least 2");
+        case("p1 write k 1 1200..1210").doubts(
+            "only 1 operation ran after the recovery period, but the check needs at least 2",
+        );
     }
 }

@@ -48,9 +48,11 @@ use wrack_history::gate::Unit;
 use wrack_history::served::{Recovery, Service};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Verdict, duration};
 
+use crate::explanation::PROOF;
+use crate::phrase::place;
 use crate::profile::Profile;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{count, of};
+use crate::support::words::count;
 use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -113,7 +115,7 @@ pub fn judge_late_progress(evidence: &Evidence<'_>, within_ns: u64) -> Judgement
         !asked.iter().any(|one| is_definite(one)) && is_stuck(asked, after)
     };
     if judgement.verdict == Verdict::Valid && evidence.by_key().values().any(is_waiting) {
-        judgement.doubt("a key was not served when the run ended");
+        judgement.doubt("a key was still unavailable when the run ended");
     }
     judgement
 }
@@ -122,7 +124,7 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     judgement.bound = Some(duration::format(within_ns));
     let Some(fault_free) = FaultFree::of(evidence) else {
-        return doubted(judgement, "the history contains no heal of a fault");
+        return doubted(judgement, "the history does not show when the faults ended");
     };
     let heal_ns = fault_free.quiet.start;
     let operations: Vec<&Operation> = evidence.history.operations.iter().collect();
@@ -161,7 +163,7 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
     }
     for judgement in [&mut judgement, &mut by_other_rules] {
         if judgement.anomalies.is_empty() && (!has_served || too_short) {
-            judgement.doubt("the run ended before the bound had passed");
+            judgement.doubt("the run ended before the time limit was up");
         }
         judge_last(judgement, &fault_free, after, within_ns);
     }
@@ -337,7 +339,7 @@ fn judge_period(
         if let Some(asked) = check.unanswered(operations, is_definite)
             && (check.is_strict || is_stuck(check.in_period(operations), all))
         {
-            contradict(judgement, check, &asked, &of(asked[0]));
+            contradict(judgement, check, &asked, &place("for", &asked[0].key));
         }
     }
     for (session, operations) in clients {
@@ -348,7 +350,7 @@ fn judge_period(
         if let Some(asked) = check.unanswered(&operations, is_definite)
             && (!check.has_phases || is_stuck_reader || is_stuck(check.in_period(&operations), all))
         {
-            contradict(judgement, check, &asked, &format!(" of session {session}"));
+            contradict(judgement, check, &asked, &format!(" from process {}", asked[0].process));
         }
     }
 }
@@ -359,17 +361,17 @@ fn contradict(judgement: &mut Judgement, check: &ResponseCheck, asked: &[&Operat
     let is_refusal = |one: &&Operation| one.outcome == Outcome::Fail && one.complete.ns <= in_time;
     let missing = if asked.iter().any(is_refusal) { "succeeded" } else { "was answered" };
     let after = if check.has_faults {
-        format!(", after the faults ended at {}", duration::seconds(heal))
+        format!(", although the faults had ended at {}", duration::seconds(heal))
     } else {
         String::new()
     };
     judgement.keep_first(Anomaly {
         explanation: format!(
-            "of {}{whose} invoked from {} on{after}, none {missing} within {}{}",
-            count(asked.len(), "operation"),
-            duration::seconds(begins),
+            "No progress: no request{whose} {missing} within {}{after}{}{PROOF}{} sent from {} on",
             duration::format(check.within_ns),
             reasons(asked),
+            count(asked.len(), "request"),
+            duration::seconds(begins),
         ),
         operations: asked.iter().take(5).map(|one| one.id).collect(),
         at_ns: Some(begins + check.within_ns),
@@ -417,9 +419,10 @@ fn judge_last(
     }
     judgement.contradict(Anomaly {
         explanation: format!(
-            "of {} invoked in the last quarter of the quiet phase, from {} on, none completed ok",
-            count(last.len(), "operation"),
+            "No progress: no request succeeded from {} on, although no fault was active{PROOF}{} \
+             sent in the last quarter of the quiet phase",
             duration::seconds(begin),
+            count(last.len(), "request"),
         ),
         operations: last.iter().take(5).map(|one| one.id).collect(),
         at_ns: Some(quiet.end),

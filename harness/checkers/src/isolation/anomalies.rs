@@ -2,6 +2,34 @@
 
 use wrack_history::catalogue::NamedDoc;
 
+/// The kind that a headline starts with: `Write skew`, or `Read skew (G-single)` if the name is not plain English.
+pub(super) fn title(name: &str) -> String {
+    let base = name.trim_end_matches("-process").trim_end_matches("-realtime");
+    let plain = match base {
+        "G0" => "Write cycle",
+        "G1a" => "Aborted read",
+        "G1b" => "Intermediate read",
+        "G1c" => "Circular information flow",
+        "G-single" if base == name => "Read skew",
+        "G-single" | "monotonic-reads" | "read-your-writes" => "Stale read",
+        "monotonic-writes" | "writes-follow-reads" => "Causality violation",
+        "internal" => "Own write not seen",
+        _ if base != name || name.starts_with('G') => "Dependency cycle",
+        _ => return name[..1].to_uppercase() + &name[1..].replace('-', " "),
+    };
+    format!("{plain} ({name})")
+}
+
+/// The name of the anomaly that an explanation starts with.
+#[cfg(test)]
+pub(super) fn name_in(explanation: &str) -> String {
+    let title = explanation.split(':').next().unwrap();
+    title
+        .split(['(', ')'])
+        .nth(1)
+        .map_or_else(|| title.to_lowercase().replace(' ', "-"), str::to_owned)
+}
+
 /// All names of findings, without the suffixes `-process` and `-realtime`.
 pub const ANOMALIES: &[NamedDoc] = &[
     NamedDoc::new(

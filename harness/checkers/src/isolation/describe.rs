@@ -3,13 +3,15 @@
 use wrack_history::verdict::{Counterexample, Link, Step as Shown};
 use wrack_history::{Anomaly, SmolStr};
 
+use super::anomalies::title;
 use super::decide::Broken;
 use super::finding::{Breaks, Finding, Step};
 use super::level::Level;
 use super::transactions::Transactions;
 use super::{graph, kinds, words};
+use crate::explanation::PROOF;
 use crate::phrase;
-use crate::support::words::Moments;
+use crate::support::words::{Moments, list};
 
 /// Converts a violation of a level to a finding.
 pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Finding {
@@ -30,7 +32,12 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
             let mut all: Vec<u32> = steps.iter().map(|step| step.from).collect();
             all.extend(steps.iter().filter_map(|step| step.reader));
             Finding {
-                words: format!("{kind}: {}", circle(history, &steps)),
+                words: format!(
+                    "{}: {}{PROOF}{}",
+                    title(&kind),
+                    cycle_headline(history, &steps),
+                    circle(history, &steps)
+                ),
                 kind: kind.into(),
                 breaks,
                 operations: operations(&all),
@@ -41,8 +48,8 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
         Broken::LostUpdate { key, writers } => {
             let [one, other] = writers.map(name);
             let words = format!(
-                "lost-update: {one} and {other} both read the same version of {}, and both \
-                 overwrote it. In either order, the second one did not observe the first",
+                "Lost update: {one} and {other} both read the same version of {}, and both \
+                 overwrote it",
                 phrase::key(&named(key))
             );
             let kind = graph::Kind::ReadWrite;
@@ -62,8 +69,9 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
             let [one, other] = writers.map(name);
             let kind: SmolStr = kinds::name_derived(level, &cycles[0]).into();
             let words = format!(
-                "{kind}: {one} and {other} both wrote {}. If {one}'s version is older: {}. If {other}'s \
-                 version is older: {}",
+                "{}: {one} and {other} both wrote {}, and neither order of these writes fits the \
+                 reads{PROOF}if {one}'s version is older: {}. If {other}'s version is older: {}",
+                title(&kind),
                 phrase::key(&named(key)),
                 circle(history, &cycles[0]),
                 circle(history, &cycles[1])
@@ -79,7 +87,8 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
             operations: Vec::new(),
             key: None,
             words: format!(
-                "no order of versions explains the history at {}: a SAT solver refuted all orders",
+                "No order: the transactions cannot be ordered in any way that satisfies \
+                 {}{PROOF}a SAT solver refuted all orders of versions",
                 level.info().name
             ),
             steps: Vec::new(),
@@ -138,6 +147,24 @@ fn circle(history: &Transactions<'_>, steps: &[Step]) -> String {
         true => last,
         false => format!("{}; but {last}", reasons.join("; ")),
     }
+}
+
+/// A cycle in one sentence. A long cycle is represented by a read that missed a write, if it has one.
+fn cycle_headline(history: &Transactions<'_>, steps: &[Step]) -> String {
+    if let [one, other] = steps {
+        return format!("{}, but {}", words::reason(history, one), words::reason(history, other));
+    }
+    let name = |transaction| words::name(history.operation(transaction));
+    if let Some(missed) = steps.iter().find(|step| step.kind == graph::Kind::ReadWrite) {
+        return format!(
+            "{}, but a chain of {} dependencies puts {} first",
+            words::reason(history, missed),
+            steps.len() - 1,
+            name(missed.to)
+        );
+    }
+    let names: Vec<String> = steps.iter().map(|step| name(step.from)).collect();
+    format!("{} depend on each other in a cycle", list(&names))
 }
 
 /// Converts a finding to an anomaly of a judgement.

@@ -24,7 +24,12 @@ pub fn name(operation: &Operation) -> String {
 
 /// Describes an anomaly that one transaction shows: `G1a: T3 of process 1 read x = 5, which …`.
 pub fn observed(operation: &Operation, kind: &str, words: &str) -> String {
-    format!("{kind}: {} of process {} {words}", name(operation), operation.process)
+    format!(
+        "{}: process {}'s {} {words}",
+        super::anomalies::title(kind),
+        operation.process,
+        name(operation)
+    )
 }
 
 /// A transaction with its micro-operations, and its times if they are known: `T3, process 1: read x
@@ -132,7 +137,7 @@ pub fn reason(history: &Transactions<'_>, step: &Step) -> String {
             None => format!("{other} overwrote a version that {one} had read"),
         },
         Kind::WriteWrite | Kind::Forced => forced(history, step, &one, &other),
-        Kind::Session => format!("{one} precedes {other} in session {}", to.session),
+        Kind::Session => format!("process {} ran {one} before {other}", to.process),
         Kind::RealTime => {
             let moments = Moments::of([from, to]);
             format!(

@@ -24,7 +24,7 @@ use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
 use crate::support::final_reads::settled_reads;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
-use crate::support::words::{done_at, keyed, noun};
+use crate::support::words::{noun, told};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -99,11 +99,10 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 
 fn anomaly(read: &Operation, least: i128, most: i128) -> Anomaly {
     let range = match least == most {
-        true => format!("only {least}"),
+        true => least.to_string(),
         false => format!("{least} to {most}"),
     };
-    let (what, at) = (keyed(read), done_at(read));
-    anomaly_of(read, format!("{what} at {at} contradicts the adds, which allow {range}"))
+    anomaly_of(read, format!("Wrong count: {}, expected {range}", told(read)))
 }
 
 /// The smallest and the largest value that a read may return.

@@ -46,11 +46,13 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value};
 
+use crate::explanation::PROOF;
+use crate::phrase::call;
 use crate::profile::Profile;
 use crate::support::anomaly::{anomaly_among, last_completion, named_key};
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::Tally;
-use crate::support::words::{done_at, noun, short};
+use crate::support::words::{done_at, short};
 use crate::{Evidence, Guarantee, Judge};
 use polls::{Entry, Followed, Handed, entries};
 use terms::Terms;
@@ -143,8 +145,10 @@ pub(super) struct Finding<'a> {
 
 impl Finding<'_> {
     fn anomaly(self) -> Anomaly {
-        let explanation = format!("{}: {}", self.kind, self.explanation);
-        Anomaly { key: named_key(&self.key.into()), ..anomaly_among(&self.operations, explanation) }
+        Anomaly {
+            key: named_key(&self.key.into()),
+            ..anomaly_among(&self.operations, self.explanation)
+        }
     }
 }
 
@@ -275,13 +279,14 @@ impl<'a> Log<'a> {
             let name = name(entry.key);
             let explanation = match *kind {
                 "conflict" => format!(
-                    "offset {} of {name} held {other} for process {first} at {before}, but {value} \
-                     for process {by} at {at}",
+                    "Conflicting entries: offset {} of {name} held {other} for process {first} at \
+                     {before}, but {value} for process {by} at {at}",
                     entry.offset
                 ),
                 _ => format!(
-                    "{value} was appended to {name} once, but process {first} observed it at \
-                     offset {} at {before}, and process {by} at offset {} at {at}",
+                    "Duplicate entry: {value} was appended to {name} once but appears at offsets \
+                     {} and {}{PROOF}process {first} saw the first at {before}, and process {by} \
+                     the second at {at}",
                     known.offset, told.offset
                 ),
             };
@@ -316,8 +321,8 @@ impl<'a> Log<'a> {
                     key,
                     operations: vec![handed.read],
                     explanation: format!(
-                        "process {process} received {value} at offset {offset} of {name} at {at}, \
-                         {why}"
+                        "Phantom entry: process {process} received {value} at offset {offset} of \
+                         {name} at {at}, {why}"
                     ),
                 }
             })
@@ -352,9 +357,9 @@ impl<'a> Log<'a> {
                     key,
                     operations: vec![append, read],
                     explanation: format!(
-                        "{} to {} was acknowledged at {}, but no read returned it, although \
-                         process {} read {what} at {}",
-                        noun(append),
+                        "Lost entry: {} to {} was acknowledged at {}, but no read returned \
+                         it{PROOF}process {} read {what} at {}",
+                        call(append),
                         name(key),
                         done_at(append),
                         read.process,

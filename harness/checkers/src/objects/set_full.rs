@@ -23,6 +23,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Moment, Operation, Outcome, Settings, Value, duration};
 
+use crate::explanation::PROOF;
 use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
 use crate::support::deletes::undone;
@@ -114,7 +115,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     }
     doubt_misfits(&mut judgement, evidence);
     if evidence.history.operations.iter().any(|one| one.is_ok() && one.function == "contains") {
-        judgement.doubt("it judges only reads of whole sets, not `contains`");
+        judgement.doubt("this check covers only reads of the whole set, not `contains`");
     }
     conclude(&mut judgement);
     stale_for.tell(&mut judgement);
@@ -210,9 +211,14 @@ impl Element<'_> {
             _ => "was returned only by later reads".to_owned(),
         };
         let (process, key) = (read.process, of(add));
+        let kind = if matches!(status, ElementStatus::Lost { .. }) {
+            "Lost element"
+        } else {
+            "Stale read"
+        };
         let explanation = format!(
-            "{element} was known to be in the set{key} at {since}, but the read of process \
-                 {process} that began at {at} did not return it, and it {later}"
+            "{kind}: {element} had been added by {since}, but was missing from process \
+             {process}'s read{key} at {at}{PROOF}it {later}"
         );
         let operations = some_ids([*add, read].into_iter().chain(*last_found));
         Anomaly { operations, ..anomaly_of(read, explanation) }
@@ -221,7 +227,10 @@ impl Element<'_> {
 
 fn impossible(read: &Operation, value: &Value, why: &str) -> Anomaly {
     let (process, key, at) = (read.process, within(read), done_at(read));
-    anomaly_of(read, format!("process {process} read {}{key} at {at}, {why}", short(value)))
+    anomaly_of(
+        read,
+        format!("Unexpected element: process {process} read {}{key} at {at}, {why}", short(value)),
+    )
 }
 
 struct Set<'a> {

@@ -13,10 +13,11 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 
+use crate::explanation::PROOF;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::named_key;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
-use crate::support::words::{count, done_at, list, of, short};
+use crate::support::words::{done_at, list, of, short, times};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -77,12 +78,13 @@ fn anomaly(operations: &[&Operation]) -> Anomaly {
         .iter()
         .map(|one| format!("to process {} at {}", one.process, done_at(one)))
         .collect();
-    let times = count(operations.len(), "time");
+
     Anomaly {
         explanation: format!(
-            "the identifier {}{} was returned {times}: {}",
+            "Duplicate ID: {}{} was handed out {}{PROOF}it was returned {}",
             short(&first.result),
             of(first),
+            times(operations.len()),
             list(&told)
         ),
         operations: some_ids(operations.iter().copied()),

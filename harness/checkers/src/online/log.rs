@@ -18,6 +18,7 @@ use wrack_history::{Anomaly, Operation, Outcome, SmolStr, Value};
 
 use super::written::Written;
 use super::{Note, Online, anomaly};
+use crate::explanation::PROOF;
 use crate::objects::log::polls::{Begun, Consumers, Entry, Furthest, Handed, entries, first_asked};
 use crate::objects::log::{is_append, is_whole, name};
 use crate::support::anomaly::named_key;
@@ -111,7 +112,7 @@ impl Logs {
                     (appended.times, appended.found, self.initial.contains(value))
                 {
                     let why = format!(
-                        "phantom: {} to {} failed at {}, but process {} had received {} at {}",
+                        "Phantom entry: {} to {} failed at {}, but process {} had received {} at {}",
                         noun(append),
                         name(&append.key),
                         done_at(append),
@@ -138,11 +139,11 @@ impl Logs {
         if let Some((known, before)) = log.at.get(&at) {
             if known != value {
                 let why = format!(
-                    "conflict: at offset {at} of {} process {} learned of {} at {} and process \
-                     {process} of {} at {when}",
+                    "Conflicting entries: offset {at} of {} held {} for process {} at {}, but {} \
+                     for process {process} at {when}",
                     name(key),
-                    before.process,
                     short(known),
+                    before.process,
                     seconds(before.ns),
                     short(value),
                 );
@@ -153,8 +154,8 @@ impl Logs {
         log.at.insert(at, (value.clone(), by));
         if let Some((.., poll)) = log.gaps.iter().find(|(from, to, _)| (*from..*to).contains(&at)) {
             let why = format!(
-                "skipped: process {} skipped offset {at} of {} at {}, which holds {}, as \
-                 process {process} learned at {when}",
+                "Skipped entry: process {} skipped offset {at} of {} at {}, which holds \
+                 {}{PROOF}process {process} saw that entry at {when}",
                 poll.process,
                 name(key),
                 seconds(poll.ns),
@@ -199,8 +200,8 @@ impl Logs {
             }
             let (process, name, value) = (by.process, name(&key), short(value));
             let why = format!(
-                "phantom: process {process} received {value} at offset {at} of {name} at {}, \
-                 before any client appended it",
+                "Phantom entry: process {process} received {value} at offset {at} of {name} at \
+                 {}, before any client appended it",
                 done_at(by)
             );
             return Err((why, Vec::new()));
@@ -228,7 +229,7 @@ impl Logs {
             seconds(before.ns)
         );
         if offset <= reached {
-            return Err((format!("reordered: {handed}"), vec![before.id]));
+            return Err((format!("Reordered entries: {handed}"), vec![before.id]));
         }
         let Some(from) = reached.checked_add(1).filter(|from| *from < offset) else {
             return Ok(());
@@ -237,7 +238,10 @@ impl Logs {
         let log = self.keys.get_mut(&key).expect("an entry of it received out");
         if let Some((passed, (value, by))) = log.at.range(from..to).next() {
             let value = short(value);
-            let why = format!("skipped: {handed}, and so skipped {value} at offset {passed}");
+            let why = format!(
+                "Skipped entry: process {process} skipped {value} at offset {passed} of \
+                 {name}{PROOF}{handed}"
+            );
             return Err((why, vec![before.id, by.id]));
         }
         let forgot = log.upto.is_some_and(|upto| from <= upto);
@@ -295,7 +299,7 @@ impl Online for Logs {
         appended.times += 1 + u32::from(appended.times == 0 && again);
         if again {
             appended.again = true;
-            let why = || format!("{} may have been done before", noun(operation));
+            let why = || format!("{} may repeat an earlier append", noun(operation));
             self.doubt.get_or_insert_with(why);
         }
     }
@@ -321,10 +325,9 @@ impl Online for Logs {
                         continue;
                     }
                     let explanation = format!(
-                        "lost: append({}) by process {} to {} was acknowledged at {}, but no read \
-                         ever found it; process {} found {what} at {}",
+                        "Lost entry: append({}) to {} was acknowledged at {}, but no read \
+                         returned it{PROOF}process {} read {what} at {}",
                         short(value),
-                        note.process,
                         name(key),
                         seconds(note.ns),
                         by.process,
@@ -366,8 +369,8 @@ impl Appended {
             return Ok(());
         }
         let why = format!(
-            "duplicated: {} was appended to {} once, but process {} observed it at offset {at} \
-             at {} and process {} at offset {other} at {}",
+            "Duplicate entry: {} was appended to {} once but appears at offsets {at} and \
+             {other}{PROOF}process {} saw the first at {}, and process {} the second at {}",
             short(value),
             name(key),
             by.process,

@@ -110,8 +110,7 @@ impl Online for Sets {
         }
         let linearizable = self.asked == Asked::Linearizable;
         if linearizable && self.is_other(operation) {
-            let why =
-                format!("{}: not every operation is one of a set that only grows", noun(operation));
+            let why = format!("{}: this check supports only grow-only sets", noun(operation));
             return self.give_up(operation, why);
         }
         if !linearizable
@@ -134,8 +133,7 @@ impl Online for Sets {
 
     fn complete(&mut self, operation: &Operation) -> Option<Anomaly> {
         if self.asked == Asked::Linearizable && self.is_other(operation) {
-            let why =
-                format!("{}: not every operation is one of a set that only grows", noun(operation));
+            let why = format!("{}: this check supports only grow-only sets", noun(operation));
             self.give_up(operation, why);
         }
         if operation.is_ok() && (operation.function == "contains" || !fits(operation, "set")) {

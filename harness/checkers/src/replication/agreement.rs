@@ -18,10 +18,10 @@
 use std::collections::BTreeMap;
 
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
+use wrack_history::{Anomaly, Fact, FactRecord, History, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::profile::{Needs, Profile};
-use crate::support::words::node;
+use crate::support::words::{node, request_of};
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -88,6 +88,10 @@ impl Invariant for Agreement {
     }
 
     fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement {
+        self.judgement_with_history(nodes, &History::default())
+    }
+
+    fn judgement_with_history(&mut self, nodes: &[SmolStr], history: &History) -> Judgement {
         let mut judgement = Judgement::new(GUARANTEE.info.code);
         judgement.examine("changes learned", self.learned);
         let places = self.chosen.values().map(|places| places.len() as u64);
@@ -96,22 +100,22 @@ impl Invariant for Agreement {
             judgement.doubt("no node recorded a chosen change");
         }
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
-            judgement.contradict(violation.anomaly(nodes));
+            judgement.contradict(violation.anomaly(nodes, history));
         }
         judgement
     }
 }
 
 impl Violation {
-    fn anomaly(&self, nodes: &[SmolStr]) -> Anomaly {
+    fn anomaly(&self, nodes: &[SmolStr], history: &History) -> Anomaly {
         let Self { key, place, first, other } = self;
         let describe = |learned: &Learned| {
             let (node, at) = (node(nodes, learned.node), duration::seconds(learned.ns));
-            format!("operation {}, learned by {node} at {at}", learned.operation)
+            format!("{node} learned {} at {at}", request_of(history, learned.operation))
         };
         Anomaly {
             explanation: format!(
-                "conflicting changes were chosen for position {place} of {key}: {}; and {}",
+                "Two values chosen: for position {place} of {key}, {}, but {}",
                 describe(first),
                 describe(other)
             ),

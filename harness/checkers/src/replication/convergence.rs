@@ -23,12 +23,14 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, duration};
 use wrack_sequential::may_change;
 
-use crate::phrase::place;
+use crate::explanation::PROOF;
+use crate::phrase::binding;
 use crate::profile::{End, Profile};
 use crate::support::anomaly::named_key;
+use crate::support::contrast::contrast;
 use crate::support::final_reads::{changes_over, settled_reads};
 use crate::support::tally::{KeepFirst, Sizes, Tally};
-use crate::support::words::{done_at, of, short};
+use crate::support::words::{done_at, of};
 use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -94,7 +96,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         }
     }
     if compared == 0 {
-        judgement.doubt("no key was read by two processes after all changes had completed");
+        judgement.doubt("no key was read by two clients after all writes had finished");
     }
     judgement.observed = Some(match diverged {
         0 => format!("converged after {} at most", duration::short(sizes.max())),
@@ -162,16 +164,15 @@ fn took(evidence: &Evidence<'_>, operations: &[&Operation], value: &[&Value]) ->
 fn anomaly(one: &Operation, other: &Operation) -> Anomaly {
     let mut operations = vec![one.id, other.id];
     operations.sort_unstable();
+    let [value, other_value] = contrast(&one.result, &other.result);
     Anomaly {
         explanation: format!(
-            "after all changes{} had completed, process {} read {} at {}, and process {} read {} \
-             at {}",
-            place("to", &one.key),
+            "Replicas diverged: after all writes had finished, process {} read {}, but process {} \
+             read {other_value}{PROOF}the reads ended at {} and {}",
             one.process,
-            short(&one.result),
-            done_at(one),
+            binding(&one.key, &value),
             other.process,
-            short(&other.result),
+            done_at(one),
             done_at(other),
         ),
         operations,
@@ -252,6 +253,6 @@ mod tests {
     fn reads_of_a_single_process_are_unknown() {
         GUARANTEE
             .on("register", "p1 write k 2 10..20\n p1 read  k - 21..22 2")
-            .doubts("no key was read by two processes after all changes had completed");
+            .doubts("no key was read by two clients after all writes had finished");
     }
 }

@@ -24,6 +24,7 @@ use wrack_history::{
     Anomaly, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr, Value, duration,
 };
 
+use crate::explanation::PROOF;
 use crate::profile::{Needs, Profile};
 use crate::support::effects::{Effect, by_key};
 use crate::support::tally::Sizes;
@@ -237,22 +238,23 @@ struct Drift<'a> {
 impl Drift<'_> {
     fn anomaly(self, nodes: &[SmolStr]) -> Anomaly {
         let Self { offset, known, key, held, right, .. } = &self;
-        let claim = format!(
-            "{} reported at {} that it had applied everything up to change {offset},",
-            node(nodes, self.node),
-            duration::seconds(self.ns),
-        );
+        let copy = node(nodes, self.node);
+        let at = duration::seconds(self.ns);
         let explanation = match key {
-            None => format!("{claim} but the base never had more than {known} changes"),
+            None => format!(
+                "Copy ahead of its source: {copy} claimed at {at} to have applied change \
+                 {offset}, but the source never got past change {known}"
+            ),
             Some(key) => {
                 let held = held.map_or_else(|| "nothing".to_owned(), short);
-                let right = right.as_ref().map_or_else(
-                    || "no change up to that one had written this key".to_owned(),
-                    |change| {
-                        format!("change {} had set it to {}", change.position, short(&change.value))
-                    },
-                );
-                format!("{claim} and held {key} = {held}, but {right}")
+                let right = right
+                    .as_ref()
+                    .map_or_else(|| "no such key".to_owned(), |change| short(&change.value));
+                format!(
+                    "Copy drifted: {copy} had {key} = {held} where its source had \
+                     {right}{PROOF}it reported at {at} that it had applied everything up to \
+                     change {offset}"
+                )
             }
         };
         Anomaly {

@@ -18,6 +18,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::fact::place;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
+use crate::explanation::PROOF;
 use crate::profile::{Needs, Profile};
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
@@ -116,19 +117,16 @@ impl Violation {
     fn anomaly(&self, nodes: &[SmolStr]) -> Anomaly {
         let Self { resource, earlier, later } = self;
         let describe = |accepted: &Accepted| {
-            let (writer, at) = (node(nodes, accepted.writer), duration::seconds(accepted.ns));
-            format!("a write of epoch {} by {writer} at {at}", place(accepted.epoch))
-        };
-        let why = if earlier.epoch > later.epoch {
-            "although it had already accepted"
-        } else {
-            "but another writer had already used this epoch:"
+            format!("{} (epoch {})", node(nodes, accepted.writer), place(accepted.epoch))
         };
         Anomaly {
             explanation: format!(
-                "{resource} accepted {}, {why} {}",
+                "Split brain: {resource} accepted a write from {} after it had already accepted \
+                 one from {}{PROOF}the writes were accepted at {} and {}",
                 describe(later),
-                describe(earlier)
+                describe(earlier),
+                duration::seconds(earlier.ns),
+                duration::seconds(later.ns)
             ),
             key: Some(resource.clone()),
             at_ns: Some(later.ns),

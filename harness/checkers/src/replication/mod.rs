@@ -7,5 +7,6 @@ pub(crate) mod drift;
 pub(crate) mod fencing;
 pub(crate) mod monotone_versions;
 pub(crate) mod raft;
+pub(crate) mod replica_value;
 pub(crate) mod replicated_value;
 pub(crate) mod strong_convergence;

@@ -105,7 +105,8 @@ impl Violation {
         let Self { resource, before, after, .. } = self;
         Anomaly {
             explanation: format!(
-                "{} had version {} of {resource} on its disk at {}, but only version {} at {}",
+                "Version went backwards: {} had version {} of {resource} on its disk at {}, but \
+                 only version {} at {}",
                 node(nodes, self.node),
                 before.version,
                 duration::seconds(before.ns),

@@ -32,12 +32,15 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 use wrack_sequential::is_acknowledged_change;
 
+use crate::explanation::PROOF;
+use crate::phrase::{binding, request};
 use crate::profile::{End, Needs, Profile};
 use crate::replication::deliveries::{Deliveries, Object};
 use crate::support::anomaly::anomaly_of;
+use crate::support::contrast::contrast;
 use crate::support::final_reads::final_reads;
 use crate::support::tally::{KeepFirst, Sizes};
-use crate::support::words::{done_at, keyed, list, short};
+use crate::support::words::{done_at, keyed, list};
 use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -130,9 +133,11 @@ fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgemen
     if let Some(first) = missing.first() {
         let nouns: Vec<String> = missing.iter().map(|one| keyed(one)).collect();
         let explanation = format!(
-            "{} was acknowledged by {}, but no replica recorded an update for it",
-            list(&nouns),
-            done_at(first)
+            "Lost write: {} was acknowledged at {}, but no replica recorded it{PROOF}there is no \
+             update for {}",
+            request(first),
+            done_at(first),
+            list(&nouns)
         );
         let operations = missing.iter().take(20).map(|one| one.id).collect();
         judgement.keep_first(Anomaly { operations, ..anomaly_of(first, explanation) });
@@ -140,9 +145,23 @@ fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgemen
 }
 
 fn wrong_value(read: &Operation, expected: &Value) -> Anomaly {
-    let (what, at, expected) = (keyed(read), done_at(read), short(expected));
-    let why = format!("should have returned {expected}, the value of all updates together");
-    anomaly_of(read, format!("{what} at {at} {why}"))
+    let [found, expected] = contrast(&read.result, expected);
+    let explanation = format!(
+        "Wrong merge result: the final read returned {}, but merging all updates gives {expected}",
+        binding(&read.key, &found)
+    );
+    anomaly_of(read, explanation)
+}
+
+/// The value that these updates of an object produce, for each kind of replicated type.
+pub(super) fn merged_values(object: &Object, updates: &[(usize, &Operation)]) -> [Value; 4] {
+    let changes = updates.iter().map(|(number, operation)| Change {
+        number: *number,
+        function: &operation.function,
+        argument: &operation.argument,
+    });
+    let changes: Vec<Change<'_>> = changes.collect();
+    [Kind::Cart, Kind::Counter, Kind::Register, Kind::Set].map(|kind| kind.value(object, &changes))
 }
 
 /// The change of an update, with the number of the update.

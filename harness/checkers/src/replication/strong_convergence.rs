@@ -16,10 +16,14 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, Settings, SmolStr, duration};
 
+use crate::explanation::PROOF;
+use crate::phrase::{binding, place};
 use crate::profile::{Needs, Profile};
 use crate::replication::deliveries::{Deliveries, Updates};
+use crate::replication::replica_value::value_behind;
 use crate::support::anomaly::named_key;
-use crate::support::words::{count, node};
+use crate::support::contrast::contrast;
+use crate::support::words::{count, node, short};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -72,7 +76,9 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     }
     judgement.examine("equal sets compared", compared);
     if compared == 0 {
-        judgement.doubt("no set of updates was delivered twice");
+        judgement.doubt(
+            "no two replicas ever had the same set of updates, so there was nothing to compare",
+        );
     }
     judgement.observed = Some(format!("{} with different values", count(broken.len(), "key")));
     judgement
@@ -89,8 +95,23 @@ fn anomaly(evidence: &Evidence<'_>, updates: usize, [earlier, later]: [&FactReco
     let Fact::Delivered { key, updates: last, .. } = &later.fact else {
         unreachable!("deliveries are compared");
     };
-    let told = |record: &FactRecord| {
-        format!("{} at {}", node(evidence.nodes, record.node), duration::seconds(record.ns))
+    let name = |record: &FactRecord| node(evidence.nodes, record.node);
+    let value = |record| value_behind(evidence.history, evidence.facts, record);
+    let other = if earlier.node == later.node { "it earlier".to_owned() } else { name(earlier) };
+    let values = match (value(later), value(earlier)) {
+        (Some(value), Some(other_value)) => {
+            let [value, other_value] = contrast(&value, &other_value);
+            format!("{}, but {other} had {other_value}", binding(key, &value))
+        }
+        (Some(value), None) => {
+            format!("{}, but {other} had a different value", binding(key, &short(&value)))
+        }
+        (None, Some(value)) => format!(
+            "a different value{} from the {} that {other} had",
+            place("of", key),
+            short(&value)
+        ),
+        (None, None) => format!("one value{}, but {other} had another", place("of", key)),
     };
     let mut operations: Vec<u64> = last.iter().map(|update| update.operation).collect();
     operations.sort_unstable();
@@ -99,10 +120,14 @@ fn anomaly(evidence: &Evidence<'_>, updates: usize, [earlier, later]: [&FactReco
     nodes.dedup();
     Anomaly {
         explanation: format!(
-            "after the same {} of {key}, {} and {} had different values",
+            "Replicas diverged: after the same {}, {} had {values}{PROOF}{} reported its value at \
+             {}, and {} at {}",
             count(updates, "update"),
-            told(earlier),
-            told(later),
+            name(later),
+            name(earlier),
+            duration::seconds(earlier.ns),
+            name(later),
+            duration::seconds(later.ns),
         ),
         operations,
         key: named_key(key),
@@ -154,8 +179,9 @@ mod tests {
     fn a_replica_that_lags_behind_is_no_anomaly() {
         case(delivered(&[(0, 1, &[(0, 0)], 1), (0, 2, &[(1, 0)], 2), (1, 3, &[(0, 0)], 1)]))
             .accepts();
-        case(delivered(&[(0, 1, &[(0, 0)], 1), (1, 3, &[(1, 1)], 2)]))
-            .doubts("no set of updates was delivered twice");
+        case(delivered(&[(0, 1, &[(0, 0)], 1), (1, 3, &[(1, 1)], 2)])).doubts(
+            "no two replicas ever had the same set of updates, so there was nothing to compare",
+        );
     }
 
     /// The definition: all pairs of the sets of updates that replicas had.

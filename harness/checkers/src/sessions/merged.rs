@@ -10,10 +10,11 @@ use wrack_history::{Anomaly, Judgement, Operation};
 
 use super::{Knows, OwedBy, Rule, unplaced};
 use crate::consistency::staleness::told;
+use crate::explanation::PROOF;
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::{Object, Read, Rules, Session, Unplaced};
 use crate::support::tally::{KeepFirst, Tally, some_ids};
-use crate::support::words::{done_at, keyed, short};
+use crate::support::words::{done_at, keyed, sentence, short};
 
 /// A change that a session has learned.
 #[derive(Clone, Copy)]
@@ -96,7 +97,7 @@ impl<'o, 'a> Merged<'o, 'a> {
         judgement.examine("keys", keys as u64);
         judgement.examine("reads", reads as u64);
         if reads == 0 {
-            judgement.doubt("no read ended ok");
+            judgement.doubt("no read succeeded");
         }
         let mut found =
             Findings { judgement, tally: Tally::default(), broken: FxHashMap::default(), count: 0 };
@@ -274,8 +275,15 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
         match (account.session.goes_back(read), account.last_read) {
             (true, Some(last)) => found.contradict(operation, || {
                 let (what, at) = (short(&last.result), done_at(last));
-                let why = format!("but its session had read {what} at {at}, and no further changes lead from there to this value");
-                Anomaly { operations: some_ids([last, operation]), ..unplaced(operation, &why) }
+                let explanation = format!(
+                    "Read went backwards: {} after it had already read {what}{PROOF}the earlier \
+                     read was at {at}, and no later changes lead from that value to this one",
+                    sentence(operation)
+                );
+                Anomaly {
+                    operations: some_ids([last, operation]),
+                    ..anomaly_of(operation, explanation)
+                }
             }),
             _ => account.last_read = Some(operation),
         }
@@ -303,7 +311,13 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
             ),
             ..anomaly_of(
                 read,
-                told(read, &format!("which {}, although {why}", change.lack(object.kind))),
+                format!(
+                    "{}: {}, which {}{PROOF}the read was at {}, but {why}",
+                    super::kind(self.rule.code),
+                    sentence(read),
+                    change.lack(object.kind),
+                    done_at(read)
+                ),
             )
         }
     }

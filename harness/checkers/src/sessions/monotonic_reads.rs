@@ -15,7 +15,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 
 use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
-use crate::support::words::{done_at, short};
+use crate::support::words::short;
 use crate::{Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -49,9 +49,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn known(knowledge: Knowledge<'_>) -> String {
-    let earlier = knowledge.origin;
-    let (what, at) = (short(&earlier.result), done_at(earlier));
-    format!("but its session had already read the newer version {what} at {at}")
+    format!(" after it had already read the newer value {}", short(&knowledge.origin.result))
 }
 
 #[cfg(test)]

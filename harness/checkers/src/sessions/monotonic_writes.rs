@@ -14,9 +14,10 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
+use crate::phrase::request;
 use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
-use crate::support::words::{done_at, keyed, reading};
+use crate::support::words::reading;
 use crate::{Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -56,20 +57,13 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
-    let (what, at) = (keyed(origin), done_at(origin));
+    let what = request(origin);
     match followed {
-        None => {
-            format!(
-                "but its version is older than the earlier {what} of the same session, \
-                 acknowledged at {at}"
-            )
-        }
+        None => format!(", but that write was ordered before its own earlier {what}"),
         Some((read, write)) => format!(
-            "but its session had read {} at {}, which session {} {} after {what}, \
-             acknowledged at {at}",
+            " although it had seen {}, which process {} {} after {what}",
             reading(read),
-            done_at(read),
-            write.session,
+            write.process,
             sessions::made_by(write),
         ),
     }

@@ -12,9 +12,9 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
+use crate::phrase::call;
 use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
-use crate::support::words::{done_at, noun};
 use crate::{Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -52,9 +52,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn known(knowledge: Knowledge<'_>) -> String {
-    let write = knowledge.origin;
-    let (what, at) = (noun(write), done_at(write));
-    format!("which is older than its session's own {what}, acknowledged at {at}")
+    format!(", an older value, after its own {} had been acknowledged", call(knowledge.origin))
 }
 
 #[cfg(test)]

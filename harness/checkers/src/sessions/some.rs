@@ -162,7 +162,7 @@ impl<'t, 'a> AnyOrder<'t, 'a> {
     /// Errors: the graph exceeds the bound `NODES_MAX`.
     pub fn cycles(&self) -> Result<Vec<Cycle>, String> {
         if self.graph.node_count() > NODES_MAX {
-            return Err(format!("more than {NODES_MAX} obligations"));
+            return Err(format!("the history needs more than {NODES_MAX} ordering constraints"));
         }
         let versions = self.timeline.versions();
         let mut pairs = Vec::new();

@@ -19,7 +19,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 
 use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
-use crate::support::words::{done_at, reading};
+use crate::support::words::reading;
 use crate::{Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -59,15 +59,13 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
-    let (what, at) = (reading(origin), done_at(origin));
+    let what = reading(origin);
     match followed {
-        None => format!("but its version is older than {what}, which its session had read at {at}"),
+        None => format!(", but that write was ordered before {what}, which it had already read"),
         Some((read, write)) => format!(
-            "but its session had read {} at {}, which session {} {} after it had read {what} \
-             at {at}",
+            " although it had seen {}, which process {} {} after reading {what}",
             reading(read),
-            done_at(read),
-            write.session,
+            write.process,
             sessions::made_by(write),
         ),
     }

@@ -2,6 +2,7 @@
 
 pub(crate) mod anomaly;
 pub(crate) mod changes;
+pub(crate) mod contrast;
 pub(crate) mod deletes;
 pub(crate) mod effects;
 pub(crate) mod final_reads;

@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use wrack_history::duration::{SECOND, seconds};
 pub(crate) use wrack_history::value::short;
-use wrack_history::{NodeIndex, Operation, Outcome, SmolStr, Value};
+use wrack_history::{History, NodeIndex, Operation, Outcome, SmolStr, Value};
 
 use crate::phrase::{self, binding, is_read, place};
 
@@ -72,6 +72,11 @@ fn with_outcome(operation: &Operation) -> String {
 /// The number of elements that are shown of a list that a transaction has read.
 pub(crate) const ELEMENTS_MAX: usize = 8;
 
+/// The kind of anomaly in which this operation acted on an outdated value.
+pub(crate) fn stale_kind(operation: &Operation) -> &'static str {
+    if operation.function == "cas" { "Stale compare-and-set" } else { "Stale read" }
+}
+
 /// What a read returned: `k1 = 4`.
 pub(crate) fn reading(read: &Operation) -> String {
     binding(&read.key, &short(&read.result))
@@ -80,6 +85,11 @@ pub(crate) fn reading(read: &Operation) -> String {
 /// ` of k1`; empty if there is only one object.
 pub(crate) fn of(operation: &Operation) -> String {
     place("of", &operation.key)
+}
+
+/// ` on k1`; empty if there is only one object.
+pub(crate) fn on(operation: &Operation) -> String {
+    place("on", &operation.key)
 }
 
 /// ` in k1`, for an element of a set or a queue; empty if there is only one object.
@@ -151,9 +161,17 @@ impl Moments {
 
 /// A list in a sentence: `a, b and c`. Long lists are cut after six elements.
 pub(crate) fn list<T: Display>(items: &[T]) -> String {
-    const SHOWN_MAX: usize = 6;
-    let more = items.len().saturating_sub(SHOWN_MAX);
-    let mut shown: Vec<String> = items.iter().take(SHOWN_MAX).map(T::to_string).collect();
+    list_up_to(items, 6)
+}
+
+/// A list for a headline, which is cut after three elements.
+pub(crate) fn brief_list<T: Display>(items: &[T]) -> String {
+    list_up_to(items, 3)
+}
+
+fn list_up_to<T: Display>(items: &[T], shown_max: usize) -> String {
+    let more = items.len().saturating_sub(shown_max);
+    let mut shown: Vec<String> = items.iter().take(shown_max).map(T::to_string).collect();
     if more > 0 {
         shown.push(format!("{more} more"));
     }
@@ -170,6 +188,20 @@ pub(crate) fn node(nodes: &[SmolStr], index: NodeIndex) -> String {
         Some(name) => name.to_string(),
         None => format!("node {index}"),
     }
+}
+
+/// How often something happened: `twice`, `3 times`.
+pub(crate) fn times(count: usize) -> String {
+    match count {
+        1 => "once".to_owned(),
+        2 => "twice".to_owned(),
+        _ => format!("{count} times"),
+    }
+}
+
+/// The request of the operation that a fact names: `add(129)`. Its id, if no client invoked it.
+pub(crate) fn request_of(history: &History, id: u64) -> String {
+    history.operation(id).map_or_else(|| format!("operation {id}"), phrase::call)
 }
 
 /// A count with its noun: `1 write`, `3 writes`.

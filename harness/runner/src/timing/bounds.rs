@@ -95,7 +95,8 @@ pub(crate) fn judge(
                 wrack_checkers::judge_late_progress(evidence, service_ns(request).max(default_ns));
             if late.verdict == Verdict::Unknown {
                 let short = || {
-                    "the run ended before the bound had passed: lengthen `quiet`, or set `within`"
+                    "the run ended before the time limit was up: lengthen `quiet`, or set \
+                     `within`"
                         .into()
                 };
                 late.reason = Some(super::excuse(request, code, settings).unwrap_or_else(short));

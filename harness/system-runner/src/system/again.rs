@@ -18,7 +18,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     let request = RunRequest::new(Case { scenario, ..case }, stored.seed);
     let mut watch = Watch::new(&request);
     watch.facts(&stored.facts);
-    let (watched, samples) = watch.finish(&stored.nodes);
+    let (watched, samples) = watch.finish(&stored.nodes, &stored.history);
     let doubts =
         stored.recorded_doubts.clone().unwrap_or_else(|| doubts_of_old_result(scenario, stored));
     let mut record = Record {

@@ -120,7 +120,7 @@ pub(crate) fn name_members(record: &mut Record, judgements: &mut [Judgement]) {
         all.dedup();
         all.truncate(NAMED_MAX);
         if !all.is_empty() {
-            anomaly.explanation += &format!(" ({})", all.join(", "));
+            wrack_checkers::explanation::extend_proof(&mut anomaly.explanation, &all.join(", "));
         }
     }
 }

@@ -50,8 +50,8 @@ pub(crate) fn tell_wait(request: &RunRequest<'_>, events: &[Event], judgements: 
     let awaiting = judgements.iter_mut().filter(|one| AWAITING.contains(&one.code.as_str()));
     for anomaly in awaiting.flat_map(|judgement| &mut judgement.anomalies) {
         if anomaly.at_ns.is_some_and(|ns| ns >= ended_ns) {
-            anomaly.explanation +=
-                &format!(", after a wait of {waited} (`settles_within` is {bound})");
+            let wait = format!(", after a wait of {waited} (`settles_within` is {bound})");
+            wrack_checkers::explanation::extend_headline(&mut anomaly.explanation, &wait);
         }
     }
 }

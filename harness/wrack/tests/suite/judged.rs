@@ -85,7 +85,7 @@ fn progress_is_required_after_the_heal_events_of_the_history() {
         .prints("of 1 operation of b invoked from 2.300 s on");
     check_text("a.jsonl", &healed(false, "ok"), &words)
         .exits(2)
-        .prints("the history contains no heal of a fault");
+        .prints("the history does not show when the faults ended");
     let soon = healed(true, "ok").replace("9000000000", "2400000000");
     let within = ["--model", "register", "--guarantee", "LIVE:within=100ms"];
     check_text("a.jsonl", &soon, &within).exits(0).prints("valid");

@@ -11,8 +11,9 @@ use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, Operation, SmolStr};
 
 use crate::Evidence;
+use crate::phrase::request;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{keyed, list};
+use crate::support::words::list;
 
 type Amounts<'a> = &'a [(SmolStr, i64)];
 
@@ -87,7 +88,7 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
         if sum != 0 {
             wrong += 1;
             let why = format!(
-                "entry {entry} of the {book} for {} adds up to {sum}, not 0",
+                "Unbalanced entry: entry {entry} of the {book} for {} adds up to {sum}, not 0",
                 name(&operations, *operation),
             );
             contradict(judgement, *operation, why);
@@ -102,7 +103,7 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
                     .map(|(book, amount)| format!("{amount} in the {book}"))
                     .collect();
                 let why = format!(
-                    "at the end of the run, account {account} has different amounts for {}: {}",
+                    "Books disagree: account {account} ended with different amounts for {}: {}",
                     name(&operations, operation),
                     list(&amounts),
                 );
@@ -119,7 +120,7 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
 
 fn name(operations: &FxHashMap<u64, &Operation>, operation: u64) -> String {
     match operations.get(&operation) {
-        Some(operation) => keyed(operation),
+        Some(operation) => request(operation),
         None => "an operation that no client invoked".to_owned(),
     }
 }

@@ -87,7 +87,9 @@ impl Graph {
             let (line, place) = match operation.is_ok() {
                 true if done < session.len() => {
                     let what = if unit == Unit::Session { "session" } else { "process" };
-                    return Err(format!("{what} {number} has overlapping ok operations"));
+                    return Err(format!(
+                        "{what} {number} has successful operations that overlap in time"
+                    ));
                 }
                 true => (*line_of.entry(number).or_insert_with(&mut new_line), done as u32 + 1),
                 false => (new_line(), 1),

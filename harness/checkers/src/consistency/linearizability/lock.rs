@@ -47,8 +47,8 @@ pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
     let hints = Hints { guide: &Rules { lock: &lock, frugal: false }, few_states: false };
     let answer = match search(&lock, &calls, &hints, task.states_max) {
         Answer::Contradiction(_) if lock.has_dropped_states() => Answer::Unknown(format!(
-            "more than {POSSIBLE_MAX} ways in which sessions continue each other after timeouts: \
-             name the client in each operation"
+            "more than {POSSIBLE_MAX} ways to match sessions to clients after timeouts: name the \
+             client in each operation"
         )),
         answer => answer,
     };

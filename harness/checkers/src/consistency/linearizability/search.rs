@@ -82,17 +82,19 @@ pub(super) fn search_counted<M: Model>(
         0..=64 => walks::<M, 1>(model, calls, hints, &events, states_max),
         65..=1024 => walks::<M, 16>(model, calls, hints, &events, states_max),
         open => {
-            let reason =
-                format!("{open} operations of one key are open at once; at most 1024 are searched");
+            let reason = format!(
+                "{open} operations on one key are in flight at once, but the search can handle \
+                 only 1024"
+            );
             return (Answer::Unknown(reason), 0);
         }
     };
     let answer = match end {
         End::Reached => Answer::Linearizable,
         End::Stuck(index) => Answer::Contradiction(Core::Stuck(index)),
-        End::Exhausted => {
-            Answer::Unknown(format!("more than {states_max} configurations of one key"))
-        }
+        End::Exhausted => Answer::Unknown(format!(
+            "the search gave up after {states_max} configurations of one key"
+        )),
     };
     (answer, states)
 }

@@ -230,7 +230,7 @@ impl Search {
                 return Answer::Order;
             }
             if known.len() as u64 >= states_max {
-                return Answer::Unknown(format!("more than {states_max} states of all processes"));
+                return Answer::Unknown(format!("the search gave up after {states_max} states"));
             }
             if known.insert(self.now.clone()) {
                 self.note_depth();

@@ -10,6 +10,7 @@ use wrack_sequential::is_acknowledged_change;
 
 use super::measure::{Measure, VISIBILITY};
 use crate::Evidence;
+use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Sizes};
 use crate::support::words::{done_at, keyed, node};
@@ -41,8 +42,10 @@ pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'
             measure.never_arrives(change, ns, true);
             if ns <= measure.bound && late.is_empty() {
                 let what = keyed(change);
-                let why =
-                    format!("the run ended within the bound, and the consumer still lacked {what}");
+                let why = format!(
+                    "the run ended before the time limit was up, and the consumer had not yet \
+                     processed {what}"
+                );
                 measure.judgement.doubt(why);
             }
         }
@@ -82,12 +85,15 @@ fn anomaly(
     let name = consumer.map_or("the consumer".to_owned(), |index| node(evidence.nodes, index));
     let later = |ns: u64| duration::beside(ns - change.complete.ns, bound);
     let arrival = match arrived_ns {
-        Some(ns) => format!("processed it only {} later", later(ns)),
-        None => format!("still lacked it {} later, at the end", later(evidence.phases.end_ns)),
+        Some(ns) => format!("did not process it until {} later", later(ns)),
+        None => format!(
+            "still had not processed it when the run ended {} later",
+            later(evidence.phases.end_ns)
+        ),
     };
     let explanation = format!(
-        "{} was acknowledged at {}, but {name} {arrival}: more than {}",
-        keyed(change),
+        "Consumer lag: {} was acknowledged at {}, but {name} {arrival} (limit {})",
+        request(change),
         done_at(change),
         duration::format(bound)
     );

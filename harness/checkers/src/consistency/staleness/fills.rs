@@ -3,6 +3,7 @@
 use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, SmolStr, Value, duration};
 
+use crate::explanation::PROOF;
 use crate::support::words::node;
 
 /// The name of the custom fact: a cache contains a version of a key, as the pair `[key, version]`.
@@ -30,8 +31,9 @@ pub(super) fn too_late(facts: &[FactRecord], nodes: &[SmolStr]) -> Vec<Anomaly> 
         }
         found.push(Anomaly {
             explanation: format!(
-                "{} cached version {version} of {key} at {}, although it had cached version {known} \
-                 at {}",
+                "Stale cache fill: {} cached version {version} of {key} after it had already \
+                 cached version {known}{PROOF}the older version was cached at {}, and the newer \
+                 one at {}",
                 node(nodes, *cache),
                 duration::seconds(*ns),
                 duration::seconds(known_ns),

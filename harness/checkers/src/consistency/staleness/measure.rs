@@ -8,10 +8,12 @@ use wrack_history::{Anomaly, Judgement, Operation, SmolStr};
 use super::unordered::{anomaly, exact};
 use super::{StalenessSeries, consumer};
 use crate::Evidence;
+use crate::explanation::PROOF;
+use crate::phrase::call;
 use crate::support::changes::Unplaced;
 use crate::support::tally::{KeepFirst, Sizes, Tally, region};
 use crate::support::versions::Version;
-use crate::support::words::{done_at, keyed, sentence};
+use crate::support::words::{done_at, keyed, sentence, stale_kind};
 
 /// A read, and how far it is behind.
 pub(super) struct Lag<'a> {
@@ -136,9 +138,16 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
     }
 
     fn anomaly(&self, lag: &Lag<'_>, why: impl Fn() -> String) -> Anomaly {
-        let explanation = match &lag.unplaced {
-            Some(Unplaced::Impossible(why)) => told(lag.read, why),
-            _ => format!("{}: more than {}", told(lag.read, &why()), duration::format(self.bound)),
+        let explanation = match (&lag.unplaced, lag.missed) {
+            (Some(Unplaced::Impossible(why)), _) => {
+                format!("Impossible read: {}", told(lag.read, why))
+            }
+            (_, Some((change, ns))) => format!(
+                "{}{PROOF}{}",
+                too_stale(lag.read, change, ns, self.bound),
+                told(lag.read, &why())
+            ),
+            (_, None) => format!("Stale read: {}", told(lag.read, &why())),
         };
         let shown: Vec<_> =
             lag.missed.map(|(change, _)| change).into_iter().chain([lag.read]).collect();
@@ -155,7 +164,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
         let Self { mut judgement, bound, tally, sizes, visibility, has_no_bound, .. } = self;
         if judgement.examined.get("reads").is_none_or(|reads| *reads == 0) && consumer_ns.is_none()
         {
-            judgement.doubt("no read ended ok");
+            judgement.doubt("no read succeeded");
         }
         judgement.observed = Some(observed);
         if !has_no_bound {
@@ -194,6 +203,18 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
 /// The read, and words about it.
 pub(crate) fn told(read: &Operation, words: &str) -> String {
     format!("{} at {}, {words}", sentence(read), done_at(read))
+}
+
+/// The headline for a read that was `ns` behind `change`.
+pub(super) fn too_stale(read: &Operation, change: &Operation, ns: u64, bound_ns: u64) -> String {
+    format!(
+        "{}: {}, which was {} behind {} (limit {})",
+        stale_kind(read),
+        sentence(read),
+        duration::beside(ns, bound_ns),
+        call(change),
+        duration::format(bound_ns)
+    )
 }
 
 /// What a judgement counts if its staleness is only a lower limit.

@@ -20,6 +20,8 @@ use super::behind::{Behind, behind};
 use super::key::Key;
 use super::limits::{Limits, Narrowing};
 use super::measure::{VISIBILITY, see_in_time};
+use crate::explanation::PROOF;
+use crate::phrase::call;
 use crate::support::anomaly::named_key;
 use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::support::words::{Moments, list, noun, of, sentence};
@@ -93,7 +95,7 @@ pub(crate) fn judge(
         }
     }
     if judgement.examined.get("reads").is_none_or(|reads| *reads == 0) {
-        judgement.doubt("no read ended ok");
+        judgement.doubt("no read succeeded");
     }
     judgement.observed = Some(observed(all));
     judgement.algorithm = Some(if has_searched { "search of versions" } else { "zones" }.into());
@@ -161,8 +163,8 @@ impl Found {
             let changes = key.changes.iter().map(|change| change.operation);
             shown.extend(changes.filter(|change| change.function == "cas"));
             let words = format!(
-                "no order of the writes{} explains both the results of cas, which compares the \
-                 newest version, and reads that are at most {} behind",
+                "Inconsistent results: no order of the writes{} explains the cas results while \
+                 keeping reads at most {} behind",
                 of(shown[0]),
                 duration::format(bound)
             );
@@ -171,8 +173,8 @@ impl Found {
         let moments = Moments::of(shown.iter().copied());
         let reads = shown.iter().map(|read| format!("{} {}", noun(read), moments.span(read)));
         let words = format!(
-            "no order of the writes{} keeps all reads at most {} behind: those that come closest \
-             fail at {}",
+            "Stale read: in every possible order of the writes{}, some read is more than {} \
+             behind{PROOF}the closest orders fail at {}",
             of(shown[0]),
             duration::format(bound),
             list(&reads.collect::<Vec<_>>())
@@ -184,13 +186,12 @@ impl Found {
 fn replaced(shown: [&Operation; 2], ns: u64, bound: u64) -> (String, Vec<&Operation>) {
     let ([newer, read], moments) = (shown, Moments::of(shown));
     let words = format!(
-        "{} at {}, but {} had replaced that value by {}, {} before the read began: more than {}",
+        "{}{PROOF}{} at {}, but {} had replaced that value by {}",
+        super::measure::too_stale(read, newer, ns, bound),
         sentence(read),
         moments.at(read.complete.ns),
         noun(newer),
         moments.at(read.invoke.ns - ns),
-        duration::beside(ns, bound),
-        duration::format(bound)
     );
     (words, shown.to_vec())
 }
@@ -201,11 +202,11 @@ fn unwritten<'a>(
 ) -> (String, Vec<&'a Operation>) {
     let shown: Vec<&Operation> = later.into_iter().chain([read]).collect();
     let moments = Moments::of(shown.iter().copied());
-    let why = later.map_or("no write of it took effect".to_owned(), |write| {
-        format!("{} began only at {}", noun(write), moments.at(write.invoke.ns))
+    let why = later.map_or("no write of that value took effect".to_owned(), |write| {
+        format!("{} did not begin until {}", call(write), moments.at(write.invoke.ns))
     });
     let at = moments.at(read.complete.ns);
-    (format!("{} at {at}, but that is not the initial value, and {why}", sentence(read)), shown)
+    (format!("Unwritten value: {} at {at}, but {why}", sentence(read)), shown)
 }
 
 pub(super) fn anomaly(key: &SmolStr, explanation: String, shown: &[&Operation]) -> Anomaly {

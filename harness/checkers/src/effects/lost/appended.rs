@@ -15,6 +15,7 @@ use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Value};
 
 use super::{LOST_WRITES, count_of};
 use crate::Evidence;
+use crate::explanation::PROOF;
 use crate::phrase;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{done_at, short};
@@ -137,8 +138,9 @@ impl<'a> List<'a> {
         operations.sort_unstable();
         Anomaly {
             explanation: format!(
-                "T{} appended {} to {} (acknowledged at {}), but no read returns it, although \
-                 T{} read {} at {} with the later append of {}",
+                "Lost write: T{} appended {} to {} and committed, but no read returned that \
+                 element{PROOF}it was acknowledged at {}, and T{} read {} at {} with the later \
+                 append of {}",
                 append.by.id,
                 append.element,
                 phrase::key(&name),

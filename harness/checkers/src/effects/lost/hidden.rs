@@ -10,11 +10,13 @@ use wrack_sequential::{is_acknowledged_change, is_declined_delete, is_removal, m
 use super::lineage::{self, Fate};
 use super::{Losses, UNVERIFIED_WRITES, adds};
 use crate::Evidence;
+use crate::explanation::PROOF;
+use crate::phrase::request;
 use crate::support::anomaly::named_key;
 use crate::support::changes::Kind;
 use crate::support::final_reads::final_reads;
 use crate::support::register::left;
-use crate::support::words::{count, done_at, keyed};
+use crate::support::words::{count, done_at};
 
 /// Adds the losses that only the nodes' records show, and counts the writes that stay unverified.
 pub(super) fn judge<'a>(
@@ -140,13 +142,14 @@ fn outvoted(evidence: &Evidence<'_>, is_causal: bool) -> Vec<u64> {
 fn anomaly(lost: &[&Operation]) -> Anomaly {
     let first = lost[0];
     let mut explanation = format!(
-        "{} was acknowledged at {}, but the nodes continued from a state without it",
-        keyed(first),
+        "Lost write: {} was acknowledged at {}, but the nodes continued from a state without it",
+        request(first),
         done_at(first),
     );
     if let [_, .., last] = lost {
         let others = count(lost.len() - 1, "other write");
-        explanation += &format!(", and without {others} acknowledged by {}", done_at(last));
+        explanation +=
+            &format!("{PROOF}that state also lacks {others} acknowledged by {}", done_at(last));
     }
     Anomaly {
         explanation,

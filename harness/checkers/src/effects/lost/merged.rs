@@ -11,7 +11,7 @@ use crate::support::anomaly::anomaly_of;
 use crate::support::changes::{Kind, Object, Objects, Seen, Sight, Unplaced};
 use crate::support::final_reads::final_reads;
 use crate::support::tally::{KeepFirst, some_ids};
-use crate::support::words::done_at;
+use crate::support::words::{done_at, reading};
 
 pub(super) fn judge<'a>(
     evidence: &Evidence<'a>,
@@ -58,7 +58,10 @@ fn lost(object: &Object<'_>, judgement: &mut Judgement) -> Vec<u64> {
         let change = &object.changes[position];
         if lost.is_empty() {
             let (lack, at) = (change.lack(object.kind), done_at(change.operation));
-            let why = told(read, &format!("a final value that {lack}, acknowledged by {at}"));
+            let why = format!(
+                "Lost write: the final value {} {lack}, which was acknowledged at {at}",
+                reading(read)
+            );
             let operations = some_ids([change.operation, read]);
             judgement.keep_first(Anomaly { operations, ..anomaly_of(read, why) });
         }

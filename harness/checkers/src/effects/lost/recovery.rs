@@ -15,8 +15,10 @@ use wrack_sequential::may_change;
 
 use super::{Losses, hidden};
 use crate::Evidence;
+use crate::explanation::{PROOF, extend_headline};
+use crate::phrase::request;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{count, keyed, list, node, noun};
+use crate::support::words::{count, keyed, list, node};
 
 /// Judges every recovery.
 pub(super) fn judge<'a>(
@@ -48,7 +50,10 @@ pub(super) fn judge<'a>(
                 let mut anomaly = anomaly(evidence, record, &missing);
                 missing.retain(|write| !saved.contains_key(&write.id));
                 if missing.is_empty() {
-                    anomaly.explanation += "; the data survived only because it reached another node after the acknowledgement";
+                    extend_headline(
+                        &mut anomaly.explanation,
+                        "; the data survived only because it reached another node after the acknowledgement",
+                    );
                 }
                 judgement.keep_first(anomaly);
                 losses.add(&missing);
@@ -183,18 +188,18 @@ impl<'a> Recovery<'a> {
 
 fn anomaly(evidence: &Evidence<'_>, record: &FactRecord, missing: &[&Operation]) -> Anomaly {
     let what = match missing {
-        [only] => keyed(only),
-        missing => {
-            let nouns: Vec<String> = missing.iter().map(|write| noun(write)).collect();
-            format!("{} ({})", count(missing.len(), "operation"), list(&nouns))
-        }
+        [only] => request(only),
+        _ => format!("{} and {}", request(missing[0]), count(missing.len() - 1, "other write")),
     };
     let (node, at) = (node(evidence.nodes, record.node), duration::seconds(record.ns));
+    let nouns: Vec<String> = missing.iter().map(|write| keyed(write)).collect();
+    let lost = if missing.len() == 1 { "it was" } else { "they were" };
     let same_key = missing.iter().all(|write| write.key == missing[0].key);
     Anomaly {
         explanation: format!(
-            "{node} had acknowledged {what}, but when it recovered at {at}, its disk contained \
-             neither this nor a newer write"
+            "Lost write: {node} acknowledged {what}, but {lost} not on its disk after a \
+             restart{PROOF}when it recovered at {at}, it lacked {}, and had no newer write",
+            list(&nouns)
         ),
         operations: missing.iter().take(20).map(|write| write.id).collect(),
         key: Some(missing[0].key.clone()).filter(|key| same_key && !key.is_empty()),

@@ -143,7 +143,7 @@ fn a_recorded_history_contains_its_heals() {
     assert_eq!(recorded(served, true).verdict, Verdict::Valid);
     let unknown = recorded(served, false);
     assert_eq!(unknown.verdict, Verdict::Unknown);
-    assert_eq!(unknown.reason.as_deref(), Some("the history contains no heal of a fault"));
+    assert_eq!(unknown.reason.as_deref(), Some("the history does not show when the faults ended"));
     let stuck = "p1 enqueue k 1 100..110
                  p1 enqueue k 2 1100..1300 info
                  p2 enqueue k 3 1900..2000 info";
@@ -177,5 +177,5 @@ fn runs_without_operations_or_with_too_little_time_are_unknown() {
     case("p1 write k 1 500..?").doubts("no operation was invoked after the faults ended");
     case("p1 write k 1 1050..?")
         .phases(1_000, 1_100, 1_150)
-        .doubts("the run ended before the bound had passed");
+        .doubts("the run ended before the time limit was up");
 }

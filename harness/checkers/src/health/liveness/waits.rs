@@ -66,7 +66,7 @@ fn of_outage(outage: &Outage, operation: &Operation) -> Anomaly {
     let Outage { since_ns, failed_ns, error, .. } = outage;
     Anomaly {
         explanation: format!(
-            "{} kept failing from {} on, for {} without any fault: {error}",
+            "No recovery: {} kept failing from {} on, for {} without any fault: {error}",
             subject(operation),
             seconds(*since_ns),
             whole_seconds(failed_ns - since_ns),
@@ -82,7 +82,8 @@ fn of_hangs(hangs: &[(&Event, UnansweredAttempt)], evidence: &Evidence<'_>) -> O
     let (event, attempt) = hangs.iter().min_by_key(|(_, attempt)| attempt.sent_ns)?;
     let operation = evidence.history.operation(attempt.operation)?;
     let mut explanation = format!(
-        "{} never answered {}, sent at {}, although its connection stayed open for {} without any fault",
+        "Hung request: {} never answered {}, sent at {}, although its connection stayed open for \
+         {} without any fault",
         node(evidence.nodes, event.node),
         phrase::request(operation),
         seconds(attempt.sent_ns),

@@ -56,7 +56,7 @@ fn check(model: &str, text: &str, expected: &[(&str, &str)]) {
     let found: Vec<(String, String)> = judgements
         .iter()
         .flat_map(|judgement| {
-            let kind = |words: &str| words.split(':').next().unwrap().to_owned();
+            let kind = crate::isolation::anomalies::name_in;
             let anomalies = judgement.anomalies.iter();
             anomalies.map(move |one| (judgement.code.to_string(), kind(&one.explanation)))
         })

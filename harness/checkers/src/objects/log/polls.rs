@@ -8,6 +8,7 @@ use wrack_history::{Operation, Value};
 
 use super::terms::Terms;
 use super::{Finding, name};
+use crate::explanation::PROOF;
 use crate::support::words::{done_at, short};
 
 /// A value at an offset of a log.
@@ -229,14 +230,24 @@ fn step<'a>(
     };
     if offset <= reached {
         let again = terms.at_least_once && before.id != poll.id;
-        return if again { None } else { finding("reordered", handed) };
+        return if again {
+            None
+        } else {
+            finding("reordered", format!("Reordered entries: {handed}"))
+        };
     }
     let (passed, value) = passed(reached, offset, |at| known(key, at))?;
     if terms.may_be_gone(key, passed, poll) {
         return None;
     }
     let value = short(value);
-    finding("skipped", format!("{handed}, and so skipped {value} at offset {passed}"))
+    finding(
+        "skipped",
+        format!(
+            "Skipped entry: process {process} skipped {value} at offset {passed} of \
+             {name}{PROOF}{handed}"
+        ),
+    )
 }
 
 /// The first known entry between two offsets.

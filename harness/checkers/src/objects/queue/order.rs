@@ -4,6 +4,7 @@ use wrack_history::Operation;
 
 use super::messages::Queue;
 use super::violations::Finding;
+use crate::explanation::PROOF;
 use crate::support::words::{done_at, short, within};
 
 /// The publish and the receive of one message.
@@ -22,7 +23,8 @@ impl<'a> Queue<'a> {
         let [(publish, receive), (later, earlier)] = overtaken[left];
         let (first, second) = (short(&publish.argument), short(&later.argument));
         let explanation = format!(
-            "reordered: {first}{} was published before {second}, but was first received at {}, and {second} already at {}",
+            "Reordered messages: {first}{} was published before {second} but delivered after \
+             it{PROOF}{first} was first received at {}, and {second} at {}",
             within(receive),
             done_at(receive),
             done_at(earlier)

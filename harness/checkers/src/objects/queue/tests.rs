@@ -58,8 +58,9 @@ fn settings(delivery: &str, order: &str, redelivery_ns: Option<u64>) -> Settings
 fn judge(operations: &[Operation], settings: &Settings) -> String {
     let history = History { operations: operations.to_vec(), nemesis: Vec::new() };
     let judgement = GUARANTEE.judge(&Evidence::of_history(&history, "unordered-queue"), settings);
-    let kinds = judgement.anomalies.iter().map(|one| one.explanation.split(':').next().unwrap());
-    told(kinds.collect(), judgement.verdict)
+    let texts =
+        Vec::from_iter(judgement.anomalies.iter().map(|one| one.explanation.to_lowercase()));
+    told(texts.iter().map(|text| text.split(' ').next().unwrap()).collect(), judgement.verdict)
 }
 
 fn told(kinds: BTreeSet<&str>, verdict: Verdict) -> String {

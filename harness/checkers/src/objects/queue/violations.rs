@@ -3,6 +3,7 @@
 use wrack_history::{Anomaly, Operation, Value};
 
 use super::messages::{DeliveryOutcome, Message, Queue, Receipt};
+use crate::explanation::PROOF;
 use crate::phrase::place;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::some_ids;
@@ -55,8 +56,9 @@ impl<'a> Queue<'a> {
         });
         let (receive, value) = early.min_by_key(|(receive, _)| receive.complete)?;
         let (message, key, at) = (short(value), within(receive), done_at(receive));
-        let explanation =
-            format!("phantom: {message}{key} was received at {at}, but no client had published it");
+        let explanation = format!(
+            "Phantom message: {message}{key} was received at {at}, but no client had published it"
+        );
         Some(Finding::anomaly(explanation, &[receive]))
     }
 
@@ -114,8 +116,9 @@ impl<'a> Queue<'a> {
             return doubtful;
         };
         let (message, key, [again, first]) = (short(value), within(both[0]), both.map(done_at));
-        let explanation =
-            format!("duplicated: {message}{key} was received at {first} and again at {again}");
+        let explanation = format!(
+            "Duplicated message: {message}{key} was received at {first} and again at {again}"
+        );
         Some(Finding::anomaly(explanation, &both))
     }
 }
@@ -162,7 +165,8 @@ fn loss(missing: &[(&Operation, &Message<'_>)], takers: usize, drain: &Operation
     let others = missing[1..].iter().map(|(publish, _)| *publish);
     Finding::anomaly(
         format!(
-            "lost: the publish of {message}{key} was acknowledged at {at}, but {how}, and the queue was empty at {empty}; {all}"
+            "Lost message: the publish of {message}{key} was acknowledged, but {how}{PROOF}it was \
+             acknowledged at {at}, and the queue was empty at {empty}; {all}"
         ),
         &[first, drain].into_iter().chain(others).collect::<Vec<_>>(),
     )

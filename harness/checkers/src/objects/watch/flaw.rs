@@ -5,10 +5,11 @@ use wrack_history::event::{Notice, Reported};
 use wrack_history::{Anomaly, Operation, SmolStr};
 
 use super::feed::{Arrival, Feed};
-use crate::phrase::place;
+use crate::explanation::PROOF;
+use crate::phrase::{call, place, request};
 use crate::support::anomaly::named_key;
 use crate::support::tally::some_ids;
-use crate::support::words::{done_at, keyed, node, noun};
+use crate::support::words::{done_at, node};
 
 #[derive(Clone, Copy)]
 pub(super) enum Flaw<'a> {
@@ -58,11 +59,26 @@ impl<'a> Flaw<'a> {
             None => format!("waited on an open stream from {member} until {at}"),
         };
         Anomaly {
-            explanation: format!("watcher {} {what}, {}", feed.subscription.watcher, self.why()),
+            explanation: format!(
+                "{}: watcher {} {what}, {}",
+                self.kind(),
+                feed.subscription.watcher,
+                self.why()
+            ),
             operations: some_ids(operations),
             key: named_key(feed.key),
             at_ns: Some(ns),
             ..Anomaly::default()
+        }
+    }
+
+    fn kind(self) -> &'static str {
+        match self {
+            Self::Unwritten(_) | Self::Undeleted { .. } => "Phantom event",
+            Self::Repeated { .. } => "Duplicate event",
+            Self::Reordered { .. } | Self::Disputed { .. } => "Events out of order",
+            Self::Skipped { .. } | Self::Missing(_) => "Missed event",
+            Self::EndsWith { .. } => "Stale watcher",
         }
     }
 
@@ -88,29 +104,34 @@ impl<'a> Flaw<'a> {
                 format!("a duplicate of the event at {}", seconds(first.ns))
             }
             Self::Reordered { early, late } => format!(
-                "out of order: after {}, although {} was acknowledged before {} began",
+                "after {}, although {} was acknowledged before {} began",
                 told(&early.notice.change),
-                noun(late.change),
-                noun(early.change)
+                call(late.change),
+                call(early.change)
             ),
             Self::Disputed { early, by, .. } => format!(
                 "after {}, but watcher {by} received them in the opposite order",
                 told(&early.notice.change)
             ),
             Self::Skipped { change, later } => format!(
-                "after a gap: it had no event for {}, which was acknowledged at {}, before {} began",
-                noun(change),
+                "but no event for the earlier {}{PROOF}that change was acknowledged at {}, before \
+                 {} began",
+                call(change),
                 done_at(change),
-                noun(later.change)
+                call(later.change)
             ),
             Self::Undeleted { value, .. } => {
-                format!("although no client had deleted it since {}", noun(value.change))
+                format!("although no client had deleted it since {}", call(value.change))
             }
             Self::Missing(change) if change.is_ok() => {
-                format!("and never received {}, acknowledged at {}", keyed(change), done_at(change))
+                format!(
+                    "and never received {}, acknowledged at {}",
+                    request(change),
+                    done_at(change)
+                )
             }
             Self::Missing(change) => {
-                format!("and never received {}, which a final read shows", keyed(change))
+                format!("and never received {}, which a final read shows", request(change))
             }
             Self::EndsWith { read, .. } => {
                 format!("as its last value, but the final read returned {}", read.result)

@@ -7,7 +7,7 @@ use super::super::forgotten::{ForgottenValue, ForgottenValues};
 use super::super::{Note, anomaly};
 use super::{Key, Zone};
 use crate::support::register::found;
-use crate::support::words::{done_at, sentence, short};
+use crate::support::words::{done_at, sentence, short, stale_kind};
 
 pub(super) enum Broken {
     /// An operation found a value that it cannot have read.
@@ -23,6 +23,13 @@ pub(super) enum Broken {
 impl Broken {
     pub fn anomaly(self, by: &Operation, key: &Key, forgotten: &ForgottenValues) -> Anomaly {
         let what = format!("{} at {}", sentence(by), done_at(by));
+        let kind = match &self {
+            Self::NotHeld { value } if forgotten.find(&by.key, value).is_some() => stale_kind(by),
+            Self::NotHeld { .. } if key.forgot => "Not linearizable",
+            Self::NotHeld { .. } | Self::Void { .. } => "Unwritten value",
+            Self::Overlap { .. } => stale_kind(by),
+            Self::ReplacedTwice { .. } => "Lost update",
+        };
         let (why, others) = match self {
             Self::NotHeld { value } => match forgotten.find(&by.key, &value) {
                 Some(ForgottenValue { first_by, after, .. }) => after_it(&value, *first_by, after),
@@ -46,17 +53,24 @@ impl Broken {
             }
             Self::ReplacedTwice { value, other } => {
                 let (process, at, value) = (other.process, seconds(other.ns), short(&value));
-                let why =
-                    format!("but process {process} had replaced that {value} already, at {at}");
+                let why = format!("but process {process} had already replaced {value} at {at}");
                 (why, vec![other.id])
             }
             Self::Void { seen } => {
                 let at = seconds(seen.ns);
-                (format!("but process {} had read that at {at}", seen.process), vec![seen.id])
+                (
+                    format!("but process {} had already read its value at {at}", seen.process),
+                    vec![seen.id],
+                )
             }
         };
         let write = found(by).and_then(|value| key.versions.get(value)?.write);
-        anomaly("LIN", by, format!("{what}, {why}"), write.map(|w| w.id).into_iter().chain(others))
+        anomaly(
+            "LIN",
+            by,
+            format!("{kind}: {what}, {why}"),
+            write.map(|w| w.id).into_iter().chain(others),
+        )
     }
 }
 

@@ -4,6 +4,7 @@ use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Operation, Value};
 
 use super::order::{Due, Order};
+use crate::explanation::PROOF;
 use crate::online::{Note, anomaly};
 use crate::support::words::{done_at, sentence, short};
 
@@ -22,8 +23,9 @@ pub(super) fn cycle(
     let had = version.map_or_else(|| short(initial), value);
     let at = seconds(due.taught.ns);
     let mut why = format!(
-        "{} at {}, but its session knew {owed} from {} at {at}, so the version must be no older \
-         than {owed}",
+        "{}: {}, although its session already depended on the newer value {owed}{PROOF}at {}, the \
+         session knew {owed} from {} at {at}",
+        crate::sessions::kind(code),
         sentence(by),
         done_at(by),
         due.taught.noun(order.version(due.version).map_or(initial, |one| &one.value)),
@@ -48,8 +50,8 @@ pub(super) fn back(
 ) -> Anomaly {
     let found = order.version(due.version).map_or(String::new(), |one| short(&one.value));
     let mut why = format!(
-        "{} at {}, so {found} is the older version, but earlier operations show that it is the \
-         newer one",
+        "Conflicting versions: {} at {}, but other operations put its new value before \
+         {found}{PROOF}the cas makes {found} the older version",
         sentence(cas),
         done_at(cas),
     );

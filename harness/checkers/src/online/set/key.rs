@@ -8,6 +8,7 @@ use wrack_history::{Operation, Value};
 
 use super::super::Note;
 use super::Asked;
+use crate::explanation::PROOF;
 use crate::support::words::{done_at, keyed, of, short, within};
 
 #[derive(Default)]
@@ -140,7 +141,8 @@ impl Key {
         Err(match adds == 0 {
             true => Stop::Broken(
                 format!(
-                    "{} failed at {at}, but process {} had found {value} at {}",
+                    "Unexpected element: {} failed at {at}, but process {} had found {value} at \
+                     {}",
                     keyed(add),
                     seen.process,
                     seconds(seen.ns)
@@ -148,7 +150,8 @@ impl Key {
                 vec![seen.id],
             ),
             false => Stop::Doubt(format!(
-                "{value}{of_key} was found while several were adding it, of which one failed"
+                "{value}{of_key} was read while several clients were adding it, and one of those \
+                 adds failed"
             )),
         })
     }
@@ -160,7 +163,8 @@ impl Key {
         let (note, process, at) = (Note::of(read), read.process, done_at(read));
         let impossible = |value: &Value, why: &str| {
             let (value, key) = (short(value), within(read));
-            let explanation = format!("process {process} read {value}{key} at {at}, {why}");
+            let explanation =
+                format!("Unexpected element: process {process} read {value}{key} at {at}, {why}");
             Err(Stop::Broken(explanation, Vec::new()))
         };
         let mut since = read.invoke.index + 1;
@@ -232,15 +236,16 @@ impl Key {
         let mut others: Vec<u64> = by.map(|by| by.id).into_iter().collect();
         let explanation = match latest {
             None => format!(
-                "{value}{of_key} was known from {from} on, but process {process}, which began to \
-                 read at {}, did not find it",
+                "Stale read: process {process} did not find {value}{of_key} at {}, although it \
+                 had been there since {from}",
                 seconds(read.invoke.ns)
             ),
             Some((number, add)) => {
                 others.push(add.note.id);
                 format!(
-                    "{value}{of_key} was known from {from} on, before any client began to add {}, \
-                     but process {process} found that element and did not find {value} at {}",
+                    "Wrong order: process {process} found {} without the earlier {value}{of_key} \
+                     at {}{PROOF}{value} had been there since {from}, before any client began to \
+                     add the other element",
                     self.value(number),
                     done_at(read)
                 )
@@ -269,8 +274,8 @@ impl Key {
             let [mine, theirs] = [mine.copied(), theirs]
                 .map(|number| number.map_or_else(String::new, |number| self.value(number)));
             let explanation = format!(
-                "process {} found {mine} and not {theirs}{} at {}, but process {} had found \
-                 {theirs} and not {mine} at {}",
+                "Conflicting reads: process {} found {mine} without {theirs}{} at {}, but process \
+                 {} had found {theirs} without {mine} at {}",
                 read.process,
                 of(read),
                 done_at(read),

@@ -104,5 +104,5 @@ fn what_may_have_been_found_before_it_was_forgotten_is_not_lost() {
     );
     let mut checker = Logs::holding(&Value::Nil, 3);
     assert_eq!(first(&mut checker, &history), None);
-    assert_eq!(checker.doubt(), Some("append(8) by process 5 may have been done before"));
+    assert_eq!(checker.doubt(), Some("append(8) by process 5 may repeat an earlier append"));
 }

@@ -3,6 +3,7 @@
 use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, NodeIndex, SmolStr};
 
+use crate::explanation::PROOF;
 use crate::support::words::node;
 
 /// A violated property, with the nodes, terms and indices that prove it.
@@ -87,7 +88,9 @@ impl Property {
             Self::LeaderCompleteness { .. } => "leader completeness (Figure 3, §5.4)",
             Self::CommittedTwice { .. } => "one committed entry per index (§5.4.3)",
             Self::CommittedRemoved { .. } => "committed entries stay in the log (§5.3)",
-            Self::OldTermCommitted { .. } => "commit of entries of the own term only (§5.4.2)",
+            Self::OldTermCommitted { .. } => {
+                "a leader commits only entries from its own term (§5.4.2)"
+            }
             Self::TwoMajorities { .. } => "overlap of majorities (thesis §4.1)",
             Self::LeaseOutlived { .. } => "exclusive lease (thesis §6.4.1)",
             Self::StateMachineSafety { .. } => "state machine safety (Figure 3, §5.4.3)",
@@ -119,16 +122,21 @@ impl Property {
         let name = |index: NodeIndex| node(names, index);
         match *self {
             Self::TwoVotes { node, term, candidates: [first, second] } => format!(
-                "{} voted for {} and for {} in term {term}",
+                "Double vote: {} voted for both {} and {} in term {term}",
                 name(node),
                 name(first),
                 name(second)
             ),
             Self::ElectionSafety { leaders: [first, second], term } => {
-                format!("{} and {} were both leaders of term {term}", name(first), name(second))
+                format!(
+                    "Two leaders: {} and {} were both elected in term {term}",
+                    name(first),
+                    name(second)
+                )
             }
             Self::LeaderAppendOnly { node, term, index } => format!(
-                "{}, the leader of term {term}, truncated its own log at index {index}",
+                "Leader rewrote its log: {} truncated its own log at index {index} while leading \
+                 term {term}",
                 name(node)
             ),
             Self::LogMatching { nodes: [first, second], index, term, entry_itself } => {
@@ -137,38 +145,41 @@ impl Property {
                     false => "have logs that differ before the same entry",
                 };
                 let (first, second) = (name(first), name(second));
-                format!("{first} and {second} {what} at index {index} of term {term}")
+                format!(
+                    "Logs diverged: {first} and {second} {what} at index {index} of term {term}"
+                )
             }
             Self::LeaderCompleteness { leader, term, index, committed_in, committer } => format!(
-                "{}, the leader of term {term}, was elected without the entry at index {index} \
-                 that {} recorded as committed in term {committed_in}",
+                "Leader missing a committed entry: {} won term {term} without entry {index}, \
+                 which {} had committed in term {committed_in}",
                 name(leader),
                 name(committer),
             ),
             Self::CommittedTwice { nodes: [first, second], index } => format!(
-                "{} and {} recorded different committed entries at index {index} or before",
+                "Conflicting commits: {} and {} committed different entries at or before index \
+                 {index}",
                 name(first),
                 name(second),
             ),
             Self::CommittedRemoved { node, index, committer } => format!(
-                "{} removed the entry at index {index} from its log, although {} had recorded it as \
-                 committed",
+                "Committed entry removed: {} dropped entry {index} from its log after {} had \
+                 committed it",
                 name(node),
                 name(committer),
             ),
             Self::OldTermCommitted { leader, term, index, of_term } => format!(
-                "{}, the leader of term {term}, committed the entry at index {index}, which is of \
-                 term {of_term}, before any entry of its own term",
+                "Unsafe commit: leader {} committed entry {index} from the older term {of_term} \
+                 before committing any entry from its own term {term}",
                 name(leader),
             ),
             Self::TwoMajorities { nodes: [first, second] } => format!(
-                "{} and {} know different members, and could both be elected: by two majorities \
-                 that share no node",
+                "Disjoint majorities: {} and {} had member lists so different that both could \
+                 have been elected",
                 name(first),
                 name(second),
             ),
             Self::LeaseOutlived { leaders: [first, second], terms: [term, later] } => format!(
-                "{}, the leader of term {term}, answered a read by its lease, although {} was already \
+                "Stale lease: {} served a read under its lease from term {term} after {} had been \
                  elected in term {later}",
                 name(first),
                 name(second),
@@ -178,7 +189,11 @@ impl Property {
                     true => "have different snapshots of the state",
                     false => "applied different entries",
                 };
-                format!("{} and {} {what} at index {index}", name(first), name(second))
+                format!(
+                    "State machines diverged: {} and {} {what} at index {index}",
+                    name(first),
+                    name(second)
+                )
             }
         }
     }
@@ -191,7 +206,10 @@ impl Violation {
         let mut nodes = self.property.nodes();
         nodes.dedup();
         Anomaly {
-            explanation: format!("{words}, at {}: {section} is violated", seconds(self.ns)),
+            explanation: format!(
+                "{words}{PROOF}at {}, this broke a rule of Raft: {section}",
+                seconds(self.ns)
+            ),
             at_ns: Some(self.ns),
             nodes,
             ..Anomaly::default()

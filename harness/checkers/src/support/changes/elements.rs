@@ -95,7 +95,7 @@ impl<'o, 'a> Elements<'o, 'a> {
         let mut times = FxHashMap::<usize, usize>::default();
         times.reserve(read.found.values().len());
         for value in read.found.values() {
-            let unwritten = || format!("but no add of {} that had begun took effect", short(value));
+            let unwritten = || format!("but no add of {} took effect before then", short(value));
             let number = *self.numbers.get(value).ok_or_else(unwritten)?;
             let (element, times) = (&self.elements[number], times.entry(number).or_default());
             *times += 1;
@@ -104,7 +104,7 @@ impl<'o, 'a> Elements<'o, 'a> {
                 (0, _) => return Err(unwritten()),
                 (adds, times) if adds < times => {
                     return Err(format!(
-                        "but it has {} more often than it was added",
+                        "which contains {} more often than it was added",
                         short(value)
                     ));
                 }

@@ -53,8 +53,7 @@ impl<'o, 'a> Siblings<'o, 'a> {
         let mut sole = Vec::new();
         for value in values.iter().filter(|value| !initial.contains(value)) {
             let mut sources = self.sources(value, read);
-            let unwritten =
-                || format!("but no write of {} that had begun took effect", short(value));
+            let unwritten = || format!("but no write of {} took effect before then", short(value));
             let source = sources.next().ok_or_else(unwritten)?;
             sole.extend(sources.next().is_none().then_some(source));
         }

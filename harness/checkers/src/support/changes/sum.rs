@@ -81,7 +81,8 @@ pub(super) fn sum(found: Found<'_>) -> i128 {
 
 fn undecided() -> Unplaced {
     Unplaced::Undecided(
-        "and the changes have too many different amounts to tell which of them it has".into(),
+        "and the changes have too many different amounts to determine which ones it includes"
+            .into(),
     )
 }
 
@@ -142,7 +143,8 @@ impl<'o, 'a> Sum<'o, 'a> {
         let (Amounts { up, down }, initial) = (self.possible(read), sum(self.object.initial));
         let (least, most) = (initial - down as i128, initial + up as i128);
         format!(
-            "but no changes that had begun add up to that; their sums are from {least} to {most}"
+            "but no combination of the changes so far adds up to that (possible sums range from \
+             {least} to {most})"
         )
     }
 }

@@ -34,16 +34,22 @@ impl<'a> Explainer<'a> {
     /// impossible balances.
     fn since_a_read(&self, mut told: Explanation<'a>) -> Explanation<'a> {
         if let Some(read) = self.since {
-            told.text = format!(
+            told.proof = format!(
                 "starting from the balances that {} found, {}",
                 self.the_read(read),
-                told.text
+                told.proof
             );
             told.operations.push(self.full(read));
         }
         let mut reads = self.statements();
-        if let (Some((_, found)), None) = (reads.next(), reads.next()) {
-            self.impossible(&found).take(BALANCES_MAX).for_each(|wrong| told.text += &wrong);
+        if let (Some((read, found)), None) = (reads.next(), reads.next()) {
+            let wrong: Vec<String> = self.impossible(&found).take(BALANCES_MAX).collect();
+            if let Some(first) = wrong.first() {
+                told.text = format!("Wrong balance: {} {first}", self.the_read(read));
+            }
+            for balance in wrong.iter().skip(1) {
+                told.proof += &format!("; it also {balance}");
+            }
         }
         told
     }
@@ -73,9 +79,7 @@ impl<'a> Explainer<'a> {
                 false => format!("{least} to {most}"),
             };
             (!(least..=most).contains(&i128::from(*found))).then(|| {
-                format!(
-                    "; it found {found} in account {account}, but the transfers leave {between}"
-                )
+                format!("found {found} in account {account}, but the transfers leave {between}")
             })
         })
     }
@@ -89,7 +93,8 @@ impl<'a> Explainer<'a> {
         self.statements().find_map(|(read, found)| {
             let (account, balance) = found.iter().find(|(_, balance)| *balance < 0)?;
             let text = format!(
-                "{} found {balance} in account {account}, but no transfer may overdraw an account",
+                "Overdrawn account: {} found {balance} in account {account}, but no transfer may \
+                 overdraw an account",
                 self.the_read(read),
             );
             explanation(text, [read])
@@ -111,8 +116,7 @@ impl<'a> Explainer<'a> {
                 return None;
             }
             let text = format!(
-                "{} found {sum} in all accounts together, but they held {total} initially, and \
-                 transfers keep the total",
+                "Wrong total: {} found {sum} across all accounts instead of {total}",
                 self.the_read(read),
             );
             explanation(text, [read])
@@ -125,7 +129,7 @@ impl<'a> Explainer<'a> {
         let others = self.small.len() - told.operations.len();
         if others > 0 {
             let others = count(others, noun);
-            told.text = format!("whether or not {others} took effect, {}", told.text);
+            told.proof = format!("whether or not {others} took effect, {}", told.proof);
         }
         told
     }

@@ -5,7 +5,8 @@ use wrack_history::{Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 use crate::consistency::linearizability::containers::{is_insertion, is_removal};
-use crate::support::words::{done_at, list};
+use crate::explanation::PROOF;
+use crate::support::words::{done_at, list, within};
 
 /// A value of the small part, with its only insertion and its only known removal.
 #[derive(Clone, Copy)]
@@ -81,7 +82,7 @@ impl<'a> Explainer<'a> {
                     None => format!("no client inserted {value}"),
                     Some(one) => self.failed_or_late(one),
                 };
-                let text = format!("{}, but {why}", self.sentence(removal));
+                let text = format!("Unexpected element: {}, but {why}", self.sentence(removal));
                 explanation(text, [removal].into_iter().chain(insertion))
             },
         )
@@ -104,9 +105,11 @@ impl<'a> Explainer<'a> {
             _ => return None,
         };
         let text = format!(
-            "{}, and {}: {value} was removed twice, but {whence}",
-            self.sentence(one),
-            self.sentence(other),
+            "Duplicate delivery: {value}{} was returned to process {} and again to process \
+             {}{PROOF}{whence}",
+            within(one),
+            one.process,
+            other.process,
         );
         explanation(text, insertions.into_iter().chain([one, other]))
     }
@@ -132,7 +135,7 @@ impl<'a> Explainer<'a> {
         let cover = cover(stays, (during.invoke.index, during.complete.index))?;
         let text = match cover.as_slice() {
             [stay] => format!(
-                "{}, but {}, and {}",
+                "Skipped element: {}, but {}, and {}",
                 self.sentence(during),
                 self.was_put_in_before(stay),
                 self.was_not_removed_before(stay),
@@ -140,7 +143,7 @@ impl<'a> Explainer<'a> {
             stays => {
                 let spans: Vec<String> = stays.iter().map(|stay| self.presence(stay)).collect();
                 format!(
-                    "{}, but {what} was present the whole time: {}",
+                    "Skipped element: {}, but {what} was present the whole time{PROOF}{}",
                     self.sentence(during),
                     list(&spans),
                 )

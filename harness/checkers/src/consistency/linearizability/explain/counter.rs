@@ -7,7 +7,8 @@ use wrack_history::{Operation, Outcome};
 use wrack_sequential::counter::is_increment;
 
 use super::{Explainer, Explanation, explanation};
-use crate::support::words::{count, done_at, of};
+use crate::explanation::PROOF;
+use crate::support::words::{count, done_at};
 
 /// The maximum number of operations that are compared with all others.
 const COMPARED_MAX: usize = 20;
@@ -63,7 +64,7 @@ impl<'a> Explainer<'a> {
         self.learned().filter(|add| add.base < add.sum).find_map(|b| {
             let a = bases.insert(b.base, b)?;
             let text = format!(
-                "{}, and {}: both added to {}, so one of them is lost",
+                "Lost update: {} and {}, so both started from {}",
                 self.sentence(a.operation),
                 self.sentence(b.operation),
                 a.base,
@@ -80,17 +81,17 @@ impl<'a> Explainer<'a> {
             let ever = self.sum(|add| add.id != own.id && !own.precedes(add));
             let first = self.initial.as_integer().unwrap_or(0);
             let added = learned.base.saturating_sub(first);
-            let (bound, words) = match (added.cmp(&before.0), added.cmp(&ever.0)) {
-                (Ordering::Less, _) => (before, "had already completed"),
-                (_, Ordering::Greater) => (ever, "were all that had been invoked by then"),
+            let (bound, side, words) = match (added.cmp(&before.0), added.cmp(&ever.0)) {
+                (Ordering::Less, _) => (before, "least", "had already completed"),
+                (_, Ordering::Greater) => (ever, "most", "were all that had been invoked by then"),
                 _ => return None,
             };
             let (sum, adds) = bound;
             let text = format!(
-                "{}, so the sum{} was {} before it, but {} of {sum} in all {words}",
+                "Wrong count: {}, but the result should have been at {side} {}{PROOF}{} totalling \
+                 {sum} {words}",
                 self.sentence(own),
-                of(own),
-                learned.base,
+                first.saturating_add(sum).saturating_add(learned.sum - learned.base),
                 count(adds, "increment"),
             );
             explanation(text, [own])
@@ -116,11 +117,10 @@ impl<'a> Explainer<'a> {
                 return None;
             }
             let text = format!(
-                "{}, so the sum{} was {} before it, but the adds that had already completed \
-                 made it {before}, and those that were open make it {least} at least and \
-                 {most} at most",
+                "Wrong count: {}, although the counter was between {least} and {most}{PROOF}the \
+                 result implies a value of {}, but the completed adds total {before}, and those \
+                 in flight cannot make up the difference",
                 self.sentence(own),
-                of(own),
                 learned.base,
             );
             explanation(text, [own])
@@ -145,10 +145,9 @@ impl<'a> Explainer<'a> {
             let earlier = learned.iter().find(higher)?;
             let full = self.full(earlier.operation);
             let text = format!(
-                "{}, so the sum was {} before it, but process {} had already read {} at {}, \
-                 and no operation decreases it",
+                "Counter went backwards: {} after process {} had already seen {}{PROOF}that was \
+                 at {}, and no operation decreases the counter",
                 self.sentence(later.operation),
-                later.base,
                 full.process,
                 earlier.sum,
                 done_at(full),
@@ -162,7 +161,7 @@ impl<'a> Explainer<'a> {
         let mut told = self.list_of(self.learned().map(|learned| learned.operation));
         let others = self.small.len() - told.operations.len();
         if others > 0 {
-            told.text = format!("together with {}, {}", count(others, "other add"), told.text);
+            told.proof = format!("together with {}, {}", count(others, "other add"), told.proof);
         }
         told
     }

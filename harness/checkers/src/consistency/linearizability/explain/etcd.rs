@@ -8,7 +8,7 @@ impl<'a> Explainer<'a> {
     pub(super) fn etcd(&self) -> Option<Explanation<'a>> {
         let broken = broken_watch(self.whole)?;
         explanation(
-            broken.words,
+            format!("Broken watch: {}", broken.words),
             broken.operations.into_iter().map(|position| self.whole[position]),
         )
     }

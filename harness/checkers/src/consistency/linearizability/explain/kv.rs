@@ -3,6 +3,7 @@
 use wrack_history::{Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::PROOF;
 
 impl<'a> Explainer<'a> {
     pub(super) fn kv(&self) -> Option<Explanation<'a>> {
@@ -59,7 +60,7 @@ impl<'a> Explainer<'a> {
             Some(failed) => format!("but {} had failed", self.noun(failed)),
             None => "which no combination of writes and appends produces".to_owned(),
         };
-        let text = format!("{}, {why}", self.sentence(read));
+        let text = format!("Unwritten value: {}, {why}", self.sentence(read));
         explanation(text, [read].into_iter().chain(failed.copied()))
     }
 
@@ -73,7 +74,11 @@ impl<'a> Explainer<'a> {
                 read.precedes(change) && found.contains(text) && !is_told_before(text)
             };
             let (change, _) = self.changes().find(later)?;
-            let text = format!("{}, but {}", self.sentence(read), self.failed_or_late(change));
+            let text = format!(
+                "Read from the future: {}, but {}",
+                self.sentence(read),
+                self.failed_or_late(change)
+            );
             explanation(text, [read, change])
         })
     }
@@ -88,7 +93,8 @@ impl<'a> Explainer<'a> {
                 other.id != one.id && !found.starts_with(others) && !others.starts_with(found)
             })?;
             let text = format!(
-                "{}, but {}: neither begins with the other, and nothing was written between",
+                "Conflicting reads: {}, but {}{PROOF}neither value is a prefix of the other, and \
+                 nothing overwrote the key in between",
                 self.sentence(one),
                 self.sentence(other),
             );
@@ -145,7 +151,7 @@ impl<'a> Explainer<'a> {
                 appends(first) && later && first.precedes(second)
             })?;
             let text = format!(
-                "{} found {} before {}, but {}",
+                "Wrong order: {} found {} before {}, but {}",
                 self.the_read(read),
                 second.argument,
                 first.argument,

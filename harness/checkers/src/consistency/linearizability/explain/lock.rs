@@ -6,6 +6,7 @@ use wrack_sequential::lock::{Lock, token};
 use wrack_sequential::{Model, is_refused};
 
 use super::{COMPARED_MAX, Explainer, Explanation, explanation};
+use crate::explanation::PROOF;
 use crate::support::words::{done_at, of};
 
 impl<'a> Explainer<'a> {
@@ -17,7 +18,7 @@ impl<'a> Explainer<'a> {
         self.token_goes_back(&lock).or_else(|| self.held_twice(&lock)).or_else(|| {
             let mut told = self.certain_only("other operation");
             if let Some(ttl_ns) = lock.ttl_ns() {
-                told.text += &format!("; the lock lasts {} after each grant", format(ttl_ns));
+                told.proof += &format!("; the lock lasts {} after each grant", format(ttl_ns));
             }
             Some(told)
         })
@@ -38,18 +39,22 @@ impl<'a> Explainer<'a> {
             };
             Some((*tokens[..place].iter().find(contradicts)?, *later))
         })?;
-        let answer = match first == second {
-            true => "received it, too,".to_owned(),
-            false => format!("had already received {first}"),
+        let text = if first == second {
+            format!(
+                "Duplicate fencing token: process {} and process {} both received token {first}{}",
+                a.process,
+                b.process,
+                of(b)
+            )
+        } else {
+            format!(
+                "Fencing token went backwards: process {} received token {second}{} after process \
+                 {} had received {first}",
+                b.process,
+                of(b),
+                a.process
+            )
         };
-        let text = format!(
-            "process {} received the fencing token {second}{} at {}, but process {} {answer} at {}",
-            b.process,
-            of(b),
-            done_at(b),
-            a.process,
-            done_at(a),
-        );
         explanation(text, [a, b])
     }
 
@@ -81,7 +86,8 @@ impl<'a> Explainer<'a> {
             None => "and had not released it".to_owned(),
         };
         let text = format!(
-            "process {} acquired the lock{} at {}, but process {} had {} it at {}, {end}",
+            "Two lock holders: process {} acquired the lock{} at {} while process {} still held \
+             it{PROOF}the holder had {} it at {}, {end}",
             second.process,
             of(second),
             done_at(second),

@@ -3,7 +3,6 @@
 use wrack_history::{Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
-use crate::support::words::short;
 
 impl<'a> Explainer<'a> {
     /// `offsets`: whether appends return the offsets of their entries.
@@ -41,8 +40,7 @@ impl<'a> Explainer<'a> {
         };
         let (a, b) =
             self.pairs().find(|(a, b)| told_one(a) && told_one(b) && a.result == b.result)?;
-        let text =
-            format!("{}, and {}: two entries at one offset", self.sentence(a), self.sentence(b));
+        let text = format!("Offset assigned twice: {}, and {}", self.sentence(a), self.sentence(b));
         explanation(text, [a, b])
     }
 
@@ -56,7 +54,7 @@ impl<'a> Explainer<'a> {
                 Some(append) => format!("but {} had failed", self.noun(append)),
                 None => "but no client appended it".to_owned(),
             };
-            let text = format!("{} found {entry}, {why}", self.the_read(read));
+            let text = format!("Unwritten value: {} found {entry}, {why}", self.the_read(read));
             explanation(text, [read].into_iter().chain(failed))
         })
     }
@@ -72,7 +70,8 @@ impl<'a> Explainer<'a> {
             };
             let append = self.appends().find(late)?;
             let (entry, why) = (&append.argument, self.failed_or_late(append));
-            let text = format!("{} found {entry}, but {why}", self.the_read(read));
+            let text =
+                format!("Read from the future: {} found {entry}, but {why}", self.the_read(read));
             explanation(text, [read, append])
         })
     }
@@ -82,12 +81,13 @@ impl<'a> Explainer<'a> {
             let (other, others) = self.whole_reads().find(|(other, others)| {
                 other.id != one.id && !found.starts_with(others) && !others.starts_with(found)
             })?;
+            let (position, (entry, rival)) =
+                found.iter().zip(others).enumerate().find(|(_, (entry, rival))| entry != rival)?;
             let text = format!(
-                "{} found {}, but {} found {}: neither begins with the other, and entries never move",
+                "Conflicting reads: {} found {entry} at position {position}, but process {} found \
+                 {rival} there",
                 self.the_read(one),
-                short(&Value::list(found.iter().cloned())),
-                self.the_read(other),
-                short(&Value::list(others.iter().cloned())),
+                other.process
             );
             explanation(text, [one, other])
         })
@@ -128,10 +128,10 @@ impl<'a> Explainer<'a> {
                 both && wrong && first.precedes(second)
             })?;
             let text = format!(
-                "{} found {} {} {}, but {}",
+                "Wrong order: {} found {} {} {}, but {}",
                 self.the_read(read),
                 second.argument,
-                if place(first).is_some() { "before" } else { "and not" },
+                if place(first).is_some() { "before" } else { "without" },
                 first.argument,
                 self.completed_before(first, second),
             );

@@ -27,8 +27,10 @@ use wrack_history::{Anomaly, Operation, Outcome, Value};
 
 use super::counterexample::counterexample;
 use super::shrink::Small;
+use crate::explanation::PROOF;
+use crate::phrase::call;
 use crate::support::anomaly::named_key;
-use crate::support::words::{Moments, done_at, noun, of, sentence, span};
+use crate::support::words::{Moments, of, sentence, span};
 
 const OPERATIONS_MAX: usize = 20;
 
@@ -62,10 +64,10 @@ pub(super) fn explain(
         "unordered-queue" => explainer.container(),
         _ => None,
     };
-    let Explanation { text, operations } = told.unwrap_or_else(|| explainer.list());
+    let Explanation { text, proof, operations } = told.unwrap_or_else(|| explainer.list());
     let at = operations.iter().filter(|operation| operation.is_ok());
     Anomaly {
-        explanation: text,
+        explanation: if proof.is_empty() { text } else { format!("{text}{PROOF}{proof}") },
         at_ns: at.map(|operation| operation.complete.ns).max(),
         key: named_key(&whole[0].key),
         operations: ids(&operations),
@@ -80,9 +82,11 @@ fn ids(operations: &[&Operation]) -> Vec<u64> {
     sorted.into_iter().take(OPERATIONS_MAX).map(|(_, id)| id).collect()
 }
 
-/// A text, and the operations that it mentions.
+/// A headline with its proof, and the operations that they mention.
 struct Explanation<'a> {
     text: String,
+    /// Empty if the headline and the counterexample say it all.
+    proof: String,
     operations: Vec<&'a Operation>,
 }
 
@@ -91,7 +95,7 @@ fn explanation<'a>(
     operations: impl IntoIterator<Item = &'a Operation>,
 ) -> Option<Explanation<'a>> {
     let operations = operations.into_iter().collect();
-    Some(Explanation { text, operations })
+    Some(Explanation { text, proof: String::new(), operations })
 }
 
 struct Explainer<'a> {
@@ -113,27 +117,25 @@ impl<'a> Explainer<'a> {
 
     fn the_read(&self, read: &Operation) -> String {
         let full = self.full(read);
-        format!("the read{} by process {} at {}", of(full), full.process, done_at(full))
+        format!("process {}'s read{}", full.process, of(full))
     }
 
     fn noun(&self, operation: &Operation) -> String {
-        noun(self.full(operation))
+        call(self.full(operation))
     }
 
     fn sentence(&self, operation: &Operation) -> String {
-        let full = self.full(operation);
-        format!("{} at {}", sentence(full), done_at(full))
+        sentence(self.full(operation))
     }
 
     /// `write(1) by process 2 had already completed at 0.020 s`.
     fn completed(&self, change: &Operation) -> String {
-        format!("{} had already completed at {}", self.noun(change), done_at(self.full(change)))
+        format!("{} had already completed", self.noun(change))
     }
 
     /// The same, and that the second operation began only then.
     fn completed_before(&self, first: &Operation, second: &Operation) -> String {
-        let (at, second) = (done_at(self.full(first)), self.noun(second));
-        format!("{} had completed at {at}, before {second} began", self.noun(first))
+        format!("{} had completed before {} began", self.noun(first), self.noun(second))
     }
 
     /// Why a change cannot explain the operation that the text has just named.
@@ -143,19 +145,26 @@ impl<'a> Explainer<'a> {
         let (what, at) = (self.noun(change), Moments::apart(times.collect()).at(change.invoke.ns));
         match change.outcome {
             Outcome::Fail => format!("{what} had failed"),
-            _ => format!("{what} was invoked only later, at {at}"),
+            _ => format!("{what} did not begin until later, at {at}"),
         }
     }
 
     /// A read lacks something that a completed change had added.
     fn missed(&self, read: &Operation, what: impl Display, change: &Operation) -> String {
-        format!("{} did not find {what}, but {}", self.the_read(read), self.completed(change))
+        format!(
+            "Stale read: {} did not find {what}, although {}",
+            self.the_read(read),
+            self.completed(change)
+        )
     }
 
     /// A read lacks something that an earlier one had found.
     fn lost(&self, read: &Operation, what: impl Display, earlier: &Operation) -> String {
-        let (read, earlier) = (self.the_read(read), self.the_read(earlier));
-        format!("{read} did not find {what}, but {earlier} had already found it")
+        format!(
+            "Stale read: {} did not find {what}, although process {} had already seen it",
+            self.the_read(read),
+            earlier.process
+        )
     }
 
     fn ok_reads(&self) -> impl Iterator<Item = &'a Operation> + use<'a> {
@@ -184,8 +193,19 @@ impl<'a> Explainer<'a> {
             1 => "this operation".to_owned(),
             operations => format!("these {operations} operations"),
         };
+        let last = full.iter().filter(|one| one.is_ok()).max_by_key(|one| one.complete);
+        let text = match last {
+            Some(last) => format!(
+                "Not linearizable: {}, which no order of the operations can explain",
+                sentence(last)
+            ),
+            None => {
+                "Not linearizable: no order of the operations explains their results".to_owned()
+            }
+        };
         Explanation {
-            text: format!("no order of {these} is legal: {}{more}", lines.join("; ")),
+            text,
+            proof: format!("no order of {these} is legal: {}{more}", lines.join("; ")),
             operations: full,
         }
     }

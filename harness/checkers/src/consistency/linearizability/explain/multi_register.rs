@@ -12,7 +12,8 @@ impl<'a> Explainer<'a> {
                 .find(|(register, value)| self.is_from_nowhere(register, value))?;
             let full = self.full(read);
             let text = format!(
-                "process {} read {register} = {value}{} at {}, but no client wrote {value} there",
+                "Unwritten value: process {} read {register} = {value}{} at {}, but no client \
+                 wrote {value} there",
                 full.process,
                 within(full),
                 done_at(full),

@@ -5,17 +5,25 @@ use wrack_history::duration::seconds;
 use wrack_sequential::is_refused;
 
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::PROOF;
 use crate::support::words::{count, of};
 
 impl<'a> Explainer<'a> {
     pub(super) fn mutex(&self) -> Option<Explanation<'a>> {
-        self.too_many("acquire", "release", "it was held twice at once")
-            .or_else(|| self.too_many("release", "acquire", "one of them released a free mutex"))
+        self.too_many("acquire", "release", ["Two lock holders", "the mutex was already held"])
+            .or_else(|| {
+                self.too_many("release", "acquire", ["Invalid release", "the mutex was free"])
+            })
             .or_else(|| Some(self.certain_only("other operation")))
     }
 
     /// More operations of one kind completed than the other kind allows.
-    fn too_many(&self, kind: &str, other: &str, so: &str) -> Option<Explanation<'a>> {
+    fn too_many(
+        &self,
+        kind: &str,
+        other: &str,
+        [title, state]: [&str; 2],
+    ) -> Option<Explanation<'a>> {
         let changes = || self.small.iter().filter(|one| !is_refused(one));
         let certain = || changes().filter(|one| one.is_ok() && one.function == kind);
         let last = certain().max_by_key(|operation| operation.complete)?;
@@ -29,8 +37,9 @@ impl<'a> Explainer<'a> {
             return None;
         }
         let text = format!(
-            "from {} on, when the mutex{} was {}, {} had completed by {}, but only {} had been \
-             invoked, so {so}",
+            "{title}: one {kind}{} succeeded while {state}{PROOF}from {} on, when the mutex{} was \
+             {}, {} had completed by {}, but only {} had been invoked",
+            of(last),
             seconds(self.small[0].invoke.ns),
             of(last),
             if held { "held" } else { "free" },

@@ -2,6 +2,7 @@
 
 use super::containers::Stay;
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::PROOF;
 
 impl<'a> Explainer<'a> {
     pub(super) fn queue(&self) -> Option<Explanation<'a>> {
@@ -25,7 +26,13 @@ impl<'a> Explainer<'a> {
             }
             None => format!("and no client removed {}", first.value),
         };
-        let text = format!("{went_in}, but {}, {came_out}", self.sentence(removal));
+        let text = format!(
+            "Wrong order: {} while {} was still ahead of it in the queue{PROOF}{went_in}, but {} \
+             was removed {came_out}",
+            self.sentence(removal),
+            first.value,
+            last.value
+        );
         explanation(text, first.operations().chain(last.operations()))
     }
 }

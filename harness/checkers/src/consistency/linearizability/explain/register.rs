@@ -3,8 +3,10 @@
 use wrack_history::{Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::PROOF;
+use crate::phrase::{call, is_read};
 use crate::support::register::{found, is_refused, left};
-use crate::support::words::{done_at, noun, short};
+use crate::support::words::{done_at, noun, on, short, stale_kind, told};
 
 impl<'a> Explainer<'a> {
     pub(super) fn register(&self) -> Option<Explanation<'a>> {
@@ -46,18 +48,27 @@ impl<'a> Explainer<'a> {
         let (finder, value) = self.finders().find(nowhere)?;
         let failed = self.whole.iter().find(|operation| left(operation) == Some(value));
         let why = match failed {
-            Some(failed) => format!("but {} had failed", noun(failed)),
+            Some(failed) => format!("but {} had failed", call(failed)),
             None => format!("but no client wrote {value}"),
         };
         let shown = [Some(finder), failed.copied()];
-        explanation(format!("{}, {why}", self.sentence(finder)), shown.into_iter().flatten())
+        explanation(
+            format!("Unwritten value: {}, {why}", self.sentence(finder)),
+            shown.into_iter().flatten(),
+        )
     }
 
     fn found_came_from_the_future(&self) -> Option<Explanation<'a>> {
         self.finders().find_map(|(finder, value)| {
             let writer = self.writer(value)?.filter(|writer| finder.precedes(writer))?;
             let (why, others) = (self.failed_or_late(writer), self.others(Some(writer), value));
-            explanation(format!("{}, but {why}{others}", self.sentence(finder)), [finder, writer])
+            let text = format!("Read from the future: {}, but {why}", self.sentence(finder));
+            let proof = if others.is_empty() {
+                others
+            } else {
+                format!("{}{others}", told(self.full(finder)))
+            };
+            Some(Explanation { text, proof, operations: vec![finder, writer] })
         })
     }
 
@@ -78,9 +89,10 @@ impl<'a> Explainer<'a> {
             None => "that is the initial value, and no client wrote it again".to_owned(),
         };
         let text = format!(
-            "{}, and {}: both replaced {value}, but {whence}",
-            self.sentence(a),
-            self.sentence(b),
+            "Lost update: {} and {}{} both succeeded{PROOF}both replaced {value}, but {whence}",
+            self.noun(a),
+            self.noun(b),
+            on(a),
         );
         explanation(text, [a, b].into_iter().chain(writer))
     }
@@ -99,10 +111,19 @@ impl<'a> Explainer<'a> {
                 Some(newer) => format!("had already found the newer value {}", short(newer)),
                 None => format!("had overwritten {}", short(value)),
             };
+            let changed = match left(change)? {
+                Value::Nil if change.function == "delete" => "deleted".to_owned(),
+                newer if value.is_nil() => format!("set to {}", short(newer)),
+                newer => format!("overwritten with {}", short(newer)),
+            };
+            let finder_in_full = self.full(finder);
             let text = format!(
-                "{}, but {} {what} at {}{}",
+                "{}: {} after {} had been {changed}{PROOF}{}, but {} {what} at {}{}",
+                stale_kind(finder_in_full),
                 self.sentence(finder),
-                self.noun(change),
+                if is_read(finder_in_full) { "it" } else { "the value" },
+                told(finder_in_full),
+                noun(self.full(change)),
                 done_at(self.full(change)),
                 self.others(writer, value),
             );
@@ -139,10 +160,13 @@ impl<'a> Explainer<'a> {
             };
             let (other, newer) = self.finders().find(newer)?;
             let text = format!(
-                "{}, but process {} had already found the newer value {} at {}{}",
+                "{}: {} after process {} had already seen the newer value {}{PROOF}{}, but the \
+                 newer value was returned at {}{}",
+                stale_kind(self.full(finder)),
                 self.sentence(finder),
                 other.process,
                 short(newer),
+                told(self.full(finder)),
                 done_at(self.full(other)),
                 self.others(writer, value),
             );
@@ -166,8 +190,8 @@ impl<'a> Explainer<'a> {
                 && others.into_iter().all(|other| apart(other))
         })?;
         let text = format!(
-            "{}, but {} had completed at {}, and nothing that leaves another value was invoked \
-             between",
+            "Wrongly refused: {}, although the value was {expected}{PROOF}{} had completed at {}, \
+             and no other write could have come in between",
             self.sentence(refused),
             noun(writer),
             done_at(writer),

@@ -50,7 +50,11 @@ impl<'a> Explainer<'a> {
             };
             let text = |because: String| {
                 let turned = if found { "added" } else { "removed" };
-                format!("{}, but {because}, and no client {turned} it since", self.sentence(finder))
+                format!(
+                    "Wrong set membership: {}, although {because} and no client had {turned} it \
+                     since",
+                    self.sentence(finder)
+                )
             };
             if let Some(known) = self.small.iter().filter(knows).find(|one| apart(one)) {
                 let because = match leaves(known) {
@@ -74,7 +78,8 @@ impl<'a> Explainer<'a> {
             let mut sorted: Vec<&Value> = found.iter().collect();
             sorted.sort();
             let twice = sorted.windows(2).find(|pair| pair[0] == pair[1])?;
-            let text = format!("{} found {} twice", self.the_read(read), twice[0]);
+            let text =
+                format!("Duplicate element: {} found {} twice", self.the_read(read), twice[0]);
             explanation(text, [read])
         })
     }
@@ -94,7 +99,8 @@ impl<'a> Explainer<'a> {
                 None => "no client added it".to_owned(),
                 Some(add) => self.failed_or_late(add),
             };
-            let text = format!("{} found {element}, but {why}", self.the_read(read));
+            let text =
+                format!("Unwritten value: {} found {element}, but {why}", self.the_read(read));
             explanation(text, [read].into_iter().chain(adds(element).next()))
         })
     }
@@ -133,7 +139,7 @@ impl<'a> Explainer<'a> {
                     Some((early, self.adds().find(later)?.0))
                 })?;
                 let text = format!(
-                    "{} found {} and not {}, but {}",
+                    "Wrong order: {} found {} without {}, although {}",
                     self.the_read(read),
                     late.argument,
                     early.argument,
@@ -150,10 +156,10 @@ impl<'a> Explainer<'a> {
                 let mine = found.iter().find(|element| !others.contains(element))?;
                 let theirs = others.iter().find(|element| !found.contains(element))?;
                 let text = format!(
-                    "{} found {mine} and not {theirs}, but {} found {theirs} and not {mine}: one \
-                     of these reads is wrong for either order of the adds",
+                    "Conflicting reads: {} found {mine} without {theirs}, but process {} found \
+                     {theirs} without {mine}",
                     self.the_read(one),
-                    self.the_read(other),
+                    other.process,
                 );
                 let both = |(_, element): &(&Operation, &Value)| [mine, theirs].contains(element);
                 let adds = self.adds().filter(both).map(|(add, _)| add);

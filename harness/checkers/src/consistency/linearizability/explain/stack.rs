@@ -4,6 +4,7 @@ use wrack_history::Operation;
 
 use super::containers::{Stay, cover};
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::PROOF;
 use crate::support::words::list;
 
 impl<'a> Explainer<'a> {
@@ -26,11 +27,11 @@ impl<'a> Explainer<'a> {
             return None;
         }
         let text = format!(
-            "{}, but {}, {under}, and {}: {} was on top",
+            "Wrong order: {} while {} was on top of the stack{PROOF}{}, {under}, and {}",
             self.sentence(popped),
+            above.value,
             self.completed(pushed),
             self.was_not_removed_before(above),
-            above.value,
         );
         explanation(text, below.operations().chain(above.operations()))
     }
@@ -50,8 +51,9 @@ impl<'a> Explainer<'a> {
         }
         let spans: Vec<String> = stays.iter().map(|stay| self.presence(stay)).collect();
         let text = format!(
-            "the stack was never empty: {}; but none of these was pushed before and popped \
-             after all others, so none of them can have been at the bottom",
+            "Wrong order: elements left the stack in an order that is not last in, first \
+             out{PROOF}the stack was never empty: {}; but none of these was pushed before and \
+             popped after all others, so none of them can have been at the bottom",
             list(&spans),
         );
         explanation(text, stays.iter().flat_map(Stay::operations))

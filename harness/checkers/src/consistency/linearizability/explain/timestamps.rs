@@ -3,7 +3,6 @@
 use wrack_history::Operation;
 
 use super::{Explainer, Explanation, explanation};
-use crate::support::words::done_at;
 
 impl<'a> Explainer<'a> {
     pub(super) fn timestamps(&self) -> Option<Explanation<'a>> {
@@ -15,18 +14,18 @@ impl<'a> Explainer<'a> {
             a.is_ok() && b.is_ok() && answers.is_some_and(contradicts)
         };
         let (a, b) = self.pairs().find(goes_back)?;
-        let answer = match a.result == b.result {
-            true => "received it, too,".to_owned(),
-            false => format!("had already received {}", a.result),
+        let text = if a.result == b.result {
+            format!(
+                "Duplicate timestamp: process {} and process {} both received {}",
+                a.process, b.process, a.result
+            )
+        } else {
+            format!(
+                "Timestamp went backwards: process {} received {} after process {} had received \
+                 {}",
+                b.process, b.result, a.process, a.result
+            )
         };
-        let text = format!(
-            "process {} received {} at {}, but process {} {answer} at {}",
-            b.process,
-            b.result,
-            done_at(self.full(b)),
-            a.process,
-            done_at(self.full(a)),
-        );
         explanation(text, [a, b])
     }
 }

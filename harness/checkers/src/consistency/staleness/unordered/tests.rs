@@ -131,7 +131,7 @@ fn no_bound_explains_an_unwritten_value_or_a_wrong_cas() {
 #[test]
 fn a_history_without_reads_or_with_appends_is_unknown() {
     let reason = |text| judge("DELTA", text, 9).reason.unwrap();
-    assert_eq!(reason("p1 cas k [-,1] 1..2 true"), "no read ended ok");
+    assert_eq!(reason("p1 cas k [-,1] 1..2 true"), "no read succeeded");
     assert!(reason("p1 append k a 1..2").starts_with("operation 0 is append, but"));
 }
 
