@@ -690,12 +690,12 @@ fn the_first_line_is_the_verdict() {
     let first = |run: &Run| human(run, &Links::default()).lines().next().unwrap().to_owned();
     assert_eq!(
         first(&sample::valid(3_012)),
-        "valid: 1 seed, 3,012 operations (2,844 ok, 117 fail, 51 info); linearizable examined 1,506 reads \
-         on 5 keys; 3 of 3 faults had an effect"
+        "valid: 1 seed, 3,012 operations (2,844 ok, 117 failed, 51 timed out); linearizable \
+         checked 1,506 reads on 5 keys; 3 of 3 faults had an effect"
     );
     let mut idle = sample::valid(3_012);
     idle.faults[0].effect = 0;
-    assert!(first(&idle).contains("2 of 3 faults had an effect on open operations"));
+    assert!(first(&idle).contains("2 of 3 faults had an effect on in-flight requests"));
     let invalid = sample::invalid(500);
     let start = "INVALID: not linearizable: process 3 read 4 at 12.031 s, but ";
     assert!(first(&invalid).starts_with(start), "{}", first(&invalid));
@@ -761,7 +761,7 @@ fn an_empty_run_has_reports() {
     let run = Run { expected: "valid".into(), as_expected: true, ..Run::default() };
     assert!(html(&run).contains("The scenario declares no guarantee"));
     let text = human(&run, &Links::default());
-    assert_eq!(text, "valid: 1 seed, 0 operations (0 ok, 0 fail, 0 info); no faults\n");
+    assert_eq!(text, "valid: 1 seed, 0 operations (0 ok, 0 failed, 0 timed out); no faults\n");
     let invalid = Run { verdict: Verdict::Invalid, ..run };
     assert!(
         html(&invalid).contains("INVALID")

@@ -209,10 +209,10 @@ mod tests {
         (view.keys, view.versions) = (BTreeSet::from(["a".into()]), true);
         let steps = steps(&sample(), &view);
         let expected = [
-            "0.000 s  client-1 (process 0): write(7) on a: invoked",
+            "0.000 s  client-1: write(7) on a: invoked",
             "0.000 s  n1 sets a to 7 at position 1 (client-1: write(7) on a)    [n1 a = 7 at 1]",
             "0.000 s  n2 sets a to 7 at position 1 (client-1: write(7) on a)    [n1 a = 7 at 1; n2 a = 7 at 1]",
-            "0.000 s  client-1 (process 0): write(7) on a: ok (invoked at 0.000 s)",
+            "0.000 s  client-1: write(7) on a: ok (invoked at 0.000 s)",
         ];
         assert_eq!(steps, expected);
     }

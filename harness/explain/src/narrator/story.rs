@@ -188,8 +188,8 @@ mod tests {
         run.history.operations = vec![charge];
         let anomaly =
             Anomaly { code: "DUP".into(), explanation: "twice".into(), ..Anomaly::default() };
-        let expected = "0.000 s  client-1 (process 0): charge(1) on k0: ok at 0.016 s.\n\
-                        3.001 s  client-1 (process 0): charge(1) on k0 reaches payments again.\n\
+        let expected = "0.000 s  client-1: charge(1) on k0: ok at 0.016 s.\n\
+                        3.001 s  client-1: charge(1) on k0 reaches payments again.\n\
                         a duplicate effect: twice";
         assert_eq!(whole(&run, &anomaly), expected);
     }

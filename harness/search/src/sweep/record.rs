@@ -136,7 +136,7 @@ impl Unexpected {
             let anomaly = run.anomalies().find(|anomaly| anomaly.code == *code)?;
             Some(Self {
                 name: code.to_string(),
-                text: anomaly.explanation.clone(),
+                text: wrack_checkers::explanation::headline(anomaly).to_owned(),
                 at_ns: anomaly.at_ns,
             })
         };

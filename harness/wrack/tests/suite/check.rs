@@ -14,7 +14,9 @@ fn a_write_that_began_just_after_the_read_has_a_later_time_in_the_explanation() 
     let path = folder.path().join("history.csv");
     let rows = "0,read,x,1,1040000,1050010\n1,write,x,1,1050020,1060000\n";
     std::fs::write(&path, format!("process,f,key,value,call_us,return_us\n{rows}")).unwrap();
-    run(&["check", path.to_str().unwrap()]).exits(1).says("only later, at 1.050020 s");
+    run(&["check", path.to_str().unwrap()])
+        .exits(1)
+        .says("did not begin until later, at 1.050020 s");
 }
 
 #[test]
@@ -302,7 +304,7 @@ fn a_history_is_followed_to_its_first_anomaly() {
     follow(2, &register).exits(0);
     let ran = follow(1, &register);
     ran.exits(1);
-    let why = "INVALID: not linearizable: process 1 read k = 1 at";
+    let why = "INVALID: Stale read: process 1 read k = 1 after";
     ran.prints(why);
     check_text("whole.jsonl", &(history(1) + &line(END)), &register).exits(1);
     let json = ["--model", "register", "--guarantee", "RYW", "--format", "json"];
@@ -358,18 +360,18 @@ fn a_queue_is_judged_under_the_names_of_its_clients() {
     for (functions, options, code, text) in [
         (again, "", 0, "queue-delivery"),
         (again, "--model unordered-queue", 0, "at-least-once"),
-        (again, once, 1, "duplicated: 1"),
-        (again, "--guarantee LIN", 1, "not linearizable"),
-        (swapped, "--model queue", 1, "reordered: 1"),
+        (again, once, 1, "Duplicated message: 1"),
+        (again, "--guarantee LIN", 1, "Duplicate delivery"),
+        (swapped, "--model queue", 1, "Reordered messages: 1"),
         (swapped, "--model queue --guarantee QUEUE", 0, "valid"),
-        ("enqueue 1, dequeue 1, dequeue 1", "", 1, "not linearizable"),
+        ("enqueue 1, dequeue 1, dequeue 1", "", 1, "Duplicate delivery"),
         ("enqueue 1, dequeue 1, dequeue 1", queue, 0, "valid"),
         ("enqueue 1, dequeue 1, nack 1, dequeue 1, ack 1", once, 0, "valid"),
-        ("send 1, send 2, receive 1, receive false", queue, 1, "lost: the publish of 2"),
+        ("send 1, send 2, receive 1, receive false", queue, 1, "Lost message: the publish of 2"),
         ("push 1, push 2, pop 1", queue, 2, "was not drained"),
         (r#"publish 1, receive "1""#, "", 2, "in one form"),
         (held, "", 2, "may still hold it"),
-        (held, "--guarantee QUEUE:redelivery=5ms", 1, "lost: the publish of 2"),
+        (held, "--guarantee QUEUE:redelivery=5ms", 1, "Lost message: the publish of 2"),
         (held, "--guarantee QUEUE:redelivery=6ms", 2, "may still hold it"),
     ] {
         let (exit, said) = judge(functions, options);

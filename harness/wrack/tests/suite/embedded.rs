@@ -51,7 +51,7 @@ fn the_name_of_a_released_swarm_stands_for_the_search_of_its_reference() {
 fn a_built_in_scenario_runs_as_its_file_does() {
     let folder = tempfile::tempdir().unwrap();
     let words = |scenario, out| ["run", scenario, "--variant", "stale_local_read", "--out", out];
-    check(folder.path(), &words(NAME, "wrack-out"), 0, "INVALID: not linearizable");
+    check(folder.path(), &words(NAME, "wrack-out"), 0, "INVALID: Stale read");
     let of_file = folder.path().join("of-file");
     run(&words("scenarios/raft/leader-isolated.toml", of_file.to_str().unwrap())).exits(0);
     let built_in = read_json(folder.path().join(RESULT).join("result.json"));
@@ -157,7 +157,7 @@ fn the_run_of_a_built_in_scenario_can_be_repeated_in_any_folder() {
     check(&["shrink", result, "--max-runs", "20"], 0, "wrote wrack-shrunk/leader-isolated-stale");
     check(&["report", result, "--out", "report.html"], 0, "wrote report.html");
     let again: Vec<&str> = printed.split(' ').skip(1).collect();
-    check(&again, 0, "INVALID: not linearizable");
+    check(&again, 0, "INVALID: Stale read");
     check(&["diff", result, RESULT], 0, "the same run");
 }
 

@@ -29,7 +29,7 @@ fn isolated_leaders_give_the_expected_verdicts_and_reports_on_every_engine() {
         good.prints("3 of 3 faults had an effect");
         let broken = on(engine, path, &["--out", out, "--variant", "stale_local_read"]);
         broken.exits(0);
-        let expected = "INVALID: not linearizable";
+        let expected = "INVALID: Stale read";
         assert!(broken.out.starts_with(expected), "{engine}: {}", broken.out);
         for variant in ["reference", "stale_local_read"] {
             let kept = folder.path().join("raft/leader-isolated").join(variant).join("0");

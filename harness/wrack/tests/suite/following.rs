@@ -244,7 +244,7 @@ fn a_pipe_that_stays_open_is_followed_to_its_first_anomaly() {
     for text in [recorded(&stale), events(&stale)] {
         piped(&text, false, &REGISTER)
             .exits(1)
-            .prints("INVALID: not linearizable: process 1 read k0 = 1")
+            .prints("INVALID: Stale read: process 1 read k0 = 1")
             .prints("later lines are not judged");
     }
 }
@@ -265,7 +265,7 @@ fn a_client_may_continue_after_a_timeout_in_the_own_format() {
     history[2].value = 0;
     follow(&own(&history), &["--guarantee", "SEQ"])
         .exits(1)
-        .prints("INVALID: not sequentially consistent");
+        .prints("INVALID: Not sequentially consistent");
 }
 
 #[test]

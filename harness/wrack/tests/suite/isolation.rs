@@ -101,7 +101,7 @@ fn a_lost_update_is_explained_step_by_step() {
         ran.prints(line);
     }
     let skew = check_data("rw-write-skew-t0.jsonl", &["--model", "rw-register", "--explain"]);
-    for line in ["write-skew: T", " rw ", "before T", "counterexample: repeatable-read"] {
+    for line in ["Write skew: T", " rw ", "before T", "counterexample: repeatable-read"] {
         skew.prints(line);
     }
 }

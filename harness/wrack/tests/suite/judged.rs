@@ -35,11 +35,9 @@ const REGISTER: [&str; 2] = ["--model", "register"];
 fn guarantees_with_a_time_bound_need_times() {
     let stale = [(0, "write", "1", "1"), (0, "write", "2", "2"), (1, "read", "nil", "1")];
     let words = ["--model", "register", "--guarantee", "DELTA:bound=10us"];
-    check_text("a.edn", &edn(&stale, true), &words).exits(1).prints("INVALID: a read is too stale");
+    check_text("a.edn", &edn(&stale, true), &words).exits(1).prints("INVALID: Stale read");
     check_text("a.edn", &edn(&stale, false), &words).exits(2).prints("the history has no times");
-    check_text("a.edn", &edn(&stale, false), &REGISTER)
-        .exits(1)
-        .prints("INVALID: not linearizable");
+    check_text("a.edn", &edn(&stale, false), &REGISTER).exits(1).prints("INVALID: Stale read");
 }
 
 #[test]
@@ -82,7 +80,7 @@ fn progress_is_required_after_the_heal_events_of_the_history() {
     let words = ["--model", "register", "--guarantee", "LIVE:within=5s"];
     check_text("a.jsonl", &healed(true, "ok"), &words)
         .exits(1)
-        .prints("of 1 operation of b invoked from 2.300 s on");
+        .prints("No progress: no request for b ");
     check_text("a.jsonl", &healed(false, "ok"), &words)
         .exits(2)
         .prints("the history does not show when the faults ended");
@@ -115,7 +113,7 @@ fn the_default_guarantee_follows_from_the_model() {
     let sends = edn(&[(3, "send", "[[:send 7 1]]", "[[:send 7 [537 1]]]")], true);
     check_text("a.edn", &sends, &["--model", "log"])
         .exits(0)
-        .prints("append-only-log examined 1 append");
+        .prints("append-only-log checked 1 append");
     let again = [
         (3, "send", "[[:send 7 1]]", "[[:send 7 [5 1]]]"),
         (4, "send", "[[:send 7 2]]", "[[:send 7 [5 2]]]"),
@@ -145,23 +143,19 @@ fn guarantees_that_are_checked_together_share_one_order_of_versions() {
 fn locks_can_expire_be_reentrant_and_have_tokens() {
     let twice = edn(&[(0, "acquire", "nil", "7"), (1, "acquire", "nil", "9")], true);
     check_text("a.edn", &twice, &["--model", "lock:ttl=1ms"]).exits(0).prints("valid");
-    check_text("a.edn", &twice, &["--model", "lock:ttl=1h"])
-        .exits(1)
-        .prints("INVALID: not linearizable");
+    check_text("a.edn", &twice, &["--model", "lock:ttl=1h"]).exits(1).prints("INVALID: Stale read");
     check_text("a.edn", &twice.replace('9', "6"), &["--model", "lock:ttl=1ms"])
         .exits(1)
-        .prints("INVALID: not linearizable");
+        .prints("INVALID: Stale read");
     let untimed = edn(&[(0, "acquire", "nil", "nil"), (1, "acquire", "nil", "nil")], false);
     check_text("a.edn", &untimed, &["--model", "lock:ttl=1ms"])
         .exits(2)
         .prints("the history has no times");
     let again = edn(&[(0, "acquire", "nil", "nil"), (0, "acquire", "nil", "nil")], false);
     check_text("a.edn", &again, &["--model", "lock:reentrant=2"]).exits(0).prints("valid");
-    check_text("a.edn", &again, &["--model", "lock"]).exits(1).prints("INVALID: not linearizable");
+    check_text("a.edn", &again, &["--model", "lock"]).exits(1).prints("INVALID: Stale read");
     check_text("a.edn", &again, &["--model", "semaphore:permits=2"]).exits(0).prints("valid");
-    check_text("a.edn", &again, &["--model", "semaphore"])
-        .exits(1)
-        .prints("INVALID: not linearizable");
+    check_text("a.edn", &again, &["--model", "semaphore"]).exits(1).prints("INVALID: Stale read");
     check_text("a.edn", &again, &["--model", "lock:permits=2"]).exits(64);
 }
 
@@ -173,7 +167,7 @@ fn timestamps_must_increase_and_queues_can_be_unordered() {
         .prints("valid");
     check_text("a.edn", &edn(&generated, true), &["--model", "timestamps"])
         .exits(1)
-        .prints("had already received 5");
+        .prints("had received 5");
     let queue = [
         (0, "enqueue", "1", "1"),
         (0, "enqueue", "2", "2"),
@@ -182,14 +176,14 @@ fn timestamps_must_increase_and_queues_can_be_unordered() {
     ];
     check_text("a.edn", &edn(&queue, true), &["--model", "queue"])
         .exits(1)
-        .prints("INVALID: not linearizable");
+        .prints("INVALID: Stale read");
     check_text("a.edn", &edn(&queue, true), &["--model", "unordered-queue"])
         .exits(0)
         .prints("valid");
     let twice = [&queue[..], &queue[3..]].concat();
     check_text("a.edn", &edn(&twice, true), &["--model", "unordered-queue"])
         .exits(1)
-        .prints("INVALID: not linearizable");
+        .prints("INVALID: Stale read");
 }
 
 #[test]
@@ -206,7 +200,7 @@ fn lost_writes_count_in_addition_to_levels_unless_they_are_ignored() {
     let lost = edn(&read("[[:r 1 [1 3]]]"), true);
     check_text("a.edn", &lost, &level)
         .exits(1)
-        .prints("INVALID: a lost write: T1 appended 2 to key 1");
+        .prints("INVALID: Lost write: T1 appended 2 to key 1");
     let ignored = [&level[..], &["--ignore", "LOST"]].concat();
     check_text("a.edn", &lost, &ignored).exits(0).prints("ignored anomalies: LOST");
     let past = [

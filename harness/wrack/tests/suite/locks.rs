@@ -77,7 +77,7 @@ fn fencing_tokens_are_judged_or_refused() {
     let rows = |second: i64| format!("1 lock a 0 8, 1 unlock a 10 -, 2 lock a 20 {second}");
     says(&lock(&rows(9), ""), 0, "the model is lock");
     for second in [8, 2, 0, -1] {
-        says(&lock(&rows(second), ""), 1, &format!("received the fencing token {second}"));
+        says(&lock(&rows(second), ""), 1, &format!("received token {second}"));
     }
     lock(&rows(2), "mutex").exits(65).eprints("--field ignore=acquire.result");
 }
@@ -165,7 +165,7 @@ fn a_bank_may_read_bare_balances() {
     says(
         &bank(&moved("[0 1 2]", "[8 4]"), &["--initial", "[6 6]"]),
         1,
-        "INVALID: not linearizable",
+        "INVALID: Two lock holders",
     );
     says(&bank(&moved("[0 1 2]", "[4 6]"), &[]), 1, "a total of 10 instead of 12");
     says(&bank(&moved("[1 2 2]", "[4 8]"), &["--initial", "{1 6, 2 6}"]), 0, "counted from 1");

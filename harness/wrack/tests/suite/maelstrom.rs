@@ -50,24 +50,20 @@ fn right_nodes_are_valid_in_all_workloads() {
 #[test]
 fn wrong_answers_are_found() {
     check("-w echo --node-count 1 -- echoes-another-text", 1, "has the text of its request");
-    check(
-        "-w unique-ids --node-count 2 -- counts-alone",
-        1,
-        "INVALID: an identifier is not unique",
-    );
-    check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "INVALID: a wrong sum");
-    check("-w lin-kv --node-count 1 -- swaps-anyway", 1, "INVALID: not linearizable");
+    check("-w unique-ids --node-count 2 -- counts-alone", 1, "INVALID: Duplicate ID");
+    check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "INVALID: Wrong count");
+    check("-w lin-kv --node-count 1 -- swaps-anyway", 1, "INVALID: Stale read");
 }
 
 /// The final state of every node counts, not that of some of them.
 #[test]
 fn a_node_that_forgets_everything_now_and_then_is_found() {
-    check("-w broadcast --node-count 3 -- forgets", 1, "INVALID: replicas do not converge");
+    check("-w broadcast --node-count 3 -- forgets", 1, "INVALID: Replicas diverged");
 }
 
 #[test]
 fn there_is_no_such_key_is_an_answer() {
-    check("-w lin-kv --node-count 1 -- forgets-keys", 1, "INVALID: not linearizable");
+    check("-w lin-kv --node-count 1 -- forgets-keys", 1, "INVALID: Stale read");
 }
 
 #[test]
@@ -138,7 +134,7 @@ fn programs_that_are_no_nodes_are_explained() {
 /// Polls that return nothing do not hide them.
 #[test]
 fn entries_that_a_log_lost_at_its_end_are_found() {
-    check("-w kafka --node-count 1 -- loses-the-last-entries", 1, "lost: append(");
+    check("-w kafka --node-count 1 -- loses-the-last-entries", 1, "Lost entry: append(");
 }
 
 #[test]
@@ -167,13 +163,13 @@ fn a_partition_is_never_survived_by_luck() {
         check(
             &format!("-w broadcast --node-count 4 {faults} --seed {seed}"),
             1,
-            "INVALID: a lost write",
+            "INVALID: Lost write",
         );
     }
     check(
         "-w lin-kv --node-count 1 --nemesis crash --nemesis-interval 1",
         1,
-        "INVALID: not linearizable",
+        "INVALID: Stale read",
     );
 }
 

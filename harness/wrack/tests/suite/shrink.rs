@@ -162,7 +162,7 @@ fn replay_shows_the_stored_history_of_an_older_revision() {
         format!("revision 0 of the engine wrote the result, and this is revision {now}");
     for line in [
         revisions.as_str(),
-        "not linearizable: process ",
+        "Stale read: client-",
         "partition begins: n3 and client-3",
         ": read(k2)",
     ] {
@@ -288,7 +288,7 @@ fn a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
     let first = run(&["replay", result]);
     first.exits(0);
     assert!(first.out.starts_with(
-        "raft/leader-isolated, variant stale_local_read, seed 0: invalid\nnot linearizable: "
+        "raft/leader-isolated, variant stale_local_read, seed 0: invalid\nStale read: "
     ));
     first.prints("partition begins: n3 and client-3 from the others");
     assert_eq!(first.out, run(&["replay", result]).out);

@@ -26,9 +26,7 @@ fn the_output_has_the_smallest_bound_of_puts_deletes_and_cas() {
         let check = |bound| run(&["check", &path, "--guarantee", &format!("{code}:bound={bound}")]);
         check("3s").exits(0).prints("3 s would hold");
         check("2s").exits(1).prints("3 s would hold; violated by 1 of 2 keys (ann)");
-        check("500ms")
-            .exits(1)
-            .prints("had replaced that value by 0.210 s, 1 s before the read began");
+        check("500ms").exits(1).prints("which was 1 s behind write(");
     }
 }
 
@@ -51,9 +49,9 @@ fn sets_counters_and_concurrent_values_of_a_recorded_history_have_a_smallest_bou
         let path = write(&folder, "replicas.jsonl", operations.map(line).concat());
         let check = |guarantee| run(&["check", &path, "--guarantee", guarantee]);
         check("STALE:bound=3s").exits(0).prints("2.5 s would hold");
-        check("DELTA:bound=2s").exits(1).prints("acknowledged 2.5 s before the read began");
-        check("RYW").exits(1).prints("although its session had made that change at 1.000 s");
-        check("MR").exits(0).prints("examined 2 reads");
+        check("DELTA:bound=2s").exits(1).prints("which was 2.5 s behind");
+        check("RYW").exits(1).prints("Own write not seen: ");
+        check("MR").exits(0).prints("checked 2 reads");
     }
 }
 

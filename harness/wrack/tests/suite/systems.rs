@@ -178,7 +178,7 @@ fn check_result(folder: &Path) {
     assert_eq!(same.code, 0, "{}\n{}", same.out, same.err);
     assert!(
         same.out.contains("its stored history was judged again\n")
-            && same.out.contains("\nnot linearizable: "),
+            && same.out.contains("\nStale read: "),
         "{}",
         same.out
     );
@@ -232,7 +232,7 @@ fn check_mended(mended: &Ran, folder: &Path) {
 /// Checks that a run of the service found its bug while n2 was cut off.
 fn check_found(ran: &Ran) {
     assert_eq!(ran.code, 1, "{}\n{}", ran.out, ran.err);
-    for expected in ["not linearizable: ", "n2, client-2, client-5 and client-8 from the others"] {
+    for expected in ["Stale read: ", "n2, client-2, client-5 and client-8 from the others"] {
         assert!(ran.out.contains(expected), "{}", ran.out);
     }
 }
@@ -301,7 +301,7 @@ fn redis_lacks_orders_after_a_dual_write_and_has_all_of_an_outbox() {
     if lacks(&[Need::Namespaces, Need::PostgreSql, Need::Redis]) {
         return;
     }
-    let cases = [("dual-write", "INVALID", "a lost write: "), ("outbox", "valid", "valid: 1 seed")];
+    let cases = [("dual-write", "INVALID", "Lost write: "), ("outbox", "valid", "valid: 1 seed")];
     together(&cases, |(system, verdict, text)| {
         let ran = cut_leader_off(system, &[]);
         assert!(ran.exits(0).prints(text).out.starts_with(verdict), "{ran}");

@@ -109,7 +109,7 @@ fn a_member_that_cannot_stay_up_is_an_anomaly_in_real_time_too() {
     }
     let project = Project::new("locks", &fault("crash", "store", "for = '1s'"));
     let reason = "it logged: fatal: an earlier process has left a file";
-    let parts = ["signal SIGABRT", "cannot stay up after the heal", reason, "| frame 19"];
+    let parts = ["signal SIGABRT", "kept exiting after the faults ended", reason, "| frame 19"];
     project.check(&[&RUN[..], &["--time", "real"]].concat(), 1, &parts);
 }
 

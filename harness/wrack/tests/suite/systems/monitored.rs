@@ -95,9 +95,9 @@ fn the_load_goes_on_while_the_service_hangs() {
 #[test]
 fn work_is_lost_only_after_the_bound() {
     let Some(project) = Project::new("never", "", "") else { return };
-    project.check(RUN, 1, &["a lost write", "after a wait of 5 min (`settles_within` is 300s)"]);
+    project.check(RUN, 1, &["Lost write", "after a wait of 5 min (`settles_within` is 300s)"]);
     project.change("py never", "py late").change("promises", "settles_within = '1s'\npromises");
-    project.check(RUN, 1, &["a lost write", "(`settles_within` is 1s)"]);
+    project.check(RUN, 1, &["Lost write", "(`settles_within` is 1s)"]);
     let invariant =
         "[[system.invariant]]\nname = 'drained'\nrequest = 'GET /waiting'\nwithin = '9s'\n";
     project.change("[system.client]", &format!("{invariant}[system.client]"));
@@ -108,7 +108,7 @@ fn work_is_lost_only_after_the_bound() {
 fn the_wait_hides_no_read_that_is_not_linearizable() {
     let Some(project) = Project::new("late", "", "") else { return };
     project.change("keys = 1,", "keys = 1, mix = { add = 1, read = 0 },");
-    let all = project.change("['LOST']", "['LIN', 'LOST']").check(RUN, 1, &["not linearizable"]);
+    let all = project.change("['LOST']", "['LIN', 'LOST']").check(RUN, 1, &["Stale read"]);
     let held = all.lines().find(|line| line.starts_with("  guarantees that held: "));
     assert!(held.is_some_and(|line| line.contains("no-lost-writes")), "{all}");
 }
@@ -130,7 +130,7 @@ fn with_a_bound_only_settled_reads_are_judged_unless_more_is_promised() {
     project.change("'append-set'", "'payments'").change("add = ", "charge = ");
     let left_out = "left out: counter-bounds for reads before the final ones";
     project.change("'GET /{key}", "'GET /sum/{key}").check(RUN, 0, &["late, not lost", left_out]);
-    project.change("settles_within = '9s'", "").check(RUN, 1, &["a wrong sum"]);
+    project.change("settles_within = '9s'", "").check(RUN, 1, &["Wrong count"]);
 }
 
 #[test]

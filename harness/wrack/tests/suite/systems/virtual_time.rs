@@ -436,7 +436,7 @@ fn an_aborted_transaction_of_redis_has_failed() {
         return;
     }
     let folder = with_redis("time = 'virtual'", "[network]\nclient_latency = '3ms..9ms'");
-    let ran = check(folder.path(), &["run", "./faults.toml"], 0, " fail, 0 info)");
+    let ran = check(folder.path(), &["run", "./faults.toml"], 0, " failed, 0 timed out)");
     assert!(!ran.out.contains(" 0 fail"), "{}", ran.out);
 }
 
@@ -506,7 +506,7 @@ fn redis_fails_as_the_readme_shows() {
     let words = Vec::from_iter(readme::REAL_FAILURE.split(' ').skip(2));
     let ran = check(tempfile::tempdir().unwrap().path(), &words, 0, "INVALID");
     // The rest depends on the version of Redis.
-    for shown in ["INVALID: not linearizable: ", "cause: ", "deterministic: a rerun matched all"] {
+    for shown in ["INVALID: Stale read: ", "cause: ", "deterministic: a rerun matched all"] {
         assert!(ran.out.contains(shown) && readme::page("README.md").contains(shown), "{ran}");
     }
 }

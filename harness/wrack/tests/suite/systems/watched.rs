@@ -114,7 +114,7 @@ fn a_wrong_description_is_refused() {
 
 #[test]
 fn a_deleted_value_that_comes_back_is_found() {
-    check(&case("revives", &[REQUESTS]).replace("keys = 1", "keys = 16"), 1, "not linearizable");
+    check(&case("revives", &[REQUESTS]).replace("keys = 1", "keys = 16"), 1, "Stale read");
 }
 
 #[test]

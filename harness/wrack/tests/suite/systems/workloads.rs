@@ -70,11 +70,11 @@ fn the_planted_bugs_of_the_shop_are_found() {
     if !lacks(&[Need::Namespaces]) {
         check_built_in(&[
             ("charges", "shop-charges", "changes were sent again with the same id"),
-            ("charges", "shop-double-charge", "a wrong sum: "),
+            ("charges", "shop-double-charge", "Wrong count: "),
             ("orders", "shop-orders", "valid    no-oversell"),
-            ("orders", "shop-oversell", "oversold: "),
+            ("orders", "shop-oversell", "Oversold: "),
             ("transfers", "shop-transfers", "valid    conservation"),
-            ("transfers", "shop-overdraft", "totals do not add up: "),
+            ("transfers", "shop-overdraft", "Wrong balances: "),
         ]);
     }
 }

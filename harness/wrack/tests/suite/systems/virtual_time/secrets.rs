@@ -105,7 +105,7 @@ fn a_search_and_its_shrunk_scenario_show_no_secret() {
     check("shrink RESULT --max-runs 2 --jobs 1 --out out/shrunk", "");
     check("run out/shrunk --out out/again", "no-lost-writes");
     check("run ./calm.toml --time real --out out/run", "no-lost-writes").exits(1);
-    check("replay RESULT", "a lost write");
+    check("replay RESULT", "Lost write");
 }
 
 #[test]

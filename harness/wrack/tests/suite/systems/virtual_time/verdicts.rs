@@ -95,7 +95,7 @@ fn an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() 
         .prints("| KeyError: 'half an entry'")
         .prints("stopped at a finding");
     assert!(!case.with("exits = 'accepted'").sweep(0, "0 of 2 seeds").out.contains("finding"));
-    case.change("accepted", "forbidden").run(1, "which its `exits` forbids");
+    case.change("accepted", "forbidden").run(1, "which its `exits` setting forbids");
 }
 
 #[test]
@@ -151,7 +151,7 @@ fn client_programs_outlive_the_load_and_read_their_replicas() {
         .with("promises = ['no-lost-writes']\nsettles_within = '60s'");
     case.run(0, "late, not lost");
     case.change("no-lost-writes", "convergence").run(0, "held: convergence");
-    case.change("merges", "deaf").run(1, "replicas do not converge");
+    case.change("merges", "deaf").run(1, "Replicas diverged");
 }
 
 #[test]
