@@ -58,35 +58,66 @@ fn title(name: &str) -> String {
     }
 }
 
-/// `new linearizable (LIN)`.
-/// Unknown results and nondeterminism have no name of their own, so they show the class alone.
+/// `new violation of linearizable (LIN)`, `availability regressed`.
 fn heading(finding: &Finding) -> String {
-    let name = match finding.name.strip_prefix("missed ") {
-        Some(code) => format!("missed {}", text::code_and_name(code)),
-        None => title(&finding.name),
-    };
+    let name = finding.name.as_str();
     let class = finding.class.word();
     match finding.class {
-        Class::Unknown | Class::Nondeterminism => class.into(),
-        _ if finding.name == "baseline" => name,
-        _ => format!("{class} {name}"),
+        Class::Unknown => return "inconclusive".into(),
+        Class::Nondeterminism => return class.into(),
+        Class::Metric if finding.level == Level::Regression => return format!("{name} regressed"),
+        Class::Metric | Class::Policy => return name.into(),
+        Class::New | Class::Ongoing | Class::Resolved | Class::Rare => {}
+    }
+    if let Some(metric) = slo_of(finding) {
+        return format!("{class} SLO failure ({metric})");
+    }
+    if let Some(code) = name.strip_prefix("missed ") {
+        return format!("{class} failure to detect the {} violation", text::code_and_name(code));
+    }
+    match name {
+        "baseline" => name.into(),
+        "regression" => format!("{class} regression"),
+        "invalid" => format!("{class} violation"),
+        _ => format!("{class} violation of {}", title(name)),
     }
 }
 
-/// A finding's text with the number of its seeds and the first of them, and the rows of its figures.
-fn lines(finding: &Finding) -> (String, Vec<&str>) {
+/// The SLO that a finding is about.
+fn slo_of(finding: &Finding) -> Option<&str> {
+    finding.name.strip_prefix("slo ")
+}
+
+/// The result word of a group, or of the whole gate.
+pub(crate) fn result_word(level: Level) -> &'static str {
+    match level {
+        Level::Note => "PASS",
+        Level::Warning => "WARN",
+        Level::Unknown => "UNKNOWN",
+        Level::Regression | Level::Failure => "FAIL",
+    }
+}
+
+/// The word in front of a finding.
+fn finding_word(finding: &Finding) -> &'static str {
+    if finding.level == Level::Note { "note:" } else { result_word(finding.level) }
+}
+
+/// A finding's text with the number of its seeds, and the rows of its metrics.
+fn lines<'a>(case: Option<&Case>, finding: &'a Finding) -> (String, Vec<&'a str>) {
     let table = finding.text.split_once('\n').filter(|_| finding.class == Class::Metric);
     let (head, rows) = table.unwrap_or((&finding.text, ""));
-    let mut words = text::sentence(head);
-    if let Some(first) = finding.first_seed {
-        words += &format!(" [{}, first {first}]", text::counted(finding.seeds, "seeds"));
+    let mut words = text::paragraph(head);
+    if let Some(case) = case.filter(|_| finding.first_seed.is_some()) {
+        let seeds = text::counted(case.seeds, "seeds");
+        words += &format!(" ({} of {seeds})", text::count(finding.seeds));
     }
     (words, rows.lines().collect())
 }
 
 /// The same in one line.
-fn sentence(finding: &Finding) -> String {
-    let (words, rows) = lines(finding);
+fn sentence(case: Option<&Case>, finding: &Finding) -> String {
+    let (words, rows) = lines(case, finding);
     let rows = rows.iter().map(|row| row.split_whitespace().collect::<Vec<_>>().join(" "));
     format!("{words} {}", rows.collect::<Vec<_>>().join("; ")).trim_end().into()
 }
@@ -112,18 +143,31 @@ fn open(gate: &Gate) -> Vec<(Option<&Case>, &Finding, String)> {
     .collect()
 }
 
-/// The summary line: `failure: 2 of 3 groups passed; 60 runs`.
+/// The summary after the result word: `1 failed, 2 passed (60 runs)`.
 fn total(gate: &Gate) -> String {
-    let passed = gate.cases.iter().filter(|case| case.level.passes()).count() as u64;
-    let seeds: u64 = gate.cases.iter().map(|case| case.seeds).sum();
-    let word = match gate.level {
-        Level::Note => "pass",
-        level => level.word(),
-    };
-    format!(
-        "{word}: {} of {} passed; {}",
-        text::count(passed),
-        text::counted(gate.cases.len() as u64, "groups"),
-        text::counted(seeds, "runs")
-    )
+    let levels = Vec::from_iter(gate.cases.iter().map(|case| case.level));
+    let runs = gate.cases.iter().map(|case| case.seeds).sum();
+    format!("{} ({})", outcomes(&levels), text::counted(runs, "runs"))
+}
+
+/// Counts the results of groups: `2 failed, 1 inconclusive, 14 passed`.
+pub(crate) fn outcomes(levels: &[Level]) -> String {
+    if levels.is_empty() {
+        return "no scenario ran".into();
+    }
+    let outcomes = [
+        (Level::Failure, "failed"),
+        (Level::Regression, "regressed"),
+        (Level::Unknown, "inconclusive"),
+        (Level::Warning, "passed with warnings"),
+        (Level::Note, "passed"),
+    ];
+    let mut parts = Vec::new();
+    for (level, outcome) in outcomes {
+        let count = levels.iter().filter(|other| **other == level).count();
+        if count > 0 {
+            parts.push(format!("{} {outcome}", text::count(count as u64)));
+        }
+    }
+    parts.join(", ")
 }

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use askama::Template;
 use wrack_history::gate::Level;
 
+use crate::gate::{outcomes, result_word};
 use crate::html::frame::{self, Group};
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
@@ -132,7 +133,7 @@ pub fn page(index: &Index) -> String {
     let sections = [
         (Section::New, "new", "New since the baseline"),
         (Section::Failed, "failed", if index.has_baseline { "Still failing" } else { "Failed" }),
-        (Section::Unknown, "unknown", "Could not be judged"),
+        (Section::Unknown, "unknown", "Inconclusive"),
         (Section::Passed, "passed", "Passed"),
     ];
     for (section, id, title) in sections {
@@ -157,35 +158,18 @@ pub fn links_to(html: &str, report: &str) -> bool {
 }
 
 fn mark(level: &Level) -> Mark {
+    let word = result_word(*level);
     match level {
-        Level::Note => Mark::good("PASS"),
-        Level::Warning => Mark::doubt("WARNING"),
-        Level::Unknown => Mark::doubt("UNKNOWN"),
-        Level::Regression => Mark::bad("REGRESSION"),
-        Level::Failure => Mark::bad("FAIL"),
+        Level::Note => Mark::good(word),
+        Level::Warning | Level::Unknown => Mark::doubt(word),
+        Level::Regression | Level::Failure => Mark::bad(word),
     }
 }
 
-/// `2 failed, 1 could not be judged, 14 passed. 1 is new since the baseline.`
+/// `2 failed, 1 inconclusive, 14 passed. 1 result is new since the baseline.`
 fn statement(index: &Index) -> String {
-    if index.rows.is_empty() {
-        return "No scenario ran.".into();
-    }
-    let outcomes = [
-        (Level::Failure, "failed"),
-        (Level::Regression, "regressed"),
-        (Level::Unknown, "could not be judged"),
-        (Level::Warning, "passed with warnings"),
-        (Level::Note, "passed"),
-    ];
-    let mut parts = Vec::new();
-    for (level, outcome) in outcomes {
-        let count = index.rows.iter().filter(|row| row.level == level).count();
-        if count > 0 {
-            parts.push(format!("{} {outcome}", text::count(count as u64)));
-        }
-    }
-    let totals = parts.join(", ");
+    let levels = Vec::from_iter(index.rows.iter().map(|row| row.level));
+    let totals = text::sentence(&outcomes(&levels));
     match index.rows.iter().filter(|row| row.is_new).count() {
         0 => format!("{totals}."),
         1 => format!("{totals}. 1 result is new since the baseline."),

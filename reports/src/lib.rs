@@ -64,7 +64,7 @@ pub use scoreboard::markdown as scoreboard_markdown;
 pub use sides::Side;
 pub use sides::human as sides_human;
 pub use sides::markdown as sides_markdown;
-pub use sweep::comparison::human as comparison_human;
+pub use sweep::comparison::human::human as comparison_human;
 pub use sweep::figures::{csv as sweep_csv, human as figures_human};
 pub use sweep::human::findings as sweep_findings;
 pub use sweep::{

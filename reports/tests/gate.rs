@@ -214,7 +214,7 @@ fn markdown_stays_below_the_limit_of_github_and_counts_omitted_rows() {
     assert_eq!(rows.len(), 6);
     for row in rows {
         let cells = row.replace("\\|", "").matches('|').count();
-        assert_eq!(cells, 6, "{row}");
+        assert_eq!(cells, 5, "{row}");
         assert!(!row.contains("<b>"), "{row}");
     }
     let long = "x".repeat(3_000);
@@ -261,21 +261,21 @@ fn code_quality_matches_the_format_of_gitlab() {
 
 #[test]
 fn terminal_text_begins_with_the_most_severe_finding_and_ends_with_a_summary() {
-    let text = wrack_reports::gate_human(&everything(), &Default::default());
+    let text = wrack_reports::gate_human(&everything(), &Default::default()).to_string();
     let first = text.lines().next().unwrap();
-    assert!(first.starts_with("FAILURE: raft/a: new linearizable (LIN): n1"), "{first}");
-    assert!(text.ends_with("failure: 1 of 3 groups passed; 60 runs\n"), "{text}");
+    assert!(first.starts_with("FAIL raft/a: new violation of linearizable (LIN): n1"), "{first}");
+    assert!(text.ends_with("FAIL gate: 1 failed, 1 inconclusive, 1 passed (60 runs)\n"), "{text}");
     assert!(!text.contains('\u{1b}'));
 }
 
 #[test]
 fn a_line_for_the_terminal_says_unknown_once() {
-    for (level, start) in [
-        (Level::Unknown, "UNKNOWN: raft/a: Too"),
-        (Level::Warning, "warning: raft/a: unknown: Too"),
-    ] {
+    for (level, start) in
+        [(Level::Unknown, "UNKNOWN raft/a: too"), (Level::Warning, "WARN raft/a: too")]
+    {
         let case = case("reference", vec![finding(level, Class::Unknown, "too few reads")]);
-        let text = wrack_reports::gate_human(&gate(Vec::new(), vec![case]), &Default::default());
+        let text = wrack_reports::gate_human(&gate(Vec::new(), vec![case]), &Default::default())
+            .to_string();
         assert!(text.starts_with(start), "{text}");
     }
 }

@@ -305,7 +305,7 @@ fn a_sweep_has_findings_gaps_a_seed_map_and_coverage() {
     let page = sweep_html(&sweep);
     assert_eq!(page, sweep_html(&sweep.clone()));
     for words in [
-        "NOT AS EXPECTED",
+        "FAIL",
         "<title>seed 3</title>",
         "1 of 2 never reached",
         "2 of 1,000 seeds (0.2%)",

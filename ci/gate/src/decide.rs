@@ -23,8 +23,8 @@ const CHANCE: f64 = 0.05;
 const CORRECTED: &str = " (Wrack has corrected how it measures since the baseline was written; with a new \
                          baseline, this counts again)";
 
-const UPGRADED: &str = "another version of Wrack wrote the baseline, so seeds can give other runs and figures: no figure \
-                        was compared. To renew it, run this command with `--write-baseline FILE`, and commit that file";
+const UPGRADED: &str = "another version of Wrack wrote the baseline, so the same seeds can give different runs, and no metric \
+                        was compared. To update the baseline, run this command with `--write-baseline FILE`, and commit that file";
 
 /// The inputs of the decision besides the results.
 #[derive(Clone, Copy, Debug)]
@@ -100,7 +100,7 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
         findings.push(plain(Level::Note, Class::Policy, "search", &text));
     }
     if group.is_too_fast {
-        let text = "is not measured, and neither are latency-p50 and latency-p99: the clients need more `sessions`";
+        let text = "availability and latency were not measured, because the load generator ran out of connections: raise `workload.sessions`";
         findings.push(plain(Level::Note, Class::Metric, "ok-share", text));
     }
     findings.extend(group.different.as_ref().map(|seen| Finding {
@@ -120,7 +120,7 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
             Level::Warning,
             Class::New,
             "baseline",
-            "this group is not in the baseline: write the baseline again",
+            "not in the baseline yet: add it with `--write-baseline`",
         )),
         None => (),
     }
@@ -173,7 +173,7 @@ fn doubts(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
     if must_be_valid && is_drawn && *ok_operations < policy.ok_operations_min {
         let (least, key) = (policy.ok_operations_min, "`minimum.ok_operations` of the policy");
         texts.push(format!(
-            "{ok_operations} operations ended ok: at least {least} are needed ({key})"
+            "{ok_operations} operations succeeded: at least {least} are needed ({key})"
         ));
     }
     if !group.may_differ && !group.is_stored && *twice < policy.twice.min(*seeds).max(1) {

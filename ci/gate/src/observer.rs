@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use wrack_history::gameday::Standing;
-use wrack_history::gate::Level;
+use wrack_history::gate::{Level, Unit};
 use wrack_history::run::Slo;
+use wrack_history::setting::percent_beside;
 use wrack_history::{Seed, Verdict};
 use wrack_scenario::regression::Notice;
 use wrack_search::pipeline::PlannedGroup;
@@ -192,11 +193,23 @@ fn unknown_finding<'a>(observed: &'a mut Observed, record: &SweepRecord) -> &'a 
     seen
 }
 
+/// A share that is below its target needs no explanation. Other values can be lower bounds, which their text says.
+fn missed_value(slo: &Slo) -> String {
+    match slo.measured.zip(slo.limit) {
+        Some((share, limit))
+            if share.unit == Unit::PerMillion && share.higher_is_better && share.number < limit =>
+        {
+            percent_beside(share.number, limit)
+        }
+        _ => slo.observed.clone(),
+    }
+}
+
 /// Why one run speaks against an objective, if it does.
 fn speaks_against(slo: &Slo, is_miss_expected: bool) -> Option<String> {
     match (slo.met, slo.pooled, is_miss_expected) {
         (Some(false), None, false) => {
-            Some(format!("objective {}, observed {}", slo.objective, slo.observed))
+            Some(format!("{} {}, SLO {}", slo.name, missed_value(slo), slo.objective))
         }
         // Only all seeds together give the reason for these.
         (Some(true), None, true) | (_, Some(_), true) => Some(String::new()),

@@ -2,7 +2,7 @@
 
 use wrack_history::gate::{Case, Finding, Gate, Level};
 
-use super::{GateLocations, heading, sentence, total};
+use super::{GateLocations, heading, result_word, sentence, total};
 use crate::plain::{workflow_message, workflow_property};
 
 /// GitHub shows ten annotations of a step: this many findings and a summary.
@@ -19,14 +19,15 @@ pub fn lines(gate: &Gate, locations: &GateLocations) -> String {
         more => format!("; {more} more findings are in gate.json"),
     };
     let shown = all.iter().take(SHOWN_MAX).map(|(case, finding)| line(*case, finding, locations));
-    let summary = command(gate.level, &[("title", "wrack gate")], &(total(gate) + &more));
+    let total = format!("{}: {}{more}", result_word(gate.level), total(gate));
+    let summary = command(gate.level, &[("title", "wrack gate")], &total);
     shown.chain([summary]).collect()
 }
 
 fn line(case: Option<&Case>, finding: &Finding, locations: &GateLocations) -> String {
     let replay = finding.replay.as_ref();
     let replay = replay.map_or_else(String::new, |command| format!("\nreplay: {command}"));
-    let words = sentence(finding) + &replay;
+    let words = sentence(case, finding) + &replay;
     let Some(case) = case else {
         return command(finding.level, &[("title", &heading(finding))], &words);
     };

@@ -28,7 +28,7 @@ struct Lines {
 /// A gate's decision as a code quality report for GitLab.
 pub fn json(gate: &Gate, locations: &GateLocations) -> String {
     let issue = |(case, finding, fingerprint): (Option<&Case>, &Finding, String)| Issue {
-        description: format!("{}: {}: {}", place(case), heading(finding), sentence(finding)),
+        description: format!("{}: {}: {}", place(case), heading(finding), sentence(case, finding)),
         check_name: finding.name.clone(),
         fingerprint,
         severity: severity(finding.level),

@@ -1,31 +1,45 @@
 //! A gate's decision as text for a terminal.
 
 use wrack_history::gate::{Class, Finding, Gate, Level};
-use wrack_plain_text::human::document;
+use wrack_plain_text::document::{Document, Line, Tone};
 
-use super::{GateLocations, heading, lines, place, total};
+use super::{GateLocations, finding_word, heading, lines, place, result_word, slo_of, total};
 
-/// A gate's decision as plain text for a terminal: findings, the most severe first, then a summary line.
-pub fn text(gate: &Gate, locations: &GateLocations) -> String {
-    let findings = gate.all().into_iter().flat_map(|(case, finding)| {
-        let at = case.map(|case| locations.of(case, finding));
-        let at = at.map(|(path, line)| format!("  at {path}:{line}"));
-        let (words, rows) = lines(finding);
-        let start = format!("{}: {}", word(finding), place(case));
-        let line = match (finding.level, finding.class) {
-            (Level::Unknown, Class::Unknown) => format!("{start}: {words}"),
-            _ => format!("{start}: {}: {words}", heading(finding)),
-        };
-        let rows = rows.into_iter().map(|row| format!("    {row}"));
-        let replay = finding.replay.as_ref().map(|command| format!("  replay: {command}"));
-        [line].into_iter().chain(rows).chain(at).chain(replay)
-    });
-    document(findings.chain([total(gate)]).collect())
+/// A gate's decision for a terminal: findings, the most severe first, then a summary line.
+pub fn text(gate: &Gate, locations: &GateLocations) -> Document {
+    let mut document = Document::default();
+    for (case, finding) in gate.all() {
+        let (words, rows) = lines(case, finding);
+        let tone = if finding.level == Level::Note { Tone::Plain } else { tone(finding.level) };
+        let mut line = Line::styled(tone, finding_word(finding)).text(" ").hang();
+        line = line.text(format!("{}: ", place(case)));
+        if !is_self_explanatory(finding) {
+            line = line.text(format!("{}: ", heading(finding)));
+        }
+        document.push(line.text(words));
+        document.extend(rows.into_iter().map(|row| Line::from("    ").verbatim(row)));
+        if let Some((path, line)) = case.map(|case| locations.of(case, finding)) {
+            document.push(Line::from("  at ").verbatim(format!("{path}:{line}")));
+        }
+        if let Some(command) = &finding.replay {
+            document.push(Line::from("  replay: ").verbatim(command));
+        }
+    }
+    let result = Line::styled(tone(gate.level), result_word(gate.level));
+    document.push(result.text(format!(" gate: {}", total(gate))));
+    document
 }
 
-fn word(finding: &Finding) -> String {
-    match finding.level {
-        level @ (Level::Note | Level::Warning) => level.word().into(),
-        level => level.word().to_uppercase(),
+/// Whether a heading would only repeat the finding's text.
+fn is_self_explanatory(finding: &Finding) -> bool {
+    let is_new_slo = finding.class == Class::New && slo_of(finding).is_some();
+    is_new_slo || finding.class == Class::Unknown || finding.name == "baseline"
+}
+
+fn tone(level: Level) -> Tone {
+    match level {
+        Level::Note => Tone::Good,
+        Level::Warning | Level::Unknown => Tone::Doubt,
+        Level::Regression | Level::Failure => Tone::Bad,
     }
 }

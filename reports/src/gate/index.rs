@@ -11,7 +11,11 @@ pub fn of(gate: &Gate, has_baseline: bool) -> Index {
     Index {
         command: "gate",
         has_baseline,
-        general: gate.findings.iter().map(|finding| (finding.level, detail(finding))).collect(),
+        general: gate
+            .findings
+            .iter()
+            .map(|finding| (finding.level, detail(None, finding)))
+            .collect(),
         rows: gate.cases.iter().map(|case| row(case, has_baseline)).collect(),
     }
 }
@@ -19,7 +23,7 @@ pub fn of(gate: &Gate, has_baseline: bool) -> Index {
 fn row(case: &Case, has_baseline: bool) -> IndexRow {
     let mut findings = Vec::from_iter(&case.findings);
     findings.sort_by_key(|finding| (finding.level.passes(), !is_new(finding)));
-    let details = Vec::from_iter(findings.into_iter().map(detail));
+    let details = Vec::from_iter(findings.into_iter().map(|finding| detail(Some(case), finding)));
     IndexRow {
         scenario: case.scenario.clone(),
         variant: case.variant.clone(),
@@ -40,8 +44,8 @@ fn is_new(finding: &Finding) -> bool {
         || finding.level == Level::Regression
 }
 
-fn detail(finding: &Finding) -> IndexDetail {
-    let (text, table) = lines(finding);
+fn detail(case: Option<&Case>, finding: &Finding) -> IndexDetail {
+    let (text, table) = lines(case, finding);
     IndexDetail {
         heading: text::sentence(&heading(finding)),
         text,

@@ -1,9 +1,9 @@
 //! A gate's decision as JUnit XML.
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use wrack_history::gate::{Finding, Gate, Level};
+use wrack_history::gate::{Case, Finding, Gate, Level};
 
-use super::{heading, sentence};
+use super::{finding_word, heading, sentence};
 use crate::plain::visible;
 
 /// A gate's decision as JUnit XML.
@@ -14,12 +14,12 @@ use crate::plain::visible;
 pub fn xml(gate: &Gate) -> String {
     let mut report = Report::new("wrack gate");
     let mut whole = TestSuite::new("gate");
-    whole.add_test_case(case("gate", "gate", &gate.findings));
+    whole.add_test_case(case(None, &gate.findings));
     report.add_test_suite(whole);
     for cases in gate.cases.chunk_by(|a, b| a.scenario == b.scenario) {
         let mut suite = TestSuite::new(visible(&cases[0].scenario));
         for one in cases {
-            suite.add_test_case(case(&one.scenario, &one.variant, &one.findings));
+            suite.add_test_case(case(Some(one), &one.findings));
         }
         report.add_test_suite(suite);
     }
@@ -27,10 +27,12 @@ pub fn xml(gate: &Gate) -> String {
 }
 
 /// One test case. `findings` begins with the most severe one, which sets the status.
-fn case(scenario: &str, variant: &str, findings: &[Finding]) -> TestCase {
+fn case(group: Option<&Case>, findings: &[Finding]) -> TestCase {
+    let scenario = group.map_or("gate", |group| &group.scenario);
+    let variant = group.map_or("gate", |group| &group.variant);
     let worst = findings.first().filter(|finding| !finding.level.passes());
     let described = |findings: &mut dyn Iterator<Item = &Finding>| {
-        findings.map(described).collect::<Vec<_>>().join("\n")
+        findings.map(|finding| described(group, finding)).collect::<Vec<_>>().join("\n")
     };
     let status = worst.map_or_else(TestCaseStatus::success, |worst| {
         let kind = match worst.level {
@@ -41,7 +43,7 @@ fn case(scenario: &str, variant: &str, findings: &[Finding]) -> TestCase {
         let stopping = &mut findings.iter().filter(|finding| !finding.level.passes());
         status
             .set_type(visible(&heading(worst)))
-            .set_message(visible(&sentence(worst)))
+            .set_message(visible(&sentence(group, worst)))
             .set_description(described(stopping));
         status
     });
@@ -54,9 +56,9 @@ fn case(scenario: &str, variant: &str, findings: &[Finding]) -> TestCase {
     case
 }
 
-fn described(finding: &Finding) -> String {
+fn described(group: Option<&Case>, finding: &Finding) -> String {
     let replay = finding.replay.as_ref();
     let replay = replay.map_or_else(String::new, |command| format!("\n  replay: {command}"));
-    let (level, heading, sentence) = (finding.level.word(), heading(finding), sentence(finding));
-    visible(&format!("{level}: {heading}: {sentence}{replay}"))
+    let sentence = sentence(group, finding);
+    visible(&format!("{} {}: {sentence}{replay}", finding_word(finding), heading(finding)))
 }

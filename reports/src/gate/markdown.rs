@@ -2,7 +2,7 @@
 
 use wrack_history::gate::{Case, Finding, Gate, Level};
 
-use super::{heading, lines, place, total};
+use super::{heading, lines, place, result_word, total};
 use crate::plain::{markdown as escaped, markdown_code};
 use crate::text;
 
@@ -15,16 +15,17 @@ const REST_BYTES_MAX: usize = 200;
 ///
 /// Bounds: 900 KiB, because GitHub rejects summaries above 1 MiB. Omitted rows are counted.
 pub fn page(gate: &Gate) -> String {
-    let mut page = format!("## wrack gate\n\n{}\n\n", escaped(&total(gate)));
+    let mut page =
+        format!("## wrack gate: {}\n\n{}\n\n", result_word(gate.level), escaped(&total(gate)));
     let findings: Vec<_> = gate.all();
     if !findings.is_empty() {
-        page += "| level | group | finding | seeds | replay |\n| --- | --- | --- | --- | --- |\n";
+        page += "| result | scenario | finding | replay |\n| --- | --- | --- | --- |\n";
         let rows = findings.iter().map(|(case, finding)| finding_row(*case, finding));
         append(&mut page, rows, "findings");
         page.push('\n');
     }
     if !gate.cases.is_empty() {
-        page += "| group | expected | seeds as expected | level |\n| --- | --- | --- | --- |\n";
+        page += "| scenario | expected | seeds as expected | result |\n| --- | --- | --- | --- |\n";
         append(&mut page, gate.cases.iter().map(case_row), "groups");
     }
     page
@@ -47,25 +48,24 @@ fn append(page: &mut String, rows: impl Iterator<Item = String>, what: &str) {
 
 fn finding_row(case: Option<&Case>, finding: &Finding) -> String {
     let replay = finding.replay.as_ref().map_or_else(String::new, |command| markdown_code(command));
-    let (words, rows) = lines(finding);
+    let (words, rows) = lines(case, finding);
     let rows: String = rows.iter().map(|row| format!("<br>{}", escaped(row))).collect();
     format!(
-        "| {} | {} | **{}**: {}{rows} | {} | {replay} |\n",
-        level(finding.level),
+        "| {} | {} | **{}**: {}{rows} | {replay} |\n",
+        if finding.level == Level::Note { "note".into() } else { level(finding.level) },
         escaped(&place(case)),
         escaped(&heading(finding)),
         escaped(&words),
-        finding.seeds,
     )
 }
 
 fn case_row(case: &Case) -> String {
     let Case { expected, found, seeds, .. } = case;
     let place = escaped(&place(Some(case)));
-    let level = if case.level == Level::Note { "pass".into() } else { level(case.level) };
-    format!("| {place} | {} | {found} of {seeds} | {level} |\n", escaped(expected))
+    let level = level(case.level);
+    format!("| {place} | {} | {found} of {seeds} | {level} |\n", escaped(&text::shown(expected)))
 }
 
 fn level(level: Level) -> String {
-    if level.passes() { level.word().into() } else { format!("**{}**", level.word()) }
+    if level.passes() { result_word(level).into() } else { format!("**{}**", result_word(level)) }
 }

@@ -79,7 +79,7 @@ fn result(
         "{}: {}: {}{replay}",
         super::place(Some(case)),
         heading(finding),
-        sentence(finding)
+        sentence(Some(case), finding)
     );
     let mut result = json!({
         "ruleId": finding.name,
@@ -117,7 +117,7 @@ fn baseline_state(class: Class) -> Option<&'static str> {
 
 /// A notification of an error means that the execution has failed. Source: SARIF 2.1.0, section 3.20.21.
 fn notification(finding: &Finding, is_successful: bool) -> Value {
-    let words = format!("{}: {}", heading(finding), sentence(finding));
+    let words = format!("{}: {}", heading(finding), sentence(None, finding));
     let severity = if is_successful { finding.level.min(Level::Warning) } else { finding.level };
     json!({ "level": level(severity), "message": { "text": words } })
 }

@@ -133,18 +133,18 @@ fn seeds_of(sweep: &Sweep) -> String {
 
 fn standing(group: &SweepGroup) -> Mark {
     match group.as_expected {
-        Some(true) => Mark::good("as expected"),
-        None => Mark::doubt("unknown"),
-        Some(false) => Mark::bad("not as expected"),
+        Some(true) => Mark::good("PASS"),
+        None => Mark::doubt("UNKNOWN"),
+        Some(false) => Mark::bad("FAIL"),
     }
 }
 
 fn head(sweep: &Sweep) -> Head {
     let any = |result| sweep.groups.iter().any(|group| group.as_expected == result);
     let mark = match () {
-        () if any(Some(false)) => Mark::bad("NOT AS EXPECTED"),
+        () if any(Some(false)) => Mark::bad("FAIL"),
         () if any(None) || sweep.groups.is_empty() => Mark::doubt("UNKNOWN"),
-        () => Mark::good("AS EXPECTED"),
+        () => Mark::good("PASS"),
     };
     let subject = match &sweep.groups[..] {
         [group] => group.name(),
@@ -162,7 +162,7 @@ fn head(sweep: &Sweep) -> Head {
 fn statement(sweep: &Sweep) -> String {
     let runs = text::counted(sweep.groups.iter().map(|group| group.seeds).sum(), "runs");
     let found = match sweep.findings.len() as u64 {
-        0 => "No anomaly".into(),
+        0 => "No anomalies".into(),
         count => text::counted(count, "distinct findings"),
     };
     let changes = sweep.changes.as_deref().map(tally).unwrap_or_default();
@@ -194,8 +194,8 @@ fn remarks(sweep: &Sweep) -> Vec<String> {
 }
 
 fn bound(group: &SweepGroup) -> Option<String> {
-    let percent = group.at_most_per_million? as f64 / 10_000.0;
-    Some(format!("at most {percent:.2}% of all seeds fail, at 95% confidence"))
+    let rate = text::share_rounded_up(group.at_most_per_million?.into());
+    Some(format!("the failure rate is at most {rate}, with 95% confidence"))
 }
 
 fn groups(sweep: &Sweep) -> Panel {
@@ -215,7 +215,7 @@ fn groups(sweep: &Sweep) -> Panel {
         Audience::OnCall,
         Groups { rows: rows.collect() },
     )
-    .counted(format!("{good} of {} as expected", sweep.groups.len()))
+    .counted(format!("{good} of {} passed", sweep.groups.len()))
 }
 
 fn map(sweep: &Sweep) -> Map {
@@ -227,7 +227,7 @@ fn one_map(sweep: &Sweep, number: usize, group: &SweepGroup) -> OneMap {
     const ROW: usize = 22;
     let span = Span { start: sweep.seeds.start, count: span(sweep, group) };
     let mut rows: Vec<(String, &'static str, &[Seed])> = Vec::new();
-    rows.push(("not as expected".into(), "seed-bad", &group.failures));
+    rows.push(("failed".into(), "seed-bad", &group.failures));
     rows.push(("unknown".into(), "seed-doubt", &group.unknown));
     let is_its =
         |one: &SweepFinding| one.scenario == group.scenario && one.variant == group.variant;

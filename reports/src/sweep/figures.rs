@@ -2,17 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::duration;
 use wrack_history::figure::{Amount, Attainment, MetricSummary, Quantiles};
 use wrack_history::gate::Unit;
-use wrack_plain_text::human::document;
+use wrack_plain_text::document::{Document, Line};
 
 use super::{Sweep, SweepGroup};
-use crate::{plain, text, text_table};
+use crate::{plain, text};
 
 /// The headings of [`row`].
 pub(crate) const HEADINGS: [&str; 8] =
-    ["metric", "min", "p5", "median", "p95", "max", "met in", "worst seed"];
+    ["metric", "min", "p5", "median", "p95", "max", "SLO met", "worst seed"];
 
 /// The columns of the CSV, after one for each compared key.
 const COLUMNS: [&str; 19] = [
@@ -48,27 +47,22 @@ pub(crate) fn amount_of(metric: &MetricSummary, amount: Amount, unit: Unit) -> S
 }
 
 fn amount_beside(Amount { number, at_least }: Amount, unit: Unit, limit: Option<u64>) -> String {
-    let words = match unit {
-        Unit::Ns => {
-            limit.map_or_else(|| duration::short(number), |ns| duration::beside(number, ns))
-        }
-        Unit::Count => text::count(number),
-        Unit::PerMillion => {
-            let is_near_an_end = number < 1_000 || number.abs_diff(1_000_000) < 1_000;
-            let is_near_limit = limit.is_some_and(|limit| limit / 100 == number / 100);
-            let shown = if is_near_an_end || is_near_limit { number } else { number / 100 * 100 };
-            format!("{}%", shown as f64 / 10_000.0)
-        }
-    };
+    let words = text::quantity(number, unit, limit);
     if at_least { format!("≥ {words}") } else { words }
 }
 
+/// The name of a metric for readers: `latency p99` for `latency p99 of all`.
+pub(crate) fn name(metric: &str) -> String {
+    metric.strip_suffix(" of all").unwrap_or(metric).replace("dual-belief", "time with two leaders")
+}
+
 /// The name of a metric, with its unit if the number does not show it.
-pub(crate) fn heading(name: &str) -> String {
-    match wrack_scenario::metric_of(name) {
-        "db-reads" | "retry-amplification" | "write-amplification" => format!("{name} per 100"),
+pub(crate) fn heading(metric: &str) -> String {
+    let name = name(metric);
+    match wrack_scenario::metric_of(metric) {
+        "db-reads" | "retry-amplification" | "write-amplification" => format!("{name} (%)"),
         wrack_scenario::slo::THROUGHPUT => format!("{name} (requests/s)"),
-        _ => name.into(),
+        _ => name,
     }
 }
 
@@ -104,27 +98,27 @@ pub(crate) fn row(metric: &MetricSummary, seeds: u64) -> Vec<String> {
     cells
 }
 
-/// The indented table of these metrics, with the command of each objective's worst seed, or else that of the first metric.
-pub fn human(metrics: &[&MetricSummary], seeds: u64) -> String {
+/// The table of these metrics, with the command of each objective's worst seed, or else that of the first metric.
+pub fn human(metrics: &[&MetricSummary], seeds: u64) -> Document {
+    let mut document = Document::default();
     if metrics.is_empty() {
-        return String::new();
+        return document;
     }
-    let mut table = vec![HEADINGS.map(String::from).to_vec()];
-    table.extend(metrics.iter().map(|metric| row(metric, seeds)));
-    let mut lines =
-        Vec::from_iter(text_table::plain(&table).lines().map(|line| format!("  {line}")));
-    let mut commands = BTreeMap::<&String, Vec<&str>>::new();
+    let rows =
+        metrics.iter().map(|metric| row(metric, seeds).into_iter().map(Line::from).collect());
+    document.table(HEADINGS.map(Line::from).into(), rows.collect());
+    let mut commands = BTreeMap::<&String, Vec<String>>::new();
     for (index, metric) in metrics.iter().enumerate() {
         if let Some(command) =
             metric.command.as_ref().filter(|_| index == 0 || metric.objective.is_some())
         {
-            commands.entry(command).or_default().push(&metric.name);
+            commands.entry(command).or_default().push(name(&metric.name));
         }
     }
-    lines.extend(
-        commands.iter().map(|(command, names)| format!("  worst {}: {command}", names.join(", "))),
-    );
-    document(lines)
+    for (command, names) in commands {
+        document.push(Line::from(format!("worst {}: ", names.join(", "))).verbatim(command));
+    }
+    document
 }
 
 /// A line for each metric of each group, below a header. Numbers are seconds, ratios or counts.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use wrack_plain_text::cause;
-use wrack_plain_text::human::document;
+use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::members::EXIT_ADVICE;
 
 use super::{Sweep, SweepChange, SweepFinding};
@@ -11,50 +11,55 @@ use super::{Sweep, SweepChange, SweepFinding};
 /// Further findings get only their first line and their command.
 const WHOLE_MAX: usize = 10;
 
-/// The distinct findings, and what has changed since the baseline. Each part ends with an empty line, and is left out if there is
-/// nothing to tell. `folder` is that of the sweep.
-pub fn findings(sweep: &Sweep, folder: &Path) -> String {
-    let mut lines = Vec::new();
+/// The distinct findings, and what has changed since the baseline. Each part ends with an empty line, and is omitted if it is
+/// empty. `folder` is that of the sweep.
+pub fn findings(sweep: &Sweep, folder: &Path) -> Document {
+    let mut document = Document::default();
     for (index, finding) in sweep.findings.iter().enumerate() {
-        let expected = match finding {
-            SweepFinding { exit_lines: Some(_), .. } => "no anomaly",
-            SweepFinding { expected: true, .. } => "expected",
-            _ => "NOT EXPECTED",
+        let status = match finding {
+            SweepFinding { exit_lines: Some(_), .. } => Line::styled(Tone::Doubt, "no anomaly"),
+            SweepFinding { expected: true, .. } => Line::styled(Tone::Good, "expected"),
+            _ => Line::styled(Tone::Bad, "unexpected"),
         };
-        let (title, share, group) = (&finding.title, finding.share(), finding.group());
-        lines.push(format!("finding {}: {title} ({expected}) in {share} of {group}", index + 1));
-        let mut details = if index < WHOLE_MAX { details(finding, folder) } else { Vec::new() };
-        details.extend(finding.command.iter().map(|command| format!("run it: {command}")));
-        lines.extend(details.iter().map(|line| format!("  {line}")));
-        lines.push(String::new());
+        let title = Line::styled(Tone::Strong, format!("finding {}: {}", index + 1, finding.title));
+        let extent = format!(") in {} of {}", finding.share(), finding.group());
+        document.push(title.text(" (").join(status).text(extent).hang_at(4));
+        if index < WHOLE_MAX {
+            document.append(details(finding, folder).indented());
+        }
+        if let Some(command) = &finding.command {
+            document.push(Line::from("  run it: ").verbatim(command));
+        }
+        document.blank();
     }
     if let Some(changes) = &sweep.changes {
         let none = if changes.is_empty() { " neither sweep has a finding" } else { "" };
-        lines.push(format!("since the baseline:{none}"));
-        lines.extend(changes.iter().map(change));
-        lines.push(String::new());
+        document.push(format!("since the baseline:{none}"));
+        document.extend(changes.iter().map(change));
+        document.blank();
     }
-    document(lines)
+    document
 }
 
-fn details(finding: &SweepFinding, folder: &Path) -> Vec<String> {
+fn details(finding: &SweepFinding, folder: &Path) -> Document {
+    let mut document = Document::default();
     if let Some(lines) = &finding.exit_lines {
-        let lines = lines.iter().map(|line| format!("  | {line}"));
-        return [finding.smallest.clone()]
-            .into_iter()
-            .chain(lines)
-            .chain([EXIT_ADVICE.into()])
-            .collect();
+        document.push(finding.smallest.as_str());
+        document.extend(lines.iter().map(|line| Line::from("  | ").verbatim(line)));
+        document.push(EXIT_ADVICE);
+        return document;
     }
-    let mut lines = Vec::from_iter(finding.with.iter().map(|other| format!("with it: {other}")));
-    lines.push(format!("smallest: {}", finding.smallest));
     if let Some(example) = &finding.example {
-        let seed = example.other_seed.as_ref().map(|seed| format!("in seed {seed}, "));
-        lines.push(seed.unwrap_or_default() + &example.anomaly);
-        lines.extend(example.cause.iter().flat_map(cause::lines));
-        lines.push(format!("result: {}", folder.join(&example.result).display()));
+        let seed = example.other_seed.as_ref().map(|seed| format!("seed {seed}: "));
+        document.push(seed.unwrap_or_default() + &example.anomaly);
+        document.extend(example.cause.iter().flat_map(cause::lines));
     }
-    lines
+    document.extend(finding.with.iter().map(|other| format!("also: {other}")));
+    document.push(format!("smallest run: {}", finding.smallest));
+    if let Some(example) = &finding.example {
+        document.push(Line::from("result: ").verbatim(folder.join(&example.result).display()));
+    }
+    document
 }
 
 fn change(change @ SweepChange { status, title, reason, .. }: &SweepChange) -> String {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::duration;
 use wrack_history::gate::{Class, Finding, Level, Measured, Unit};
-use wrack_history::setting::percent;
+use wrack_history::setting::{percent_beside, rounded_percent};
 use wrack_scenario::{Policy, Tolerance, metric_of};
 
 use super::{Known, plain};
@@ -25,7 +25,7 @@ const FORMERLY: [(&str, &str); 5] = [
 /// With fewer seeds, even a large regression can look like chance.
 const SEEDS_MIN: u64 = 3;
 
-const BETTER: &str = "better, write the baseline again to keep this level";
+const BETTER: &str = "an improvement; update the baseline to lock it in";
 
 /// A group, and the same group of the baseline.
 pub(super) struct Comparison<'a> {
@@ -47,8 +47,7 @@ impl Comparison<'_> {
         let all =
             all.map(|(name, before)| Pair { name, before, now: self.group.metrics.get(name) });
         if self.known.is_upgraded() {
-            let head =
-                "these figures differ by a tenth or more, which the upgrade of Wrack may explain";
+            let head = "these metrics changed by 10% or more, possibly because Wrack was upgraded";
             return Vec::from_iter(side_by_side(
                 Level::Note,
                 head,
@@ -79,7 +78,7 @@ impl Comparison<'_> {
             findings.push(plain(Level::Unknown, Class::Metric, "baseline", &text));
         }
         if !self.baseline.has_runs_of(self.group) {
-            let head = "the scenario has changed since the baseline, and so have its figures; if they are acceptable, \
+            let head = "the scenario has changed since the baseline, and so have its metrics; if they are acceptable, \
                         write the baseline again";
             findings.extend(side_by_side(Level::Warning, head, &pairs));
         }
@@ -99,7 +98,7 @@ impl Comparison<'_> {
         let is_declared = group.metrics.contains_key(name) || group.undecided.contains_key(name);
         let is_own = name != "pages" && METRICS.iter().any(|metric| metric.name == name);
         if !is_declared && !is_own && baseline.scenario_hash != group.scenario_hash {
-            return Some("the scenario no longer has their objective");
+            return Some("the scenario no longer has their SLO");
         }
         let are_alike = baseline.meaning.as_ref()?.terms_of(name) == group.meaning.terms_of(name);
         (!are_alike).then_some("the scenario now measures them with other settings")
@@ -126,7 +125,7 @@ impl Comparison<'_> {
             }
         };
         let [before, now] = pair.words();
-        let text = format!("was {before}, is {now}: {why}");
+        let text = format!("was {before}, now {now}: {why}");
         Some(plain(level, Class::Metric, name, &text))
     }
 
@@ -135,7 +134,7 @@ impl Comparison<'_> {
         let Some(before) = baseline.by_seed.get(name) else {
             return Some((
                 Level::Unknown,
-                "the baseline lacks the figures of its seeds: write it again".into(),
+                "the baseline has no per-seed values: write it again".into(),
             ));
         };
         let example = *group.by_seed.iter().find_map(|seed| seed.get(name))?;
@@ -157,13 +156,13 @@ impl Comparison<'_> {
                 Level::Unknown,
                 "too few seeds to tell a regression from chance; use 3 or more, and as many as in the baseline",
             ),
-            Change::PerhapsWorse => (Level::Note, "this can be chance, and more seeds would tell"),
-            Change::Worse => (Level::Regression, "worse beyond the spread of its seeds"),
+            Change::PerhapsWorse => (Level::Note, "this may be noise; run more seeds to find out"),
+            Change::Worse => (Level::Regression, "worse than seed-to-seed noise explains"),
         };
         Some((
             level,
             format!(
-                "{why} (seeds had {}, and have {})",
+                "{why} (per seed: was {}, now {})",
                 range(before, example),
                 range(now, example)
             ),
@@ -178,14 +177,17 @@ impl Pair<'_> {
         Some(if self.before.higher_is_better { -rise } else { rise })
     }
 
-    /// The old and the new figure. Durations that differ never look the same.
+    /// The old and the new figure. Values that differ never look the same.
     fn words(&self) -> [String; 2] {
         let words = [formatted(self.before), self.now.map_or("-".into(), formatted)];
-        match self.now {
-            Some(now) if now.unit == Unit::Ns && words[0] == words[1] && self.loss() != Some(0) => {
-                [self.before.number, now.number].map(|ns| duration::beside(ns, ns))
-            }
-            _ => words,
+        let Some(now) = self.now.filter(|_| words[0] == words[1] && self.loss() != Some(0)) else {
+            return words;
+        };
+        let numbers = [self.before.number, now.number];
+        match now.unit {
+            Unit::Ns => numbers.map(|ns| duration::beside(ns, ns)),
+            Unit::PerMillion => numbers.map(|share| percent_beside(share, share)),
+            Unit::Count => words,
         }
     }
 
@@ -213,7 +215,7 @@ fn side_by_side(level: Level, head: &str, pairs: &[Pair<'_>]) -> Option<Finding>
             Some(..0) => "better",
             Some(_) => "worse",
         };
-        text += format!("\n{name:a$}  was {before:b$}  is {now:c$}  {change}").trim_end();
+        text += format!("\n{name:a$}  was {before:b$}  now {now:c$}  {change}").trim_end();
     }
     Some(plain(level, Class::Metric, "baseline", &text))
 }
@@ -243,8 +245,7 @@ fn range(samples: &[Option<u64>], like: Measured) -> String {
 fn formatted(measured: &Measured) -> String {
     match measured.unit {
         Unit::Ns => duration::short(measured.number),
-        Unit::PerMillion => u32::try_from(measured.number)
-            .map_or_else(|_| format!("{}%", measured.number / 10_000), percent),
+        Unit::PerMillion => rounded_percent(measured.number),
         Unit::Count => measured.number.to_string(),
     }
 }

@@ -42,9 +42,11 @@ impl Caveat {
 
     pub(super) fn words(self) -> &'static str {
         match self {
-            Self::ClosedPace => "with a closed pace, shares and latencies cannot show an outage",
+            Self::ClosedPace => {
+                "with a closed pace, availability and latency cannot show an outage"
+            }
             Self::ReducedLoad => {
-                "in some seeds, clients could not keep the rate: raise `workload.sessions`"
+                "in some seeds, the load generator could not keep up: raise `workload.sessions`"
             }
             Self::ManyErrors => {
                 "in some seeds, more than 10% of the requests ended in an error, so a low latency does not mean good service"

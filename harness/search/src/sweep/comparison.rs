@@ -216,8 +216,10 @@ fn doubts(tally: &Tally, metrics: &[MetricSummary]) -> Vec<String> {
             objective.as_ref().filter(|it| !tally.group.permits_unknown(it.unknown))
         {
             let why = tally.figures.doubt(name).map(|why| format!(": {why}")).unwrap_or_default();
-            doubts
-                .push(format!("{} cannot judge {name}{why}", counted(objective.unknown, "seeds")));
+            doubts.push(format!(
+                "{name} could not be measured in {}{why}",
+                counted(objective.unknown, "seeds")
+            ));
         }
     }
     doubts

@@ -66,7 +66,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     job.locations.resolve(&gate, sources::in_repository);
     job.folder.write(&gate, &job.locations)?;
     match options.format {
-        Format::Human => print(wrack_reports::gate_human(&gate, &job.locations))?,
+        Format::Human => output::show(wrack_reports::gate_human(&gate, &job.locations))?,
         Format::Json => print(output::gate::json(&gate))?,
     }
     if let Some(path) = &options.write_baseline {

@@ -33,8 +33,13 @@ pub fn merge(
     let mut tallies = plan.tallies();
     lock_folder(out)?;
     let mut log = Log::open(out, &plan, false)?;
+    let mut first_misses = Vec::new();
     for record in &records {
         log.add(record)?;
+        let tally = &tallies[record.group as usize];
+        if sweeps::findings::is_first_miss(tally, record) {
+            first_misses.push(sweeps::findings::result_of(&tally.group().into(), &record.seed));
+        }
         tallies[record.group as usize].add(record);
     }
     log.flush()?;
@@ -44,6 +49,8 @@ pub fn merge(
         let stored = |finding| sweeps::findings::stored(folders, &group.summary, finding);
         examples.extend(group.findings.iter().filter_map(stored));
     }
+    first_misses.retain(|result| folders.iter().any(|folder| folder.join(result).is_dir()));
+    examples.extend(first_misses);
     for example in &examples {
         sweeps::copy_example(folders, example, out)?;
     }

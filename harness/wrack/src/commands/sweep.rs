@@ -234,7 +234,7 @@ struct Schedule<'a> {
 /// The result of a run in a sweep.
 struct Swept {
     record: SweepRecord,
-    /// The whole run if it has a finding: it may be the first of its kind.
+    /// The whole run if it has a finding or misses an SLO: it may be the first of its kind.
     run: Option<Box<Executed>>,
 }
 
@@ -272,7 +272,9 @@ impl<'a> Schedule<'a> {
 
 impl From<Executed> for Swept {
     fn from(executed: Executed) -> Self {
-        if executed.record.signatures.is_empty() && executed.record.exits.is_empty() {
+        let record = &executed.record;
+        let misses_slo = record.slos.iter().any(|slo| slo.met == Some(false));
+        if record.signatures.is_empty() && record.exits.is_empty() && !misses_slo {
             return Self { record: executed.record, run: None };
         }
         Self { record: executed.record.clone(), run: Some(Box::new(executed)) }
@@ -342,7 +344,10 @@ impl Store<'_> {
         }
         let known = self.tallies[group].sightings();
         let is_new = !exits.is_empty() || record.sightings.iter().any(|one| known.is_new(one));
-        if let Some(run) = run.filter(|_| is_new) {
+        // In a comparison, a missed SLO is part of the answer.
+        let is_first_miss = runs.tasks.plan.grid.is_none()
+            && sweeps::findings::is_first_miss(&self.tallies[group], &record);
+        if let Some(run) = run.filter(|_| is_new || is_first_miss) {
             let may_break = |code: &str| runs.tasks.plan.may_break(group, code);
             self.examples.add((runs.tasks.cases[group], *run), known, may_break, runs.work)?;
         }

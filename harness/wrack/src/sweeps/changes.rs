@@ -83,11 +83,11 @@ impl<'a> Group<'a> {
             return Some("the sweeps differ in scenario or options".into());
         }
         if plan.is_guided() || other_plan.is_guided() {
-            return Some("guided seeds are no random sample".into());
+            return Some("guided seeds are not a random sample".into());
         }
         let (found, seeds) = (finding.seeds.len() as u64, other.tally.judged());
         let is_chance = chance_of_absence(found, seeds, self.tally.judged()) >= CHANCE_MAX;
-        is_chance.then(|| "these are too few seeds to tell".into())
+        is_chance.then(|| "there are too few seeds to tell".into())
     }
 }
 

@@ -8,7 +8,7 @@ use wrack_plain_text::{cause, summary, text};
 use wrack_reports::{SweepExample, SweepFinding};
 use wrack_search::group::GroupSummary;
 use wrack_search::sweep::exits::ExitTally;
-use wrack_search::sweep::{Finding, GroupReport, Report, Sighting};
+use wrack_search::sweep::{Finding, GroupReport, Report, Sighting, SweepRecord, Tally};
 
 use super::Plan;
 use crate::results;
@@ -30,6 +30,18 @@ pub fn all(folder: &Path, report: &Report, plan: &Plan) -> Vec<SweepFinding> {
         (finding.expected, finding.exit_lines.is_some(), Reverse(finding.seeds.len()))
     });
     all
+}
+
+/// Whether a run misses an SLO that it should meet, and that no run in the tally has missed. A sweep stores such a run,
+/// so that the gate can link to its report.
+pub fn is_first_miss(tally: &Tally, record: &SweepRecord) -> bool {
+    let group = tally.group();
+    let is_new = |name: &String| {
+        !group.misses.contains(name)
+            && !group.objectives().iter().any(|known| known.name == *name && known.missed > 0)
+    };
+    group.expected == "valid"
+        && record.slos.iter().any(|slo| slo.met == Some(false) && is_new(&slo.name))
 }
 
 /// The folder of a seed's result, relative to the sweep.

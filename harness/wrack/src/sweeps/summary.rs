@@ -7,6 +7,7 @@ use wrack_coverage::Summary;
 use wrack_history::SmolStr;
 use wrack_history::comparison::Comparison;
 use wrack_history::gameday::Standing;
+use wrack_plain_text::document::{Document, Line};
 use wrack_reports::{Sweep, SweepGroup, SweepObjective};
 use wrack_runner::swarm::kind_of;
 use wrack_search::group::objective::ObjectiveSummary;
@@ -16,7 +17,7 @@ use super::view::{self, View};
 use super::{Plan, Stored, changes, findings, keep_listings};
 use crate::cli::Format;
 use crate::exit::{Exit, Failure};
-use crate::output::{self, Kind, print};
+use crate::output::{self, Kind, print, show};
 
 /// Writes the summary and the report, and prints the summary.
 pub fn finish(
@@ -33,31 +34,29 @@ pub fn finish(
     let (page, table) = (folder.join("report.html"), folder.join("figures.csv"));
     write_page(&page, &sweep)?;
     output::write(&table, Kind::Figures, wrack_reports::sweep_csv(&sweep))?;
-    let text = match &report.comparison {
-        _ if view.format == Format::Json => {
-            serde_json::to_string_pretty(&report).expect("a report is plain data") + "\n"
+    if view.format == Format::Json {
+        print(serde_json::to_string_pretty(&report).expect("a report is plain data") + "\n")?;
+    } else if let Some(comparison) = &report.comparison {
+        let mut document = compared(sweep, comparison, folder);
+        document.push(Line::from("report:        ").verbatim(page.display()));
+        document.push(Line::from("all metrics:   ").verbatim(table.display()));
+        show(document)?;
+    } else {
+        let mut document = view.details(&report);
+        document.append(entered);
+        if !document.is_empty() {
+            document.blank();
         }
-        Some(comparison) => {
-            let files =
-                format!("all points and their runs: {}, {}\n", page.display(), table.display());
-            compared(sweep, comparison, folder) + &files
-        }
-        None => {
-            let details = view.details(&report) + &entered;
-            let gap = if details.is_empty() { "" } else { "\n" };
-            details
-                + gap
-                + &view.verdicts(&report)
-                + "\n"
-                + &wrack_reports::sweep_findings(&sweep, folder)
-                + &view::next(&sweep, folder)
-        }
-    };
-    print(text)?;
+        document.append(view.verdicts(&report));
+        document.blank();
+        document.append(wrack_reports::sweep_findings(&sweep, folder));
+        document.append(view::next(&sweep, folder));
+        show(document)?;
+    }
     Ok(report.standing.into())
 }
 
-/// Writes the report of a stored sweep to this file, and prints its findings.
+/// Writes the report of a stored sweep to this file, and prints its answer or findings.
 pub fn write_report(
     stored: &Stored,
     baseline: Option<&Stored>,
@@ -72,7 +71,10 @@ pub fn write_report(
         ..report_data(folder, plan, &report(plan, tallies, functions))
     };
     write_page(path, &sweep)?;
-    print(wrack_reports::sweep_findings(&sweep, folder))
+    match sweep.comparison.clone() {
+        Some(comparison) => show(compared(sweep, &comparison, folder)),
+        None => show(wrack_reports::sweep_findings(&sweep, folder)),
+    }
 }
 
 fn report(plan: &Plan, tallies: &[Tally], functions: Summary) -> Report {
@@ -82,10 +84,16 @@ fn report(plan: &Plan, tallies: &[Tally], functions: Summary) -> Report {
     Report { functions, comparison, standing, ..report }
 }
 
-/// The findings of a comparison that are bugs, and its answer.
-fn compared(mut sweep: Sweep, comparison: &Comparison, folder: &Path) -> String {
+/// The answer of a comparison, and its unexpected findings.
+fn compared(mut sweep: Sweep, comparison: &Comparison, folder: &Path) -> Document {
     sweep.findings.retain(|finding| !finding.expected);
-    wrack_reports::sweep_findings(&sweep, folder) + &wrack_reports::comparison_human(comparison)
+    let mut document = wrack_reports::comparison_human(comparison);
+    let findings = wrack_reports::sweep_findings(&sweep, folder);
+    if !findings.is_empty() {
+        document.blank();
+        document.append(findings);
+    }
+    document
 }
 
 fn write_page(path: &Path, sweep: &Sweep) -> Result<(), Failure> {

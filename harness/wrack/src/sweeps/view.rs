@@ -3,15 +3,14 @@
 use std::path::Path;
 
 use wrack_history::shell;
-use wrack_plain_text::human::document;
-use wrack_plain_text::text::{case, counted, first_few, shown};
+use wrack_plain_text::document::{Document, Line, Tone};
+use wrack_plain_text::text::{case, counted, first_few, share_rounded_up};
 use wrack_reports::Sweep;
-use wrack_search::group::GroupSummary;
 use wrack_search::sweep::{GroupReport, Report};
 
 use super::summary::never;
 use crate::cli::Format;
-use crate::exit::{objectives, shortfalls};
+use crate::exit::{headline, objectives, shortfalls};
 
 /// With more groups, only the figures of objectives are shown.
 const WHOLE_TABLES_MAX: usize = 3;
@@ -27,96 +26,92 @@ pub struct View<'a> {
 
 impl View<'_> {
     /// For each group: its errors, what it has reached, and its figures.
-    pub(super) fn details(&self, report: &Report) -> String {
-        let (mut text, mut last_advice) = (String::new(), None);
+    pub(super) fn details(&self, report: &Report) -> Document {
+        let mut document = Document::default();
+        let mut last_advice = None;
         for group in &report.groups {
             let advice = (self.advice)(group);
-            let mut lines = group.errors.text();
+            let mut body = Document::from(group.errors.text());
             if self.is_verbose {
-                lines += &(group.places.text() + &situations(group));
+                body.append(group.places.text());
+                body.append(situations(group));
             }
             match &advice {
                 // Variants of a design usually get the same advice.
                 Some(_) if advice == last_advice => {}
-                Some(advice) => lines += advice,
-                None => lines += &gaps(group),
+                Some(advice) => body.append(advice.as_str()),
+                None => body.append(gaps(group)),
             }
             let is_measurement = advice.is_none() && report.groups.len() <= WHOLE_TABLES_MAX;
             let has_objectives = !group.summary.objectives.is_empty();
-            lines += &figures(group, self.is_verbose || is_measurement && !has_objectives);
-            if !lines.is_empty() {
-                text +=
-                    &format!("{}\n{lines}", case(&group.summary.scenario, &group.summary.variant));
+            body.append(figures(group, self.is_verbose || is_measurement && !has_objectives));
+            if !body.is_empty() {
+                let name = case(&group.summary.scenario, &group.summary.variant);
+                document.push(Line::styled(Tone::Strong, name));
+                document.append(body);
             }
             last_advice = advice;
         }
-        text
+        document
     }
 
     /// For each group: its verdict and its objectives. The worst come last.
-    pub(super) fn verdicts(&self, report: &Report) -> String {
+    pub(super) fn verdicts(&self, report: &Report) -> Document {
         let mut groups = Vec::from_iter(&report.groups);
         groups.sort_by_key(|group| group.standing);
-        groups.into_iter().map(|group| self.verdict(group)).collect()
-    }
-
-    fn verdict(&self, group: &GroupReport) -> String {
-        let GroupSummary { scenario, variant, expected, verdicts: found, seeds, .. } =
-            &group.summary;
-        let found = match group.at_most {
-            Some(at_most) => format!(
-                "anomalies in 0 of {found} seeds; at most {:.2} % of all seeds fail (95 % confidence)",
-                100.0 * at_most
-            ),
-            None => format!("{} in {found} of {seeds} seeds", shown(expected)),
-        };
-        let problems = problems(&group.summary);
-        let mut text =
-            format!("{}: {}: {found}{problems}\n", group.standing, case(scenario, variant));
-        if let Some(first) = group.failures.first() {
-            let count = group.failures.len();
-            text += &format!("  {count} not as expected, the first with seed {first}\n");
-        } else if variant != "reference" && (self.advice)(group).is_some() {
-            text += "  the bug of this variant was not found\n";
+        let mut document = Document::default();
+        for group in groups {
+            document.append(self.verdict(group));
         }
-        text += &shortfalls(&group.summary);
-        text += &indented(group.late_recoveries.line().into_iter().chain(group.missing.clone()));
-        text + &objectives(&group.summary).to_string()
+        document
     }
-}
 
-/// The end of a headline: `; linearizable violated in 3; availability missed in 2`.
-fn problems(group: &GroupSummary) -> String {
-    let anomalies =
-        group.foreign.iter().map(|(code, seeds)| format!("; {} in {seeds}", shown(code)));
-    let missed = group.objectives.iter().filter(|one| one.missed > 0 && !one.miss_expected);
-    anomalies.chain(missed.map(|one| format!("; {} missed in {}", one.name, one.missed))).collect()
+    fn verdict(&self, group: &GroupReport) -> Document {
+        let summary = &group.summary;
+        let mut document = Document::from(headline(summary, group.standing));
+        if let Some(at_most) = group.at_most {
+            let rate = share_rounded_up((at_most * 1e6).ceil() as u128);
+            document.push(format!("  the failure rate is at most {rate}, with 95% confidence"));
+        }
+        if let Some(first) = group.failures.first() {
+            let failed = counted(group.failures.len() as u64, "seeds");
+            document.push(format!("  {failed} failed, starting with seed {first}"));
+        } else if summary.variant != "reference" && (self.advice)(group).is_some() {
+            document.push("  the bug of this variant was not found");
+        }
+        document.append(shortfalls(summary));
+        document.append(indented(
+            group.late_recoveries.line().into_iter().chain(group.missing.clone()),
+        ));
+        document.append(objectives(summary));
+        document
+    }
 }
 
 /// The report, and the command for the most urgent finding that has a stored result.
-pub(super) fn next(sweep: &Sweep, folder: &Path) -> String {
-    let mut lines = vec![format!("report  {}", folder.join("report.html").display())];
+pub(super) fn next(sweep: &Sweep, folder: &Path) -> Document {
+    let mut document = Document::from(Line::styled(Tone::Strong, "next"));
+    document.push(Line::from("  report  ").verbatim(folder.join("report.html").display()));
     if let Some(example) = sweep.findings.iter().find_map(|finding| finding.example.as_ref()) {
-        let result = folder.join(&example.result);
-        lines.push(format!(
-            "shrink  {} shrink {}",
-            shell::program(),
-            shell::word(result.display())
-        ));
+        let result = shell::word(folder.join(&example.result).display());
+        document.push(
+            Line::from("  shrink  ").verbatim(format!("{} shrink {result}", shell::program())),
+        );
     }
-    format!("next\n{}", indented(lines))
+    document
 }
 
 /// The table of all metrics, or of those with an objective.
-fn figures(group: &GroupReport, is_whole: bool) -> String {
+fn figures(group: &GroupReport, is_whole: bool) -> Document {
     let metrics = group.metrics.iter().filter(|metric| is_whole || metric.objective.is_some());
     let metrics = Vec::from_iter(metrics);
     let caveats = group.caveats.iter().filter(|_| is_whole || !metrics.is_empty());
-    wrack_reports::figures_human(&metrics, group.summary.seeds)
-        + &indented(caveats.map(|caveat| format!("note on the figures: {caveat}")))
+    let mut document = wrack_reports::figures_human(&metrics, group.summary.seeds);
+    document.extend(caveats.map(|caveat| Line::from("note: ").hang().text(caveat)));
+    document.indented()
 }
 
-fn situations(group: &GroupReport) -> String {
+fn situations(group: &GroupReport) -> Document {
     let reached = group.sometimes.iter();
     let reached =
         reached.map(|(name, seeds)| format!("reached in {}: {name}", counted(*seeds, "seeds")));
@@ -124,7 +119,7 @@ fn situations(group: &GroupReport) -> String {
 }
 
 /// What the seeds have not tested.
-fn gaps(group: &GroupReport) -> String {
+fn gaps(group: &GroupReport) -> Document {
     let mut lines = Vec::new();
     let unreached = first_few(never(&group.sometimes), UNREACHED_MAX);
     if !unreached.is_empty() {
@@ -141,6 +136,6 @@ fn gaps(group: &GroupReport) -> String {
     indented(lines)
 }
 
-fn indented(lines: impl IntoIterator<Item = String>) -> String {
-    document(lines.into_iter().map(|line| format!("  {line}")).collect())
+fn indented(lines: impl IntoIterator<Item = String>) -> Document {
+    Document::from_iter(lines).indented()
 }

@@ -116,10 +116,13 @@ fn gate(scenario: &str) -> (Option<i32>, String, String) {
 fn the_gate_fails_on_a_broken_reference_and_names_it() {
     let (code, text, junit) = gate("scenarios/raft/leader-isolated.toml");
     assert_eq!(code, Some(1), "{text}");
-    let expected = "FAILURE: raft/leader-isolated: new linearizable (LIN)";
+    let expected = "FAIL raft/leader-isolated: new violation of linearizable (LIN)";
     assert!(text.contains(expected), "{text}");
     assert!(text.contains("at scenarios/raft/leader-isolated.toml:"), "{text}");
-    assert!(junit.contains("<failure") && junit.contains("new linearizable"), "{junit}");
+    assert!(
+        junit.contains("<failure") && junit.contains("new violation of linearizable"),
+        "{junit}"
+    );
 }
 
 fn the_gate_fails_on_a_design_that_is_not_deterministic() {

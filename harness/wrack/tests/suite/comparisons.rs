@@ -104,7 +104,11 @@ fn a_wrong_comparison_is_refused_before_it_starts() {
         ("design.servises=2,3", 65, "did you mean `services`?"),
         ("client.timeout=1s,soon", 65, "case.toml (--set):1:18"),
         ("client.timeout=1s,1000ms", 65, "repeats another value"),
-        (&format!("workload.keys={many} --set workload.clients={many}"), 65, "at most 256 points"),
+        (
+            &format!("workload.keys={many} --set workload.clients={many}"),
+            65,
+            "at most 256 configurations",
+        ),
         ("tier=1,2 --set owner=a,b --set story=a,b", 65, "at most 2 keys"),
         ("tier=1 --set tier=2", 64, "given twice"),
         ("tier=1,2 --guided", 64, "the same seeds"),
@@ -119,11 +123,11 @@ fn a_wrong_comparison_is_refused_before_it_starts() {
 fn a_comparison_names_what_meets_everything_and_is_the_same_in_parts() {
     let (project, sweep) = (Project::with(OBJECTIVE), format!("{DISTANCES} --seeds 0..12"));
     let whole = project.run(&sweep);
-    whole.exits(0).prints("2 of 3 points meet everything: network.client_latency = 1ms and 10ms");
-    whole.prints("latency p50 of read: 1ms is better than all others");
+    whole.exits(0).prints("Every SLO is met only with a client latency of 1ms or 10ms.");
+    whole.prints("latency p50 of read: best with client latency 1ms");
     project.run(project.comparison()["points"][2]["command"].as_str().unwrap()).exits(1);
 
-    project.run(&format!("{sweep} --shard 1/2 --out a")).prints("seeds to show a difference");
+    project.run(&format!("{sweep} --shard 1/2 --out a")).prints("seeds to show that a difference");
     project.run(&format!("{sweep} --shard 2/2 --out b"));
     let runs = project.read("b/runs.jsonl");
     write(&project.0, "b/runs.jsonl", &runs[..runs.len() / 2]);
@@ -142,7 +146,7 @@ fn a_comparison_names_what_meets_everything_and_is_the_same_in_parts() {
 #[test]
 fn a_comparison_fails_if_no_point_meets_everything() {
     let sweep = format!("{DISTANCES} --seeds 0..1 --set slo.0.at_most=1ms");
-    Project::with(OBJECTIVE).run(&sweep).exits(1).prints("none of 3 points meets everything");
+    Project::with(OBJECTIVE).run(&sweep).exits(1).prints("FAIL No tested configuration meets");
 }
 
 #[test]
@@ -169,7 +173,7 @@ fn an_alternative_can_be_a_broken_variant_and_its_name_stays_text() {
     sweep
         .exits(0)
         .prints("--set alternative='=../<i>'")
-        .prints("very same runs: (base, 1) and (base, 2)");
+        .prints("the runs were identical for base,");
     let points = project.comparison()["points"].take();
     assert_eq!(each(&points, "/meets_everything"), json!([true, true, false, false]));
     assert_eq!(each(&points, "/metrics/0/objective/met"), json!([2, 2, 2, 2]));
@@ -187,10 +191,10 @@ fn figures_that_flatter_a_point_get_a_note_or_are_left_out() {
     let project = Project::with(OBJECTIVE);
     let sweep =
         |settings: &str| project.run(&format!("sweep case.toml --seeds 0..2 --set {settings}"));
-    sweep("workload.pace=open,closed --out pace").prints("note: closed: with a closed pace");
+    sweep("workload.pace=open,closed --out pace").prints("an outage (with pace set to closed)");
     let raft = "design={name='raft'} --set workload={name='register'} --set client.attempts=1";
     sweep(&format!("{raft} --out start")).prints("failed before the system first served");
-    sweep("budget.events=1000,1000000").exits(2).prints("note: 1000: unknown");
+    sweep("budget.events=1000,1000000").exits(2).prints("1 configuration is inconclusive");
     assert_eq!(each(&project.comparison()["points"][0]["metrics"], "/distribution"), json!([null]));
 }
 
@@ -198,7 +202,7 @@ fn figures_that_flatter_a_point_get_a_note_or_are_left_out() {
 fn a_comparison_says_where_a_guarantee_begins_to_break() {
     let sweep = "sweep case.toml --set variant=blind_rmw --set workload.clients=8,1,6 --seeds 0..2 \
                  --set workload.sessions=1 --set minimum={reads=1,ok_operations=1,overlapping_pairs=0}";
-    let beginning = "linearizable breaks at 2 of 3 points, beginning at workload.clients = 6 (2 of 2 seeds, none at 1)";
+    let beginning = "The linearizable guarantee is violated with 6 or 8 clients.";
     Project::with("").run(sweep).exits(0).prints(beginning);
 }
 
@@ -209,6 +213,6 @@ fn an_unexpected_anomaly_fails_a_comparison_even_if_another_point_is_good() {
     Project::with("")
         .run(sweep)
         .exits(1)
-        .prints("(NOT EXPECTED)")
-        .prints("1 of 2 points meets everything");
+        .prints("(unexpected)")
+        .prints("FAIL Only raft meets every SLO.");
 }

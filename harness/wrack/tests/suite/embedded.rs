@@ -24,7 +24,7 @@ fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
     check(&["verify-determinism", NAME], 0, "same: raft/leader-isolated stale_local_read");
     check(&["matrix", NAME, "--seeds", "0..1", "--engine", "sim"], 0, "raft/leader-isolated");
     check(&["sweep", "retries", "--seeds", "0..8"], 0, "using the 2 built-in scenarios of retries");
-    check(&["gate", "retries", "--seeds", "0..1"], 0, "pass: ");
+    check(&["gate", "retries", "--seeds", "0..1"], 0, "PASS gate");
     let strict = ["gate", "retries", "--seeds", "0..1", "--policy", "gate"];
     check(&strict, 2, "1 seeds ran: at least 20 are needed");
     check(&["scoreboard", "paxos", "--seeds", "0..1"], 0, "paxos/duelling-proposers");
@@ -41,7 +41,7 @@ fn the_name_of_a_released_swarm_stands_for_the_search_of_its_reference() {
     let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
     check(&["run", "scenarios/ledger/swarm.toml"], 0, "using the built-in search ledger/swarm");
     check(&["explain", "ledger/swarm"], 0, "Variants of payments\n  reference: valid\n\n");
-    check(&["gate", "ledger/swarm", "--seeds", "0..1"], 0, "pass: ");
+    check(&["gate", "ledger/swarm", "--seeds", "0..1"], 0, "PASS gate");
     check(&["run", "mine/ledger/swarm.toml"], 74, "there is no such file");
     check(&["new", "--copy", "paxos/swarm", "ledger/swarm"], 0, "wrote ledger/swarm.toml");
     check(&["explain", "ledger/swarm"], 0, "Variants of paxos");

@@ -71,10 +71,10 @@ const POLICY: [&str; 2] = ["--policy", "@gate.toml"];
 #[test]
 fn a_valid_scenario_passes_and_its_baseline_is_reproduced_byte_for_byte() {
     let gated = Gated::good();
-    gated.gate(&WRITE).exits(0).says("pass: 1 of 1 group passed; 2 runs");
+    gated.gate(&WRITE).exits(0).says("PASS gate: 1 passed (2 runs)");
     let first = gated.read("baseline.json");
     let again = ["--write-baseline", "@again.json"];
-    gated.gate(&[BASELINE, again].concat()).exits(0).says("pass");
+    gated.gate(&[BASELINE, again].concat()).exits(0).says("PASS gate");
     assert_eq!(gated.read("again.json"), first);
     for name in ["junit.xml", "wrack.sarif", "annotations.txt", "summary.md", "gate.json"] {
         assert!(gated.path("out").join(name).is_file(), "{name}");
@@ -91,14 +91,14 @@ fn an_anomaly_is_new_then_ongoing_and_passes_only_while_the_policy_allows_it() {
     gated
         .gate(&WRITE)
         .exits(1)
-        .says("FAILURE: ")
-        .says("new no-lost-updates (LUPD)")
+        .says("FAIL ")
+        .says("new violation of no-lost-updates (LUPD)")
         .exits(1)
         .says("--variant blind_rmw --seed 0");
     let junit = gated.read("out/junit.xml");
     let report = junit_parser::from_reader(junit.as_bytes()).unwrap();
     assert_eq!((report.tests, report.failures, report.errors), (2, 1, 0));
-    gated.gate(&BASELINE).exits(1).says("ongoing no-lost-updates");
+    gated.gate(&BASELINE).exits(1).says("ongoing violation of no-lost-updates");
     let name = gated.folder.path().file_name().unwrap().to_str().unwrap().to_owned();
     let allow = |finding: &str| {
         format!(
@@ -120,9 +120,9 @@ fn an_anomaly_that_no_longer_occurs_is_resolved_or_rare() {
     gated.gate(&WRITE);
     gated.replace("\"findings\": {}", "\"findings\": { \"LIN\": 2 }");
     gated.gate(&BASELINE).exits(0).says("note: ");
-    gated.gate(&BASELINE).exits(0).says("resolved linearizable");
+    gated.gate(&BASELINE).exits(0).says("resolved violation of linearizable");
     gated.replace("\"LIN\": 2", "\"LIN\": 1");
-    gated.gate(&BASELINE).exits(2).says("rare linearizable");
+    gated.gate(&BASELINE).exits(2).says("rare violation of linearizable");
 }
 
 #[test]
@@ -133,9 +133,9 @@ fn a_metric_that_is_worse_than_the_baseline_exits_3() {
     let p99 = &baseline["groups"][0]["metrics"]["latency-p99"]["number"];
     let better = p99.as_u64().unwrap() - 1;
     gated.replace(&format!("\"number\": {p99}"), &format!("\"number\": {better}"));
-    gated.gate(&BASELINE).exits(3).says("metric latency-p99");
+    gated.gate(&BASELINE).exits(3).says("latency-p99 regressed");
     gated.write("gate.toml", "[[metric]]\nname = \"latency-p99\"\nfloor = \"1us\"\n");
-    gated.gate(&[BASELINE, POLICY].concat()).exits(0).says("pass");
+    gated.gate(&[BASELINE, POLICY].concat()).exits(0).says("PASS gate");
 }
 
 #[test]
@@ -159,12 +159,12 @@ fn a_baseline_survives_what_does_not_change_the_runs() {
         ("\n", "\r\n"),
     ];
     let gated = Gated { scenario: short_scenario(gated.folder.path(), "moved", &edits), ..gated };
-    gated.gate(&BASELINE).exits(0).says("metric attempts: Was 5000, is ");
+    gated.gate(&BASELINE).exits(0).says("attempts: was 5000, now ");
     short_scenario(gated.folder.path(), "short", &[("100/s", "120/s")]);
     let gated = Gated { scenario: gated.path("short.toml"), ..gated };
     let changed = gated.gate(&BASELINE);
     // One share is slightly worse, and two seeds cannot tell whether that is chance.
-    changed.exits(2).says("too few seeds").says("The scenario has changed since the baseline");
+    changed.exits(2).says("too few seeds").says("the scenario has changed since the baseline");
     let row = changed.out.lines().find(|line| line.starts_with("    attempts ")).unwrap();
     assert!(row.contains("was 5000 ") && row.ends_with("better"), "{row}");
 }
@@ -189,10 +189,10 @@ fn a_baseline_of_an_earlier_release_passes_and_the_gate_says_what_it_left_out() 
     let upgraded = gated.gate(&[BASELINE, WRITE].concat());
     upgraded
         .exits(0)
-        .says("no figure was compared")
+        .says("no metric was compared")
         .says("service-time-p50  was 1 ns")
         .says("raft/removed");
-    gated.gate(&BASELINE).exits(0).says("pass: ");
+    gated.gate(&BASELINE).exits(0).says("PASS gate");
 }
 
 #[test]
@@ -243,7 +243,7 @@ fn no_scenario_at_all_exits_2() {
     let empty = gated.path("empty");
     std::fs::create_dir(&empty).unwrap();
     let gated = Gated { scenario: empty, ..gated };
-    gated.gate(&[]).exits(2).says("No scenario ran");
+    gated.gate(&[]).exits(2).says("no scenario ran");
     assert!(gated.read("out/junit.xml").contains("<error"));
 }
 
@@ -285,7 +285,7 @@ fn an_exhausted_error_budget_fails_and_shows_which_alerts_fire() {
     };
     with("[alert]\nobjective = \"99.99%\"\n");
     let spent = gated.gate(&[]);
-    spent.exits(1).says("slo error-budget");
+    spent.exits(1).says("short: error-budget");
     let out = gated.path("run");
     run(&["run", text(&gated.scenario), "--out", text(&out), "-v"])
         .exits(1)
@@ -296,7 +296,7 @@ fn an_exhausted_error_budget_fails_and_shows_which_alerts_fire() {
     let alerts = value["runs"][0]["alerts"].as_array().unwrap();
     assert_eq!((alerts.len(), &alerts[0]["windows"]), (4, &"1h/5m".into()));
     with("[alert]\nobjective = \"50%\"\nevents = 100000\n");
-    gated.gate(&[]).exits(2).says("No seed could judge the objective error-budget");
+    gated.gate(&[]).exits(2).says("no seed could judge the objective error-budget");
 }
 
 #[test]
@@ -317,7 +317,7 @@ fn a_missed_objective_is_at_the_line_of_its_section() {
 fn a_path_without_a_folder_names_the_same_scenario_in_the_second_process() {
     let gated = Gated::good();
     let here = |words: &[&str]| run_in(&gated.folder, words);
-    here(&["gate", "short.toml", "--seeds", "0..1"]).exits(0).says("pass: ");
+    here(&["gate", "short.toml", "--seeds", "0..1"]).exits(0).says("PASS gate");
     here(&["verify-determinism", "short.toml"]).exits(0).says("same: short\n");
 }
 

@@ -99,5 +99,5 @@ fn a_result_and_a_sweep_tell_which_of_two_limits_is_expected_to_be_missed() {
     let swept = run_in(&folder, &["sweep", &path, "--seeds", "0..2", "--out", "all"]);
     swept.exits(0).prints(strict).prints("missed as expected in 2 seeds");
     let page = std::fs::read_to_string(folder.path().join("all/report.html")).unwrap();
-    assert!(page.contains("Objectives: 1 met and 1 missed as expected.") && page.contains(strict));
+    assert!(page.contains("SLOs: 1 met and 1 missed as expected.") && page.contains(strict));
 }

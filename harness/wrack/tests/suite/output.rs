@@ -28,7 +28,7 @@ fn a_sweep_ends_with_its_findings_and_names_the_result_to_shrink() {
     write(&folder, "a.toml", format!("{TWO_SERVICES}{BLIND}"));
     let out =
         run_in(&folder, &["sweep", "a.toml", "--variant", "blind_rmw", "--seeds", "0..1"]).out;
-    assert_order(&out, &["  metric  ", "\nas expected: ", "\nfinding 1: ", "\nnext\n"]);
+    assert_order(&out, &["  metric  ", "\nPASS ", "\nfinding 1: ", "\nnext\n"]);
     let result = "wrack-sweep/a/blind_rmw/0";
     assert!(out.ends_with(&format!("wrack shrink {result}\n")), "{out}");
     run_in(&folder, &["shrink", "wrack-sweep"]).exits(74).eprints(result);
@@ -53,7 +53,7 @@ fn a_sweep_that_misses_an_objective_ends_with_the_command_of_that_run() {
     assert_order(
         &ran.exits(1).out,
         &[
-            "seeds; latency p99 of all missed in 1\n",
+            "FAIL a: missed the latency p99",
             "MISSED in 1 seed",
             " ms (",
             "\nnext\n",

@@ -34,7 +34,7 @@ fn merged_shards_equal_the_whole_sweep() {
     let place = |name: &str| folder.path().join(name);
     let ran = sweep(&place("whole"), "0..14", &[]);
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    let bound = "anomalies in 0 of 14 seeds; at most 19.26 % of all seeds fail (95 % confidence)";
+    let bound = "valid in 14 of 14 seeds\n  the failure rate is at most 20%, with 95% confidence";
     assert!(ran.out.contains(bound), "{}", ran.out);
     assert!(ran.out.contains("no-lost-updates violated in 14 of 14 seeds"), "{}", ran.out);
     let whole = bytes(&place("whole"));
@@ -89,7 +89,7 @@ fn a_finding_is_gone_only_if_enough_seeds_lack_it() {
     let runs = Path::new(&broken).join("runs.jsonl");
     let old = std::fs::read_to_string(&runs).unwrap().replace("\"sightings\"", "\"unknown\"");
     std::fs::write(runs, old).unwrap();
-    compare(&broken, &broken).prints("  known: no-lost-updates").prints("  smallest: seed 0\n");
+    compare(&broken, &broken).prints("  known: no-lost-updates").prints("  smallest run: seed 0\n");
 }
 
 /// Starts a sweep, and returns as soon as its first runs are stored.
@@ -119,7 +119,7 @@ fn an_interrupted_sweep_reports_missing_seeds_and_how_to_continue() {
         assert!(last.starts_with("interrupted after "), "{}", ran.out);
         assert!(last.ends_with(" of 2000000 runs: continue with --resume"), "{}", ran.out);
         assert!(ran.out.contains(" of 1000000 seeds did not run"), "{}", ran.out);
-        assert!(!ran.out.contains("as expected: "), "{}", ran.out);
+        assert!(!ran.out.contains("PASS "), "{}", ran.out);
     }
 }
 

@@ -363,7 +363,7 @@ scenario = "short.toml"
     fs::write(path.join("day.toml"), DAY).unwrap();
     let expected: [(&[&str], &[&str]); 3] = [
         (&["matrix", "./short.toml", "--seeds", "0..1"], &["raft (sim)", "shop ("]),
-        (&["gate", "./short.toml", "--seeds", "0..1"], &["1 of 1 group passed; 1 run"]),
+        (&["gate", "./short.toml", "--seeds", "0..1"], &["gate: 1 passed", "(1 run)"]),
         (&["gameday", "run", "./day.toml"], &["step 1", "short → valid in"]),
     ];
     // One after the other: members see this folder, so it must not change between the two runs of the gate.

@@ -19,11 +19,14 @@ use crate::text;
 const NARROW_COLUMNS_MAX: usize = 5;
 /// Up to this number, the points of two keys also stand side by side.
 const SIDE_BY_SIDE_MAX: usize = 8;
+/// Up to this number, each configuration has a row in the first table. A larger grid is a matrix.
+const ROWS_MAX: usize = 12;
 
 #[derive(Template)]
 #[template(path = "comparison-story.html")]
 struct Story<'a> {
     story: &'a str,
+    notes: Vec<String>,
 }
 
 #[derive(Template)]
@@ -52,13 +55,17 @@ struct Points<'a> {
 }
 
 impl<'a> Points<'a> {
-    fn table(point: &'a Point) -> figures::Table<'a> {
+    fn table(&self, point: &'a Point) -> figures::Table<'a> {
         figures::Table {
-            name: words::label(point),
+            name: words::configuration_name(self.comparison, point),
             metrics: &point.metrics,
             caveats: &point.caveats,
             seeds: point.seeds,
         }
+    }
+
+    fn name_at(&self, index: &usize) -> String {
+        words::configuration_name(self.comparison, &self.comparison.points[*index])
     }
 
     /// The guarantees that held in all its seeds.
@@ -74,60 +81,63 @@ impl<'a> Points<'a> {
 }
 
 pub(super) fn head(comparison: &Comparison) -> Head {
-    let notes = words::notes(comparison).into_iter().map(|note| format!("Note: {note}"));
-    let remarks = words::breaks(comparison).into_iter().chain(notes);
+    let count = comparison.points.len();
     Head {
         mark: match comparison.standing {
-            Standing::AsExpected => Mark::good("ANSWERED"),
-            Standing::NotAsExpected => Mark::bad("NOT AS EXPECTED"),
+            Standing::AsExpected => Mark::good("PASS"),
+            Standing::NotAsExpected => Mark::bad("FAIL"),
             Standing::Open | Standing::Unknown => Mark::doubt("UNKNOWN"),
         },
         subject: text::clip(&comparison.title, 200),
-        seeds: format!("{} points with {} each", comparison.points.len(), words::seeds(comparison)),
-        statement: text::full_sentence(&words::answer(comparison)),
-        remarks: remarks.map(|remark| text::full_sentence(&remark)).collect(),
+        seeds: format!("{count} configurations, {} each", words::seeds(comparison)),
+        statement: words::answer(comparison),
+        remarks: words::reasons(comparison),
     }
 }
 
 pub(super) fn panels(sweep: &Sweep, comparison: &Comparison) -> Vec<Panel> {
-    let charts = Panel::new("metrics", "Metrics", Audience::Executive, charts(comparison));
-    let table = || {
-        Panel::new("results", "Side by side", Audience::Executive, grid::side_by_side(comparison))
-            .counted("median, and p5 to p95 of the seeds")
-    };
-    let mut panels = match &comparison.axes[..] {
-        [axis] if axis.magnitudes.is_some() => vec![charts, table()],
-        axes if axes.len() == 1 || comparison.points.len() <= SIDE_BY_SIDE_MAX => {
-            vec![table(), charts]
-        }
-        _ => vec![
-            Panel::new("results", "Results", Audience::Executive, grid::results(comparison)),
-            charts,
-        ],
-    };
-    panels.insert(
-        0,
-        Panel::new("story", "", Audience::Executive, Story { story: &comparison.story }),
-    );
-    panels.push(Panel::new(
-        "points",
-        "Each point and its runs",
-        Audience::OnCall,
-        Points { sweep, comparison },
-    ));
+    let mut panels = Vec::new();
+    let mut metrics = words::metrics(comparison);
+    let has_one_axis = comparison.axes.len() == 1;
+    if has_one_axis && comparison.axes[0].magnitudes.is_some() && !metrics.is_empty() {
+        let leading = words::key_metrics(comparison);
+        metrics.retain(|metric| !leading.contains(metric));
+        let title = format!("Effect of {}", words::axis_name(comparison, 0));
+        panels.push(Panel::new("curves", title, Audience::Executive, charts(comparison, &leading)));
+    }
+    let is_small = has_one_axis || comparison.points.len() <= ROWS_MAX;
+    let results = if is_small { grid::overview(comparison) } else { grid::results(comparison) };
+    let medians = format!("medians of {}", words::seeds(comparison));
+    panels.push(Panel::new("results", "Results", Audience::Executive, results).counted(medians));
+    let story = Story { story: &comparison.story, notes: words::notes(comparison) };
+    panels.push(Panel::new("story", "What was tested", Audience::Executive, story));
     panels.extend(findings::changes(sweep));
-    panels.extend(findings::panel(sweep).map(Panel::folded));
+    if has_one_axis || comparison.points.len() <= SIDE_BY_SIDE_MAX {
+        let grid =
+            Panel::new("grid", "Full grid", Audience::OnCall, grid::side_by_side(comparison));
+        panels.push(grid.counted("median and p5 to p95; darker grey is worse").folded());
+    }
+    if !metrics.is_empty() {
+        let charts = charts(comparison, &metrics);
+        panels.push(Panel::new("metrics", "Metrics in detail", Audience::OnCall, charts).folded());
+    }
+    let points = Points { sweep, comparison };
+    panels.push(
+        Panel::new("points", "Configurations and their runs", Audience::OnCall, points).folded(),
+    );
+    let is_folded = sweep.findings.iter().all(|finding| finding.expected);
+    panels.extend(findings::panel(sweep).map(|panel| Panel { is_folded, ..panel }));
     panels
 }
 
-fn charts(comparison: &Comparison) -> Charts {
+fn charts(comparison: &Comparison, metrics: &[&MetricSummary]) -> Charts {
     let (class, legend) = match &comparison.axes[..] {
         [axis] => ("curves", curve::legend(axis)),
         [_, across] if across.values.len() <= NARROW_COLUMNS_MAX => ("maps", grid::LEGEND.into()),
         _ => ("wide-maps", grid::LEGEND.into()),
     };
     let mut all = Charts { charts: Vec::new(), class, legend, constant: Vec::new() };
-    for metric in words::metrics(comparison) {
+    for metric in metrics {
         match constant(comparison, metric).filter(|_| metric.objective.is_none()) {
             Some(figure) => all.constant.push(format!("{} is {figure}", heading(&metric.name))),
             None => all.charts.push(chart(comparison, &metric.name)),
@@ -148,8 +158,9 @@ fn constant(comparison: &Comparison, metric: &MetricSummary) -> Option<String> {
 
 fn chart(comparison: &Comparison, name: &str) -> Chart {
     let drawing = match comparison.axes.len() {
-        1 => curve::draw(comparison, name)
-            .map_or("<p>No seed has a figure.</p>".into(), |it| it.to_string()),
+        1 => {
+            curve::draw(comparison, name).map_or("<p>Not measured.</p>".into(), |it| it.to_string())
+        }
         _ => grid::heat_map(comparison, name).to_string(),
     };
     // The shades of a heat map tell its differences.
@@ -159,20 +170,16 @@ fn chart(comparison: &Comparison, name: &str) -> Chart {
     Chart { name: heading(name), bound: bound(comparison, name), drawing, difference }
 }
 
-/// The limit of a metric in words, if any point has one.
+/// `SLO at least 99%`.
 fn bound(comparison: &Comparison, name: &str) -> Option<String> {
-    let of = |point: &Point| Some(point.metric(name)?.objective.as_ref()?.bound.clone());
-    let mut bounds = Vec::from_iter(comparison.points.iter().map(of));
-    bounds.dedup();
-    if bounds.len() > 1 { Some("the limit depends on the point".into()) } else { bounds.pop()? }
+    words::bound(comparison, name).map(|target| format!("SLO {target}"))
 }
 
 fn mark(point: &Point) -> Mark {
     let word = words::outcome(point);
     match point.meets_everything {
         Some(true) => Mark::good(word),
-        Some(false) if words::is_broken(point) => Mark::bad(word),
-        Some(false) => Mark::doubt(word),
-        None => Mark { kind: "none", word },
+        Some(false) => Mark::bad(word),
+        None => Mark::doubt(word),
     }
 }

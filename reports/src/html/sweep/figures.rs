@@ -57,6 +57,6 @@ pub(super) fn panel(sweep: &Sweep) -> Option<Panel> {
         seeds: it.seeds,
     }));
     let count = tables.len();
-    let panel = Panel::new("figures", "Figures over seeds", Audience::OnCall, Figures { tables });
+    let panel = Panel::new("figures", "Metrics across seeds", Audience::OnCall, Figures { tables });
     (count > 0).then_some(Panel { is_folded: count > OPEN_MAX, ..panel })
 }

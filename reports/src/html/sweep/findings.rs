@@ -24,7 +24,7 @@ impl Findings<'_> {
         match finding {
             SweepFinding { exit_lines: Some(_), .. } => Mark::doubt("no anomaly"),
             SweepFinding { expected: true, .. } => Mark::good("expected"),
-            _ => Mark::bad("not expected"),
+            _ => Mark::bad("unexpected"),
         }
     }
 

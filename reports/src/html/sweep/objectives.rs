@@ -31,18 +31,17 @@ pub(super) fn panel(sweep: &Sweep) -> Option<Panel> {
         rows.extend(group.objectives.iter().map(row));
     }
     rows.sort_by_key(|row| Reverse(row.objective.standing));
-    (!rows.is_empty()).then(|| {
-        Panel::new("sweep-objectives", "Objectives", Audience::Executive, Objectives { rows })
-    })
+    (!rows.is_empty())
+        .then(|| Panel::new("sweep-objectives", "SLOs", Audience::Executive, Objectives { rows }))
 }
 
-/// ` Objectives: 1 missed and 2 met.`; empty without objectives.
+/// ` SLOs: 1 missed and 2 met.`; empty without objectives.
 pub(super) fn statement(sweep: &Sweep) -> String {
     let mut all = Vec::from_iter(sweep.groups.iter().flat_map(|group| &group.objectives));
     all.sort_by_key(|one| (Reverse(one.standing), one.is_miss_expected));
     let alike = all.chunk_by(|one, next| mark(one).word == mark(next).word);
     let counts = Vec::from_iter(alike.map(|all| format!("{} {}", all.len(), mark(all[0]).word)));
-    if counts.is_empty() { String::new() } else { format!(" Objectives: {}.", text::list(&counts)) }
+    if counts.is_empty() { String::new() } else { format!(" SLOs: {}.", text::list(&counts)) }
 }
 
 fn mark(objective: &SweepObjective) -> Mark {

@@ -41,7 +41,7 @@ pub(super) fn panel(sweep: &Sweep) -> Panel {
     let code = gap("Code", programs).map(|gap| Part { name: String::new(), gaps: vec![gap] });
     parts.extend(code);
     let body = Unreached { parts, groups_left_out };
-    Panel::new("unreached", "Never reached", Audience::Executive, body)
+    Panel::new("unreached", "Not tested", Audience::OnCall, body)
 }
 
 fn gaps(group: &SweepGroup) -> Vec<Gap> {

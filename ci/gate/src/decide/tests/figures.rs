@@ -16,14 +16,9 @@ fn a_metric_that_is_worse_is_a_regression() {
         now.metrics.get_mut(name).unwrap().number = number;
         gate(&default(), Some(&before), &[now])
     };
-    check(&with("latency-p99", 1_001), Level::Regression, Class::Metric, "was 1 us, is 1.001 us");
-    check(&with("ok-share", 989_999), Level::Regression, Class::Metric, "was 99%, is 98.9999%");
-    check(
-        &with("latency-p99", 999),
-        Level::Note,
-        Class::Metric,
-        "better, write the baseline again",
-    );
+    check(&with("latency-p99", 1_001), Level::Regression, Class::Metric, "was 1 us, now 1.001 us");
+    check(&with("ok-share", 989_999), Level::Regression, Class::Metric, "was 99%, now 98.9999%");
+    check(&with("latency-p99", 999), Level::Note, Class::Metric, "update the baseline");
 }
 
 #[test]
@@ -67,7 +62,7 @@ fn other_runs_fail_beyond_their_spread_or_beyond_the_tolerance_if_there_is_one()
     let before = baseline(&[with_seeds(&[100, 98, 103])]);
     let [alike, slower] = [[102, 104, 99], [120, 123, 118]].map(|all| with_seeds(&all));
     assert_eq!(against(&before, alike.clone()).all().len(), 0);
-    let spread = "seeds had 98 ms to 103 ms, and have 118 ms to 123 ms";
+    let spread = "was 98 ms to 103 ms, now 118 ms to 123 ms";
     check(&against(&before, slower.clone()), Level::Regression, Class::Metric, spread);
     for (now, ratio_per_million, level) in
         [(alike, 10_000, Level::Regression), (slower, 300_000, Level::Note)]
@@ -92,9 +87,14 @@ fn edited(figures: &[(&str, u64)]) -> Observed {
 fn after_an_edit_figures_are_judged_and_those_of_other_runs_also_shown_side_by_side() {
     let before = baseline(&[good()]);
     let slower = edited(&[("latency-p99", 2_000)]);
-    check(&against(&before, slower.clone()), Level::Regression, Class::Metric, "was 1 us, is 2 us");
+    check(
+        &against(&before, slower.clone()),
+        Level::Regression,
+        Class::Metric,
+        "was 1 us, now 2 us",
+    );
     let meaning = Meaning { runs: "89ab".into(), ..Meaning::default() };
-    let table = "\nlatency-p99  was 1 us  is 2 us  worse\nok-share     was 99%      is 99%";
+    let table = "\nlatency-p99  was 1 us  now 2 us  worse\nok-share     was 99%      now 99%";
     let other_runs = Observed { meaning: meaning.clone(), ..slower };
     assert!(against(&before, other_runs).all()[1].1.text.ends_with(table));
     assert_eq!(against(&before, Observed { meaning, ..edited(&[]) }).all().len(), 0);
@@ -108,7 +108,7 @@ fn a_figure_without_its_objective_or_with_other_terms_is_left_out() {
         &gate(edited(&[])),
         Level::Warning,
         Class::Metric,
-        "no longer has their objective: reconciliation;",
+        "no longer has their SLO: reconciliation;",
     );
     let mut stricter = edited(&[("reconciliation", 9)]);
     stricter.meaning.terms.insert("reconciliation".into(), "deadline 1s".into());

@@ -32,7 +32,7 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
         format!("  tried: {workloads} with {clients} clients; {faults}; {parameters}\n")
     } else {
         format!(
-            "  tried: {} with drawn loads; {faults}\n  {}\n",
+            "  tried: {} with randomised loads; {faults}\n  {}\n",
             named(workloads),
             turns(&themes, group.summary.seeds)
         )
@@ -44,7 +44,7 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
         let share = percent(scenario.vary_per_million);
         let _ = writeln!(
             text,
-            "  also other settings of clients, workload, network and disk, in {share} of the seeds"
+            "  varied the client, workload, network and disk settings in {share} of the seeds"
         );
     }
     let situations = group.sometimes.iter().filter(|(_, seeds)| **seeds == 0);
@@ -70,9 +70,9 @@ fn turns(themes: &[&str], seeds: u64) -> String {
     let names = Vec::from_iter(themes.iter().copied().filter(|name| seen.insert(*name))).join(", ");
     match themes.len() {
         count if seeds < count as u64 => {
-            format!("too few seeds: it takes {count} in a row to try {names}")
+            format!("too few seeds: run {count} consecutive seeds to cover {names}")
         }
-        _ => format!("in turn: {names}"),
+        _ => format!("themes: {names}"),
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use wrack_explain::picture;
 use wrack_history::{Anomaly, Run, Seed};
-use wrack_plain_text::human::document;
+use wrack_plain_text::document::{Document, Line};
 use wrack_plain_text::{cause, text};
 use wrack_runner::{Case, Purpose, parallel};
 use wrack_scenario::Abilities;
@@ -41,7 +41,7 @@ pub struct Examples<'a> {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
-    Exit,
+    WithoutAnomaly,
     Expected,
     Unexpected,
 }
@@ -76,7 +76,7 @@ impl<'a> Examples<'a> {
         Self { options, explained: Queue::serial(), waiting, awaited, has_found, rank }
     }
 
-    /// Takes a run with exits that are new, or with anomalies that are new beside the `known` ones. Guarantees that
+    /// Takes a run with a new exit or SLO miss, or with anomalies that are new beside the `known` ones. Guarantees that
     /// `may_break` are not announced.
     pub fn add(
         &mut self,
@@ -87,13 +87,13 @@ impl<'a> Examples<'a> {
     ) -> Result<(), Failure> {
         let run = &example.run;
         let mut new = new_anomalies(run, known);
-        let mut rank = if new.is_empty() { Rank::Exit } else { Rank::Expected };
+        let mut rank = if new.is_empty() { Rank::WithoutAnomaly } else { Rank::Expected };
         new.retain(|anomaly| !may_break(&anomaly.code) && run.foreign.contains(&anomaly.code));
         let announced = new.first().copied().cloned();
         let mut awaited = Awaited { announced, ..Awaited::new(case, &run.whole_seed()) };
         if !new.is_empty() {
             let finding = Finding::new(run, &new, &awaited.command, work.spent());
-            work.tell(&finding.text(&awaited.name));
+            work.tell(&finding.text(&awaited.name).to_string());
             finding.append_in(&self.options.out)?;
             (self.has_found, rank) = (true, Rank::Unexpected);
         }
@@ -102,7 +102,7 @@ impl<'a> Examples<'a> {
         store(&mut example, &self.options.out)?;
         if case.design.abilities.is_costly {
             if work.is_over() && !awaited.is_first {
-                work.tell(&awaited.left_out());
+                work.tell(&format!("{}\n", awaited.left_out()));
                 return Ok(());
             }
             let _ = std::fs::File::create(self.options.out.join(MARKER));
@@ -121,7 +121,7 @@ impl<'a> Examples<'a> {
     ) -> Result<(), Failure> {
         let Awaited { name, command, .. } = Awaited::new(case, &run.whole_seed());
         let finding = Finding::of_exits(run, new, &command, work.spent());
-        work.tell(&finding.text(&name));
+        work.tell(&finding.text(&name).to_string());
         self.has_found = true;
         finding.append_in(&self.options.out)
     }
@@ -189,7 +189,7 @@ impl<'a> Examples<'a> {
             let Some(Some(explained)) = unless_interrupted(next)? else { break };
             self.complete(explained, work)?;
         }
-        self.awaited.iter().for_each(|awaited| work.tell(&awaited.left_out()));
+        self.awaited.iter().for_each(|awaited| work.tell(&format!("{}\n", awaited.left_out())));
         let _ = std::fs::remove_file(self.options.out.join(MARKER));
         Ok(())
     }
@@ -202,9 +202,10 @@ impl<'a> Examples<'a> {
         };
         let report = store(&mut example, &self.options.out)?.join("report.html");
         if let Some(said) = said {
-            let report = format!("  report: {}", report.display());
-            let said = said.iter().map(|line| format!("  {line}")).collect();
-            work.tell(&document([vec![format!("explained: {name}")], said, vec![report]].concat()));
+            let mut document = Document::from(format!("explained: {name}"));
+            document.append(Document::from_iter(said).indented());
+            document.push(Line::from("  report: ").verbatim(report.display()));
+            work.tell(&document.to_string());
         }
         if self.awaited.is_empty() {
             let _ = std::fs::remove_file(self.options.out.join(MARKER));
@@ -232,11 +233,9 @@ impl Awaited {
         Self { name, command: case.command(seed), announced: None, is_first: false }
     }
 
-    fn left_out(&self) -> String {
-        let Self { name, command, .. } = self;
-        format!(
-            "left out: the cause of {name}, because the sweep has ended; `{command}` tells it\n"
-        )
+    fn left_out(&self) -> Line {
+        let reason = format!("the sweep ended before it could explain {}; run: ", self.name);
+        Line::from(reason).verbatim(&self.command).hang_at(2)
     }
 }
 

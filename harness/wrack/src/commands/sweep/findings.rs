@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde::Serialize;
 use wrack_history::{Anomaly, Run, Seed, SmolStr};
-use wrack_plain_text::human::document;
+use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::summary;
 use wrack_search::sweep::exits::ExitTally;
 
@@ -54,11 +54,13 @@ impl<'a> Finding<'a> {
     }
 
     /// The lines for people, about the run with this name.
-    pub fn text(&self, name: &str) -> String {
-        let mut lines = vec![format!("found: {name}, after {}", self.spent)];
-        lines.extend(self.anomalies.iter().chain(&self.exits).map(|found| format!("  {found}")));
-        lines.push(format!("  run it: {}", self.command));
-        document(lines)
+    pub fn text(&self, name: &str) -> Document {
+        let found =
+            Line::styled(Tone::Bad, "found").text(format!(": {name}, after {}", self.spent));
+        let mut document = Document::from(found);
+        document.extend(self.anomalies.iter().chain(&self.exits).map(|found| format!("  {found}")));
+        document.push(Line::from("  run it: ").verbatim(self.command));
+        document
     }
 
     /// Adds it to the findings of the sweep in this folder.

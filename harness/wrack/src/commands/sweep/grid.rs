@@ -104,7 +104,7 @@ impl Settings {
                 key: axis.key(),
                 values: values.collect(),
                 magnitudes: axis.magnitudes(),
-                subject: None,
+                subject: subject(axis, cases),
             }
         });
         Some(Grid {
@@ -137,7 +137,7 @@ impl Settings {
         let fixed = &first.overrides[..first.overrides.len() - self.axes.len()];
         if !fixed.is_empty() {
             let fixed = Vec::from_iter(fixed.iter().map(Override::to_string));
-            notes.insert(format!("all points have {}", text::list(&fixed)));
+            notes.insert(format!("all configurations use {}", text::list(&fixed)));
         }
         let differences = [
             (
@@ -147,11 +147,11 @@ impl Settings {
             ),
             (
                 "client",
-                "settings of clients",
+                "client settings",
                 scenarios().any(|it| it.client != first.client && it.design != first.design),
             ),
-            ("phases", "lengths", scenarios().any(|it| it.phases != first.phases)),
-            ("slo", "objectives", scenarios().any(|it| it.slos != first.slos)),
+            ("phases", "durations", scenarios().any(|it| it.phases != first.phases)),
+            ("slo", "SLOs", scenarios().any(|it| it.slos != first.slos)),
         ];
         for (section, what, differs) in differences {
             if differs && compares(ALTERNATIVE) && !compares(section) {
@@ -160,6 +160,37 @@ impl Settings {
         }
         notes.into_iter().collect()
     }
+}
+
+/// What a key belongs to, where the key does not say: the kind of `fault.0`, the metric of `slo.0`, or `design` if each
+/// alternative is a different design. `None` if that differs between the configurations.
+fn subject(axis: &Axis, cases: &[Case<'_>]) -> Option<String> {
+    let key = axis.key();
+    if key == ALTERNATIVE {
+        let designs = BTreeSet::from_iter(cases.iter().map(|case| case.design.info.name));
+        return (designs.len() == axis.values().len()).then(|| "design".into());
+    }
+    let mut parts = key.split('.');
+    let section = parts.next()?;
+    let index: usize = parts.next()?.parse().ok()?;
+    let mut subjects = cases.iter().map(|case| entry_name(case.scenario, section, index));
+    let first = subjects.next()?;
+    if subjects.all(|other| other == first) { first } else { None }
+}
+
+/// `partition`, or `partition #2` if the scenario has several.
+fn entry_name(scenario: &Scenario, section: &str, index: usize) -> Option<String> {
+    let names = match section {
+        "fault" => Vec::from_iter(scenario.faults.iter().map(|scheduled| &scheduled.fault.kind)),
+        "slo" => Vec::from_iter(scenario.slos.iter().map(|slo| &slo.metric)),
+        _ => return None,
+    };
+    let name = names.get(index)?;
+    if names.iter().filter(|other| *other == name).count() == 1 {
+        return Some(name.to_string());
+    }
+    let number = names[..=index].iter().filter(|other| *other == name).count();
+    Some(format!("{name} #{number}"))
 }
 
 /// What a single scenario compares. Of several, each runs as it is written.
@@ -182,9 +213,9 @@ fn verify_options(options: &cli::Sweep, sources: &[Source]) -> Result<(), Failur
     let why = match () {
         () if sources.len() > 1 => "takes one scenario: name one of them",
         () if options.variant == "all" => {
-            "runs one variant at each point: compare them with --set variant=A,B"
+            "runs one variant in each configuration: compare them with --set variant=A,B"
         }
-        () if options.guided => "needs the same seeds at each point: leave out --guided",
+        () if options.guided => "needs the same seeds in each configuration: leave out --guided",
         () if options.stop_early => "needs whole runs: leave out --stop-early",
         () => return Ok(()),
     };
@@ -198,7 +229,9 @@ fn verify_axes(axes: &[Axis]) -> Result<(), Failure> {
         )));
     }
     if axes.iter().any(|axis| axis.key() == "seed") {
-        return Err(Failure::input("all points of a comparison have the same seeds: use --seeds"));
+        return Err(Failure::input(
+            "all configurations of a comparison have the same seeds: use --seeds",
+        ));
     }
     let sizes = axes.iter().map(|axis| format!("{} values of {}", axis.values().len(), axis.key()));
     let sizes = Vec::from_iter(sizes).join(" × ");
@@ -210,7 +243,7 @@ fn verify_axes(axes: &[Axis]) -> Result<(), Failure> {
     match axes.iter().map(|axis| axis.values().len()).product() {
         0..=POINTS_MAX => Ok(()),
         count => Err(Failure::input(format!(
-            "a comparison has at most {POINTS_MAX} points, but {sizes} are {count}: try fewer values, and then a narrower range"
+            "a comparison has at most {POINTS_MAX} configurations, but {sizes} are {count}: try fewer values, and then a narrower range"
         ))),
     }
 }

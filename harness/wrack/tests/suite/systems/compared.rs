@@ -49,7 +49,7 @@ fn a_sweep_compares_the_settings_of_a_system_and_a_result_keeps_them() {
     let run = |command: &str| run_in(&folder, &Vec::from_iter(command.split(' ')));
     let secret = "--set system.environment.DB_PASSWORD=hunter2-of-today";
     let sweep = run(&format!("sweep case.toml --system store.toml --seeds 0..2 {secret}"));
-    sweep.exits(0).prints("1 of 2 points meets everything: alternative = base");
+    sweep.exits(0).prints("Only base meets every SLO.");
     let points =
         read_json(folder.path().join("wrack-sweep/summary.json"))["comparison"]["points"].take();
     let [base, slow] = [0, 1].map(|point| {

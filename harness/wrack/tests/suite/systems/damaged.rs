@@ -35,7 +35,11 @@ fn damaged_data_is_an_anomaly_of_every_command() {
     assert!(project.read(&format!("{RESULT}/report.html")).contains(DAMAGE));
     project.check(&["check", &format!("{RESULT}/history.jsonl"), "--model", "counter"], 1, &told);
     project.check(&["keep", RESULT, "--out", "kept", "--max-runs", "0"], 0, &[]);
-    project.check(&["gate", "kept/001-case.toml"], 1, &["new no-unwritten-reads (PHANTOM)"]);
+    project.check(
+        &["gate", "kept/001-case.toml"],
+        1,
+        &["new violation of no-unwritten-reads (PHANTOM)"],
+    );
 }
 
 #[test]

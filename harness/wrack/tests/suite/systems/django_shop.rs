@@ -22,7 +22,7 @@ fn a_search_finds_each_bug_of_the_shop_and_none_after_the_fixes() {
 fn one_seed_of_the_fixed_shop_is_valid() {
     let Some(shop) = fixed_shop(|_, _, _| {}) else { return };
     let words = ["sweep", "--system", "shop.toml", "--seeds", "0..1", "--out", "swept"];
-    run(program(shop.path(), true), &words).exits(0).prints("anomalies in 0 of 1 seed");
+    run(program(shop.path(), true), &words).exits(0).prints("valid in 1 of 1 seed");
     assert_eq!(failing_seeds(shop.path()), [0_u64; 0]);
 }
 

@@ -99,7 +99,11 @@ fn a_member_that_exits_after_a_fault_is_restarted_unless_that_is_forbidden() {
         &["after the crash at 1.000 s, and stays down", "deterministic: a rerun matched"],
     );
     project.check(&["keep", RESULT, "--out", "kept", "--max-runs", "0"], 0, &[]);
-    project.check(&["gate", "kept/001-case.toml"], 1, &["new no-unexpected-exits (EXIT)"]);
+    project.check(
+        &["gate", "kept/001-case.toml"],
+        1,
+        &["new violation of no-unexpected-exits (EXIT)"],
+    );
 }
 
 #[test]

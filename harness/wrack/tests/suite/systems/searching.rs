@@ -43,11 +43,11 @@ fn a_finding_is_told_before_its_cause_and_outlasts_a_signal() {
     for part in ["searching for 10 minutes", "found: case, seed 0, after 1 run and "] {
         assert!(all.contains(part), "{all}");
     }
-    assert!(all.contains("left out: the cause of case, seed 0"), "{all}");
+    assert!(all.contains("before it could explain case, seed 0"), "{all}");
     assert!(project.read(&format!("{EXAMPLE}/result.json")).contains("has left a file"));
     assert_eq!(project.read("wrack-sweep/runs.jsonl").lines().count(), 1);
     let resumed = ["sweep", "./case.toml", "--jobs", "1", "--resume", "--time-limit", "1ms"];
-    project.check(&resumed, 1, &["(NOT EXPECTED) in 2 of 2 seeds (100%) of case", EXAMPLE]);
+    project.check(&resumed, 1, &["(unexpected) in 2 of 2 seeds (100%) of case", EXAMPLE]);
     assert_eq!(project.read("wrack-sweep/findings.jsonl").lines().count(), 1);
 }
 

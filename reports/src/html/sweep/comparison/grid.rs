@@ -1,4 +1,4 @@
-//! Tables whose cells lead to points: all figures side by side, and heat maps for two keys.
+//! Tables whose cells lead to points: the overview, all metrics side by side, and heat maps for two keys.
 
 use askama::Template;
 use wrack_history::comparison::{Comparison, GuaranteeCounts, Point};
@@ -9,8 +9,8 @@ use crate::html::mark::Mark;
 use crate::sweep::{comparison as words, figures};
 use crate::text;
 
-pub(super) const LEGEND: &str = "Each cell has the median, and p5 to p95 of the seeds. Only cells that the seeds show to be \
-                                 worse than the best one are shaded: the stronger, the worse.";
+pub(super) const LEGEND: &str = "Each cell shows the median, and p5 to p95 over the seeds. Green cells meet the SLO, and red \
+                                 cells miss it. Without an SLO, darker cells are significantly worse than the best one.";
 /// The classes of cells that are worse than the best one, from slightly to most.
 const SHADES: [&str; 5] = ["heat-1", "heat-2", "heat-3", "heat-4", "heat-5"];
 
@@ -19,10 +19,10 @@ const SHADES: [&str; 5] = ["heat-1", "heat-2", "heat-3", "heat-4", "heat-5"];
 pub(super) struct Grid {
     name: String,
     /// What the rows are, and what the columns are.
-    down: String,
-    across: String,
+    down: Vec<String>,
+    across: Option<String>,
     columns: Vec<Heading>,
-    rows: Vec<(Heading, Vec<Cell>)>,
+    rows: Vec<(Vec<Heading>, Vec<Cell>)>,
 }
 
 /// A name, and a line below it.
@@ -36,42 +36,59 @@ struct Cell {
     mark: Option<Mark>,
     text: String,
     details: Vec<String>,
-    /// In how many seeds the objective is missed.
-    miss: Option<String>,
 }
 
-/// A column for each point.
+/// A row for each configuration, with its result and its key metrics.
+pub(super) fn overview(comparison: &Comparison) -> Grid {
+    let metrics = words::key_metrics(comparison);
+    let mut columns = vec![("result".into(), None)];
+    columns.extend(metrics.iter().map(|metric| metric_heading(comparison, &metric.name)));
+    columns.push(("guarantees".into(), None));
+    let mut rows = Vec::new();
+    for (index, point) in comparison.points.iter().enumerate() {
+        let mut cells = vec![Cell { details: Vec::new(), ..result(point) }];
+        cells.extend(metrics.iter().map(|metric| median(point, &metric.name)));
+        cells.push(all_guarantees(point));
+        let cells = cells.into_iter().map(|cell| Cell { point: index, ..cell });
+        rows.push((value_headings(comparison, point), cells.collect()));
+    }
+    let down = (0..comparison.axes.len()).map(|axis| words::axis_name(comparison, axis));
+    Grid {
+        name: "Results by configuration".into(),
+        down: down.collect(),
+        across: None,
+        columns,
+        rows,
+    }
+}
+
+/// A column for each configuration, and a row for each metric and guarantee.
 pub(super) fn side_by_side(comparison: &Comparison) -> Grid {
     let results = cells(comparison, |point| Cell { details: Vec::new(), ..result(point) });
-    let mut rows = vec![(("result".into(), None), results)];
+    let mut rows = vec![(vec![("result".into(), None)], results)];
     for metric in words::metrics(comparison) {
-        let heading = (figures::heading(&metric.name), bound(comparison, &metric.name));
-        rows.push((heading, shaded(comparison, &metric.name)));
+        rows.push((
+            vec![metric_heading(comparison, &metric.name)],
+            shaded(comparison, &metric.name),
+        ));
     }
     for code in words::guarantees(comparison) {
         let verdicts = cells(comparison, |point| guarantee(point.guarantees.get(code)));
-        rows.push(((text::name_of(code), None), verdicts));
+        rows.push((vec![(text::name_of(code), None)], verdicts));
     }
-    let heading =
-        |point: &Point| (words::label(point), point.title.as_deref().map(text::paragraph));
+    let heading = |point: &Point| (words::configuration_name(comparison, point), None);
     Grid {
-        name: "All points".into(),
-        down: "metric or guarantee".into(),
-        across: words::keys(comparison),
+        name: "All metrics and guarantees".into(),
+        down: vec!["metric or guarantee".into()],
+        across: None,
         columns: comparison.points.iter().map(heading).collect(),
         rows,
     }
 }
 
-/// Which combinations of two keys meet everything.
+/// Which combinations of two keys pass, and why the others fail.
 pub(super) fn results(comparison: &Comparison) -> Grid {
-    let mut grid = of_two_keys(comparison, "All points", cells(comparison, result));
-    if grid.down == ALTERNATIVE {
-        for ((_, below), cells) in &mut grid.rows {
-            *below = comparison.points[cells[0].point].title.as_deref().map(text::paragraph);
-        }
-    }
-    grid
+    of_two_keys(comparison, "Results by configuration", cells(comparison, result))
 }
 
 pub(super) fn heat_map(comparison: &Comparison, metric: &str) -> Grid {
@@ -79,16 +96,32 @@ pub(super) fn heat_map(comparison: &Comparison, metric: &str) -> Grid {
 }
 
 fn of_two_keys(comparison: &Comparison, name: &str, cells: Vec<Cell>) -> Grid {
-    let (down, across, mut cells) = (&comparison.axes[0], &comparison.axes[1], cells.into_iter());
-    let heading = |value: &String| (text::label(value), None);
-    let row = |value| (heading(value), cells.by_ref().take(across.values.len()).collect());
+    let width = comparison.axes[1].values.len();
+    let mut cells = cells.into_iter();
+    let heading = |point: &Point, axis| value_headings(comparison, point).swap_remove(axis);
+    let row = |first: &Point| (vec![heading(first, 0)], cells.by_ref().take(width).collect());
     Grid {
         name: name.into(),
-        down: down.key.clone(),
-        across: across.key.clone(),
-        columns: across.values.iter().map(heading).collect(),
-        rows: down.values.iter().map(row).collect(),
+        down: vec![words::axis_name(comparison, 0)],
+        across: Some(words::axis_name(comparison, 1)),
+        columns: comparison.points[..width].iter().map(|point| heading(point, 1)).collect(),
+        rows: comparison.points.iter().step_by(width).map(row).collect(),
     }
+}
+
+fn metric_heading(comparison: &Comparison, name: &str) -> Heading {
+    (figures::heading(name), bound(comparison, name))
+}
+
+/// A heading for each axis. An alternative's title goes below its name, unless it is the name.
+fn value_headings(comparison: &Comparison, point: &Point) -> Vec<Heading> {
+    let mut headings = Vec::new();
+    for (axis, name) in comparison.axes.iter().zip(words::value_names(comparison, point)) {
+        let title =
+            point.title.as_deref().filter(|title| axis.key == ALTERNATIVE && *title != name);
+        headings.push((name, title.map(text::paragraph)));
+    }
+    headings
 }
 
 fn cells(comparison: &Comparison, cell: impl Fn(&Point) -> Cell) -> Vec<Cell> {
@@ -100,42 +133,68 @@ fn result(point: &Point) -> Cell {
     Cell { class: mark.kind, mark: Some(mark), details: words::failures(point), ..Cell::default() }
 }
 
-fn guarantee(counts: Option<&GuaranteeCounts>) -> Cell {
-    let (mark, seeds) = match counts {
-        None => return Cell { details: vec!["not checked".into()], ..Cell::default() },
-        Some(counts) if counts.broken > 0 => (Mark::bad("broken"), counts.broken),
-        Some(counts) if counts.unknown > 0 => (Mark::doubt("unknown"), counts.unknown),
-        Some(_) => return Cell { mark: Some(Mark::good("kept")), ..Cell::default() },
+fn all_guarantees(point: &Point) -> Cell {
+    if words::is_broken(point) {
+        return Cell { class: "bad", text: words::violations(point).join(", "), ..Cell::default() };
+    }
+    let Some(unknown) = point.guarantees.values().map(|counts| counts.unknown).max() else {
+        return guarantee(None);
     };
-    Cell {
+    if unknown > 0 {
+        let text = format!("unknown{}", words::in_some_seeds(unknown, point));
+        return Cell { class: "doubt", text, ..Cell::default() };
+    }
+    Cell { class: "good", text: format!("{} passed", point.guarantees.len()), ..Cell::default() }
+}
+
+fn guarantee(counts: Option<&GuaranteeCounts>) -> Cell {
+    let cell = |mark: Mark, seeds: Option<u64>| Cell {
+        class: mark.kind,
         mark: Some(mark),
-        details: vec![format!("in {}", text::counted(seeds, "seeds"))],
+        details: Vec::from_iter(seeds.map(|seeds| format!("in {}", text::counted(seeds, "seeds")))),
         ..Cell::default()
+    };
+    match counts {
+        None => Cell { details: vec!["not checked".into()], ..Cell::default() },
+        Some(counts) if counts.broken > 0 => cell(Mark::bad("violated"), Some(counts.broken)),
+        Some(counts) if counts.unknown > 0 => cell(Mark::doubt("unknown"), Some(counts.unknown)),
+        Some(_) => cell(Mark::good("passed"), None),
     }
 }
 
-fn figure(point: &Point, name: &str) -> Cell {
-    let Some((metric, all)) = point.metric(name).and_then(|it| Some((it, it.distribution?))) else {
-        return Cell { details: vec!["no figure".into()], ..Cell::default() };
-    };
-    let (missed, unknown) = metric.objective.as_ref().map_or((0, 0), |it| (it.missed, it.unknown));
-    let counted = |word, seeds| (seeds > 0).then(|| format!("{word} {seeds}/{}", point.seeds));
-    let details = [
-        Some(figures::band(&all)).filter(|band| *band != figures::median(&all)),
-        figures::partial(metric, point.seeds),
-        counted("unknown", unknown),
-    ];
-    Cell {
-        text: figures::median(&all),
-        details: details.into_iter().flatten().collect(),
-        miss: counted("missed", missed),
-        ..Cell::default()
+/// The median of a metric, in the colour of its SLO's result.
+fn median(point: &Point, name: &str) -> Cell {
+    let mut cell = Cell { details: vec!["not measured".into()], ..Cell::default() };
+    let Some(metric) = point.metric(name) else { return cell };
+    if let Some(all) = metric.distribution {
+        cell.text = figures::amount_of(metric, all.median, all.unit);
+        cell.details = Vec::from_iter(figures::partial(metric, point.seeds));
     }
+    let Some(slo) = &metric.objective else { return cell };
+    cell.class = "good";
+    if slo.unknown > 0 {
+        cell.class = "doubt";
+        cell.details.push(format!("unknown{}", words::in_some_seeds(slo.unknown, point)));
+    }
+    if slo.missed > 0 {
+        cell.class = "bad";
+        cell.details.push(format!("missed{}", words::in_some_seeds(slo.missed, point)));
+    }
+    cell
+}
+
+fn median_with_band(point: &Point, name: &str) -> Cell {
+    let mut cell = median(point, name);
+    let distribution = point.metric(name).and_then(|metric| metric.distribution);
+    if let Some(all) = distribution.filter(|all| figures::band(all) != figures::median(all)) {
+        cell.details.insert(0, figures::band(&all));
+    }
+    cell
 }
 
 /// The cells of a metric, shaded by the distance of their median from the best one.
 fn shaded(comparison: &Comparison, name: &str) -> Vec<Cell> {
-    let mut cells = cells(comparison, |point| figure(point, name));
+    let mut cells = cells(comparison, |point| median_with_band(point, name));
     let Some(ranking) = words::ranking(comparison, name) else { return cells };
     let median = |index: usize| {
         let all = comparison.points[index].metric(name).and_then(|metric| metric.distribution);
@@ -148,7 +207,9 @@ fn shaded(comparison: &Comparison, name: &str) -> Vec<Cell> {
     let logarithm = |distance: u64| libm::log1p(distance as f64 / base as f64);
     for index in &ranking.worse {
         let strength = logarithm(distance(index)) / logarithm(farthest.max(base));
-        cells[*index].class = SHADES[(strength * (SHADES.len() - 1) as f64).round() as usize];
+        if cells[*index].class.is_empty() {
+            cells[*index].class = SHADES[(strength * (SHADES.len() - 1) as f64).round() as usize];
+        }
     }
     cells
 }

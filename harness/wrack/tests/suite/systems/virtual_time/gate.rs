@@ -44,7 +44,7 @@ fn an_accepted_finding_passes_also_in_shards_and_hides_no_other_of_its_guarantee
         folder,
         &format!("{gate} --write-baseline baseline.json"),
         1,
-        "new linearizable (LIN) after a restart",
+        "new violation of linearizable (LIN) after a restart",
     );
 
     let sarif = fs::read_to_string(folder.join("wrack-gate/wrack.sarif")).unwrap();
@@ -65,7 +65,12 @@ fn an_accepted_finding_passes_also_in_shards_and_hides_no_other_of_its_guarantee
     fs::write(folder.join("system.toml"), system("drops")).unwrap();
     // One seed can have too few writes for this bug.
     let gate = format!("gate --system system.toml --seeds {seed}..{}", seed + 3);
-    wrack(folder, &format!("{gate} {accepting}"), 1, "new linearizable (LIN) without a fault");
+    wrack(
+        folder,
+        &format!("{gate} {accepting}"),
+        1,
+        "new violation of linearizable (LIN) without a fault",
+    );
 }
 
 #[test]
@@ -83,7 +88,7 @@ fn the_gate_of_a_system_runs_its_regressions_and_names_those_of_others() {
             .unwrap();
     }
     let words = ["gate", "--system", "system.toml", "--time-limit", "1ms", "--jobs", "1"];
-    let ran = check(folder, &words, 0, "2 of 2 groups passed; 2 runs");
+    let ran = check(folder, &words, 0, "(2 runs)");
     assert!(ran.err.contains("other.toml is not about system"), "{}", ran.err);
     assert!(ran.out.contains("to try all themes"), "{}", ran.out);
     wrack(
@@ -106,7 +111,7 @@ fn a_file_that_appears_during_one_of_two_runs_is_no_nondeterminism() {
         project.path(),
         "gate ./faults.toml --system system.toml --seeds 0..1",
         0,
-        "1 of 1 group passed",
+        "gate: 1 passed",
     );
     assert!(project.path().join("mark").exists());
 }
