@@ -12,6 +12,7 @@ mod checked;
 pub(crate) mod context;
 mod copies;
 mod coverage;
+mod executive;
 mod faults;
 pub(crate) mod frame;
 mod functions;
@@ -122,7 +123,8 @@ fn grouped(
     folded: impl IntoIterator<Item = Option<Panel>>,
 ) -> Group {
     let folded = folded.into_iter().flatten().map(Panel::folded);
-    let panels = open.into_iter().flatten().chain(folded).collect();
+    let panels = open.into_iter().flatten().chain(folded).map(Panel::for_engineers);
+    let panels = panels.chain([executive::panel(context)]).collect();
     Group { end_ns: context.axis.end_ns, ..Group::apart(panels) }
 }
 

@@ -2,6 +2,7 @@
 
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Run};
+use wrack_plain_text::extent;
 
 use crate::plot::band::label;
 use crate::{summary, text};
@@ -47,15 +48,12 @@ fn named(place: usize, fault: &ResolvedFault) -> String {
     format!("{} {}{detail}, {span}", label(place), text::label(&fault.kind))
 }
 
-/// All faults, each with the operations that were open meanwhile and the number of anomalies.
+/// All faults, each with the operations that were open meanwhile and the number of violations.
 pub(crate) fn faults(run: &Run) -> Vec<String> {
+    let extents = extent::all(run);
     let line = |(place, fault): (usize, &ResolvedFault)| {
-        let found = anomalies(run, fault).len() as u64;
-        let found = if found > 0 {
-            format!("; {}", text::counted(found, "anomalies"))
-        } else {
-            String::new()
-        };
+        let found = extent::during_fault(&extents, place).map(|found| format!("; {found}"));
+        let found = found.unwrap_or_default();
         format!(
             "{}: {} in flight, {} of them unsuccessful{found}",
             named(place, fault),

@@ -15,6 +15,7 @@ mod consistency;
 mod effects;
 mod evidence;
 pub mod explanation;
+pub mod extent;
 pub mod guards;
 mod health;
 mod isolation;

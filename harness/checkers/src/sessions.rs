@@ -39,10 +39,12 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, dur
 use crate::Evidence;
 use crate::consistency::timing::Clocks;
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::phrase::{call, is_read};
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::{anomaly_of, named_key};
 use crate::support::changes::{Kind, Objects, Seen, Sight};
+use crate::support::register::is_ok_read;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::versions::versions;
 use crate::support::words::{list, of, sentence, told};
@@ -198,6 +200,11 @@ fn judge_known(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
     let mut tally = Tally::default();
     for (access, broken) in timeline.judged().zip(&order.broken) {
         tally.look(access.operation, broken.is_some());
+        match broken {
+            Some(_) if is_ok_read(access.operation) => census::note_stale_read(access.operation),
+            Some(_) => census::note_operation(access.operation),
+            None => (),
+        }
     }
     let broken = || timeline.judged().zip(&order.broken).filter_map(|(a, b)| Some((a, (*b)?)));
     let (mut in_time, mut told) = (broken().collect::<Vec<_>>(), FxHashSet::default());

@@ -6,6 +6,7 @@
 
 mod capacity;
 mod counts;
+mod extents;
 mod gauges;
 mod objectives;
 mod series;
@@ -61,7 +62,9 @@ fn draw_with(case: Case<'_>, run: &Run, why: impl FnOnce(&Run, Case<'_>) -> Vec<
         let staleness = promised.flatten().unwrap_or_else(|| staleness::of_reads(run, drawn));
         let mut series = gauges::measure(run, &run.facts, staleness);
         series.extend(capacity::series(&run.usage));
-        Picture { objectives, series, ..of_own_record(run, case, why) }
+        let extents =
+            if has_all_facts { extents::count(run, drawn, &run.facts) } else { Vec::new() };
+        Picture { objectives, series, extents, ..of_own_record(run, case, why) }
     });
     Picture { logs: run.picture.logs.clone(), ..picture }
 }
@@ -118,6 +121,7 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     Some(Picture {
         series,
         objectives: objectives::charts(run, case, facts),
+        extents: extents::count(run, case, facts),
         metrics: wrack_metrics::others(run, facts),
         budget: alerting(scenario).and_then(|(alerting, declared)| {
             wrack_metrics::alerts::budget(&alerting, declared, run, step_ns)

@@ -9,10 +9,12 @@ mod times;
 
 use std::collections::BTreeSet;
 
+use wrack_checkers::extent::Violated;
 use wrack_checkers::{Evidence, Guarantee, Levels, Timing};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::certificate::Linearization;
 use wrack_history::check::{Assumption, Check, DELIVERIES, Recording};
+use wrack_history::picture::Picture;
 use wrack_history::run::Phases;
 use wrack_history::{
     Judgement, Moment, Operation, Run, Setting, Settings, Value, Verdict, duration, shell,
@@ -174,12 +176,24 @@ fn check_as_read(
     let moments = history.operations.iter().flat_map(|one| [one.invoke, one.complete]);
     let moments = moments.filter(|moment| *moment != Moment::NEVER);
     let end_ns = moments.map(|moment| moment.ns).max().unwrap_or(0);
+    let faults = faults::faults(&history, end_ns);
+    let mut extents = Vec::new();
+    for judgement in judgements.iter().filter(|judgement| !judgement.anomalies.is_empty()) {
+        let asked = guarantees.iter().find(|(guarantee, _)| judgement.code == guarantee.info.code);
+        let Some((_, settings)) = asked else { continue };
+        let violated = Violated { judgement, history: &history, faults: &faults };
+        let mut extent = timing.loosely(|evidence| violated.count(evidence, settings));
+        // An uncertain order of operations can hide violations.
+        extent.is_complete &= beside.clock_error_ns.is_none();
+        extents.push(extent);
+    }
     let run = Run {
         verdict: verdict.unwrap_or(Verdict::Unknown),
         expected: "valid".to_owned(),
         counts: history.counts(),
         phases: Phases { end_ns, ..Phases::default() },
-        faults: faults::faults(&history, end_ns),
+        faults,
+        picture: Picture { extents, ..Picture::default() },
         judgements,
         history,
         ..Run::default()

@@ -31,6 +31,7 @@ pub mod history;
 pub mod limit;
 pub mod load;
 pub mod load_shape;
+pub mod mechanism;
 pub mod metric;
 pub mod objective_chart;
 pub mod operation;

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::mechanism::Mechanism;
+
 /// The chart of one objective.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObjectiveChart {
@@ -9,6 +11,9 @@ pub struct ObjectiveChart {
     pub curve: Option<Curve>,
     /// `None` if the objective was not missed, or the reason is not known.
     pub blame: Option<Blame>,
+    /// How the objective came to be missed, the main reason first.
+    #[serde(default)]
+    pub mechanisms: Vec<Mechanism>,
 }
 
 /// Ascending times, each with the value from then on; `None` begins a gap.
@@ -35,6 +40,8 @@ pub enum Shape {
     Total,
     /// The value of one fault.
     Faults,
+    /// How long the oldest pending change had waited: the highest age in one interval.
+    Ages,
 }
 
 /// Why an objective was missed. A fault is an index among the faults of the run.

@@ -8,6 +8,7 @@ pub mod cause;
 pub mod disk;
 pub mod document;
 pub mod errors;
+pub mod extent;
 pub mod fact;
 pub mod fault;
 pub mod gauge;

@@ -1,10 +1,12 @@
-//! Objectives in words: their results, and the fault that cost most.
+//! SLOs in words: their results, and why they were missed.
 
 mod gaps;
+mod mechanism;
 
+use wrack_history::gate::{Measured, Unit};
 use wrack_history::objective_chart::Blame;
 use wrack_history::run::{EXTERNAL, Pooled, Slo};
-use wrack_history::{Run, Verdict};
+use wrack_history::{Run, Verdict, duration};
 
 use crate::{capacity, fault, summary, text};
 pub use gaps::{gaps, with_gaps};
@@ -39,11 +41,11 @@ pub fn tally(run: &Run) -> String {
     Vec::from_iter(counts.map(|(count, word)| format!("{count} {word}"))).join(", ")
 }
 
-/// The figure in words. That of an unknown objective says what to change.
+/// The observed value in words. For an SLO that could not be measured, it says what to change.
 pub fn observed(slo: &Slo) -> String {
     match (slo.met, slo.pooled) {
         (None, Some(_)) => format!(
-            "{}; it needs {} effects, of all seeds together: run more `--seeds`",
+            "{}; this SLO needs {} effects across all seeds, so run more `--seeds`",
             slo.observed,
             text::count(Pooled::EFFECTS_MIN)
         ),
@@ -51,46 +53,68 @@ pub fn observed(slo: &Slo) -> String {
     }
 }
 
-/// `event-lag is 14.4 s (2400 events); the target is at most 5s`.
-pub fn finding(slo: &Slo) -> String {
-    let (Slo { name, objective, .. }, observed) = (slo, observed(slo));
-    match slo.met {
-        Some(_) => format!("{name} is {observed}; the target is {objective}"),
-        None => format!("{name} ({objective}) cannot be judged: {observed}"),
+/// `at most 5 s`.
+pub fn target(slo: &Slo) -> String {
+    match (slo.measured, slo.limit) {
+        (Some(Measured { unit: Unit::Ns, higher_is_better: false, .. }), Some(limit_ns)) => {
+            let (number, unit) = duration::in_largest_unit(limit_ns);
+            format!("at most {number} {}", if unit == "m" { "min" } else { unit })
+        }
+        _ => slo.objective.clone(),
     }
 }
 
-/// Why the objective at this place was missed, if it was and the reason is known.
+/// `event-lag was 14.4 s (2,400 events); the SLO is at most 5 s`.
+pub fn finding(slo: &Slo) -> String {
+    let name = &slo.name;
+    match slo.met {
+        Some(_) => format!("{name} was {}; the SLO is {}", observed(slo), target(slo)),
+        None => format!("{name} ({}) could not be checked: {}", target(slo), observed(slo)),
+    }
+}
+
+/// Why the SLO at this place was missed: [`why`], followed by its [`trigger`].
 pub fn cause(run: &Run, place: usize) -> Option<String> {
+    let parts = Vec::from_iter(why(run, place).into_iter().chain(trigger(run, place)));
+    (!parts.is_empty()).then(|| parts.join(" "))
+}
+
+/// The mechanism by which the SLO at this place was missed, or else what is known, in full sentences.
+pub fn why(run: &Run, place: usize) -> Option<String> {
     run.slos.get(place).filter(|slo| slo.met == Some(false))?;
-    let load = capacity::bottleneck(run).map(|line| format!(" {line}.")).unwrap_or_default();
+    let mechanisms =
+        run.picture.objectives.get(place).into_iter().flat_map(|chart| &chart.mechanisms);
+    let sentences = Vec::from_iter(mechanisms.filter_map(|found| mechanism::sentence(run, found)));
+    if sentences.is_empty() {
+        let needs_no_fault = run.picture.blame(place).and_then(Blame::fault).is_none();
+        return capacity::bottleneck(run).filter(|_| needs_no_fault).map(|line| format!("{line}."));
+    }
+    Some(sentences.join(" "))
+}
+
+/// The part that faults played in the miss of the SLO at this place, in full sentences.
+pub fn trigger(run: &Run, place: usize) -> Option<String> {
+    run.slos.get(place).filter(|slo| slo.met == Some(false))?;
     if run.faults.iter().all(|fault| fault.injected_ns.is_none()) {
-        return Some(format!("No fault is to blame: none was injected.{load}"));
+        return Some("No fault was injected.".into());
     }
     let named = |at: usize| Some(format!("F{}, {}", at + 1, fault::in_time(run.faults.get(at)?)));
     Some(match run.picture.blame(place)? {
-        Blame::NoFault => {
-            format!("No fault is to blame: this seed also misses it without faults.{load}")
-        }
+        Blame::NoFault => "The SLO is missed even without faults.".into(),
         Blame::Worsened(at) => {
-            format!(
-                "This seed also misses it without faults, and {}, makes it worse.{load}",
-                named(at)?
-            )
+            format!("The SLO is missed even without faults, but {}, made it worse.", named(at)?)
         }
-        Blame::OutsideFaults => "It is also missed while no fault is active.".into(),
-        Blame::Tested(at, met) => {
-            let without = match met {
-                Some(true) => " Without it, the objective is met.",
-                Some(false) => " The other faults are enough to miss the objective, too.",
-                None => "",
-            };
-            format!("{}, cost most.{without}", named(at)?)
+        Blame::OutsideFaults => "The SLO was also missed while no fault was active.".into(),
+        Blame::Tested(at, Some(true)) => {
+            format!("Triggered by {}. Without this fault, the SLO is met.", named(at)?)
         }
-        Blame::Suspected(at) => format!(
-            "{}, cost most, judging by the times. The run was not repeated without it.",
-            named(at)?
-        ),
+        Blame::Tested(at, Some(false)) => {
+            format!("{}, did the most damage, but the other faults also break the SLO.", named(at)?)
+        }
+        Blame::Tested(at, None) => format!("Triggered by {}.", named(at)?),
+        Blame::Suspected(at) => {
+            format!("Probably triggered by {}, judging by the timing.", named(at)?)
+        }
     })
 }
 
@@ -103,7 +127,7 @@ pub fn notes(run: &Run) -> Vec<String> {
             format!("as expected: the scenario says that {subject} misses {name}")
         }
         Some(false) => format!("the scenario says that {subject} misses {name}"),
-        None => format!("{subject} is expected to miss {name}, but this seed cannot judge it"),
+        None => format!("{subject} is expected to miss {name}, but this run could not measure it"),
         Some(true) => {
             format!("{subject} is expected to miss {name}, but this seed did not show it")
         }
@@ -112,7 +136,9 @@ pub fn notes(run: &Run) -> Vec<String> {
         && run.as_expected
         && unmet(run).any(|(_, slo)| !run.expects_miss(slo))
     {
-        notes.push("in real time, objectives also measure this machine, so they only warn".into());
+        notes.push(
+            "in real time, the results also depend on this machine, so SLOs only warn".into(),
+        );
     }
     notes
 }

@@ -1,7 +1,9 @@
 //! The faults of a run and their effects. A fault without an effect tests nothing.
 
 use askama::Template;
+use wrack_history::extent::Extent;
 use wrack_history::fault::ResolvedFault;
+use wrack_plain_text::extent;
 
 use super::context::RunContext;
 use super::mark::Mark;
@@ -29,19 +31,21 @@ struct Row {
     effect: String,
     span: String,
     open: String,
+    violations: Option<String>,
 }
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let run = context.run;
     let rows = run.faults.iter().take(FAULTS_MAX).enumerate();
+    let extents = extent::all(run);
     let body = Faults {
-        rows: rows.map(|(position, fault)| row(position, fault)).collect(),
+        rows: rows.map(|(position, fault)| row(position, fault, &extents)).collect(),
         left_out: run.faults.len().saturating_sub(FAULTS_MAX),
     };
     context.panel("faults", "Faults", Audience::OnCall, body).counted(summary::faults(run))
 }
 
-fn row(position: usize, fault: &ResolvedFault) -> Row {
+fn row(position: usize, fault: &ResolvedFault, extents: &[Extent]) -> Row {
     let span = fault.effect_span_ns.map(|(first, last)| text::span(first, last));
     Row {
         label: label(position),
@@ -57,6 +61,7 @@ fn row(position: usize, fault: &ResolvedFault) -> Row {
         },
         effect: text::effect(fault.effect, &text::label(&fault.unit)),
         span: span.unwrap_or_default(),
+        violations: extent::during_fault(extents, position),
         open: text::count(fault.operations_open),
     }
 }

@@ -3,14 +3,14 @@
 use askama::Template;
 use wrack_history::served::{Demand, Ending, Pacing, availability, due, longest_recovery};
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::{objective, traffic};
+use wrack_plain_text::{extent, objective, traffic};
 
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
 use super::signals;
 use crate::headline::Headline;
 use crate::plot::time::tick_label;
-use crate::{summary, text};
+use crate::text;
 
 #[derive(Template)]
 #[template(path = "impact.html")]
@@ -22,39 +22,39 @@ struct Impact {
 }
 
 /// A number with its explanation.
-struct Tile {
-    name: &'static str,
-    value: String,
-    words: String,
+pub(super) struct Tile {
+    pub name: &'static str,
+    pub value: String,
+    pub words: String,
     /// `bad`, `unknown`, `doubt` or `calm`.
-    status: &'static str,
+    pub status: &'static str,
 }
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let tiles = [
         objectives(context.run),
-        Some(wrong(context.run)),
-        served(context.run),
+        Some(violations(context.run)),
+        failed_requests(context.run),
         pace(context.run),
         silent(context),
         worst(context),
-        detected(context.run),
-        recovered(context.run),
+        first_page(context.run),
+        recovery(context.run),
     ];
     let body = Impact {
         tiles: tiles.into_iter().flatten().collect(),
         is_valid: Headline::of(context.run) == Headline::Valid,
         monitoring: monitoring(context),
     };
-    context.panel("impact", "Impact", Audience::Executive, body)
+    context.panel("impact", "Impact", Audience::OnCall, body)
 }
 
 fn monitoring(context: &RunContext<'_>) -> &'static str {
     match (signals::seen(context).is_empty(), context.blast.slow_ns) {
-        (false, _) => "The signals on the timeline are what monitoring would have shown.",
-        (true, Some(_)) => "Monitoring of errors and latency would have shown nothing.",
+        (false, _) => "The timeline shows the signals that monitoring would have picked up.",
+        (true, Some(_)) => "Error and latency dashboards would have looked normal.",
         (true, None) => {
-            "Monitoring of errors would have shown nothing. Latency has too few samples."
+            "An error dashboard would have looked normal. There were too few requests to assess latency."
         }
     }
 }
@@ -69,40 +69,45 @@ fn objectives(run: &Run) -> Option<Tile> {
     };
     let alike = run.slos.iter().filter(|slo| slo.met == met);
     Some(Tile {
-        name: "Objectives",
+        name: "SLOs",
         value: format!("{} of {} {word}", alike.clone().count(), run.slos.len()),
         words: text::list(&text::first_few(alike.map(|slo| text::label(&slo.name)), 2)),
         status,
     })
 }
 
-fn wrong(run: &Run) -> Tile {
-    let promises = run.judgements.iter();
-    let broken = promises.clone().filter(|one| one.verdict == Verdict::Invalid).count();
-    let of =
-        format!("{broken} of {} violated", text::counted(promises.count() as u64, "guarantees"));
+/// One operation can violate several guarantees, so the tile shows the largest count and not the sum.
+fn violations(run: &Run) -> Tile {
+    let broken = run.judgements.iter().filter(|one| one.verdict == Verdict::Invalid).count();
+    let guarantees = text::counted(run.judgements.len() as u64, "guarantees");
+    let value = match extent::all(run).iter().max_by_key(|extent| extent.count) {
+        None => "none found".into(),
+        Some(extent) if extent.is_complete && broken == 1 => text::count(extent.count),
+        Some(extent) => format!("at least {}", text::count(extent.count)),
+    };
     Tile {
-        name: "Anomalies",
-        value: summary::anomalies_found(&run.judgements),
-        words: of,
+        name: "Violations",
+        value,
+        words: format!("{broken} of {guarantees} violated"),
         status: if broken > 0 { "bad" } else { "calm" },
     }
 }
 
 /// What the objective `availability` lacks; `None` if no operation counts, or if it would measure the clients.
-fn served(run: &Run) -> Option<Tile> {
+pub(super) fn failed_requests(run: &Run) -> Option<Tile> {
     if Demand::pacing_of(run) == Some(Pacing::TooFast) {
         return None;
     }
     let (served, all) = availability(due(run));
-    let (failed, share) = (all - served, ((all - served) * 10_000).checked_div(all)?);
+    let failed = all - served;
+    let per_million = (failed * 1_000_000).checked_div(all)?;
     Some(Tile {
-        name: "Unsuccessful operations",
-        value: format!("{}.{:02}%", share / 100, share % 100),
+        name: "Failed requests",
+        value: text::percent(per_million),
         words: format!(
-            "{} of {} did not end ok in time",
+            "{} of {} failed or timed out",
             text::count(failed),
-            text::counted(all, "operations")
+            text::counted(all, "requests")
         ),
         status: if failed > 0 { "doubt" } else { "calm" },
     })
@@ -111,7 +116,7 @@ fn served(run: &Run) -> Option<Tile> {
 /// What the pace of the workload keeps the other figures from showing.
 fn pace(run: &Run) -> Option<Tile> {
     let (value, words) = traffic::pace(run)?;
-    Some(Tile { name: "Pace of the clients", value: value.into(), words, status: "doubt" })
+    Some(Tile { name: "Load generator", value: value.into(), words, status: "doubt" })
 }
 
 /// The longest outage, if there is one.
@@ -124,7 +129,7 @@ fn silent(context: &RunContext<'_>) -> Option<Tile> {
         words: format!(
             "from {}; {} waited",
             text::span(longest.from_ns, longest.to_ns),
-            text::counted(longest.operations, "operations"),
+            text::counted(longest.operations, "requests"),
         ),
         status: "bad",
     })
@@ -134,12 +139,12 @@ fn worst(context: &RunContext<'_>) -> Option<Tile> {
     let (place, worst) = context.blast.worst()?;
     let from = place as u64 * context.bins.width_ns;
     Some(Tile {
-        name: "Largest blast radius",
+        name: "Peak blast radius",
         value: format!("{}%", worst.share_per_mille() / 10),
         words: format!(
-            "of operations affected in the {} after {}, at {} of {} and {} of {}",
+            "of requests were affected in the {} after {}, across {} of {} and {} of {}",
             tick_label(context.bins.width_ns),
-            text::moment(from),
+            text::short_duration(from),
             worst.clients,
             text::counted(worst.clients_all, "clients"),
             worst.keys,
@@ -150,35 +155,35 @@ fn worst(context: &RunContext<'_>) -> Option<Tile> {
 }
 
 /// The first alert that would have paged the on-call engineer.
-fn detected(run: &Run) -> Option<Tile> {
+pub(super) fn first_page(run: &Run) -> Option<Tile> {
     let burns = &run.picture.budget.as_ref()?.burns;
     let pages = burns.iter().filter(|burn| burn.severity == "page");
     let fired = pages.filter(|burn| burn.fired_ns.is_some());
     Some(match fired.min_by_key(|burn| burn.fired_ns) {
         Some(alert) => Tile {
-            name: "First page alert",
+            name: "On-call paged",
             value: alert
                 .detected_after_ns
                 .map_or("immediately".into(), |ns| format!("after {}", text::short_duration(ns))),
-            words: format!("the burn rate over {} exceeded its threshold", alert.windows),
+            words: "an error budget alert would have fired".into(),
             status: "doubt",
         },
         None => Tile {
-            name: "First page alert",
-            value: "none".into(),
-            words: "no burn rate exceeded its threshold".into(),
+            name: "On-call paged",
+            value: "never".into(),
+            words: "no error budget alert would have paged anyone".into(),
             status: if run.verdict == Verdict::Invalid { "bad" } else { "calm" },
         },
     })
 }
 
 /// The longest recovery from a fault.
-fn recovered(run: &Run) -> Option<Tile> {
+pub(super) fn recovery(run: &Run) -> Option<Tile> {
     let recovery = longest_recovery(run)?;
     let (value, status) = match recovery.ending {
-        Ending::NotNeeded => ("not needed".into(), "calm"),
+        Ending::NotNeeded => ("immediate".into(), "calm"),
         Ending::Interrupted => ("interrupted".into(), "doubt"),
-        Ending::NotRecovered => ("none".into(), "bad"),
+        Ending::NotRecovered => ("did not recover".into(), "bad"),
         Ending::Recovered => (format!("after {}", text::short_duration(recovery.took_ns)), "doubt"),
     };
     Some(Tile { name: "Recovery", value, words: recovery.to_string(), status })

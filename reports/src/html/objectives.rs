@@ -57,12 +57,12 @@ impl<'a> Objectives<'a> {
 }
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
-    let panel = context.panel("slos", "Objectives", Audience::Executive, Objectives::of(context)?);
+    let panel = context.panel("slos", "SLOs", Audience::OnCall, Objectives::of(context)?);
     Some(panel.counted(objective::tally(context.run)))
 }
 
 pub(crate) fn other_metrics(context: &RunContext<'_>) -> Option<Panel> {
-    let (metrics, title) = (&context.run.picture.metrics, "Metrics without an objective");
+    let (metrics, title) = (&context.run.picture.metrics, "Other metrics");
     (!metrics.is_empty())
         .then(|| context.panel("metrics", title, Audience::OnCall, Metrics { metrics }))
 }

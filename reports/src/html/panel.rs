@@ -2,10 +2,12 @@
 
 use super::mark::Mark;
 
-/// The smallest view that shows a panel. The view "Everything" shows all panels.
+/// The smallest view that shows a panel. The view "Everything" shows all panels except the summary for managers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Audience {
-    /// For managers: verdict, impact and next steps, on one printed page.
+    /// The summary of a run for managers, which no other view shows.
+    ExecutiveOnly,
+    /// For managers and everybody else.
     Executive,
     /// For engineers on call: also what failed, when, and which signals were visible.
     OnCall,
@@ -17,6 +19,7 @@ impl Audience {
     /// The CSS classes of the views that show the panel.
     fn classes(self) -> &'static str {
         match self {
+            Self::ExecutiveOnly => "for-executive only-executive",
             Self::Executive => "for-executive for-on-call",
             Self::OnCall => "for-on-call",
             Self::Debug => "for-debug",
@@ -31,7 +34,7 @@ pub(crate) struct Panel {
     pub(crate) id: String,
     /// A panel without a title contains its own heading and is not in the table of contents.
     pub(crate) title: String,
-    /// A few words beside the title: `3 of 4 held`.
+    /// A few words beside the title: `3 of 4 passed`.
     pub(crate) count: String,
     /// The CSS classes of the views that show it.
     pub(crate) classes: &'static str,
@@ -59,6 +62,14 @@ impl Panel {
             mark: None,
             body: body.render().expect("a template renders into memory"),
         }
+    }
+
+    /// Takes the panel out of the Executive view.
+    pub(crate) fn for_engineers(self) -> Self {
+        if self.classes == Audience::Executive.classes() {
+            return Self { classes: Audience::OnCall.classes(), ..self };
+        }
+        self
     }
 
     pub(crate) fn folded(self) -> Self {

@@ -2,6 +2,7 @@
 
 use askama::Template;
 use wrack_history::{Judgement, Run, Verdict};
+use wrack_plain_text::extent;
 
 use super::context::RunContext;
 use super::mark::Mark;
@@ -20,7 +21,7 @@ struct Row<'a> {
     verdict: Mark,
     found: String,
     bound: &'a str,
-    observed: &'a str,
+    observed: String,
     margin: String,
     examined: String,
     reason: String,
@@ -28,30 +29,25 @@ struct Row<'a> {
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let run = context.run;
-    let held = run.judgements.iter().filter(|j| j.verdict == Verdict::Valid).count();
+    let passed = run.judgements.iter().filter(|j| j.verdict == Verdict::Valid).count();
     let mut judgements: Vec<&Judgement> = run.judgements.iter().collect();
     judgements.sort_by_key(|judgement| std::cmp::Reverse(judgement.verdict));
     let rows = judgements.into_iter().map(|judgement| row(run, judgement)).collect();
     let body = Promises { rows };
     context
-        .panel("promises", "Guarantees", Audience::Executive, body)
-        .counted(format!("{held} of {} held", run.judgements.len()))
+        .panel("promises", "Guarantees", Audience::OnCall, body)
+        .counted(format!("{passed} of {} passed", run.judgements.len()))
 }
 
 fn row<'a>(run: &Run, judgement: &'a Judgement) -> Row<'a> {
-    let or_dash = |text: &'a Option<String>| text.as_deref().unwrap_or("–");
     let margin = margin::of_promise(judgement);
     Row {
         name: text::name_of(&judgement.code),
         expected: expected(run, judgement),
         verdict: Mark::verdict(judgement.verdict),
-        found: match judgement.anomalies.len() {
-            0 => String::new(),
-            1 => "1 anomaly".into(),
-            _ => format!("{} anomalies", summary::anomalies_found([judgement])),
-        },
-        bound: or_dash(&judgement.bound),
-        observed: or_dash(&judgement.observed),
+        found: extent::of(run, judgement).as_ref().map(extent::amount).unwrap_or_default(),
+        bound: judgement.bound.as_deref().unwrap_or("–"),
+        observed: extent::observed(run, judgement).unwrap_or_else(|| "–".into()),
         margin: margin.unwrap_or_default(),
         examined: match judgement.examined.is_empty() {
             true => "nothing".into(),

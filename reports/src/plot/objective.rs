@@ -117,7 +117,7 @@ fn meaning(curve: &Curve) -> String {
     let interval = width_ns.map_or("interval".into(), tick_label);
     match curve.shape {
         Shape::Intervals => format!("in each {interval}"),
-        Shape::Peaks => format!("highest in each {interval}"),
+        Shape::Peaks | Shape::Ages => format!("highest in each {interval}"),
         Shape::Total => "so far".into(),
         Shape::Faults => "of each fault".into(),
     }

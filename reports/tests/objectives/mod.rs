@@ -29,7 +29,8 @@ pub fn with_lag(mut run: Run, met: Option<bool>) -> Run {
 pub fn draw(run: &mut Run) {
     let points = vec![(0, Some(0)), (10 * SECOND, None), (20 * SECOND, Some(8 * SECOND as i64))];
     let curve = Some(Curve { shape: Shape::Intervals, points });
-    let chart = ObjectiveChart { curve, blame: Some(Blame::Tested(1, Some(true))) };
+    let chart =
+        ObjectiveChart { curve, blame: Some(Blame::Tested(1, Some(true))), mechanisms: Vec::new() };
     run.picture.objectives = vec![ObjectiveChart::default(), ObjectiveChart::default(), chart];
 }
 
@@ -69,7 +70,7 @@ fn a_miss_has_a_bar_or_its_curve_with_gaps_and_its_fault() {
     let screen = first_screen(&run);
     assert_eq!(between(&screen, "class=\"by-l1\" d=\"", "\"").matches('M').count(), 2);
     for report in [screen, human_brief(&run, &Links::default())] {
-        assert!(report.contains("F2, the ") && report.contains("cost most"), "{report}");
+        assert!(report.contains("riggered by F2, the "), "{report}");
     }
 }
 

@@ -23,6 +23,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 
+use crate::extent::census;
 use crate::phrase::request;
 use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
@@ -82,6 +83,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         for ((ns, _), order) in confirmed {
             let before = sold;
             sold += pieces(order);
+            if sold > stock {
+                census::note_operation(order);
+            }
             if before <= stock && sold > stock {
                 let (what, at) = (request(order), seconds(ns));
                 let why = format!(

@@ -19,7 +19,7 @@
 //! The judgement also contains the time that each acknowledged change took to become visible.
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
-use wrack_history::{Judgement, Settings, duration};
+use wrack_history::{Judgement, Operation, Settings, duration};
 
 use crate::consistency::timing::Clocks;
 use crate::profile::Profile;
@@ -157,6 +157,16 @@ pub(crate) fn judge_by(
     let mut measure = Measure::new(judgement, evidence, bound, std::mem::take(series));
     merged::judge(&mut measure, evidence, &keys, age);
     measure.conclude(series)
+}
+
+/// The reads of one register whose value an acknowledged write had replaced before they began, in every order of versions.
+pub(crate) fn overwritten_reads<'a>(
+    operations: &[&'a Operation],
+    evidence: &Evidence<'a>,
+) -> Vec<&'a Operation> {
+    let Ok(key) = key::Key::new(operations, evidence) else { return Vec::new() };
+    let reads = key.reads.iter().zip(behind::behind(&key, Age::SinceAcknowledged));
+    reads.filter(|(_, behind)| behind.ns() > Some(0)).map(|(read, _)| read.operation).collect()
 }
 
 pub(crate) fn common_divisor(one: u64, other: u64) -> u64 {

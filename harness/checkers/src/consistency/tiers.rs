@@ -14,6 +14,7 @@ use wrack_sequential::only_observes;
 
 use crate::consistency::{linearizability, staleness};
 use crate::explanation::extend_headline;
+use crate::extent::census;
 use crate::profile::Profile;
 use crate::{Evidence, Guarantee, Judge, StalenessSeries};
 
@@ -113,7 +114,13 @@ fn judge_tier(evidence: &Evidence<'_>, function: &str, bound_ns: Option<u64>) ->
     match bound_ns {
         Some(ns) => staleness::GUARANTEE
             .judge(&evidence, &Settings::default().with("bound", Setting::Duration(ns))),
-        None => linearizability::GUARANTEE.judge(&evidence, &Settings::default()),
+        None => {
+            let judgement = linearizability::GUARANTEE.judge(&evidence, &Settings::default());
+            if census::is_open() {
+                linearizability::violations::note_all(&evidence, &judgement);
+            }
+            judgement
+        }
     }
 }
 

@@ -17,6 +17,7 @@ use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Settings};
 
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
@@ -70,6 +71,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         judgement.examine("reads", missed.len() as u64);
         for (missed, read, _) in &missed {
             tally.look(read, *missed >= bound as usize);
+            if *missed >= bound as usize {
+                census::note_stale_read(read);
+            }
             sizes.record(read, *missed as u64);
         }
         let behind = missed.into_iter().filter(|(missed, ..)| *missed >= bound as usize);

@@ -48,6 +48,7 @@ use wrack_sequential::is_acknowledged_change;
 
 use crate::effects::lost_update::Sum;
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::phrase::{call, place, request};
 use crate::profile::{End, Profile};
 use crate::support::anomaly::anomaly_of;
@@ -126,6 +127,7 @@ struct KeyLosses {
 impl<'a> Losses<'a> {
     fn add(&mut self, writes: &[&'a Operation]) {
         for write in writes {
+            census::note_operation(write);
             let KeyLosses { ok, unanswered, .. } = self.0.entry(&write.key).or_default();
             if write.is_ok() { ok } else { unanswered }.insert(write.id);
         }

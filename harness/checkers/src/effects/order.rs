@@ -25,6 +25,7 @@ use wrack_history::{
 };
 
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::phrase::place;
 use crate::profile::{Needs, Profile};
 use crate::support::words::{node, request_of};
@@ -169,7 +170,10 @@ impl Order {
         let (furthest, broken) = self.furthest.entry((node, key.clone())).or_insert((after, false));
         if furthest.place <= after.place {
             *furthest = after;
-        } else if !std::mem::replace(broken, true) {
+            return;
+        }
+        census::note_at(after.ns);
+        if !std::mem::replace(broken, true) {
             let (key, before) = (key.clone(), *furthest);
             self.violations.push(Violation { node, key, before, after });
         }

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
+use crate::extent::census;
 use crate::profile::{Needs, Profile};
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
@@ -49,10 +50,9 @@ struct Assertions {
 impl Invariant for Assertions {
     fn observe(&mut self, record: &FactRecord) {
         self.facts += 1;
-        if let Fact::AssertionFailed { name, .. } = &record.fact
-            && self.failed.len() < ANOMALIES_MAX
-            && self.seen.insert((record.node, name.clone()))
-        {
+        let Fact::AssertionFailed { name, .. } = &record.fact else { return };
+        census::note_at(record.ns);
+        if self.failed.len() < ANOMALIES_MAX && self.seen.insert((record.node, name.clone())) {
             self.failed.push(record.clone());
         }
     }

@@ -47,6 +47,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value};
 
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::phrase::call;
 use crate::profile::Profile;
 use crate::support::anomaly::{anomaly_among, last_completion, named_key};
@@ -117,6 +118,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     findings.sort_by_cached_key(|finding| last_completion(&finding.operations).unwrap_or(u64::MAX));
     for finding in findings {
         finding.operations.iter().for_each(|operation| tally.look(operation, true));
+        last_completion(&finding.operations).into_iter().for_each(census::note_at);
         let count = counts.entry(finding.kind).or_default();
         *count += 1;
         if *count <= ANOMALIES_OF_KIND_MAX && judgement.anomalies.len() < ANOMALIES_MAX {

@@ -14,6 +14,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::profile::{Needs, Profile};
 use crate::support::anomaly::named_key;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
@@ -65,6 +66,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let mut doubled: Vec<Vec<&Operation>> = doubled.into_values().collect();
     doubled.sort_unstable_by_key(|operations| operations[0].invoke.index);
     for operations in &doubled {
+        operations[1..].iter().copied().for_each(census::note_operation);
         judgement.keep_first(anomaly(operations));
     }
     judgement.observed = Some(format!("{} returned more than once", doubled.len()));

@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Fact, FactRecord, History, Judgement, NodeIndex, SmolStr, duration};
 
+use crate::extent::census;
 use crate::profile::{Needs, Profile};
 use crate::support::words::{node, request_of};
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
@@ -82,6 +83,7 @@ impl Invariant for Agreement {
         let of_key = self.chosen.entry(key.clone()).or_default();
         let (first, broken) = of_key.entry(*position).or_insert((other, false));
         if first.operation != other.operation && !std::mem::replace(broken, true) {
+            census::note_at(record.ns);
             let (key, first) = (key.clone(), *first);
             self.violations.push(Violation { key, place: *position, first, other });
         }

@@ -19,6 +19,7 @@ use wrack_history::fact::place;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::profile::{Needs, Profile};
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
@@ -91,9 +92,9 @@ impl Invariant for Fencing {
             Some(newest) if newest.epoch > *epoch => Some(newest),
             _ => (same.writer != *writer).then_some(same),
         };
-        if let Some(earlier) = earlier
-            && !std::mem::replace(&mut known.broken, true)
-        {
+        let Some(earlier) = earlier else { return };
+        census::note_at(record.ns);
+        if !std::mem::replace(&mut known.broken, true) {
             self.violations.push(Violation { resource: resource.clone(), earlier, later });
         }
     }

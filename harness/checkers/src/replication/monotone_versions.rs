@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
+use crate::extent::census;
 use crate::profile::{Needs, Profile};
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
@@ -75,7 +76,10 @@ impl Invariant for Monotone {
         let (highest, broken) = self.known.entry(place).or_insert((after, false));
         if highest.version <= after.version {
             *highest = after;
-        } else if !std::mem::replace(broken, true) {
+            return;
+        }
+        census::note_at(after.ns);
+        if !std::mem::replace(broken, true) {
             let (node, resource, before) = (record.node, resource.clone(), *highest);
             self.violations.push(Violation { node, resource, before, after });
         }

@@ -11,6 +11,7 @@ use wrack_history::{Anomaly, Judgement, Operation};
 use super::{Knows, OwedBy, Rule, unplaced};
 use crate::consistency::staleness::told;
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::{Object, Read, Rules, Session, Unplaced};
 use crate::support::tally::{KeepFirst, Tally, some_ids};
@@ -134,6 +135,7 @@ impl<'a> Findings<'_, 'a> {
     }
 
     fn contradict(&mut self, read: &'a Operation, anomaly: impl Fn() -> Anomaly) {
+        census::note_operation(read);
         self.count += 1;
         self.tally.look(read, true);
         let first = self.broken.get(read.key.as_str());

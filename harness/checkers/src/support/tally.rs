@@ -7,6 +7,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Distribution, Judgement, Operation, Share, SmolStr};
 
 use crate::ANOMALIES_MAX;
+use crate::extent::census;
 use crate::support::words::list;
 
 pub(crate) trait KeepFirst {
@@ -16,6 +17,7 @@ pub(crate) trait KeepFirst {
 
 impl KeepFirst for Judgement {
     fn keep_first(&mut self, anomaly: Anomaly) {
+        census::note_anomaly(&anomaly);
         self.contradict(anomaly);
         self.anomalies.truncate(ANOMALIES_MAX);
     }

@@ -1,5 +1,6 @@
-//! The curve of each objective, and for a missed one the fault that cost most.
+//! The curve of each objective, and for a missed one the fault that did the most damage and the mechanism.
 
+mod mechanism;
 mod suspects;
 #[cfg(test)]
 mod tests;
@@ -14,6 +15,7 @@ use wrack_runner::{Case, staleness};
 use wrack_scenario::Objective;
 use wrack_scenario::slo::TIME_TO_ALERT;
 
+use mechanism::Miss;
 use trials::Trials;
 
 /// An objective of one run, with what its figure was computed from.
@@ -38,7 +40,16 @@ pub(super) fn charts(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Obj
         } else {
             suspects::blame(run, one)
         };
-        ObjectiveChart { curve: samples.map(|samples| samples.curve(run.phases.end_ns)), blame }
+        let mechanisms = if one.slo.met == Some(false) {
+            Miss::new(run, case, facts, index, one, blame).mechanisms()
+        } else {
+            Vec::new()
+        };
+        ObjectiveChart {
+            curve: samples.map(|samples| samples.curve(run.phases.end_ns)),
+            blame,
+            mechanisms,
+        }
     };
     sampled(run, case, facts).iter().enumerate().map(chart).collect()
 }

@@ -10,6 +10,7 @@ use wrack_sequential::is_acknowledged_change;
 
 use super::measure::{Measure, VISIBILITY};
 use crate::Evidence;
+use crate::extent::census;
 use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Sizes};
@@ -34,6 +35,9 @@ pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'
         sizes.record_alone(ns);
         measure.series.consumer.push((change.complete.ns, ns));
         visibility.record(change, ns);
+        if ns > measure.bound {
+            census::note_at(change.complete.ns + measure.bound);
+        }
         if ns > measure.bound && late.insert(&change.key) {
             let anomaly = anomaly(evidence, consumer, (change, arrived_ns), measure.bound);
             measure.judgement.keep_first(anomaly);

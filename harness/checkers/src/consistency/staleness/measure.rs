@@ -9,6 +9,7 @@ use super::unordered::{anomaly, exact};
 use super::{StalenessSeries, consumer};
 use crate::Evidence;
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::phrase::call;
 use crate::support::changes::Unplaced;
 use crate::support::tally::{KeepFirst, Sizes, Tally, region};
@@ -91,6 +92,11 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
     }
 
     fn look(&mut self, lag: &Lag<'a>, is_last: bool) {
+        if lag.ns() > self.bound {
+            census::note_stale_read(lag.read);
+        } else if lag.breaks(self.bound) {
+            census::note_operation(lag.read);
+        }
         self.tally.look(lag.read, lag.breaks(self.bound));
         match &lag.unplaced {
             Some(Unplaced::Impossible(_)) => return self.has_no_bound = true,

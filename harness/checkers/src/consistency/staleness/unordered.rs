@@ -21,6 +21,7 @@ use super::key::Key;
 use super::limits::{Limits, Narrowing};
 use super::measure::{VISIBILITY, see_in_time};
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::phrase::call;
 use crate::support::anomaly::named_key;
 use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
@@ -72,6 +73,11 @@ pub(crate) fn judge(
         }
         for (read, behind) in key.reads.iter().zip(&found.behind) {
             tally.look(read.operation, behind.ns().is_none_or(|ns| ns > bound));
+            match behind.ns() {
+                Some(ns) if ns > bound => census::note_stale_read(read.operation),
+                Some(_) => (),
+                None => census::note_operation(read.operation),
+            }
             series.reads.extend(behind.ns().map(|ns| (read.operation.invoke.ns, ns)));
         }
         if age == Age::SinceAcknowledged && !evidence.nodes.is_empty() {

@@ -16,6 +16,7 @@ use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Value};
 use super::{LOST_WRITES, count_of};
 use crate::Evidence;
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::phrase;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{done_at, short};
@@ -73,6 +74,7 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
                 continue;
             };
             lost += 1;
+            census::note_operation(append.by);
             transactions.insert(append.by.id);
             judgement.keep_first(list.anomaly(key, append, later));
         }

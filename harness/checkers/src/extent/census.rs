@@ -1,0 +1,75 @@
+//! Collects the violations that a checker finds but does not describe.
+//!
+//! `Judgement` and `Invariant` are released and have no room for them. Checkers therefore report each violation here, as they
+//! would to a log. Nothing is kept outside [`take`], so a sweep pays nothing, and no verdict depends on this module.
+
+use std::cell::RefCell;
+
+use wrack_history::{Anomaly, Operation};
+
+thread_local! {
+    static CENSUS: RefCell<Option<Census>> = const { RefCell::new(None) };
+}
+
+/// What a checker reported.
+#[derive(Default)]
+pub(super) struct Census {
+    /// All its anomalies, including those that the judgement dropped.
+    pub anomalies: Vec<Violation>,
+    /// Single violations, from a checker whose anomalies stand for several.
+    pub violations: Vec<Violation>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Violation {
+    /// `None` if it happened when its operation completed, or at an unknown time.
+    pub ns: Option<u64>,
+    pub operation: Option<u64>,
+    pub is_stale_read: bool,
+}
+
+impl From<&Anomaly> for Violation {
+    fn from(anomaly: &Anomaly) -> Self {
+        let operation = anomaly.operations.first().filter(|_| anomaly.operations.len() == 1);
+        Self { ns: anomaly.at_ns, operation: operation.copied(), is_stale_read: false }
+    }
+}
+
+/// Runs a checker, and returns what it reported on this thread.
+pub(super) fn take<T>(check: impl FnOnce() -> T) -> (T, Census) {
+    let outer = CENSUS.replace(Some(Census::default()));
+    let result = check();
+    (result, CENSUS.replace(outer).unwrap_or_default())
+}
+
+/// Whether violations are being collected.
+pub(crate) fn is_open() -> bool {
+    CENSUS.with_borrow(Option::is_some)
+}
+
+pub(crate) fn note_anomaly(anomaly: &Anomaly) {
+    with_census(|census| census.anomalies.push(anomaly.into()));
+}
+
+/// Reports an operation that violates the guarantee. It counts once, however often it is reported.
+pub(crate) fn note_operation(operation: &Operation) {
+    note(Violation { ns: None, operation: Some(operation.id), is_stale_read: false });
+}
+
+/// Like [`note_operation`], for a read that returned outdated data.
+pub(crate) fn note_stale_read(read: &Operation) {
+    note(Violation { ns: None, operation: Some(read.id), is_stale_read: true });
+}
+
+/// Reports a violation by a node.
+pub(crate) fn note_at(ns: u64) {
+    note(Violation { ns: Some(ns), operation: None, is_stale_read: false });
+}
+
+fn note(violation: Violation) {
+    with_census(|census| census.violations.push(violation));
+}
+
+fn with_census(add: impl FnOnce(&mut Census)) {
+    CENSUS.with_borrow_mut(|census| census.as_mut().map(add));
+}

@@ -1,0 +1,46 @@
+//! Counts all violations of each guarantee that a run breaks.
+
+use wrack_checkers::extent::Violated;
+use wrack_checkers::{Derived, Evidence};
+use wrack_history::extent::Extent;
+use wrack_history::run::FINAL_READER;
+use wrack_history::{FactRecord, Run, SmolStr};
+use wrack_runner::{Case, RunRequest, judge};
+
+/// The extents of a run. `facts` must be all the facts that its checkers saw.
+pub(super) fn count(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Extent> {
+    if run.anomalies().next().is_none() {
+        return Vec::new();
+    }
+    let clients = &run.nodes[run.nodes.len() - run.clients as usize..];
+    let is_reader = |name: &&SmolStr| name.starts_with(FINAL_READER);
+    let first_reader = clients.iter().take_while(|name| !is_reader(name)).count() as u32;
+    let readers = clients.iter().filter(is_reader).count() as u32;
+    let workload = RunRequest::new(case, run.seed).workload();
+    let history = wrack_runner::modelled(&run.history, case.scenario);
+    let initial = (workload.initial)(&case.scenario.workload.settings);
+    let evidence = Evidence {
+        history: &history,
+        facts,
+        nodes: &run.nodes,
+        phases: run.phases,
+        model: workload.info.model,
+        own_models: case.design.own.models(),
+        initial: &initial,
+        states_max: judge::STATES_MAX,
+        real_time: true,
+        derived: Derived::with_final_sessions(first_reader..first_reader + readers)
+            .with_clients(run.clients)
+            .of_black_box(case.design.abilities.is_black_box)
+            .with_events(&run.events),
+    };
+    let mut extents = Vec::new();
+    for (code, settings) in judge::promises(case.scenario, case.design) {
+        let judgement = run.judgements.iter().find(|judgement| judgement.code == code);
+        if let Some(judgement) = judgement.filter(|judgement| !judgement.anomalies.is_empty()) {
+            let violated = Violated { judgement, history: &run.history, faults: &run.faults };
+            extents.push(violated.count(&evidence, &settings));
+        }
+    }
+    extents
+}

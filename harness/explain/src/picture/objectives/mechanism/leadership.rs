@@ -1,0 +1,105 @@
+//! Mechanisms of quorums, elections and failovers.
+
+use wrack_history::Fact;
+use wrack_history::mechanism::Mechanism;
+
+use super::Miss;
+use super::harm::Span;
+use crate::picture::extents;
+
+/// Fewer changes of the leader are an ordinary failover and its reversal.
+const CHURN_MIN: usize = 3;
+
+impl Miss<'_> {
+    pub(super) fn no_quorum(&self) -> Option<Mechanism> {
+        let voters = &self.reach.voters;
+        let connected = |ns| voters.iter().map(|voter| self.reach.votes(*voter, ns)).max();
+        let spans =
+            self.reach.spans(|ns| connected(ns).is_some_and(|most| 2 * most <= voters.len()));
+        let span = self.harm.main_span(spans)?;
+        Some(Mechanism::NoQuorum {
+            connected: self.reach.changes_in(span).filter_map(connected).max()? as u32,
+            voters: voters.len() as u32,
+            length_ns: span.length_ns(),
+        })
+    }
+
+    pub(super) fn no_leader(&self) -> Option<Mechanism> {
+        let gaps = self.reach.leaderless();
+        let proven = self.harm.main_span(gaps.iter().map(|gap| self.proven_part(*gap)))?;
+        let gap = *gaps.iter().find(|gap| gap.from_ns == proven.from_ns)?;
+        let former = self.reach.leader(gap.from_ns - 1)?;
+        let successor = self.reach.leader(gap.to_ns);
+        let is_new_term = successor.is_some_and(|term| term.span.from_ns == gap.to_ns);
+        Some(Mechanism::NoLeader {
+            role: former.role.clone(),
+            length_ns: proven.length_ns(),
+            former: former.node,
+            absence: self.reach.obstacle(former.node, gap.from_ns),
+            successor: successor.map(|term| term.node),
+            was_elected: is_new_term && !self.reach.voters.is_empty(),
+            timer: is_new_term.then(|| self.failover_timer(gap)).flatten(),
+        })
+    }
+
+    /// A gap ends when a write succeeds. Wrack learns the roles of real programs late, and an isolated leader may go on serving.
+    fn proven_part(&self, gap: Span) -> Span {
+        let operations = self.run.history.operations.iter();
+        let served =
+            operations.filter(|operation| operation.is_ok() && gap.contains(operation.invoke.ns));
+        let writes = served.filter(|operation| !self.run.functions.only_reads(operation));
+        Span { to_ns: writes.map(|write| write.complete.ns).fold(gap.to_ns, u64::min), ..gap }
+    }
+
+    pub(super) fn churn(&self) -> Option<Mechanism> {
+        let span = self.harm.span()?;
+        let later = self.reach.terms.iter().skip(1);
+        let terms = Vec::from_iter(
+            later.filter(|term| (span.from_ns..=span.to_ns).contains(&term.span.from_ns)),
+        );
+        if terms.len() < CHURN_MIN {
+            return None;
+        }
+        let elections = Span { from_ns: terms[0].span.from_ns, to_ns: terms.last()?.span.from_ns };
+        self.harm.is_mostly_in(elections).then(|| Mechanism::LeaderChurn {
+            role: terms[0].role.clone(),
+            changes: terms.len() as u64,
+            length_ns: elections.length_ns(),
+        })
+    }
+
+    pub(super) fn two_leaders(&self) -> Option<Mechanism> {
+        let terms_at = |ns| self.reach.terms.iter().filter(move |term| term.span.contains(ns));
+        let span = self.harm.main_span(self.reach.spans(|ns| terms_at(ns).count() > 1))?;
+        let former = terms_at(span.from_ns).next()?;
+        Some(Mechanism::TwoLeaders {
+            role: former.role.clone(),
+            former: former.node,
+            successor: terms_at(span.from_ns).next_back()?.node,
+            length_ns: former.span.to_ns.min(span.to_ns) - span.from_ns,
+        })
+    }
+
+    /// A leader acknowledged a lost write, and the next leader never applied it.
+    pub(super) fn lossy_failover(&self) -> Option<Mechanism> {
+        let extents = extents::count(self.run, self.case, self.facts);
+        let lost = extents.iter().find(|extent| extent.code == "LOST")?;
+        let write = self.run.history.operation(lost.marks.get(lost.marks.len() / 2)?.operation?)?;
+        let effects = self.facts.iter().filter(
+            |record| matches!(record.fact, Fact::Effect { operation, .. } if operation == write.id),
+        );
+        let effects = Vec::from_iter(effects);
+        let first = effects.first()?;
+        let terms = self.reach.terms.iter();
+        let mut terms =
+            terms.skip_while(|term| term.node != first.node || !term.span.contains(first.ns));
+        let former = terms.next()?;
+        let successor = terms.next()?.node;
+        let is_missing = effects.iter().all(|effect| effect.node != successor);
+        is_missing.then(|| Mechanism::LossyFailover {
+            role: former.role.clone(),
+            former: former.node,
+            successor,
+        })
+    }
+}

@@ -1,0 +1,225 @@
+//! The state of the cluster at any time: which nodes run, which can talk to each other, and which one leads.
+//!
+//! Partitions that flap, form a ring or stop only one kind of message are ignored.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use wrack_history::fact::is_exclusive;
+use wrack_history::fault::ResolvedFault;
+use wrack_history::fault_detail::{FaultDetail, MemberSet, PartitionSides};
+use wrack_history::mechanism::Absence;
+use wrack_history::{Fact, FactRecord, NodeIndex, Run, SmolStr};
+
+use super::harm::Span;
+
+pub(super) struct Reach {
+    servers: NodeIndex,
+    end_ns: u64,
+    /// For each node, when it stopped and when it continued.
+    stops: BTreeMap<NodeIndex, Vec<(u64, Option<Absence>)>>,
+    cuts: Vec<Cut>,
+    /// In order of their start.
+    pub terms: Vec<Term>,
+    /// The nodes that elect a leader by majority; empty if no node recorded a vote.
+    pub voters: BTreeSet<NodeIndex>,
+    /// The times at which any of this changed.
+    changes: BTreeSet<u64>,
+}
+
+/// The time for which a node believed that it had an exclusive role.
+pub(super) struct Term {
+    pub node: NodeIndex,
+    pub role: SmolStr,
+    pub span: Span,
+}
+
+struct Cut {
+    span: Span,
+    /// The side of each member. A member without a side reaches everybody.
+    sides: BTreeMap<NodeIndex, usize>,
+    /// The members that are not on the main side.
+    cut_off: BTreeSet<NodeIndex>,
+    stops_peers: bool,
+    stops_clients: bool,
+}
+
+impl Reach {
+    /// The facts and faults may be those of a repetition of the run.
+    pub fn new(run: &Run, facts: &[FactRecord], faults: &[ResolvedFault]) -> Self {
+        let cuts = Vec::from_iter(faults.iter().filter_map(|fault| Cut::new(fault, run)));
+        let mut reach = Self {
+            servers: (run.nodes.len() - run.clients as usize) as NodeIndex,
+            end_ns: run.phases.quiet_end_ns,
+            stops: BTreeMap::new(),
+            changes: cuts.iter().flat_map(|cut| [cut.span.from_ns, cut.span.to_ns]).collect(),
+            cuts,
+            terms: Vec::new(),
+            voters: BTreeSet::new(),
+        };
+        facts.iter().for_each(|record| reach.observe(record));
+        if !facts.iter().any(|record| matches!(record.fact, Fact::Voted { .. })) {
+            reach.voters.clear();
+        }
+        reach
+    }
+
+    fn observe(&mut self, record: &FactRecord) {
+        let FactRecord { ns, node, .. } = *record;
+        let open = |term: &&mut Term| term.node == node && term.span.to_ns == u64::MAX;
+        match &record.fact {
+            Fact::Role { role, .. } => {
+                if is_exclusive(role) || matches!(role.as_str(), "follower" | "candidate") {
+                    self.voters.insert(node);
+                }
+                match self.terms.iter_mut().find(open) {
+                    Some(term) if !is_exclusive(role) => term.span.to_ns = ns,
+                    None if is_exclusive(role) => {
+                        let span = Span { from_ns: ns, to_ns: u64::MAX };
+                        self.terms.push(Term { node, role: role.clone(), span });
+                    }
+                    _ => return,
+                }
+            }
+            Fact::Crashed => {
+                self.terms.iter_mut().filter(open).for_each(|term| term.span.to_ns = ns);
+                self.stops.entry(node).or_default().push((ns, Some(Absence::Down)));
+            }
+            Fact::Paused => self.stops.entry(node).or_default().push((ns, Some(Absence::Paused))),
+            Fact::Booted { .. } | Fact::Resumed => {
+                self.stops.entry(node).or_default().push((ns, None))
+            }
+            _ => return,
+        }
+        self.changes.insert(ns);
+    }
+
+    pub fn servers(&self) -> Range<NodeIndex> {
+        0..self.servers
+    }
+
+    /// The node of the client with this number.
+    pub fn client(&self, client: u32) -> NodeIndex {
+        self.servers + client as NodeIndex
+    }
+
+    pub fn changes_in(&self, span: Span) -> impl Iterator<Item = u64> {
+        self.changes.range(span.from_ns..span.to_ns).copied()
+    }
+
+    /// The stretches of time before the end of the load in which something is true of the cluster.
+    pub fn spans(&self, holds: impl Fn(u64) -> bool) -> Vec<Span> {
+        let mut spans = Vec::new();
+        let mut since_ns = None;
+        for &ns in self.changes.range(..self.end_ns) {
+            if holds(ns) {
+                since_ns.get_or_insert(ns);
+            } else if let Some(from_ns) = since_ns.take() {
+                spans.push(Span { from_ns, to_ns: ns });
+            }
+        }
+        spans.extend(since_ns.map(|from_ns| Span { from_ns, to_ns: self.end_ns }));
+        spans
+    }
+
+    /// Whether the node is down or paused.
+    pub fn stop(&self, node: NodeIndex, ns: u64) -> Option<Absence> {
+        let stops = self.stops.get(&node)?;
+        stops[..stops.partition_point(|(at_ns, _)| *at_ns <= ns)].last()?.1
+    }
+
+    pub fn absence(&self, node: NodeIndex, ns: u64) -> Option<Absence> {
+        let is_cut_off =
+            self.cuts.iter().any(|cut| cut.span.contains(ns) && cut.cut_off.contains(&node));
+        self.stop(node, ns).or(is_cut_off.then_some(Absence::CutOff))
+    }
+
+    /// Whether the network carries a request and its response between two members.
+    pub fn are_linked(&self, one: NodeIndex, other: NodeIndex, ns: u64) -> bool {
+        let has_client = one.max(other) >= self.servers;
+        !self.cuts.iter().filter(|cut| cut.span.contains(ns)).any(|cut| {
+            let applies = if has_client { cut.stops_clients } else { cut.stops_peers };
+            applies
+                && cut
+                    .sides
+                    .get(&one)
+                    .zip(cut.sides.get(&other))
+                    .is_some_and(|(one, other)| one != other)
+        })
+    }
+
+    /// The number of running voters that a node can talk to, including itself.
+    pub fn votes(&self, node: NodeIndex, ns: u64) -> usize {
+        if self.stop(node, ns).is_some() {
+            return 0;
+        }
+        let running = self.voters.iter().filter(|voter| self.stop(**voter, ns).is_none());
+        running.filter(|voter| self.are_linked(node, **voter, ns)).count()
+    }
+
+    /// Why a node could not act as the leader.
+    pub fn obstacle(&self, node: NodeIndex, ns: u64) -> Option<Absence> {
+        let is_cut_off = if self.voters.is_empty() {
+            self.servers > 1
+                && self.servers().all(|other| other == node || !self.are_linked(node, other, ns))
+        } else {
+            2 * self.votes(node, ns) <= self.voters.len()
+        };
+        self.stop(node, ns).or(is_cut_off.then_some(Absence::CutOff))
+    }
+
+    /// The most recent leader that can act.
+    pub fn leader(&self, ns: u64) -> Option<&Term> {
+        self.terms
+            .iter()
+            .rfind(|term| term.span.contains(ns) && self.obstacle(term.node, ns).is_none())
+    }
+
+    /// The times without a leader that can act, from the first leader on.
+    pub fn leaderless(&self) -> Vec<Span> {
+        let Some(first) = self.terms.first() else { return Vec::new() };
+        self.spans(|ns| ns > first.span.from_ns && self.leader(ns).is_none())
+    }
+}
+
+impl Cut {
+    fn new(fault: &ResolvedFault, run: &Run) -> Option<Self> {
+        let FaultDetail::Partition(partition) = &fault.detail else { return None };
+        if partition.flap_ns.is_some() {
+            return None;
+        }
+        let groups: Vec<&MemberSet> = match &partition.sides {
+            PartitionSides::Isolated(side) => vec![side],
+            PartitionSides::Two { target, others, .. } => vec![target, others],
+            PartitionSides::Groups(groups) => groups.iter().collect(),
+            PartitionSides::Ring(_) => return None,
+        };
+        let mut sides = BTreeMap::new();
+        let mut cut_off = BTreeSet::new();
+        for (node, name) in (0..).zip(&run.nodes) {
+            let is_member = |side: &usize| {
+                groups[*side].servers.contains(name) || groups[*side].clients.contains(name)
+            };
+            match Vec::from_iter((0..groups.len()).filter(is_member))[..] {
+                [side] => _ = sides.insert(node, side),
+                [] if groups.len() == 1 => _ = sides.insert(node, 1),
+                _ => (),
+            }
+            if fault.nodes.contains(name) {
+                cut_off.insert(node);
+            }
+        }
+        let messages = fault.settings.choice("messages");
+        let messages = messages.as_deref().unwrap_or("all");
+        let stops_peers = matches!(messages, "all" | "peers");
+        let stops_clients = matches!(messages, "all" | "requests" | "responses");
+        let span = Span::of_fault(fault, run)?;
+        (stops_peers || stops_clients).then_some(Self {
+            span,
+            sides,
+            cut_off,
+            stops_peers,
+            stops_clients,
+        })
+    }
+}

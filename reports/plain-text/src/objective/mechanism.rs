@@ -1,0 +1,257 @@
+//! The mechanism behind a missed SLO, in words.
+
+use wrack_history::capacity::Overload;
+use wrack_history::fault::ResolvedFault;
+use wrack_history::fault_detail::{FaultDetail, LinkEffect, NodeEffect};
+use wrack_history::mechanism::{Absence, Mechanism};
+use wrack_history::setting::Delay;
+use wrack_history::{NodeIndex, Run, Setting};
+
+use crate::text::{self, short_duration as duration};
+
+const NODES_MAX: usize = 4;
+
+/// `There was no owner for 7 s after owner-1 went down: …`, with a full stop.
+pub(super) fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
+    let name = |node: &NodeIndex| text::node(run, *node);
+    Some(match mechanism {
+        Mechanism::NoQuorum { connected, voters, length_ns } => {
+            let reason = match connected {
+                0 => format!("none of its {voters} nodes was running"),
+                1 => format!("no two of its {voters} nodes were up and connected"),
+                _ => format!("only {connected} of its {voters} nodes were up and connected"),
+            };
+            format!("The cluster had no quorum for {}: {reason}.", duration(*length_ns))
+        }
+        Mechanism::NoLeader { role, length_ns, former, absence, successor, was_elected, timer } => {
+            let event = match absence {
+                Some(Absence::Down) => "went down",
+                Some(Absence::Paused) => "was paused",
+                Some(Absence::CutOff) => "lost contact with the others",
+                None => "stepped down",
+            };
+            let end = match (successor, timer) {
+                (None, _) => ", and no node took over".into(),
+                (Some(node), Some((timer, value))) => {
+                    format!(
+                        ": {} waited for the `{timer}` ({}) to expire",
+                        name(node),
+                        setting(value)
+                    )
+                }
+                (Some(node), None) if node == former => ": no other node took over".into(),
+                (Some(node), None) if *was_elected => format!(", until {} was elected", name(node)),
+                (Some(node), None) => format!(", until {} took over", name(node)),
+            };
+            format!(
+                "There was no working {role} for {} after {} {event}{end}.",
+                duration(*length_ns),
+                name(former)
+            )
+        }
+        Mechanism::LeaderChurn { role, changes, length_ns } => format!(
+            "The cluster could not keep a stable {role}: the role changed hands {changes} times in {}.",
+            duration(*length_ns)
+        ),
+        Mechanism::TwoLeaders { role, former, successor, length_ns } => format!(
+            "{} still considered itself the {role} for {} after {} had taken over.",
+            name(former),
+            duration(*length_ns),
+            name(successor)
+        ),
+        Mechanism::LossyFailover { role, former, successor } => format!(
+            "{} took over as the {role} and never received the last writes that {} had acknowledged.",
+            name(successor),
+            name(former)
+        ),
+        Mechanism::Overloaded { node, overload, others } => {
+            overloaded(&name(node), overload, *others)
+        }
+        Mechanism::Retries { requests, attempts, receiver } => {
+            let factor = *attempts as f64 / *requests as f64;
+            match receiver {
+                Some(node) => {
+                    format!("Retries multiplied the load on {} by {factor:.1}.", name(node))
+                }
+                None => format!("Client retries multiplied the load by {factor:.1}."),
+            }
+        }
+        Mechanism::ClientsCutOff { clients, leader, length_ns } => {
+            let target = match leader {
+                Some((role, node)) => format!("the {role}, {}", name(node)),
+                None => "any node".into(),
+            };
+            format!(
+                "For {}, {} on the wrong side of the partition could not reach {target}.",
+                duration(*length_ns),
+                text::counted((*clients).into(), "clients")
+            )
+        }
+        Mechanism::FutileAttempts { node, absence, timeout_ns } => format!(
+            "Clients kept sending requests to {} while it was {}, and waited up to {} for each attempt.",
+            name(node),
+            state(*absence),
+            duration(*timeout_ns)
+        ),
+        Mechanism::Unavailable { nodes, absence, length_ns, is_total } => {
+            let them = if nodes.len() == 1 { "it" } else { "them" };
+            let absent = absent(run, nodes, *absence, *length_ns);
+            if *is_total {
+                format!("{absent}, and no request could succeed without {them}.")
+            } else {
+                format!("{absent}, and the requests that depended on {them} failed or had to wait.")
+            }
+        }
+        Mechanism::UpdatesBlocked { nodes, absence, length_ns } => {
+            let them = if nodes.len() == 1 { "it" } else { "them" };
+            format!(
+                "{}, so updates to or from {them} had to wait.",
+                absent(run, nodes, *absence, *length_ns)
+            )
+        }
+        Mechanism::Backlog { arrived, processed, length_ns, peak } => {
+            let rate = |count: &u64| *count as f64 * 1e9 / *length_ns as f64;
+            let output = match processed {
+                0 => "none was processed".into(),
+                _ if rate(processed) < 1.0 => format!("only {processed} got through"),
+                _ => format!("only {:.0}/s were processed", rate(processed)),
+            };
+            format!(
+                "For {}, events arrived at {:.0}/s but {output}, so the backlog grew to {}.",
+                duration(*length_ns),
+                rate(arrived),
+                text::count(*peak)
+            )
+        }
+        Mechanism::Degraded { fault } => degraded(run.faults.get(*fault)?)?,
+        Mechanism::CrossRegion { leader: None, .. } => {
+            "The time went into messages between regions: without that latency, the SLO is met."
+                .into()
+        }
+        Mechanism::CrossRegion { leader: Some((role, node)), has_moved } => {
+            let regions = run.regions.by_member();
+            let region = regions.get(run.nodes.get(usize::from(*node))?.as_str());
+            let region = region.map_or("another region".into(), |region| text::label(&region.name));
+            let verb = if *has_moved { "had moved to" } else { "was in" };
+            format!(
+                "Requests needed cross-region round trips: the {role} ({}) {verb} {region}, away from their clients.",
+                name(node)
+            )
+        }
+        Mechanism::Timer { name, value, halved } => format!(
+            "The delay comes from the design's `{name}` setting ({}): with half that value, it drops to {}.",
+            setting(value),
+            duration(*halved)
+        ),
+        Mechanism::Symptoms { from_ns, to_ns, timed_out, failed, slow, error } => {
+            let error = error.as_ref().map(|error| format!(" (mostly \"{}\")", text::label(error)));
+            let failure = format!("failed{}", error.unwrap_or_default());
+            let mut seen = Vec::new();
+            for (count, verb) in
+                [(failed, failure.as_str()), (timed_out, "timed out"), (slow, "took too long")]
+            {
+                if *count > 0 {
+                    seen.push(format!("{} {verb}", text::counted(*count, "requests")));
+                }
+            }
+            format!(
+                "Wrack could not identify the mechanism. Between {} and {}, {}.",
+                duration(*from_ns),
+                duration(*to_ns),
+                text::list(&seen)
+            )
+        }
+    })
+}
+
+fn overloaded(node: &str, Overload { total, .. }: &Overload, others: u32) -> String {
+    let busy = format!(
+        "{:.0}% busy for {}",
+        f64::from(total.utilisation_per_million()) / 1e4,
+        duration(total.length_ns)
+    );
+    let others = match others {
+        0 => String::new(),
+        1 => " One other node was overloaded too.".into(),
+        _ => format!(" Another {others} nodes were overloaded too."),
+    };
+    if total.shed > 0 {
+        let shed = text::counted(total.shed, "messages");
+        return format!(
+            "The queue at {node} was full: the node was {busy} and shed {shed}.{others}"
+        );
+    }
+    let queued = text::counted(total.queue_max, "messages");
+    format!("Work queued up at {node}: the node was {busy}, with up to {queued} waiting.{others}")
+}
+
+fn degraded(fault: &ResolvedFault) -> Option<String> {
+    let nodes =
+        text::list(&text::first_few(fault.nodes.iter().map(|name| text::label(name)), NODES_MAX));
+    Some(match &fault.detail {
+        FaultDetail::Nodes { effect: NodeEffect::SlowDisk { delay: slow }, .. } => {
+            format!(
+                "Work waited for the slow disk at {nodes}, where syncs took an extra {}.",
+                delay(slow)
+            )
+        }
+        FaultDetail::Nodes { effect: NodeEffect::SlowWorker { delay_ns: Some(ns) }, .. } => {
+            format!("Work waited for {nodes}, where each item took an extra {}.", duration(*ns))
+        }
+        FaultDetail::Nodes { .. } => {
+            format!("Work waited for {nodes}, where processing had stalled.")
+        }
+        FaultDetail::Links { effect, .. } => match effect {
+            LinkEffect::Latency { delay: slow, .. }
+            | LinkEffect::ReplicaLag { delay: slow, .. } => {
+                format!(
+                    "Work waited for messages on the slow links, which added {} per hop.",
+                    delay(slow)
+                )
+            }
+            LinkEffect::Bandwidth { .. } => "Messages queued up on the throttled links.".into(),
+            LinkEffect::Loss { .. } => {
+                "Work stalled on messages that the network had dropped.".into()
+            }
+            LinkEffect::LostInvalidation { .. } => {
+                "Caches kept old values because invalidations did not arrive in time.".into()
+            }
+            _ => "Work stalled on messages that the network had delayed or dropped.".into(),
+        },
+        _ => return None,
+    })
+}
+
+/// `n1 and n2 were down for 7 s`.
+fn absent(run: &Run, nodes: &[NodeIndex], absence: Absence, length_ns: u64) -> String {
+    let names = text::first_few(nodes.iter().map(|node| text::node(run, *node)), NODES_MAX);
+    let verb = if nodes.len() == 1 { "was" } else { "were" };
+    format!("{} {verb} {} for {}", text::list(&names), state(absence), duration(length_ns))
+}
+
+fn state(absence: Absence) -> &'static str {
+    match absence {
+        Absence::Down => "down",
+        Absence::Paused => "paused",
+        Absence::CutOff => "cut off",
+    }
+}
+
+fn setting(value: &Setting) -> String {
+    match value {
+        Setting::Duration(ns) => duration(*ns),
+        Setting::Delay(range) => delay(range),
+        other => other.to_string(),
+    }
+}
+
+fn delay(delay: &Delay) -> String {
+    match *delay {
+        Delay::Uniform { min_ns, max_ns } if min_ns == max_ns => duration(min_ns),
+        Delay::Uniform { min_ns, max_ns } => {
+            format!("{} to {}", duration(min_ns), duration(max_ns))
+        }
+        Delay::Exponential { min_ns, mean_ns } => format!("about {}", duration(min_ns + mean_ns)),
+        Delay::LogNormal { median_ns, .. } => format!("about {}", duration(median_ns)),
+    }
+}

@@ -1,0 +1,298 @@
+//! The Executive view of a run: what users would have experienced, for how long, and what it cost.
+//!
+//! It names no node, guarantee or command.
+
+use std::collections::BTreeMap;
+
+use askama::Template;
+use wrack_history::duration::SECOND;
+use wrack_history::extent::Extent;
+use wrack_history::gate::Unit;
+use wrack_history::run::Slo;
+use wrack_history::served::{Demand, Pacing, availability, due, time_without_service};
+use wrack_history::setting::percent;
+use wrack_history::{FaultKind, Run, Verdict};
+use wrack_plain_text::{extent, objective};
+use wrack_scenario::slo::PERIOD_DAYS;
+
+use super::context::RunContext;
+use super::impact::{self, Tile};
+use super::mark::Mark;
+use super::panel::{Audience, Panel};
+use crate::headline::Headline;
+use crate::text;
+
+/// The number of intervals in the status strip.
+const INTERVALS: u64 = 40;
+
+#[derive(Template)]
+#[template(path = "executive.html")]
+struct Executive {
+    title: String,
+    /// Whether the title is the title of the page.
+    is_alone: bool,
+    result: Mark,
+    statement: String,
+    scope: String,
+    tiles: Vec<Tile>,
+    is_valid: bool,
+    /// The CSS class of each interval; empty if nothing went wrong.
+    strip: Vec<&'static str>,
+    is_strip_complete: bool,
+    length: String,
+    slos: Vec<SloRow>,
+}
+
+struct SloRow {
+    name: String,
+    result: Mark,
+    value: String,
+    target: String,
+}
+
+pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
+    let run = context.run;
+    let mut damage = extent::all(run);
+    damage.retain(|extent| !extent::is_outage(extent));
+    let tiles = [
+        Some(correctness(run, &damage)),
+        impact::failed_requests(run),
+        downtime(run).filter(|_| context.timed),
+        impact::recovery(run)
+            .map(|tile| Tile { words: "measured from the end of the disruption".into(), ..tile }),
+        budget(run),
+        impact::first_page(run),
+    ];
+    let title = [&run.title, &run.scenario].into_iter().find(|title| !title.is_empty());
+    let body = Executive {
+        title: title.map_or("Recorded history".into(), |title| text::clip(title, 200)),
+        is_alone: context.prefix.is_empty(),
+        result: match Headline::of(run) {
+            Headline::Valid => Mark::good("VALID"),
+            Headline::Unknown => Mark::doubt("UNKNOWN"),
+            Headline::Missed => Mark::bad("MISSED"),
+            Headline::Invalid => Mark::bad("INVALID"),
+        },
+        statement: statement(run),
+        scope: scope(context),
+        tiles: tiles.into_iter().flatten().collect(),
+        is_valid: Headline::of(run) == Headline::Valid,
+        strip: if context.timed { strip(run, &damage) } else { Vec::new() },
+        is_strip_complete: damage.iter().all(|extent| extent.is_complete),
+        length: text::short_duration(length_ns(run)),
+        slos: objective::worst_first(run).into_iter().map(|(_, slo)| slo_row(slo)).collect(),
+    };
+    context.panel("summary", "", Audience::ExecutiveOnly, body)
+}
+
+fn statement(run: &Run) -> String {
+    let mut sentences = Vec::<String>::new();
+    for harm in extent::all(run).iter().map(harm) {
+        if !sentences.iter().any(|sentence| sentence == harm) {
+            sentences.push(harm.into());
+        }
+    }
+    let count = |met| run.slos.iter().filter(|slo| slo.met == met).count();
+    sentences.extend(match (count(Some(false)), run.slos.len()) {
+        (_, 0) => None,
+        (0, _) if count(None) > 0 => {
+            Some("Not every service level objective (SLO) could be measured.".into())
+        }
+        (0, _) => Some("The service met every service level objective (SLO).".into()),
+        (_, 1) => Some("The service missed its service level objective (SLO).".into()),
+        (missed, all) => Some(format!(
+            "The service missed {missed} of its {all} service level objectives (SLOs)."
+        )),
+    });
+    if run.verdict == Verdict::Unknown {
+        sentences.insert(
+            0,
+            "The test was inconclusive: it could not confirm that the data stayed correct.".into(),
+        );
+    } else if run.verdict == Verdict::Valid && !run.judgements.is_empty() {
+        sentences.push("The correctness checks found no problem.".into());
+    }
+    sentences.join(" ")
+}
+
+/// What a violation means for users.
+fn harm(extent: &Extent) -> &'static str {
+    match extent.code.as_str() {
+        _ if extent::is_outage(extent) => "The service stalled and did not recover in time.",
+        _ if 2 * extent.stale_reads > extent.count => "Users were shown outdated data.",
+        "DELTA" | "KST" | "MR" | "RYW" | "STALE" => "Data was more out of date than promised.",
+        "LOST" | "LUPD" | "MISS" => "Changes were lost after the system had confirmed them.",
+        "DUP" => "Requests were carried out more often than they should have been.",
+        "AGREE" | "CONV" | "DRIFT" | "SEC" => "Copies of the same data disagreed.",
+        "ATOM" | "SAGA" => "Transactions were not completed correctly.",
+        "AUD" => "The audit trail did not match what happened.",
+        "AUTHZ" => "Users kept their access after it had been revoked.",
+        "CONS" | "SUM" => "Totals did not add up.",
+        "EXIT" => "A server stopped unexpectedly.",
+        "ORD" => "Changes were applied in the wrong order.",
+        "ORPH" => "Unused resources were left behind.",
+        "OVER" => "More was sold than was in stock.",
+        "CAUS" | "LIN" | "PHANTOM" | "SEQ" | "TIER" => "Users got inconsistent answers.",
+        _ => "The system broke a rule that protects its data.",
+    }
+}
+
+/// `The test sent 3,012 requests over 1 min, with 3 network partitions.`
+fn scope(context: &RunContext<'_>) -> String {
+    let run = context.run;
+    let mut kinds = BTreeMap::<&str, u64>::new();
+    for fault in run.faults.iter().filter(|fault| fault.injected_ns.is_some()) {
+        *kinds.entry(disruptions(&fault.kind)).or_default() += 1;
+    }
+    let kinds = Vec::from_iter(kinds.into_iter().map(|(kind, count)| text::counted(count, kind)));
+    let (_, requests) = availability(due(run));
+    let mut scope = format!("This test covered {}", text::counted(requests, "requests"));
+    if context.timed {
+        scope += &format!(" over {}", text::short_duration(length_ns(run)));
+    }
+    if !kinds.is_empty() {
+        scope += &format!(", with {}", text::list(&kinds));
+    }
+    scope += ".";
+    if run.found() {
+        scope += " It ran a version with a known flaw, so this result was expected.";
+    }
+    if !run.left_out.is_empty() {
+        scope += " Parts of the scenario could not be tested.";
+    }
+    if Headline::of(run) == Headline::Valid {
+        scope += " A single run cannot rule out rare failures.";
+    }
+    scope
+}
+
+fn disruptions(kind: &str) -> &'static str {
+    use FaultKind as Kind;
+    match Kind::from_name(kind) {
+        Some(Kind::Partition) => "network partitions",
+        Some(Kind::Crash | Kind::Failpoint | Kind::Pause | Kind::PowerFailure) => "server failures",
+        Some(
+            Kind::Bandwidth
+            | Kind::Duplicate
+            | Kind::GreyLink
+            | Kind::Latency
+            | Kind::Loss
+            | Kind::Reorder,
+        ) => "network problems",
+        Some(
+            Kind::BitRot
+            | Kind::DiskError
+            | Kind::DiskFull
+            | Kind::DiskLoss
+            | Kind::LyingDisk
+            | Kind::SlowDisk,
+        ) => "disk problems",
+        Some(Kind::ClockStep | Kind::ClockUncertainty | Kind::Drift) => "clock errors",
+        Some(Kind::Deploy | Kind::GracefulStop) => "planned restarts",
+        Some(Kind::LoadSurge) => "traffic surges",
+        _ => "service disruptions",
+    }
+}
+
+/// How long the load lasted. A recorded history has only an end.
+fn length_ns(run: &Run) -> u64 {
+    if run.phases.quiet_end_ns > 0 { run.phases.quiet_end_ns } else { run.phases.end_ns }
+}
+
+fn correctness(run: &Run, damage: &[Extent]) -> Tile {
+    let name = "Correctness";
+    let Some(first) = damage.first() else {
+        let is_checked = |verdict| verdict != Verdict::Unknown;
+        let are_all_checked = run.judgements.iter().all(|judgement| is_checked(judgement.verdict));
+        if run.judgements.is_empty() || !are_all_checked || !is_checked(run.verdict) {
+            return Tile {
+                name,
+                value: "unknown".into(),
+                words: "not everything could be checked".into(),
+                status: "unknown",
+            };
+        }
+        let words = "within what the system promises".into();
+        return Tile { name, value: "no errors found".into(), words, status: "calm" };
+    };
+    // One error can violate several guarantees, so their counts cannot be added.
+    let largest = damage.iter().max_by_key(|extent| extent.count).unwrap_or(first);
+    let bound = if damage.len() == 1 && first.is_complete { "" } else { "at least " };
+    let value = format!("{bound}{}", text::counted(largest.count, "errors"));
+    Tile { name, value, words: harm(largest).into(), status: "bad" }
+}
+
+fn downtime(run: &Run) -> Option<Tile> {
+    run.history.operations.first()?;
+    let name = "Downtime";
+    let outages = time_without_service(run);
+    let Some(last) = outages.last() else {
+        let words = "no complete outage of more than a second".into();
+        return Some(Tile { name, value: "none".into(), words, status: "calm" });
+    };
+    let total =
+        text::short_duration(outages.iter().map(|outage| outage.to_ns - outage.from_ns).sum());
+    if last.to_ns >= length_ns(run) {
+        let words = "the service was still down when the test ended".into();
+        return Some(Tile { name, value: format!("at least {total}"), words, status: "bad" });
+    }
+    let words =
+        format!("{} in which no request succeeded", text::counted(outages.len() as u64, "outages"));
+    Some(Tile { name, value: total, words, status: "bad" })
+}
+
+/// The share of a month's error budget, at the request rate of this run; `None` without an availability target.
+fn budget(run: &Run) -> Option<Tile> {
+    let of_slo = || run.slos.iter().find(|slo| slo.name == "availability")?.limit?.try_into().ok();
+    let target: u32 =
+        run.picture.budget.as_ref().map(|budget| budget.objective_per_million).or_else(of_slo)?;
+    let demand = run.demand.as_ref().filter(|_| Demand::pacing_of(run) == Some(Pacing::Open))?;
+    let (served, all) = availability(due(run));
+    let load_ns = run.phases.quiet_end_ns.saturating_sub(demand.from_ns);
+    let spent_ns = (u128::from(all - served) * u128::from(load_ns)).checked_div(all.into())?;
+    let period_ns = u64::from(PERIOD_DAYS) * 24 * 3_600 * SECOND;
+    let allowed_ns = period_ns / 1_000_000 * u64::from(1_000_000_u32.saturating_sub(target));
+    (allowed_ns > 0).then(|| Tile {
+        name: "Error budget spent",
+        value: text::share_rounded_up((spent_ns * 1_000_000).div_ceil(allowed_ns.into())),
+        words: format!(
+            "of a {PERIOD_DAYS}-day budget: {} availability allows {} of downtime",
+            percent(target),
+            text::short_duration(allowed_ns)
+        ),
+        status: if served < all { "doubt" } else { "calm" },
+    })
+}
+
+fn strip(run: &Run, damage: &[Extent]) -> Vec<&'static str> {
+    let width_ns = length_ns(run).div_ceil(INTERVALS).max(1);
+    let interval = |ns: u64| (ns / width_ns).min(INTERVALS - 1) as usize;
+    let mut strip = vec!["fine"; INTERVALS as usize];
+    for request in due(run).filter(|request| request.is_counted && !request.is_served) {
+        strip[interval(request.at_ns)] = "failing";
+    }
+    for outage in time_without_service(run) {
+        strip[interval(outage.from_ns)..=interval(outage.to_ns)].fill("failing");
+    }
+    for mark in damage.iter().flat_map(|extent| &extent.marks) {
+        strip[interval(mark.ns)] = "wrong";
+    }
+    if strip.iter().all(|state| *state == "fine") { Vec::new() } else { strip }
+}
+
+fn slo_row(slo: &Slo) -> SloRow {
+    let value = match slo.measured.filter(|_| slo.met.is_some()) {
+        None => "not measured".into(),
+        Some(measured) if measured.unit == Unit::PerMillion => {
+            text::quantity(measured.number, measured.unit, slo.limit)
+        }
+        // Only the text says whether a duration or a count is a lower bound.
+        Some(_) => slo.observed.clone(),
+    };
+    let result = match slo.met {
+        Some(true) => Mark::good("met"),
+        Some(false) => Mark::bad("missed"),
+        None => Mark::doubt("unknown"),
+    };
+    SloRow { name: text::paragraph(&slo.name), result, value, target: objective::target(slo) }
+}
