@@ -148,6 +148,7 @@ python=$(python3 -c 'import sys; print(sys.executable)') || { echo "install the 
 step "formatting" lint formatting
 step "lints of Python" lint bash tools/lint-scripts.sh python
 step "lints of shell scripts" lint bash tools/lint-scripts.sh shell
+step "lints of JavaScript" lint bash tools/lint-scripts.sh javascript
 step "licences and sources of dependencies" bash tools/audit.sh licences
 step "advisories of dependencies" lint bash tools/audit.sh advisories
 step "tests of this script and its tools" python3 -B -m unittest discover -s tools/tests

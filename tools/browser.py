@@ -471,7 +471,7 @@ def started(chromium):
 def leads_to_runs(browser, page):
     """Checks that the keyboard leads from the second point of a comparison to the command of its run."""
     browser.open(page)
-    browser.evaluate("document.querySelector('.compared-metrics a[href=\"#point-2\"]').focus()")
+    browser.evaluate("document.querySelector('.heat a[href=\"#point-2\"]').focus()")
     browser.key("Enter")
     browser.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done, 100)))")
     shown = browser.text(".compared-point[open]:has(#point-2) dl code")

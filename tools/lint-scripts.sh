@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Checks Python with ruff, its source (all outside of folders `tests`) with mypy, and shell scripts with shellcheck.
+# Checks Python with ruff, its source (all outside of folders `tests`) with mypy, shell scripts with shellcheck, and
+# JavaScript with ESLint.
 # Files that tools/unlinted.txt names are left out. Exits 77 if a linter is missing and cannot be installed.
 #
-# usage: tools/lint-scripts.sh python|shell
+# usage: tools/lint-scripts.sh python|shell|javascript
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -38,5 +39,17 @@ case ${1:-} in
         command -v shellcheck >/dev/null || { echo "install the package shellcheck" && exit 77; }
         files '[.]sh$' '^#!.*[ /](ba)?sh$' | xargs -t shellcheck --external-sources
         ;;
-    *) echo "usage: tools/lint-scripts.sh python|shell" >&2 && exit 64 ;;
+    javascript)
+        eslint=9.39.1 globals=16.5.0
+        tools=${CARGO_TARGET_DIR:-target}/eslint-$eslint-globals-$globals
+        if [ ! -x "$tools/node_modules/.bin/eslint" ]; then
+            command -v npm >/dev/null || { echo "install the package npm" && exit 77; }
+            npm install --silent --ignore-scripts --no-audit --no-fund --prefix "$tools" \
+                "eslint@$eslint" "@eslint/js@$eslint" "globals@$globals" ||
+                { echo "ESLint could not be installed with npm" && exit 77; }
+        fi
+        files '[.][cm]?js$' '^#!.*[ /]node$' | NODE_PATH=$tools/node_modules xargs -t \
+            "$tools/node_modules/.bin/eslint" --max-warnings 0 --config tools/eslint.config.cjs
+        ;;
+    *) echo "usage: tools/lint-scripts.sh python|shell|javascript" >&2 && exit 64 ;;
 esac
