@@ -40,6 +40,7 @@ fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, Op
         }
         system::add_trails(system, &judged.judgements, &mut judged.record);
     }
+    system::date_promotions(&mut judged.record);
     annotate_anomalies(request, &mut judged);
     if !confirm::findings(&judged).is_empty() {
         judged.record.note(relay_note(request));

@@ -12,6 +12,8 @@ use wrack_runner::Record;
 
 /// The number of operations of an anomaly for which its explanation names the member.
 const NAMED_MAX: usize = 3;
+/// The number of operations around the first anomaly for which a result stores the member.
+const NEARBY_MAX: usize = 500;
 const FEW: usize = 10;
 
 /// Names the functions that clients invoked, and that the system never executed.
@@ -86,16 +88,31 @@ pub(super) fn levels(history: &History, model: &str) -> Vec<EventKind> {
     wrack_checkers::level_names().filter_map(level).collect()
 }
 
-/// Adds the members that answered to the explanations of anomalies. Forgets who answered other operations.
+/// The operations of all anomalies, and those nearest to the first anomaly, beginning with the operations on its key.
+fn relevant_operations(history: &History, judgements: &[Judgement]) -> BTreeSet<u64> {
+    let anomalies = judgements.iter().flat_map(|judgement| &judgement.anomalies);
+    let mut ids =
+        BTreeSet::from_iter(anomalies.clone().flat_map(|anomaly| &anomaly.operations).copied());
+    let first = anomalies.min_by_key(|anomaly| anomaly.at_ns.unwrap_or(u64::MAX));
+    if let Some(first) = first.filter(|first| !first.operations.is_empty()) {
+        let at_ns = first.at_ns.unwrap_or(u64::MAX);
+        let mut nearby = Vec::from_iter(&history.operations);
+        nearby.sort_by_key(|operation| {
+            (first.key.as_ref() != Some(&operation.key), operation.invoke.ns.abs_diff(at_ns))
+        });
+        ids.extend(nearby.iter().take(NEARBY_MAX).map(|operation| operation.id));
+    }
+    ids
+}
+
+/// Adds the members that answered to the explanations of anomalies. Forgets who answered unrelated operations.
 pub(crate) fn name_members(record: &mut Record, judgements: &mut [Judgement]) {
     let answer = |event: &Event| Some((event.answered()?, usize::from(event.node)));
     let history = &record.recording.history;
-    let anomalies = judgements.iter().flat_map(|judgement| &judgement.anomalies);
-    let named: BTreeSet<u64> =
-        anomalies.flat_map(|anomaly| anomaly.operations.iter().copied()).collect();
+    let relevant = relevant_operations(history, judgements);
     record
         .events
-        .retain(|event| event.answered().is_none_or(|operation| named.contains(&operation)));
+        .retain(|event| event.answered().is_none_or(|operation| relevant.contains(&operation)));
     let members: BTreeMap<u64, usize> = record.events.iter().filter_map(answer).collect();
     let told = |id: &u64| {
         let (member, operation): (&SmolStr, _) =
