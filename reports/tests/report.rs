@@ -201,7 +201,7 @@ fn without_scripts(page: &str) -> String {
 #[test]
 fn every_text_of_a_run_is_escaped() {
     let page = html(&hostile());
-    assert!(page.matches("<script").count() <= 2, "a text became a tag");
+    assert!(page.matches("<script").count() <= 3, "a text became a tag");
     assert!(!page.contains("<script>alert"), "a text became a tag");
     assert!(!page.contains("alert('1')"), "a text kept its quotes");
     assert!(page.contains("&#60;script&#62;"), "the texts are in the page at all");

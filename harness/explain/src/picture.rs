@@ -5,6 +5,7 @@
 //! bounded: the trace is only kept around anomalies, and the number of samples is fixed.
 
 mod capacity;
+mod cluster;
 mod counts;
 mod extents;
 mod gauges;
@@ -64,7 +65,8 @@ fn draw_with(case: Case<'_>, run: &Run, why: impl FnOnce(&Run, Case<'_>) -> Vec<
         series.extend(capacity::series(&run.usage));
         let extents =
             if has_all_facts { extents::count(run, drawn, &run.facts) } else { Vec::new() };
-        Picture { objectives, series, extents, ..of_own_record(run, case, why) }
+        let cluster = cluster::collect(run, &run.facts, run.trace.as_ref());
+        Picture { objectives, series, extents, cluster, ..of_own_record(run, case, why) }
     });
     Picture { logs: run.picture.logs.clone(), ..picture }
 }
@@ -122,6 +124,7 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
         series,
         objectives: objectives::charts(run, case, facts),
         extents: extents::count(run, case, facts),
+        cluster: cluster::collect(run, facts, Some(&record.recording.trace)),
         metrics: wrack_metrics::others(run, facts),
         budget: alerting(scenario).and_then(|(alerting, declared)| {
             wrack_metrics::alerts::budget(&alerting, declared, run, step_ns)

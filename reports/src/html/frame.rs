@@ -6,32 +6,44 @@ use sha2::Digest;
 
 use super::panel::Panel;
 
-const STYLE: &str = concat!(
-    include_str!("../../templates/colors.css"),
-    include_str!("../../templates/style.css"),
-    include_str!("../../templates/gameday-board.css"),
-    include_str!("../../templates/gameday-answers.css"),
-    include_str!("../../templates/first-screen.css"),
-    include_str!("../../templates/objectives.css"),
-    include_str!("../../templates/timeline.css"),
-    include_str!("../../templates/sweep.css"),
-    include_str!("../../templates/comparison.css"),
-    include_str!("../../templates/index.css"),
-);
+const EVERY_PAGE: &[&str] = &["run", "check", "gameday", "sweep", "index"];
+/// The kinds of pages that show a history, with its timeline.
+const HISTORIES: &[&str] = &["run", "check", "gameday"];
+/// The kinds of pages that show the nodes of a run.
+const RUNS: &[&str] = &["run", "gameday"];
+const WITH_CHARTS: &[&str] = &["run", "check", "gameday", "sweep"];
+
+/// A style sheet or a script, after the kinds of pages that use it.
+type Asset = (&'static [&'static str], &'static str);
+
+const STYLES: &[Asset] = &[
+    (EVERY_PAGE, include_str!("../../templates/colors.css")),
+    (EVERY_PAGE, include_str!("../../templates/style.css")),
+    (&["gameday"], include_str!("../../templates/gameday-board.css")),
+    (&["gameday"], include_str!("../../templates/gameday-answers.css")),
+    (EVERY_PAGE, include_str!("../../templates/first-screen.css")),
+    (RUNS, include_str!("../../templates/cluster.css")),
+    (HISTORIES, include_str!("../../templates/objectives.css")),
+    (HISTORIES, include_str!("../../templates/timeline.css")),
+    (&["sweep", "index"], include_str!("../../templates/sweep.css")),
+    (&["sweep"], include_str!("../../templates/comparison.css")),
+    (&["index"], include_str!("../../templates/index.css")),
+];
 /// The files share one scope. The last one starts the page.
-const SCRIPT: &str = concat!(
-    "'use strict';\n",
-    include_str!("../../templates/scripts/elements.js"),
-    include_str!("../../templates/scripts/scale.js"),
-    include_str!("../../templates/scripts/events.js"),
-    include_str!("../../templates/scripts/lanes.js"),
-    include_str!("../../templates/scripts/list.js"),
-    include_str!("../../templates/scripts/timeline.js"),
-    include_str!("../../templates/scripts/controls.js"),
-    include_str!("../../templates/scripts/charts.js"),
-    include_str!("../../templates/scripts/notes.js"),
-    include_str!("../../templates/scripts/page.js"),
-);
+const SCRIPTS: &[Asset] = &[
+    (EVERY_PAGE, "'use strict';\n"),
+    (EVERY_PAGE, include_str!("../../templates/scripts/elements.js")),
+    (WITH_CHARTS, include_str!("../../templates/scripts/scale.js")),
+    (HISTORIES, include_str!("../../templates/scripts/events.js")),
+    (HISTORIES, include_str!("../../templates/scripts/lanes.js")),
+    (HISTORIES, include_str!("../../templates/scripts/list.js")),
+    (HISTORIES, include_str!("../../templates/scripts/timeline.js")),
+    (HISTORIES, include_str!("../../templates/scripts/controls.js")),
+    (WITH_CHARTS, include_str!("../../templates/scripts/charts.js")),
+    (RUNS, include_str!("../../templates/scripts/cluster.js")),
+    (RUNS, include_str!("../../templates/scripts/notes.js")),
+    (EVERY_PAGE, include_str!("../../templates/scripts/page.js")),
+];
 
 /// Panels with a common time axis: those of one run.
 #[derive(Template)]
@@ -57,9 +69,9 @@ impl Group {
 struct Page<'a> {
     title: &'a str,
     kind: &'a str,
-    style: &'static str,
+    style: &'a str,
     style_hash: String,
-    script: &'static str,
+    script: &'a str,
     script_hash: String,
     has_views: bool,
     groups: Vec<Group>,
@@ -70,17 +82,29 @@ struct Page<'a> {
 /// Shape: one file that loads nothing else. The policy allows its style and script by hash.
 pub(crate) fn page(title: &str, kind: &str, groups: Vec<Group>) -> String {
     let for_executives = |panel: &Panel| panel.classes.contains("executive");
+    let style = bundle(STYLES, kind);
+    let script = bundle(SCRIPTS, kind);
     let page = Page {
         title,
         kind,
-        style: STYLE,
-        style_hash: hash(STYLE),
-        script: SCRIPT,
-        script_hash: hash(SCRIPT),
+        style: &style,
+        style_hash: hash(&style),
+        script: &script,
+        script_hash: hash(&script),
         has_views: groups.iter().any(|group| group.panels.iter().any(for_executives)),
         groups,
     };
     page.render().expect("a template renders into memory")
+}
+
+/// The assets that this kind of page uses, without indentation and comment lines.
+fn bundle(assets: &[Asset], kind: &str) -> String {
+    let used = assets.iter().filter(|(kinds, _)| kinds.contains(&kind));
+    let lines = used.flat_map(|(_, text)| text.lines()).map(str::trim_start);
+    lines
+        .filter(|line| !line.is_empty() && !line.starts_with("// "))
+        .flat_map(|line| [line, "\n"])
+        .collect()
 }
 
 /// The SHA-256 hash in base64 of the text between the tags, as Content-Security-Policy expects it.
@@ -90,7 +114,7 @@ pub(crate) fn hash(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{SCRIPT, STYLE, hash};
+    use super::{SCRIPTS, STYLES, hash};
 
     #[test]
     fn the_hash_is_the_one_that_a_browser_computes() {
@@ -99,10 +123,12 @@ mod tests {
 
     #[test]
     fn style_and_script_end_where_their_tags_do() {
-        assert!(!STYLE.contains("</") && !STYLE.contains("url(http") && !STYLE.contains('\r'));
-        assert!(!SCRIPT.contains("</") && !SCRIPT.contains("<!--") && !SCRIPT.contains('\r'));
+        let style = String::from_iter(STYLES.iter().map(|(_, text)| *text));
+        let script = String::from_iter(SCRIPTS.iter().map(|(_, text)| *text));
+        assert!(!style.contains("</") && !style.contains("url(http") && !style.contains('\r'));
+        assert!(!script.contains("</") && !script.contains("<!--") && !script.contains('\r'));
         for word in ["eval(", "innerHTML", "outerHTML", "document.write", "fetch(", "import("] {
-            assert!(!SCRIPT.contains(word), "{word}");
+            assert!(!script.contains(word), "{word}");
         }
     }
 }

@@ -30,7 +30,10 @@ function addControls(timeline) {
   for (const step of $$('.steps [data-ns]', timeline.root)) {
     const kinds = KINDS_OF_STEP[step.className];
     step.append(html('button', { type: 'button' }, ...step.childNodes));
-    step.addEventListener('click', () => timeline.goTo(Number(step.dataset.ns), kinds));
+    step.addEventListener('click', () => {
+      timeline.goTo(Number(step.dataset.ns), kinds);
+      timeline.announce();
+    });
   }
 }
 

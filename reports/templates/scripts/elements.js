@@ -34,6 +34,13 @@ function duration(ns) {
   return `${Number((ns / size).toPrecision(3))} ${unit}`;
 }
 
+// The bytes that html/packing.rs has compressed.
+async function inflate(text) {
+  const packed = Uint8Array.from(atob(text), letter => letter.charCodeAt(0));
+  const stream = new Blob([packed]).stream().pipeThrough(new DecompressionStream('deflate-raw'));
+  return new Uint8Array(await new Response(stream).arrayBuffer());
+}
+
 // Scrolls a box, but not the page, so that one of its elements is visible.
 function scrollWithin(box, element) {
   const [outer, inner] = [box, element].map(one => one.getBoundingClientRect());

@@ -29,3 +29,5 @@ function keepNotes() {
     field.after(button);
   });
 }
+
+keepNotes();

@@ -1,8 +1,8 @@
-// Starts a page: its navigation, the timeline and charts of each run, and the notes.
+// Starts a page: its navigation, and the charts, cluster view and timeline of each run.
 
 // The address can select a view: #view=executive. A link to a panel unfolds it, in a view that has it.
 function followAddress() {
-  const id = location.hash.slice(1).replace('=', '-');
+  const id = location.hash.match(/view=[^&]*/)?.[0].replace('=', '-') ?? location.hash.slice(1);
   const target = id && document.getElementById(id);
   if (!target) return;
   if (target.name === 'view') return target.click();
@@ -34,16 +34,23 @@ function connectRun(run) {
   const end = Number(run.dataset.end), root = $('.explorer', run);
   let started, width = 0;
   connectCharts(run, end, range => started?.then(timeline => timeline.show(range)));
-  if (!root || !('DecompressionStream' in window)) return;
+  if (!('DecompressionStream' in window)) return;
+  let cursor;
+  const moveCursor = () => started?.then(timeline => cursor !== undefined && timeline.goTo(cursor, ['message', 'operation', 'fault']));
+  if ($('.cluster', run)) connectCluster(run, ns => {
+    cursor = ns;
+    moveCursor();
+  });
+  if (!root) return;
   new ResizeObserver(([{ contentRect }]) => {
     if (contentRect.width < WIDTH_MIN || contentRect.width === width) return;
     width = contentRect.width;
-    if (started) started.then(timeline => requestAnimationFrame(() => timeline.draw()));
-    else started = readEvents(root, end).then(read => new Timeline(root, end, read));
+    if (started) return started.then(timeline => requestAnimationFrame(() => timeline.draw()));
+    started = readEvents(root, end).then(read => new Timeline(root, end, read));
+    moveCursor();
   }).observe(root);
 }
 
 connectNavigation();
 $$('.run:not([data-end="0"])').forEach(connectRun);
-keepNotes();
 followAddress();

@@ -24,7 +24,7 @@ class Timeline {
     $('.viewer', root).hidden = false;
     addControls(this);
     this.match();
-    if (this.first) this.zoomTo(this.first);
+    if (this.first) this.showAnomaly(this.first);
     else this.draw();
     $('.sequence > div', root)?.scrollTo(0, 1e6);
   }
@@ -85,7 +85,10 @@ class Timeline {
   }
 
   zoomTo(event) {
-    if (event.kind === 'anomaly') return this.showAnomaly(event);
+    if (event.kind === 'anomaly') {
+      this.showAnomaly(event);
+      return this.announce();
+    }
     const margin = (event.end - event.ns) / 2 || 5e6;
     this.show({ from: event.ns - margin, to: event.end + margin });
   }
@@ -111,6 +114,13 @@ class Timeline {
     this.selected = event;
     this.cursor = event?.ns;
     this.draw();
+    this.announce();
+  }
+
+  // Tells the cluster view that the user has moved the cursor.
+  announce() {
+    if (this.cursor === undefined) return;
+    this.root.dispatchEvent(new CustomEvent('timeline-time', { bubbles: true, detail: this.cursor }));
   }
 
   selectNext(step) {

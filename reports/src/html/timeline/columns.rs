@@ -12,14 +12,11 @@
 //! | outcome | 0 ok, 1 fail, 2 info |
 
 use std::collections::BTreeSet;
-use std::io::Write as _;
 
-use base64::Engine;
-use flate2::Compression;
-use flate2::write::DeflateEncoder;
 use serde::Serialize;
 use wrack_history::{Moment, Operation, Run};
 
+use crate::html::packing::pack;
 use crate::varint::push;
 use crate::{bars, summary, text};
 
@@ -87,17 +84,6 @@ fn details(operation: &Operation, label: &str) -> String {
         lines.extend((!result.is_nil()).then(|| format!("result: {result}")));
     }
     Vec::from_iter(lines.iter().map(|line| text::clip(line, VALUE_CHARS_MAX))).join("\n")
-}
-
-fn pack(head: &Head<'_>, columns: &[Vec<u8>]) -> String {
-    const NEVER_FAILS: &str = "compressing into memory does not fail";
-    let mut packed = DeflateEncoder::new(Vec::new(), Compression::new(6));
-    serde_json::to_writer(&mut packed, head).expect(NEVER_FAILS);
-    packed.write_all(b"\n").expect(NEVER_FAILS);
-    for column in columns {
-        packed.write_all(column).expect(NEVER_FAILS);
-    }
-    base64::engine::general_purpose::STANDARD.encode(packed.finish().expect(NEVER_FAILS))
 }
 
 fn took(operation: &Operation) -> u64 {
