@@ -214,12 +214,7 @@ fn measurements_have_charts_with_values() {
     for id in ["clocks", "replica-lag", "event-lag", "backlog", "budget-left", "burn"] {
         assert!(page.contains(&format!("id=\"{id}-title\"")), "{id}");
     }
-    for words in [
-        "Sequence of events",
-        "would have paged",
-        "Clock offset",
-        "3 messages of these time ranges",
-    ] {
+    for words in ["Sequence of events", "would have paged", "Clock offset", "3 messages omitted"] {
         assert!(page.contains(words), "{words}");
     }
 }

@@ -108,26 +108,28 @@ fn not_stored(run: &Run) -> Vec<String> {
         return Vec::new();
     }
     if run.anomalies().next().is_none() {
-        return vec!["Messages, syncs and log lines are stored only around an anomaly.".into()];
+        return vec![
+            "Wrack stores messages, disk syncs and log lines only around an anomaly.".into(),
+        ];
     }
     let mut sentences = vec![stored_messages(run)];
     if !run.picture.logs.is_empty() {
-        sentences.push("Of long logs, only the lines nearest to the anomaly are stored.".into());
+        sentences.push("Long logs are trimmed to the lines nearest to the anomaly.".into());
     }
     sentences
 }
 
 fn stored_messages(run: &Run) -> String {
     let Some(stored) = run.picture.space_time.as_ref().filter(|one| !one.windows.is_empty()) else {
-        return "This result has no record of messages and syncs.".into();
+        return "This result has no stored messages or disk syncs.".into();
     };
     let windows = stored.windows.iter().map(|(from, to)| text::span(*from, *to));
     let windows = text::list(&text::first_few(windows, WINDOWS_MAX));
     let without = match stored.left_out {
         0 => String::new(),
-        count => format!(", without {} of these time ranges", text::counted(count, "messages")),
+        count => format!(" ({} omitted)", text::counted(count, "messages")),
     };
     format!(
-        "Messages, syncs and facts are stored only around the first anomaly: {windows}{without}."
+        "Messages, disk syncs and node events are stored only around the first anomaly: {windows}{without}."
     )
 }

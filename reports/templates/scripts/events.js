@@ -1,17 +1,18 @@
 // Reads the events of a timeline from the page. Each has `kind`, `ns`, `end`, `style`, `label`, `text` and `lines`,
 // and `node` unless it concerns the whole run.
 
-// All events in order of time, and the names of nodes by their index.
+// All events in order of time, the names of nodes by their index, and the times of all violations.
 async function readEvents(root, end) {
   const names = new Map($$('.controls option', root).slice(1).map((option, node) => [node, option.text]));
   const columns = await unpack($('.columns', root).textContent);
-  const run = { end, servers: Number(root.dataset.servers) };
+  const violating = new Set(columns.violations.map(([, id]) => id));
+  const run = { end, violating, servers: Number(root.dataset.servers) };
   const operations = columns.labels.map((_, row) => operationOfRow(columns, row, run));
   for (const [client, name] of clientNames(columns)) {
     if (!names.has(run.servers + client)) names.set(run.servers + client, name);
   }
   const events = operations.concat($$('.events tbody tr', root).map(eventOfRow));
-  return { names, events: events.sort((a, b) => a.ns - b.ns) };
+  return { names, violations: columns.violations.map(([ns]) => ns), events: events.sort((a, b) => a.ns - b.ns) };
 }
 
 // A recorded history has no names. Anomalies speak of processes, so a session with only one has its name.
@@ -35,6 +36,7 @@ function eventOfRow(row) {
     receiver: number('receiver'),
     operations: row.dataset.operations?.split(' ').map(Number) ?? [],
     style: row.className,
+    isMarked: 'cause' in row.dataset,
     label,
     text,
     lines,
@@ -44,6 +46,8 @@ function eventOfRow(row) {
 function operationOfRow(columns, row, run) {
   const ns = columns.invoke[row] * 1e3, isOpen = columns.took[row] === 0;
   const style = ['ok', 'fail', 'info'][columns.outcome[row]];
+  const isMarked = run.violating.has(columns.id[row]);
+  const outcome = { ok: 'succeeded', fail: 'failed', info: 'outcome unknown' }[style];
   return {
     kind: 'operation',
     id: columns.id[row],
@@ -53,8 +57,9 @@ function operationOfRow(columns, row, run) {
     node: run.servers + columns.client[row],
     style,
     label: columns.labels[row],
-    text: '',
-    lines: `id ${columns.id[row]}, process ${columns.process[row]}, ${style}\n${columns.details[row]}`,
+    isMarked,
+    text: isMarked ? '(violation)' : '',
+    lines: `${outcome}\nin the history file: id ${columns.id[row]}, process ${columns.process[row]}\n${columns.details[row]}`,
   };
 }
 

@@ -142,7 +142,7 @@ class Lanes {
     for (const event of shown) {
       const lane = this.lane(event);
       if (!lane || event.kind === 'message' && !this.lanes.has(event.receiver)) continue;
-      if (event === selected || involved.has(event)) {
+      if (event === selected || event.isMarked || involved.has(event)) {
         prominent.push(event);
         continue;
       }
@@ -175,7 +175,7 @@ class Lanes {
     const lane = this.lane(event), extent = this.scale.extent(event.ns, event.end, 2);
     const y = event.kind === 'state' ? lane.top + 10 : lane.y, height = event.kind === 'stall' ? 6 : BAR;
     const text = event.kind === 'fault' ? `${event.label}: ${event.text}` : event.label;
-    const isInvolved = this.timeline.involved.has(event);
+    const isInvolved = event.isMarked || this.timeline.involved.has(event);
     const room = this.covered.has(event) && !isInvolved ? 0 : Math.floor((extent.width - 8) / LETTER);
     if (isInvolved && room < text.length) this.labelBeside(clip(text, 44), { ...extent, y }, 'involved');
     else if (room >= Math.min(text.length, 7)) this.label(clip(text, room), { x: extent.x + 4, y }, `on-${isInvolved ? 'involved' : event.style}`);
@@ -190,7 +190,7 @@ class Lanes {
     const toX = Math.max(this.scale.x(event.end), arrived ? x : x + 10);
     const edge = event.receiver < this.timeline.servers ? 0 : Math.sign(target - y) * BAR / 2;
     const toY = arrived ? target - edge : (y + target) / 2;
-    if (this.hasFewMessages || event === this.timeline.selected || arrived && this.timeline.involved.has(event)) {
+    if (this.hasFewMessages || event.isMarked || event === this.timeline.selected || arrived && this.timeline.involved.has(event)) {
       const nearer = event.node < event.receiver ? { x, y } : { x: toX, y: toY };
       const { height } = this.lanes.get(Math.min(event.node, event.receiver));
       this.labelBeside(clip(event.label, 28), { x: nearer.x - 3, y: nearer.y + (height > 44 ? 14 : 0), width: 6 }, 'of-message');
@@ -225,12 +225,13 @@ function drawRuler(drawing, scale) {
   }
 }
 
-function drawMinimap(drawing, { whole, range, landmarks }) {
+function drawMinimap(drawing, { whole, range, landmarks, violations }) {
   const box = (style, from, to) => svg('rect', { class: style, ...whole.extent(from, to, 2), y: 7, height: 12 });
   drawing.replaceChildren(
     svg('text', { class: 'lane-name', x: whole.left - 8, y: 13 }, 'whole run'),
     box('in-lane', whole.from, whole.to),
     ...landmarks.map(event => box(event.kind === 'fault' ? 'in-fault' : 'is-anomaly', event.ns, event.end)),
+    ...violations.map(ns => box('is-anomaly', ns, ns)),
     svg('rect', { class: 'window', ...whole.extent(range.from, range.to, 4), y: 3, height: 20, rx: 3 }),
   );
 }

@@ -1,8 +1,8 @@
 // The state of a timeline: one range of time, one filter and one selected event, which all its parts follow.
 
 const KINDS = {
-  operation: 'operations', message: 'messages', sync: 'syncs', fault: 'faults', state: 'states', fact: 'facts',
-  log: 'log lines', stack: 'stacks', signal: 'signals', minor: 'minor stalls',
+  operation: 'operations', message: 'messages', sync: 'disk syncs', fault: 'faults', state: 'node states', fact: 'node events',
+  log: 'log lines', stack: 'stacks', signal: 'monitoring', minor: 'minor stalls',
 };
 const RANGE_NS_MIN = 1e4, WIDTH_MIN = 200, OPERATIONS_MAX = 6;
 // Results have the messages this long around an operation, and before an anomaly without operations.
@@ -15,8 +15,8 @@ class Timeline {
   // The operations of the anomaly, and the messages of their clients.
   involved = new Set();
 
-  constructor(root, end, { events, names }) {
-    Object.assign(this, { root, end, events, names, servers: Number(root.dataset.servers) });
+  constructor(root, end, { events, names, violations }) {
+    Object.assign(this, { root, end, events, names, violations, servers: Number(root.dataset.servers) });
     this.landmarks = events.filter(event => event.kind === 'fault' || event.kind === 'anomaly');
     this.first = this.landmarks.find(event => event.style === 'first');
     this.range = { from: 0, to: end };
@@ -38,7 +38,7 @@ class Timeline {
   }
 
   emphasis(event) {
-    return [this.involved.has(event) && 'involved', event === this.selected && 'current'].filter(Boolean).join(' ');
+    return [(event.isMarked || this.involved.has(event)) && 'involved', event === this.selected && 'current'].filter(Boolean).join(' ');
   }
 
   // Applies the filter. Events of the whole run belong to every node.

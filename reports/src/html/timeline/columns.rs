@@ -29,12 +29,16 @@ const US: u64 = 1_000;
 struct Head<'a> {
     labels: Vec<String>,
     details: Vec<String>,
+    /// The time of each violation, with the id of its operation.
+    violations: Vec<(u64, Option<u64>)>,
     columns: &'a [&'a str],
 }
 
 /// The packed columns as base64 text.
 pub(super) fn packed(run: &Run) -> String {
-    let mut head = Head { labels: Vec::new(), details: Vec::new(), columns: &COLUMNS };
+    let marks = wrack_plain_text::extent::all(run).into_iter().flat_map(|extent| extent.marks);
+    let violations = marks.map(|mark| (mark.ns, mark.operation)).collect();
+    let mut head = Head { labels: Vec::new(), details: Vec::new(), violations, columns: &COLUMNS };
     let mut columns = COLUMNS.map(|_| Vec::new());
     let (mut invoke_before, mut id_before) = (0, 0);
     for operation in nearest(run) {
