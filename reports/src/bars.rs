@@ -60,7 +60,6 @@ struct DrawnBand {
 struct Cut {
     x: String,
     width: String,
-    middle: String,
     words: String,
 }
 
@@ -72,8 +71,6 @@ pub(crate) struct Figure {
     /// The drawn outcomes that need a legend, with their meaning.
     outcomes: Vec<(&'static str, &'static str)>,
     has_order: bool,
-    /// Whether the operation without a legal place is in the right half, where narrow screens begin.
-    from_end: bool,
     drawing: Drawing,
 }
 
@@ -119,7 +116,6 @@ pub(crate) fn figure(context: &RunContext<'_>, anomaly: &Anomaly, number: usize)
         caption: caption(anomaly, operations.len()),
         outcomes: outcomes(operations),
         has_order: found.is_some_and(|found| !found.blocked.is_empty()),
-        from_end: axis.x(impossible(operations, found)?) > f64::from(LEFT + WIDTH) / 2.0,
         drawing,
     })
 }
@@ -137,13 +133,6 @@ fn outcomes(operations: &[&Operation]) -> Vec<(&'static str, &'static str)> {
     let mut outcomes = vec![("fail", "failed"), ("info", "unknown outcome")];
     outcomes.retain(|(name, _)| operations.iter().any(|one| text::outcome(one.outcome) == *name));
     outcomes
-}
-
-/// When the operation without a legal place is invoked; if none is known, the last operation.
-fn impossible(operations: &[&Operation], found: Option<&Counterexample>) -> Option<u64> {
-    let blocked = found.map_or(&[][..], |found| &found.blocked);
-    let wrong = operations.iter().find(|operation| blocked.contains(&operation.id));
-    wrong.or(operations.last()).map(|operation| operation.invoke.ns)
 }
 
 /// The place of an operation in the legal order.
@@ -216,7 +205,6 @@ fn cut((x, end, left_out_ns): (f64, f64, u64), timed: bool) -> Cut {
     Cut {
         x: px(x),
         width: px(end - x),
-        middle: px((x + end) / 2.0),
         words: if timed { text::short_duration(left_out_ns) } else { "gap".into() },
     }
 }

@@ -629,7 +629,7 @@ fn headlines_agree_with_tables() {
     run.nodes[12] = "final-reader".into();
     let page = html(&run);
     assert!(page.contains("<dt>Violations</dt><dd><b>at least 10</b>"));
-    assert!(page.contains("3 guarantees were violated: linearizable (LIN), raft-safety"));
+    assert!(page.contains("Guarantees violated: linearizable, raft-safety"));
     assert!(page.contains("3 of 4 guarantees violated") && page.contains("1 of 4 passed"));
     assert!(page.contains("5 nodes, 7 clients, 1 final reader"));
     assert!(page.contains("clients: 7 of 7"));
@@ -646,16 +646,17 @@ fn a_story_of_steps_keeps_its_lines() {
 }
 
 #[test]
-fn a_narrow_screen_begins_at_the_operation_without_a_legal_place() {
+fn the_diagram_marks_the_operation_without_a_legal_place() {
+    let marked = |run: &Run| {
+        html(run).lines().find(|line| line.contains(" violation\">")).unwrap().to_owned()
+    };
     let mut run = sample::invalid(50);
-    let line =
-        "<div class=\"scroll from-end\" role=\"group\" aria-label=\"Operations of anomaly 1\"";
-    assert!(html(&run).contains(line), "the last of its operations is at the right end");
+    assert!(marked(&run).contains("read(k3)"));
     let anomaly = &mut run.judgements[0].anomalies[0];
     let found =
         Counterexample { blocked: vec![anomaly.operations[0]], ..Counterexample::default() };
     anomaly.counterexample = Some(found);
-    assert!(!html(&run).contains(line), "the first of its operations is at the left end");
+    assert!(marked(&run).contains("write("));
 }
 
 /// Signals of the timeline with their times in seconds.

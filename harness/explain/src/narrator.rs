@@ -9,8 +9,10 @@
 //! | [`replay`] | the steps within a time, or of a key |
 //! | `messages` | the messages around an anomaly |
 //! | [`cause`] | the cause of each anomaly |
+//! | `diagram` | the sequence diagram of each cause |
 
 pub mod cause;
+mod diagram;
 pub(crate) mod messages;
 mod observed;
 mod paths;

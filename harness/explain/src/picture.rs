@@ -87,7 +87,7 @@ fn of_own_record(
     let is_same = |again: &&Run| again.trace_hash == run.trace_hash;
     let run = again.as_ref().filter(is_same).unwrap_or(run);
     let why = why(run, case);
-    Picture { why, ..stories_and_messages(&Timeline::from_run(run), &explained(run)) }
+    stories_and_messages(&Timeline::from_run(run), &explained(run), why)
 }
 
 /// `None` if the second run differs, because the scenario or the program has changed.
@@ -129,8 +129,11 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
         budget: alerting(scenario).and_then(|(alerting, declared)| {
             wrack_metrics::alerts::budget(&alerting, declared, run, step_ns)
         }),
-        why: cause::find_all(run, case, &|| false),
-        ..stories_and_messages(&Timeline::new(run, &shown, &record.recording.trace), &explained)
+        ..stories_and_messages(
+            &Timeline::new(run, &shown, &record.recording.trace),
+            &explained,
+            cause::find_all(run, case, &|| false),
+        )
     })
 }
 
@@ -139,21 +142,25 @@ pub fn from_trace(run: &Run) -> Option<Picture> {
     let timeline = Timeline::new(run, &run.facts, run.trace.as_ref()?);
     let logs = run.picture.logs.clone();
     Some(Picture {
-        why: cause::untested(&timeline),
         logs,
-        ..stories_and_messages(&timeline, &explained(run))
+        ..stories_and_messages(&timeline, &explained(run), cause::untested(&timeline))
     })
 }
 
 /// The stories of these anomalies, and the messages and syncs around the first.
-fn stories_and_messages(timeline: &Timeline<'_>, explained: &[&Anomaly]) -> Picture {
-    let messages = explained.first().and_then(|first| messages::around(timeline, first));
+fn stories_and_messages(
+    timeline: &Timeline<'_>,
+    explained: &[&Anomaly],
+    why: Vec<Cause>,
+) -> Picture {
+    let messages = explained.first().and_then(|first| messages::around(timeline, first, &why));
     Picture {
         syncs: messages
             .iter()
             .flat_map(|shown| syncs::within(&shown.windows, timeline.trace))
             .collect(),
         space_time: messages,
+        why,
         stories: explained.iter().map(|anomaly| story::of_anomaly(timeline, anomaly)).collect(),
         ..Picture::default()
     }

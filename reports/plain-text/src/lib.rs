@@ -6,6 +6,7 @@ pub mod asserted;
 pub mod capacity;
 pub mod cause;
 pub mod cluster;
+pub mod diagram;
 pub mod disk;
 pub mod document;
 pub mod errors;

@@ -11,8 +11,6 @@ const GAP_FACTOR: u64 = 2;
 const CUT_WIDTH: f64 = 44.0;
 /// Maximum number of cuts, because each of them takes space.
 const CUTS_MAX: usize = 6;
-/// Space for the label of a cut on either side, in which no time is labelled.
-const CUT_LABEL_ROOM: f64 = 32.0;
 /// Minimum distance between labels.
 const TICK_DISTANCE: f64 = 92.0;
 
@@ -94,10 +92,6 @@ impl CutAxis {
         self.pieces.windows(2).map(|pair| (pair[0].end, pair[1].x, pair[1].from_ns - pair[0].to_ns))
     }
 
-    fn is_near_cut(&self, x: f64) -> bool {
-        self.cuts().any(|(from, to, _)| from - CUT_LABEL_ROOM < x && x < to + CUT_LABEL_ROOM)
-    }
-
     /// Round times with labels, if there is space for them.
     pub(super) fn ticks(&self) -> Vec<(f64, String)> {
         let shown: u64 = self.pieces.iter().map(|piece| piece.to_ns - piece.from_ns).sum();
@@ -109,7 +103,7 @@ impl CutAxis {
             for ns in (first..=piece.to_ns / step).map(|index| index * step) {
                 let x = self.x(ns);
                 let near = |(last, _): &(f64, String)| x - last < TICK_DISTANCE * 0.8;
-                if !ticks.last().is_some_and(near) && !self.is_near_cut(x) {
+                if !ticks.last().is_some_and(near) {
                     ticks.push((x, tick_label(ns, step)));
                 }
             }

@@ -44,7 +44,7 @@ fn engine(run: &Run) -> String {
     }
 }
 
-fn is_of_system(run: &Run) -> bool {
+pub(super) fn is_of_system(run: &Run) -> bool {
     Abilities::of_engine(&run.engine).is_some_and(|it| it.is_black_box)
 }
 

@@ -1,19 +1,21 @@
-//! The first screen of a report: headline, cause, counterexample or missed objective, the whole run, and its command.
+//! The first screen of a report: what broke and why, a diagram or the chart of a missed SLO, the cluster, and the whole run.
 
 use askama::Template;
 use wrack_history::check::Check;
 use wrack_history::picture::CauseAccount;
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::objective;
+use wrack_plain_text::{extent, objective};
 
 use super::context::RunContext;
 use super::mark::Mark;
-use super::objectives;
 use super::overview::Overview;
 use super::panel::{Audience, Panel};
+use super::proof::Proof;
+use super::{about, cluster, diagram, objectives};
 use crate::headline::{self, Headline};
-use crate::{bars, cause, summary, text, under};
+use crate::{cause, summary, text, under};
 
+const GUARANTEES_MAX: usize = 4;
 const DOUBTS_MAX: usize = 20;
 /// The statement names further objectives, and their panel has the figures.
 const OBJECTIVES_MAX: usize = 2;
@@ -23,17 +25,23 @@ const OBJECTIVES_MAX: usize = 2;
 struct Banner<'a> {
     title: String,
     subtitle: String,
+    /// The name of the real system that was tested.
+    system: Option<String>,
     /// Whether the title is that of the page.
     is_alone: bool,
     headline: Mark,
     expectation: Option<Mark>,
+    /// What broke, or else what held.
     statement: String,
-    /// The first anomaly, or the doubts, and the objectives that are not met.
+    cause: Option<CauseAccount>,
+    /// The extent, the guarantees and the trigger, in one line.
+    scope: String,
+    /// The doubts, and further SLOs that are not met.
     findings: Vec<String>,
     remarks: Vec<String>,
-    /// A heading and its text.
-    cause: Option<(&'static str, CauseAccount)>,
-    bars: Option<bars::Figure>,
+    diagram: Option<diagram::Figure>,
+    cluster: Option<cluster::ClusterView>,
+    proof: Option<Proof<'a>>,
     /// The name and the chart of a missed objective.
     missed: Option<(&'a str, String)>,
     evidence: String,
@@ -56,8 +64,8 @@ pub(crate) fn of_check(context: &RunContext<'_>, check: &Check) -> Panel {
         subtitle: "recorded history".into(),
         expectation: None,
         remarks: Vec::new(),
-        cause: under
-            .map(|under| ("Active faults", format!("The anomaly occurred {under}.").into())),
+        cause: under.map(|under| format!("The anomaly occurred {under}.").into()),
+        scope: scope(run, None),
         evidence: summary::examined_of(run),
         ..Banner::of(context)
     };
@@ -69,17 +77,29 @@ impl<'a> Banner<'a> {
         let run = context.run;
         let title = if run.title.is_empty() { &run.scenario } else { &run.title };
         let miss = objective::leading_miss(run);
+        let first = summary::first_anomaly(run);
+        let cause = cause::leading(run);
+        let mut findings = findings(run);
+        let has_failure = first.is_some() || miss.is_some();
         Self {
+            system: about::is_of_system(run).then(|| text::label(&run.design)),
             title: text::clip(title, 200),
             subtitle: super::name(run),
             is_alone: context.prefix.is_empty(),
             headline: mark(Headline::of(run)),
             expectation: expectation(run),
-            statement: headline::statement(run),
-            findings: findings(run),
+            statement: if has_failure && !findings.is_empty() {
+                findings.remove(0)
+            } else {
+                headline::statement(run)
+            },
+            scope: scope(run, cause.as_ref()),
+            cause,
+            findings,
             remarks: remarks(run),
-            cause: cause::leading(run).map(|cause| ("Cause", cause)),
-            bars: summary::first_anomaly(run).and_then(|first| bars::figure(context, first, 1)),
+            diagram: first.map(|first| diagram::figure(context, first)),
+            cluster: cluster::view(context),
+            proof: first.map(|first| Proof::of(context, first, 1)),
             missed: miss.and_then(|place| {
                 Some((&*run.slos[place].name, objectives::chart(context, place)?))
             }),
@@ -112,13 +132,28 @@ fn expectation(run: &Run) -> Option<Mark> {
     }
 }
 
+/// `121 stale reads, during all 3 partitions · Guarantee violated: linearizable · Triggered by partition F1`
+fn scope(run: &Run, cause: Option<&CauseAccount>) -> String {
+    let mut parts = Vec::from_iter(extent::sentence(run));
+    let violated = run.judgements.iter().filter(|judgement| judgement.verdict == Verdict::Invalid);
+    let names =
+        text::first_few(violated.map(|judgement| text::name_of(&judgement.code)), GUARANTEES_MAX);
+    if !names.is_empty() {
+        let noun = if names.len() == 1 { "Guarantee" } else { "Guarantees" };
+        parts.push(format!("{noun} violated: {}", text::list(&names)));
+    }
+    if Headline::of(run) == Headline::Missed {
+        parts.push(headline::statement(run));
+    }
+    parts.extend(cause.and_then(|cause| cause.trigger.clone()));
+    Vec::from_iter(parts.iter().map(|part| part.trim_end_matches('.'))).join(" · ")
+}
+
 fn findings(run: &Run) -> Vec<String> {
     let findings = match run.verdict {
         Verdict::Valid => Vec::new(),
         Verdict::Unknown => text::first_few(summary::doubts(run), DOUBTS_MAX),
-        Verdict::Invalid => {
-            Vec::from_iter(summary::first_anomaly(run).map(|first| first.explanation.clone()))
-        }
+        Verdict::Invalid => Vec::from_iter(summary::first_anomaly(run).map(summary::finding)),
     };
     let findings = findings.iter().map(|finding| text::full_sentence(finding));
     let unmet = worst_objectives(run);

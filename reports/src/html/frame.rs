@@ -22,6 +22,7 @@ const STYLES: &[Asset] = &[
     (&["gameday"], include_str!("../../templates/gameday-board.css")),
     (&["gameday"], include_str!("../../templates/gameday-answers.css")),
     (EVERY_PAGE, include_str!("../../templates/first-screen.css")),
+    (HISTORIES, include_str!("../../templates/diagram.css")),
     (RUNS, include_str!("../../templates/cluster.css")),
     (HISTORIES, include_str!("../../templates/objectives.css")),
     (HISTORIES, include_str!("../../templates/timeline.css")),

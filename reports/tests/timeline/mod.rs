@@ -48,8 +48,8 @@ fn the_first_screen_tells_the_anomaly_and_nothing_repeats_it() {
 fn a_long_counterexample_keeps_its_last_operation() {
     let mut run = sample::invalid(200);
     run.judgements[0].anomalies[0].operations = (0..140).collect();
-    let open = unfolded(&html(&run));
-    assert!(open.contains("6 of its 140 operations") && open.contains("operation 139 of process"));
+    let page = html(&run);
+    assert!(page.contains("6 of its 140 operations") && page.contains("operation 139 of process"));
 }
 
 #[test]

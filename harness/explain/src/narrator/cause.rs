@@ -133,7 +133,8 @@ fn causes(
         let nearest = holding.min_by_key(|one| Reverse(one.first_ns()));
         let departure = nearest.map(|one| one.tell(&context)).unwrap_or_default();
         let (account, faults) = account::tell(&context, explanation, departure, &blame);
-        let cause = Cause { anomalies: vec![place], account, faults, ..Cause::default() };
+        let mut cause = Cause { anomalies: vec![place], account, faults, ..Cause::default() };
+        cause.diagram = super::diagram::draw(timeline, anomaly, &cause);
         causes.push((key, cause));
     }
     causes.into_iter().map(|(_, cause)| cause).collect()

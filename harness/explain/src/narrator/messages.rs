@@ -2,9 +2,9 @@
 //!
 //! Source: Lamport, "Time, clocks, and the ordering of events", 1978, figure 1.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_history::picture::{Mark, Message, SpaceTime};
+use wrack_history::picture::{Cause, Mark, Message, SpaceTime};
 use wrack_history::typed_trace::MessageContent;
 use wrack_history::{Anomaly, FactRecord, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::fact::predicate;
@@ -18,19 +18,67 @@ const MESSAGES_MAX: usize = 1_500;
 const MARKS_MAX: usize = 1_500;
 const TEXT_CHARS_MAX: usize = 180;
 
-/// The messages around an anomaly; `None` if the record has no messages.
-pub(crate) fn around(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Option<SpaceTime> {
+/// The messages around an anomaly, and all messages that the causes name; `None` if the record has no messages.
+pub(crate) fn around(
+    timeline: &Timeline<'_>,
+    anomaly: &Anomaly,
+    causes: &[Cause],
+) -> Option<SpaceTime> {
     let Timeline { run, facts, trace, .. } = *timeline;
     if trace.messages.is_empty() {
         return None;
     }
     let windows = windows(run, anomaly);
     let within = |ns: u64| windows.iter().any(|(from, to)| (*from..=*to).contains(&ns));
+    let (messages, left_out) = kept(sent(timeline, |event| within(event.ns)), timeline);
+    let facts = facts.iter().filter(|record| within(record.ns) && is_mark(record));
+    let events = run.events.iter().filter(|event| within(event.ns));
+    let mark = |entry| {
+        let (ns, node, words) = match entry {
+            Entry::Fact(record) => (record.ns, record.node, predicate(record, run)),
+            Entry::Event(event) => (event.ns, event.node, members::predicate(event)?),
+        };
+        Some(Mark { ns, node, text: text::clip(&words, TEXT_CHARS_MAX).into() })
+    };
+    let entries = order::merge(facts.take(MARKS_MAX), events);
+    let marks = entries.into_iter().filter_map(mark).collect();
+    let mut stored = SpaceTime { marks, messages, windows, left_out };
+    keep_named(&mut stored, causes);
+    Some(stored)
+}
+
+/// The messages with these numbers.
+pub(super) fn numbered(timeline: &Timeline<'_>, numbers: &BTreeSet<u64>) -> Vec<Message> {
+    sent(timeline, |event| numbers.contains(&event.detail))
+}
+
+/// Adds the messages of the causes, which may lie outside the windows or beyond the limit.
+fn keep_named(stored: &mut SpaceTime, causes: &[Cause]) {
+    for named in causes.iter().flat_map(|cause| &cause.diagram.messages) {
+        let is_same = |other: &&mut Message| {
+            (other.from, other.to, other.sent_ns) == (named.from, named.to, named.sent_ns)
+                && other.text == named.text
+        };
+        // The cause also knows what became of a message after its window.
+        if let Some(known) = stored.messages.iter_mut().find(is_same) {
+            known.clone_from(named);
+            continue;
+        }
+        if stored.windows.iter().any(|(from, to)| (*from..=*to).contains(&named.sent_ns)) {
+            stored.left_out = stored.left_out.saturating_sub(1);
+        }
+        let index = stored.messages.partition_point(|other| other.sent_ns <= named.sent_ns);
+        stored.messages.insert(index, named.clone());
+    }
+}
+
+/// The messages whose sending is wanted, in order.
+fn sent(timeline: &Timeline<'_>, is_wanted: impl Fn(&TraceEvent) -> bool) -> Vec<Message> {
     let mut sent = BTreeMap::<u64, Message>::new();
-    for (event, content) in trace.with_contents() {
+    for (event, content) in timeline.trace.with_contents() {
         match event.kind {
             TraceKind::Send
-                if within(event.ns)
+                if is_wanted(event)
                     && let Some(content) = content.message() =>
             {
                 sent.insert(event.detail, message(event, content, timeline));
@@ -44,19 +92,7 @@ pub(crate) fn around(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Option<Space
             _ => {}
         }
     }
-    let (messages, left_out) = kept(sent.into_values().collect(), timeline);
-    let facts = facts.iter().filter(|record| within(record.ns) && is_mark(record));
-    let events = run.events.iter().filter(|event| within(event.ns));
-    let mark = |entry| {
-        let (ns, node, words) = match entry {
-            Entry::Fact(record) => (record.ns, record.node, predicate(record, run)),
-            Entry::Event(event) => (event.ns, event.node, members::predicate(event)?),
-        };
-        Some(Mark { ns, node, text: text::clip(&words, TEXT_CHARS_MAX).into() })
-    };
-    let entries = order::merge(facts.take(MARKS_MAX), events);
-    let marks = entries.into_iter().filter_map(mark).collect();
-    Some(SpaceTime { marks, messages, windows, left_out })
+    sent.into_values().collect()
 }
 
 /// Whether a fact helps a reader of the diagram.

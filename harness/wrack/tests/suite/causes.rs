@@ -59,6 +59,8 @@ fn each_broken_variant_has_a_cause_on_the_page() {
             variant.name,
         );
         for why in &run.picture.why {
+            let marked = why.diagram.rows.iter().filter(|row| row.expected.is_some());
+            assert_eq!(marked.count(), 1, "the diagram of {design} {}", variant.name);
             assert!(
                 !why.account.summary.starts_with(cause::NOT_FOUND),
                 "{design} {}: {}",

@@ -1,0 +1,198 @@
+//! What a diagram prints beside the violation.
+//!
+//! Concurrent operations often make several results legal. So a single value is only named if the history allows no other,
+//! and the words fall back to the guarantee's rule where the history proves nothing about the value.
+
+use wrack_checkers::phrase;
+use wrack_history::gate::Unit;
+use wrack_history::{Anomaly, Judgement, Operation, Outcome, Run, Value};
+
+use super::operations::{named, value};
+use crate::text;
+
+/// What a response should have been.
+#[derive(Default)]
+pub(super) struct Expectation {
+    /// `expected 340 or newer`
+    pub words: String,
+    /// The id of the earlier operation that the response contradicts.
+    pub missed: Option<u64>,
+    /// The element that the response lacks.
+    pub lacks: Option<String>,
+}
+
+pub(super) fn of_response(run: &Run, anomaly: &Anomaly, wrong: &Operation) -> Expectation {
+    let rule = || Expectation { words: of_guarantee(run, anomaly), ..Expectation::default() };
+    // The functions of a user's model can mean anything.
+    if !phrase::is_read(wrong) || !run.functions.own.is_empty() {
+        return rule();
+    }
+    let changes = Vec::from_iter(run.history.operations.iter().filter(|change| {
+        change.key == wrong.key
+            && change.outcome != Outcome::Fail
+            && change.invoke < wrong.complete
+            && !run.functions.only_reads(change)
+            && !(change.function == "cas" && change.result == false.into())
+    }));
+    let mut visible = named(run, anomaly);
+    visible.retain(|earlier| must_see(run, anomaly, wrong, earlier));
+    let are_all =
+        |functions: &[&str]| changes.iter().all(|change| functions.contains(&&*change.function));
+    let expectation = match &wrong.result {
+        Value::List(_) => element(wrong, &visible, &changes),
+        _ if are_all(&["write", "cas"]) => version(wrong, &visible, &changes),
+        // An imported counter may start at any value.
+        Value::Integer(sum) if are_all(&["increment"]) && run.clients > 0 => {
+            total(*sum, &changes, |change| must_see(run, anomaly, wrong, change))
+        }
+        _ => None,
+    };
+    expectation.unwrap_or_else(rule)
+}
+
+/// Whether the guarantee requires a read to reflect an earlier operation.
+fn must_see(run: &Run, anomaly: &Anomaly, read: &Operation, earlier: &Operation) -> bool {
+    if earlier.key != read.key || !earlier.precedes(read) {
+        return false;
+    }
+    let is_change = !run.functions.only_reads(earlier);
+    match anomaly.code.as_str() {
+        "LIN" | "SETFULL" => true,
+        "LOST" | "LUPD" | "SUM" => is_change,
+        "RYW" => is_change && earlier.session == read.session,
+        "MR" => !is_change && earlier.session == read.session,
+        "STALE" | "DELTA" => {
+            let margin = judgement(run, anomaly).and_then(|judgement| judgement.margin);
+            let age_ns = read.invoke.ns.saturating_sub(earlier.complete.ns);
+            is_change
+                && margin.is_some_and(|margin| margin.unit == Unit::Ns && age_ns > margin.bound)
+        }
+        _ => false,
+    }
+}
+
+/// The value of a register: the last one that the read had to see, or a newer one.
+fn version(
+    read: &Operation,
+    visible: &[&Operation],
+    changes: &[&Operation],
+) -> Option<Expectation> {
+    let last = visible.iter().rfind(|earlier| value_after(earlier).is_some())?;
+    let wanted = value_after(last).filter(|wanted| **wanted != read.result)?;
+    let mut newer = changes
+        .iter()
+        .filter(|change| !change.precedes(last) && value_after(change) != Some(wanted));
+    // A value that may itself be newer is wrong for another reason.
+    let is_seen_before = visible
+        .iter()
+        .any(|earlier| earlier.precedes(last) && value_after(earlier) == Some(&read.result));
+    if !is_seen_before && newer.clone().any(|change| value_after(change) == Some(&read.result)) {
+        return None;
+    }
+    let or_newer = if newer.next().is_some() { " or newer" } else { "" };
+    let words = format!("expected {}{or_newer}", value(wanted));
+    Some(Expectation { words, missed: Some(last.id), lacks: None })
+}
+
+fn value_after(operation: &Operation) -> Option<&Value> {
+    match operation.function.as_str() {
+        "write" => Some(&operation.argument),
+        "cas" if operation.result != false.into() => Some(operation.argument.as_pair()?.1),
+        _ => phrase::is_read(operation).then_some(&operation.result),
+    }
+}
+
+/// An element that a collection had to contain, because nothing can have removed it.
+fn element(
+    read: &Operation,
+    visible: &[&Operation],
+    changes: &[&Operation],
+) -> Option<Expectation> {
+    let elements = read.result.as_list()?;
+    if elements.iter().any(|element| element.as_list().is_some()) {
+        return None;
+    }
+    let adds = |change: &Operation| matches!(&*change.function, "add" | "append");
+    let stays = |element: &Value| {
+        changes.iter().all(|change| {
+            adds(change) || change.function == "remove" && change.argument != *element
+        })
+    };
+    visible.iter().find_map(|earlier| {
+        let known = match earlier.result.as_list() {
+            Some(seen) if phrase::is_read(earlier) => seen,
+            _ if adds(earlier) => std::slice::from_ref(&earlier.argument),
+            _ => return None,
+        };
+        let lacks = value(known.iter().find(|known| !elements.contains(known) && stays(known))?);
+        let words = format!("expected to contain {lacks}");
+        Some(Expectation { words, missed: Some(earlier.id), lacks: Some(lacks) })
+    })
+}
+
+/// The range of a counter, if the sum that was read lies outside it.
+fn total(
+    sum: i64,
+    changes: &[&Operation],
+    is_certain: impl Fn(&Operation) -> bool,
+) -> Option<Expectation> {
+    let mut least = 0_i64;
+    let mut most = 0_i64;
+    for change in changes {
+        let amount = change.argument.as_integer()?;
+        let otherwise = if is_certain(change) { amount } else { 0 };
+        least = least.checked_add(amount.min(otherwise))?;
+        most = most.checked_add(amount.max(otherwise))?;
+    }
+    let words = match sum {
+        _ if (least..=most).contains(&sum) => return None,
+        _ if least == most => format!("expected {least}"),
+        _ if sum < least => format!("expected at least {least}"),
+        _ => format!("expected at most {most}"),
+    };
+    Some(Expectation { words, ..Expectation::default() })
+}
+
+fn judgement<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Judgement> {
+    run.judgements.iter().find(|judgement| judgement.code == anomaly.code)
+}
+
+/// What the guarantee of an anomaly requires, in a few words that hold for each of its violations.
+pub fn of_guarantee(run: &Run, anomaly: &Anomaly) -> String {
+    let rule = match anomaly.code.as_str() {
+        "AGREE" => "the same change on every node",
+        "ASSERT" => "the assertion to hold",
+        "ATOM" => "all to commit, or none",
+        "AUD" => "one retained entry per change",
+        "AUTHZ" => "access to be denied",
+        "BLOCK" => "a commit or an abort in time",
+        "CAUS" => "causes to be visible before their effects",
+        "CONS" => "the totals to match",
+        "CONV" | "SEC" => "the same value on every replica",
+        "CRDT" => "each update to count once",
+        "DELTA" | "KST" | "STALE" => "a more recent value",
+        "DRIFT" => "the copy to match its source",
+        "DUP" => "at most one effect, and none if refused",
+        "EXIT" => "the process to keep running",
+        "LIN" | "SEQ" => return "no order of the operations gives this result".into(),
+        "LIVE" | "RETRY" => "requests to succeed again",
+        "LOST" | "SETFULL" => "acknowledged writes to survive",
+        "LUPD" => "each update to build on the previous one",
+        "MISS" => "it to be applied",
+        "MONO" => "versions never to go back",
+        "MR" => "nothing older than the previous read",
+        "MW" => "the client's writes in order",
+        "ORD" => "the order of the source",
+        "ORPH" => "it to be cleaned up",
+        "OVER" => "no more sales than stock",
+        "PHANTOM" => "a value that had been written",
+        "RYW" => "the client's own write, or newer",
+        "SAGA" => "all steps to be done, or all undone",
+        "SPLIT" => "the write to be rejected",
+        "UNIQ" => "a new identifier",
+        code => return format!("violates {}", text::name_of(code)),
+    };
+    let bound = judgement(run, anomaly).and_then(|judgement| judgement.bound.as_ref());
+    let bound = bound.map(|bound| format!(" (limit: {})", text::label(bound)));
+    format!("expected {rule}{}", bound.unwrap_or_default())
+}
