@@ -7,8 +7,11 @@ use wrack_history::{Anomaly, Run};
 
 use crate::{asserted, fault, objective, summary, text, trail};
 
-/// How a cause begins that tells only what else happened.
-pub const NOT_FOUND: &str = "Cause not found";
+/// How a summary begins if Wrack found no mechanism.
+pub const NOT_FOUND: &str = "Wrack could not find the cause";
+/// The same in results of earlier releases.
+const STORED_NOT_FOUND: &str = "Cause not found";
+const NOT_ANALYSED: &str = "Wrack has not analysed the cause of this anomaly.";
 /// The number of faults that a cause names.
 pub const NAMED_MAX: usize = 3;
 
@@ -31,7 +34,14 @@ pub fn cause(run: &Run) -> Option<CauseAccount> {
         return Some(cause.account.clone());
     }
     let active = active_faults(run, first);
-    (!active.is_empty()).then(|| format!("{NOT_FOUND}. {}.", untested(run, &active)).into())
+    (!active.is_empty()).then(|| format!("{NOT_ANALYSED} {}.", untested(run, &active)).into())
+}
+
+/// Whether the summary names a mechanism.
+pub fn is_found(account: &CauseAccount) -> bool {
+    [NOT_FOUND, STORED_NOT_FOUND, NOT_ANALYSED]
+        .iter()
+        .all(|start| !account.summary.starts_with(start))
 }
 
 /// The cause of what the headline tells: the first anomaly, or else a missed objective.
@@ -39,31 +49,37 @@ pub fn leading(run: &Run) -> Option<CauseAccount> {
     cause(run).or_else(|| objective::cause(run, objective::leading_miss(run)?).map(Into::into))
 }
 
-/// `cause:` with the decisive statement, and the steps and remarks below it.
+/// `cause:` with the summary, and the steps and remarks below it.
 pub fn lines(account: &CauseAccount) -> Vec<String> {
     [vec![format!("cause: {}", account.summary)], details(account)].concat()
 }
 
-/// The decisive statement with its steps and remarks, and line feeds between them.
+/// The summary with its steps and remarks, and line feeds between them.
 pub fn in_lines(account: &CauseAccount) -> String {
     [vec![account.summary.clone()], details(account)].concat().join("\n")
 }
 
-/// The numbered steps with their stacks, and the remarks: one a line, and indented.
+/// The documented bug of the variant, with its label.
+pub fn documented_bug(account: &CauseAccount) -> Option<String> {
+    account.documented_bug.as_ref().map(|bug| format!("Documented bug of this variant: {bug}"))
+}
+
+/// The documented bug, the numbered steps with their stacks, the trigger and the remarks, as indented lines.
 fn details(account: &CauseAccount) -> Vec<String> {
-    let mut lines = Vec::new();
+    let mut lines = Vec::from_iter(documented_bug(account).map(|bug| format!("  {bug}")));
     for (number, step) in (1..).zip(&account.steps) {
         lines.push(format!("  {number}. {}", step.text));
         lines.extend(step.frames.iter().map(|frame| format!("       {frame}")));
     }
-    lines.extend(account.remarks.iter().map(|remark| format!("  {remark}")));
+    lines
+        .extend(account.trigger.iter().chain(&account.remarks).map(|remark| format!("  {remark}")));
     lines
 }
 
 /// A cause without its stacks, for formats that have one text for it.
-pub fn paragraph(CauseAccount { summary, steps, remarks, .. }: &CauseAccount) -> String {
-    let all = [summary].into_iter().chain(steps.iter().map(|step| &step.text)).chain(remarks);
-    Vec::from_iter(all.map(String::as_str)).join(" ")
+pub fn paragraph(CauseAccount { summary, steps, trigger, remarks, .. }: &CauseAccount) -> String {
+    let all = [summary].into_iter().chain(steps.iter().map(|step| &step.text));
+    Vec::from_iter(all.chain(trigger).chain(remarks).map(String::as_str)).join(" ")
 }
 
 /// The anomalies with one cause, or of one guarantee where no cause is known; each assertion has its own group.
@@ -109,7 +125,7 @@ pub fn untested(run: &Run, active: &[usize]) -> String {
     let named = active.iter().map(|at| fault::in_time(&run.faults[*at]));
     let named = text::first_few(named, NAMED_MAX);
     let list = if active.is_empty() { "none".into() } else { text::list(&named) };
-    format!("Active faults: {list}. It was not tested which faults the anomaly needs")
+    format!("Active faults: {list}. Wrack did not test which faults the anomaly needs")
 }
 
 #[cfg(test)]

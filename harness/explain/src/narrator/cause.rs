@@ -16,6 +16,7 @@ pub mod conditions;
 mod confirm;
 mod context;
 mod contrast;
+mod deed;
 mod departure;
 mod difference;
 mod identity;
@@ -30,13 +31,14 @@ mod stop;
 pub mod suspects;
 mod targets;
 mod trials;
+mod trigger;
 mod wording;
 
 use std::cmp::Reverse;
 
 use wrack_history::picture::Cause;
 use wrack_history::{Anomaly, Run, SmolStr};
-use wrack_plain_text::{cause, summary, trail};
+use wrack_plain_text::{cause, summary, text, trail};
 use wrack_runner::Case;
 
 use super::Timeline;
@@ -76,7 +78,29 @@ pub fn find_all(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Vec<Ca
     let comparisons = references.iter().zip(&theirs);
     let comparisons =
         Vec::from_iter(comparisons.filter_map(|(run, steps)| Comparison::new(&own, steps, run)));
-    causes(&timeline, &own, &comparisons, &mut Needed::new(case, &timeline))
+    let mut causes = causes(&timeline, &own, &comparisons, &mut Needed::new(case, &timeline));
+    for cause in &mut causes {
+        let anomaly = run.anomalies().nth(cause.anomalies[0] as usize);
+        cause.account.documented_bug =
+            anomaly.and_then(|anomaly| documented_bug(case, anomaly, &references));
+    }
+    causes
+}
+
+/// The description of a broken variant, if its scenario expects this anomaly of it.
+fn documented_bug(case: Case<'_>, anomaly: &Anomaly, references: &[Run]) -> Option<String> {
+    let expected = case.variant.anomaly.as_ref()?;
+    if *expected != anomaly.code && !case.variant.consequences().contains(&anomaly.code) {
+        return None;
+    }
+    // If the correct design fails in the same way, the variant's bug may have nothing to do with it.
+    let fails_too = |run: &Run| run.anomalies().any(|other| other.code == anomaly.code);
+    if !references.is_empty() && references.iter().all(fails_too) {
+        return None;
+    }
+    let variant =
+        case.design.info.variants.iter().find(|info| info.name == case.variant.variant)?;
+    (variant.broken && !variant.doc.is_empty()).then(|| text::full_sentence(variant.doc.trim()))
 }
 
 /// The failpoint of the place at which a fault, by its position in the run, first stopped a member.

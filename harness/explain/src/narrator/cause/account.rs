@@ -1,52 +1,69 @@
-//! Puts a cause together: its decisive statement, its steps in order of time, and what was tested.
+//! Puts a cause together: its summary, its steps in order of time, and what reruns have shown.
 
 use wrack_history::picture::{CauseAccount, CauseStep};
 use wrack_plain_text::cause::NOT_FOUND;
+use wrack_plain_text::text::moment;
 
-use super::blame;
 use super::context::{AnomalyContext, Sentence};
+use super::departure::Departure;
 use super::needed::Blame;
 use super::rules::Explanation;
 use super::wording::Wording;
+use super::{blame, trigger};
 
 /// The account of what a rule and the comparison with the reference have found, and the numbers of the faults that it names.
 pub(super) fn tell(
     context: &AnomalyContext<'_>,
     mut rule: Explanation,
-    departure: Explanation,
+    departure: Departure,
     blame: &Blame,
 ) -> (CauseAccount, Vec<u32>) {
     rule.sentences
         .extend(failpoint(context, &rule.sentences).filter(|_| blame.needed().len() == 1));
-    let (mut remarks, faults) = blame::remarks(context, blame, &context.mentioned(&rule.sentences));
-    let summary = match departure.summary.or_else(|| witness(context)).or(rule.summary) {
-        Some(summary) => summary,
-        None if rule.explains => remarks.remove(0),
-        None => NOT_FOUND.into(),
+    let (remarks, faults) = blame::remarks(context, blame, &context.mentioned(&rule.sentences));
+    let better = match rule.summary {
+        None => {
+            departure.mistake.or(departure.suspicion).or_else(|| Wording::alone(context).witness())
+        }
+        Some(_) if rule.is_symptom => departure.mistake,
+        Some(_) => None,
     };
+    let best = better.unwrap_or_default().and(rule);
     let account = CauseAccount {
+        summary: best.summary.unwrap_or_else(|| not_found(context, &faults)) + ".",
+        steps: in_order(best.sentences.into_iter()),
+        remarks: remarks.into_iter().chain(best.remarks).map(|words| words + ".").collect(),
         documented_bug: None,
-        trigger: None,
-        comparison: None,
-        summary: summary + ".",
-        steps: in_order(rule.sentences.into_iter().chain(departure.sentences)),
-        remarks: remarks.into_iter().chain(rule.remarks).map(|words| words + ".").collect(),
+        trigger: trigger::sentence(context, blame, &faults).map(|words| words + "."),
+        comparison: departure.comparison.map(|words| words + "."),
     };
     (account, faults.into_iter().map(|at| at as u32 + 1).collect())
+}
+
+/// What is known about an anomaly that nothing explains, and where to look.
+fn not_found(context: &AnomalyContext<'_>, faults: &[usize]) -> String {
+    let run = context.timeline.run;
+    let began_ns =
+        |at: &usize| context.decisive(*at).map(|stop| stop.ns).or(run.faults[*at].injected_ns);
+    if let Some(ns) = faults.iter().filter_map(began_ns).min() {
+        let faults = trigger::names(context, faults);
+        return format!(
+            "{NOT_FOUND}. The anomaly followed {faults}; see the timeline from {}",
+            moment(ns)
+        );
+    }
+    let from_ns = context.named.first().map_or(context.at_ns, |first| first.invoke.ns);
+    format!("{NOT_FOUND}. See the timeline from {}", moment(from_ns))
 }
 
 fn in_order(sentences: impl Iterator<Item = Sentence>) -> Vec<CauseStep> {
     let mut timed = Vec::from_iter(sentences.scan(0, |ns, sentence| {
         *ns = sentence.ns.unwrap_or(*ns);
-        Some((*ns, CauseStep { text: sentence.words + ".", frames: sentence.frames, anchors: vec![] }))
+        let Sentence { words, frames, anchors, .. } = sentence;
+        Some((*ns, CauseStep { text: words + ".", frames, anchors }))
     }));
     timed.sort_by_key(|(ns, _)| *ns);
     timed.into_iter().map(|(_, step)| step).collect()
-}
-
-fn witness(context: &AnomalyContext<'_>) -> Option<String> {
-    let wording = Wording { context, own: context.steps, reference: &[], name: "" };
-    Some(format!("The state first goes wrong in this step: {}", wording.step(context.witness()?)))
 }
 
 /// The stop at a failpoint that the anomaly needs, if there was only one and its rule has not told it.

@@ -12,9 +12,8 @@ use super::rerun::Seen;
 use super::targets;
 use super::trials::{Doubt, Shown};
 
-const BREAKS_ANYWAY: &str = "The guarantee is also violated without faults, at another time";
 const NEW_VERSION: &str =
-    "Suspect the new version, although no run with a second timing has confirmed that";
+    "Suspect the new version, although no rerun with different timing has confirmed it";
 
 /// The places of the faults that a cause names: those of its story, and the nearest others.
 fn nearest(context: &AnomalyContext<'_>, all: &[usize], told: &[usize]) -> Vec<usize> {
@@ -59,14 +58,11 @@ pub(super) fn remarks(
     let named = nearest(context, all, told);
     let list = list(context, &named);
     let words = match blame {
-        Blame::None { .. } | Blame::EarlierStart if run.faults.is_empty() => {
-            "The run had no faults".into()
-        }
-        Blame::EarlierStart => "It occurred before any fault had an effect".into(),
-        Blame::Tried(shown) => return (tried(context, shown), shown.needed.clone()),
-        Blame::Suspected(_) => format!("It was not tested whether it needs {list}"),
-        Blame::None { is_same: true } => "It also occurs without faults".into(),
-        Blame::None { is_same: false } => BREAKS_ANYWAY.into(),
+        // The trigger says all there is to say.
+_ if run.faults.is_empty() => return (Vec::new(), named),
+Blame::None { .. } | Blame::EarlierStart => return (Vec::new(), named),
+Blame::Tried(shown) => return (tried(context, shown), shown.needed.clone()),
+        Blame::Suspected(_) => format!("Wrack did not test whether it needs {list}"),
         Blame::Each { is_complete, breaks_anyway, .. } => {
             let others = match (all.len() - named.len(), is_complete) {
                 (0, true) => String::new(),
@@ -94,7 +90,7 @@ pub(super) fn remarks(
             );
         }
         Blame::Untested => {
-            "The limit of reruns was reached before the faults that it needs were found".into()
+            "Wrack ran out of reruns before it found which faults the anomaly needs".into()
         }
     };
     (vec![words], named)
@@ -120,18 +116,19 @@ fn triggered(context: &AnomalyContext<'_>, at: usize) -> Option<String> {
 
 /// It says "only with" if the guarantee holds in the whole run without each one of the faults.
 fn necessity(context: &AnomalyContext<'_>, faults: &str, breaks_anyway: bool) -> Vec<String> {
-    let that = if context.needed().count() == 1 { "that" } else { "one of these" };
-    let rest = match context.confirmed.without {
-        _ if breaks_anyway => BREAKS_ANYWAY.into(),
+    let them = if context.needed().count() == 1 { "that fault" } else { "one of these faults" };
+    let mut remarks = vec![format!("This instance needs {faults}")];
+    match context.confirmed.without {
+        _ if breaks_anyway => {}
         Some(Seen::Nothing) => return vec![format!("It occurs only with {faults}")],
-        Some(Seen::Unknown) => format!("Without {that}, it is unknown whether the guarantee holds"),
-        Some(Seen::Elsewhere | Seen::Like) => {
-            format!("Without {that}, the guarantee is still violated elsewhere")
+        Some(Seen::Same) => return vec![format!("It occurs with {faults}")],
+        Some(Seen::Elsewhere | Seen::Like) => {}
+        Some(Seen::Unknown) => remarks.push(format!("A rerun without {them} was inconclusive")),
+        None => {
+            remarks.push(format!("Wrack did not test whether the guarantee holds without {them}"))
         }
-        Some(Seen::Same) => format!("Without {that}, the rest of the schedule leads to it, too"),
-        None => format!("It was not tested whether the guarantee holds without {that}"),
-    };
-    vec![format!("It occurs with {faults}"), rest]
+    }
+    remarks
 }
 
 /// What is known about the members of these faults.
@@ -142,11 +139,14 @@ fn members(context: &AnomalyContext<'_>, faults: &[usize]) -> Vec<String> {
         let spared = context.confirmed.spared.iter().filter(|(fault, _)| fault == at);
         let names = context.names(spared.map(|(_, node)| *node));
         if !names.is_empty() {
-            remarks.push(format!("The {kind} fault also hit {names}, which is not needed"));
+            remarks.push(format!(
+                "F{} also hit {names}, but the anomaly does not depend on that",
+                at + 1
+            ));
         }
         if context.confirmed.untested.contains(at) {
             remarks.push(format!(
-                "It was not tested whether the {kind} fault needs all these members"
+                "Wrack did not test whether the {kind} fault has to hit all these nodes"
             ));
         }
     }
@@ -163,9 +163,9 @@ fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> Vec<String> {
     let doubt = |doubt| match doubt {
         _ if has_upgrade(context, &shown.needed) => NEW_VERSION,
         Doubt::Timing => {
-            "That fault may only affect timing: the anomaly disappears with other random draws after it"
+            "That fault may only affect timing: the anomaly disappears when later events are timed differently"
         }
-        Doubt::Untested => "It was not tested whether that fault only affects timing",
+        Doubt::Untested => "Wrack did not test whether that fault only affects timing",
     };
     remarks.extend(shown.doubt.map(doubt).map(String::from));
     if shown.doubt.is_none() && context.stops(0..=u64::MAX).any(|it| context.is_past_stall(it)) {
@@ -175,7 +175,7 @@ fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> Vec<String> {
     }
     if context.confirmed.is_crash_enough {
         remarks.push(
-            "It also occurs with crashes in the place of power failures, so it needs no lost data"
+            "It also occurs with crashes instead of power failures, so unsynced data is not the cause"
                 .into(),
         );
     }
@@ -206,6 +206,6 @@ fn earlier(context: &AnomalyContext<'_>, shown: &Shown) -> Option<String> {
         true => format!(
             "This anomaly did not recur without {earlier}, but {they} may only affect timing"
         ),
-        false => format!("It was not tested without {earlier}"),
+        false => format!("Wrack did not try a rerun without {earlier}"),
     })
 }

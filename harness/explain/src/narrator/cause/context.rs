@@ -5,10 +5,13 @@ use std::ops::RangeInclusive;
 
 use wrack_history::duration::SECOND;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::picture::{Anchor, AnchorKind};
 use wrack_history::stack::Hit;
 use wrack_runner::fault_profile::FaultProfile;
 
-use wrack_history::{Anomaly, Fact, NodeIndex, Operation, TraceEvent, TraceKind};
+use wrack_history::{
+    Anomaly, Fact, FactRecord, FaultKind, NodeIndex, Operation, TraceEvent, TraceKind, Value,
+};
 use wrack_plain_text::operation::{self, request, result};
 use wrack_plain_text::text::{self, moment};
 
@@ -20,7 +23,7 @@ use super::steps::Step;
 use super::stop::Stop;
 use super::suspects::Reach;
 use crate::narrator::observed::NOTICED_NS;
-use crate::narrator::paths::Answer;
+use crate::narrator::paths::{Answer, Hop};
 use crate::narrator::step::is_active;
 use crate::narrator::{Role, Timeline, named, time_of};
 
@@ -61,11 +64,56 @@ pub(super) struct Sentence {
     pub fault_ns: Option<u64>,
     /// The lines of a stack.
     pub frames: Vec<String>,
+    pub anchors: Vec<Anchor>,
 }
 
 impl Sentence {
     pub fn at(ns: u64, words: String) -> Self {
         Self { ns: Some(ns), ..words.into() }
+    }
+
+    /// Anchors the sentence to a node, at the sentence's time.
+    pub fn anchor(mut self, node: NodeIndex, kind: AnchorKind, label: impl Into<String>) -> Self {
+        self.anchors.extend(self.ns.map(|ns| Anchor { ns, node, label: label.into(), kind }));
+        self
+    }
+
+    pub fn state(self, node: NodeIndex, label: impl Into<String>) -> Self {
+        self.anchor(node, AnchorKind::State, label)
+    }
+
+    pub fn mistake(self, node: NodeIndex, label: impl Into<String>) -> Self {
+        self.anchor(node, AnchorKind::Mistake, label)
+    }
+
+    /// Anchors it to the first arrival of each of these messages, or to its loss.
+    pub fn hops<'h>(mut self, hops: impl IntoIterator<Item = &'h Hop<'h>>) -> Self {
+        for hop in hops {
+            let kind =
+                AnchorKind::Message { to: hop.to, arrived_ns: hop.arrived_ns.first().copied() };
+            self.anchors.push(Anchor {
+                ns: hop.sent_ns,
+                node: hop.from,
+                label: String::new(),
+                kind,
+            });
+        }
+        self
+    }
+
+    /// Anchors it to the message of a delivery or a drop.
+    pub fn message(mut self, timeline: &Timeline<'_>, event: &TraceEvent) -> Self {
+        let (node, kind) = match event.kind {
+            TraceKind::Deliver => {
+                (event.peer, AnchorKind::Message { to: event.node, arrived_ns: Some(event.ns) })
+            }
+            TraceKind::Drop => {
+                (event.node, AnchorKind::Message { to: event.peer, arrived_ns: None })
+            }
+            _ => return self,
+        };
+        self.anchors.push(Anchor { ns: timeline.sent_ns(event), node, label: String::new(), kind });
+        self
     }
 }
 
@@ -210,6 +258,59 @@ impl<'a> AnomalyContext<'a> {
         changes.filter(move |one| one.is_ok() && one.result != false.into() && !is_shown(one))
     }
 
+    /// Whether the result of a read shows that it lacks a change that was acknowledged before it began.
+    pub fn misses(&self, read: &Operation, change: &Operation) -> bool {
+        if !change.is_ok() || !change.precedes(read) || change.key != read.key {
+            return false;
+        }
+        let has = |value: &Value| {
+            read.result == *value || read.result.as_list().is_some_and(|all| all.contains(value))
+        };
+        match change.function.as_str() {
+            "add" | "write" => !has(&change.argument) && read.result != true.into(),
+            "cas" => change.argument.as_list().and_then(<[_]>::last).is_some_and(|new| !has(new)),
+            "remove" => has(&change.argument) || read.result == true.into(),
+            "delete" => !read.result.is_nil(),
+            _ => false,
+        }
+    }
+
+    /// The facts of all nodes within a time.
+    pub fn facts(&self, time: RangeInclusive<u64>) -> &'a [FactRecord] {
+        let facts = self.timeline.facts;
+        let facts = &facts[..facts.partition_point(|record| record.ns <= *time.end())];
+        &facts[facts.partition_point(|record| record.ns < *time.start())..]
+    }
+
+    /// The facts of one node within a time.
+    pub fn facts_of(
+        &self,
+        node: NodeIndex,
+        time: RangeInclusive<u64>,
+    ) -> impl DoubleEndedIterator<Item = &'a FactRecord> + Clone + use<'a> {
+        self.facts(time).iter().filter(move |record| record.node == node)
+    }
+
+    /// Whether the anomaly needs a fault of this node's clock.
+    pub fn has_wrong_clock(&self, node: NodeIndex) -> bool {
+        let name = &self.timeline.run.nodes[usize::from(node)];
+        let kinds = [FaultKind::ClockStep, FaultKind::ClockUncertainty, FaultKind::Drift];
+        self.needed().any(|(at, fault)| {
+            kinds.iter().any(|kind| fault.kind == *kind)
+                && fault.nodes.contains(name)
+                && !self.confirmed.spared.contains(&(at, node))
+        })
+    }
+
+    /// The message with which an operation first reached a node.
+    pub fn arrival(&self, operation: &Operation, node: NodeIndex) -> Option<&'a Hop<'a>> {
+        let hops = self
+            .timeline
+            .path(operation)
+            .filter(|hop| hop.to == node && !hop.arrived_ns.is_empty());
+        hops.min_by_key(|hop| hop.arrived_ns[0])
+    }
+
     /// Whether it is known to need no faults, or only such as delay something.
     pub fn is_of_timing(&self) -> bool {
         let delays =
@@ -254,6 +355,7 @@ impl<'a> AnomalyContext<'a> {
     pub fn became(&self, role: Role<'_>) -> Sentence {
         let (name, at) = (self.name(role.node), moment(role.since_ns));
         Sentence::at(role.since_ns, format!("{name} became {} at {at}", text::label(role.name)))
+            .state(role.node, format!("becomes {}", text::label(role.name)))
     }
 
     /// The last crash of a node within a time.
@@ -298,7 +400,8 @@ impl<'a> AnomalyContext<'a> {
             }
             (false, _) => format!("{name} answered {what} at {at}{how}: {}", result(operation)),
         };
-        Some((answer, Sentence::at(answer.sent_ns, words)))
+        let kind = AnchorKind::Answer { operation: operation.id };
+        Some((answer, Sentence::at(answer.sent_ns, words).anchor(answer.node, kind, "")))
     }
 
     /// Until when a stop of a node that has had an operation since this time can be what went wrong with it.
@@ -313,12 +416,15 @@ impl<'a> AnomalyContext<'a> {
             let ns = *hop.arrived_ns.first().filter(|ns| **ns <= operation.complete.ns)?;
             let stop = self.stop(hop.to, ns..=self.soon_after(ns))?;
             let (name, what) = (self.name(hop.to), request(operation));
-            Some(stop.within(format!("{name} received {what} at {}, and {stop}", moment(ns))))
+            Some(
+                stop.within(format!("{name} received {what} at {}, and {stop}", moment(ns)))
+                    .hops([hop]),
+            )
         })
     }
 
     /// What a node did with an operation, and when: `committed add(7) at 1.000 s`.
-    pub fn took(&self, operation: &Operation, node: NodeIndex) -> Option<(u64, String)> {
+    pub fn took(&self, operation: &Operation, node: NodeIndex) -> Option<(u64, Sentence)> {
         let verb = |fact: &Fact| match fact {
             Fact::Effect { .. }
             | Fact::Queued { .. }
@@ -331,6 +437,7 @@ impl<'a> AnomalyContext<'a> {
         let done = own.find_map(|one| Some((one.ns, verb(&one.fact)?)));
         let (ns, verb) =
             done.or_else(|| Some((self.timeline.reached(operation, node)?, "received")))?;
-        Some((ns, format!("{} {verb} {} at {}", self.name(node), request(operation), moment(ns))))
+        let words = format!("{} {verb} {} at {}", self.name(node), request(operation), moment(ns));
+        Some((ns, Sentence::at(ns, words).hops(self.arrival(operation, node))))
     }
 }

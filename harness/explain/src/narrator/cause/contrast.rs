@@ -28,6 +28,8 @@ pub(super) struct Contrast {
     pub label: SmolStr,
     /// Whether the first has a label, or its parts have.
     is_labelled: bool,
+    /// Whether both are named fields with simple values.
+    pub is_field: bool,
     /// Both in brief.
     pub words: [String; 2],
 }
@@ -58,7 +60,11 @@ impl<'a> Part<'a> {
         let words = [self.brief(run), other.brief(run)];
         match inner {
             Some(inner) if self.label.is_empty() || inner.is_labelled => Some(inner),
-            _ if words[0] != words[1] && !self.is_noise() => Some(self.with_words(words)),
+            _ if words[0] != words[1] && !self.is_noise() => {
+                let is_field =
+                    !self.label.is_empty() && self.parts().len() + other.parts().len() == 0;
+                Some(Contrast { is_field, ..self.with_words(words) })
+            }
             _ => inner.or_else(|| self.surplus(other, run)),
         }
     }
@@ -81,7 +87,9 @@ impl<'a> Part<'a> {
         let words = [brief(own), brief(other.first_not_in(self))];
         Some(match own {
             Some(own) => own.with_words(words),
-            None => Contrast { label: SmolStr::default(), is_labelled: false, words },
+            None => {
+                Contrast { label: SmolStr::default(), is_labelled: false, is_field: false, words }
+            }
         })
     }
 
@@ -91,7 +99,7 @@ impl<'a> Part<'a> {
 
     fn with_words(self, words: [String; 2]) -> Contrast {
         let is_labelled = !self.label.is_empty() || self.term.has_labels();
-        Contrast { label: self.label.into(), is_labelled, words }
+        Contrast { label: self.label.into(), is_labelled, is_field: false, words }
     }
 
     fn written(self, run: &Run, levels: usize) -> String {

@@ -10,8 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::UpdateName;
 use wrack_history::{Fact, Run, TraceKind};
+use wrack_plain_text::text::moment;
 
-use super::context::{AnomalyContext, Sentence};
+use super::context::AnomalyContext;
 use super::difference::Difference;
 use super::relevance::{Relevance, closest, relevance};
 use super::rules::Explanation;
@@ -22,6 +23,17 @@ use super::wording::Wording;
 const HABIT_MIN: usize = 3;
 /// What a checker sees so soon after the first difference is part of it.
 const SAME_STEP_NS: u64 = 10 * MILLISECOND;
+
+/// What the comparison says about one anomaly.
+#[derive(Default)]
+pub(super) struct Departure {
+    /// How the runs differ, with the content of their messages.
+    pub comparison: Option<String>,
+    /// The wrong step on the way to the anomaly.
+    pub mistake: Option<Explanation>,
+    /// A wrong step that says less, or whose tie to the anomaly is not known.
+    pub suspicion: Option<Explanation>,
+}
 
 /// A run beside that of the reference.
 pub(super) struct Comparison<'s> {
@@ -59,8 +71,8 @@ impl<'s> Comparison<'s> {
         let missing = missing.map(|step| Difference { own: None, reference: Some(step) });
         let first = first_own.into_iter().chain(missing).min_by_key(|one| one.step().ns())?;
         let name = match reference_run.variant.as_str() {
-            "reference" => "reference".into(),
-            other => format!("variant {other}"),
+            "reference" => "correct design".into(),
+            other => format!("correct variant {other}"),
         };
         Some(Self { reference_run, name, own, reference, first, paired })
     }
@@ -75,41 +87,54 @@ impl<'s> Comparison<'s> {
     }
 
     /// The faulty step on the way to an anomaly. Where none is found, the first difference.
-    pub fn tell(&self, context: &AnomalyContext<'_>) -> Explanation {
+    pub fn tell(&self, context: &AnomalyContext<'_>) -> Departure {
         // What is left undone is dated by the operation, and goes wrong later.
         let until_ns = if self.first_ns() > context.at_ns { u64::MAX } else { context.until_ns() };
         let steps = &self.own[..self.own.partition_point(|step| step.ns() <= until_ns)];
         let wording =
             Wording { context, own: self.own, reference: self.reference, name: &self.name };
         let relevant = self.relevant_differences(context, steps, until_ns);
-        let habit = self.habit(context, steps).map(|it| (it.0.ns(), wording.habit(it)));
+        let habit = self.habit(context, steps);
         // Nodes that start differently do so after every crash, whatever that has to do with the anomaly.
         let is_start =
             self.first_ns() == 0 && self.first.step().trigger.event.kind == TraceKind::Boot;
         if (!is_start || habit.is_none())
-            && let Some(step) = self.faulty_step(&wording, steps, &relevant)
+            && let Some((step, mistake)) = self.faulty_step(&wording, steps, &relevant)
         {
-            let summary = Some(format!("The faulty step: {step}"));
-            return Explanation { summary, ..Explanation::default() };
+            let comparison = Some(format!("The faulty step: {step}"));
+            if mistake.as_ref().is_some_and(|mistake| mistake.is_symptom) {
+                return Departure { comparison, mistake: None, suspicion: mistake };
+            }
+            return Departure { comparison, mistake, suspicion: None };
         }
 
         let is_clear = wording.is_clear(&self.first);
         let witness =
             context.witness().filter(|step| is_clear && step.ns() > self.first_ns() + SAME_STEP_NS);
+        let unusual = habit.clone().and_then(|(step, actions)| wording.plain_step(step, actions));
         let later = self
             .later_difference(&wording, &relevant, until_ns)
-            .or(habit)
-            .or_else(|| witness.map(|step| (step.ns(), wording.step(step))));
-        let mut later =
-            later.map(|(ns, step)| Sentence::at(ns, format!("Leading up to the anomaly: {step}")));
-        let summary =
-            if is_clear || later.is_none() && wording.differing_label(&self.first).is_some() {
-                let difference = wording.difference(&self.first);
-                Some(format!("The first difference from the {}: {difference}", self.name))
-            } else {
-                later.take().map(|step| step.words)
-            };
-        Explanation { summary, sentences: Vec::from_iter(later), ..Explanation::default() }
+            .or_else(|| habit.map(|habit| wording.habit(habit)))
+            .or_else(|| witness.map(|step| wording.step(step)));
+        let mut parts = Vec::new();
+        if is_clear || later.is_none() && wording.differing_label(&self.first).is_some() {
+            let difference = wording.difference(&self.first);
+            parts.push(format!("The first difference from the {}: {difference}", self.name));
+        }
+        parts.extend(later.map(|step| format!("Leading up to the anomaly: {step}")));
+        Departure {
+            comparison: (!parts.is_empty()).then(|| parts.join(". ")),
+            mistake: None,
+            suspicion: self.first_mistake(&wording).filter(|_| is_clear).or(unusual),
+        }
+    }
+
+    /// The first difference shows the variant's mistake, but it may have been harmless that time.
+    fn first_mistake(&self, wording: &Wording<'_>) -> Option<Explanation> {
+        let mistake = wording.mechanism(&self.first, self.first.step())?;
+        let summary = mistake.summary.filter(|_| !mistake.is_symptom)?;
+        let summary = format!("Likely cause, first seen at {}: {summary}", moment(self.first_ns()));
+        Some(Explanation::new(summary, []))
     }
 
     /// The differences up to a time that have to do with the anomaly, in order of time.
@@ -129,13 +154,13 @@ impl<'s> Comparison<'s> {
         relevant
     }
 
-    /// The most relevant step that repeats the mistake of the first difference, in words.
+    /// The most relevant step that repeats the mistake of the first difference: how it differs, and its mechanism.
     fn faulty_step(
         &self,
         wording: &Wording<'_>,
         steps: &'s [Step<'s>],
         relevant: &[(Relevance, Difference<'s>)],
-    ) -> Option<String> {
+    ) -> Option<(String, Option<Explanation>)> {
         let context = wording.context;
         let is_clear = wording.is_clear(&self.first);
         let shape = |one: &Difference<'s>| {
@@ -155,19 +180,20 @@ impl<'s> Comparison<'s> {
         match mistaken {
             Some(one) => Some(wording.instance(&self.first, &self.first_merge(one))),
             None if is_clear => {
-                Some(wording.repetition(&self.first, self.repetition(context, steps)?))
+                let step = self.repetition(context, steps)?;
+                Some((wording.repetition(&self.first, step), wording.mechanism(&self.first, step)))
             }
             None => None,
         }
     }
 
-    /// A relevant difference that shows how the first one leads to the anomaly: its time and its words.
+    /// A relevant difference that shows how the first one leads to the anomaly.
     fn later_difference(
         &self,
         wording: &Wording<'_>,
         relevant: &[(Relevance, Difference<'s>)],
         until_ns: u64,
-    ) -> Option<(u64, String)> {
+    ) -> Option<String> {
         let mut differences = relevant.iter().map(|(_, one)| one);
         let mut found = differences.clone().find(|one| is_noted(one) || self.merges(one));
         if found.is_none() && !wording.is_clear(&self.first) {
@@ -180,7 +206,7 @@ impl<'s> Comparison<'s> {
             });
         }
         let found = self.first_merge(*found?);
-        Some((found.step().ns(), wording.difference(&found)))
+        Some(wording.difference(&found))
     }
 
     /// The steps in which a node gets an operation of the anomaly as in the first difference, each beside the step in

@@ -5,9 +5,12 @@
 mod answers;
 mod changes;
 mod clients;
+mod consensus;
 mod disks;
 mod hang;
+mod leaders;
 mod members;
+mod merges;
 mod nodes;
 mod outage;
 mod race;
@@ -20,29 +23,32 @@ use super::context::{AnomalyContext, Sentence};
 
 #[derive(Default)]
 pub(super) struct Explanation {
-    /// The decisive statement, if there is one.
+    /// The mechanism in one sentence, if it is known.
     pub summary: Option<String>,
     pub sentences: Vec<Sentence>,
     /// What is no step: what was tested, or is not known.
     pub remarks: Vec<String>,
-    /// Whether they say what went wrong, and not only what happened before.
-    pub explains: bool,
+    /// Whether the summary says only where things went wrong, so that a known wrong step says more.
+    pub is_symptom: bool,
     /// Whether they tell of the stall that the anomaly needs.
     pub has_stall: bool,
 }
 
 impl Explanation {
+    pub fn new(summary: String, sentences: impl IntoIterator<Item = Sentence>) -> Self {
+        Self { summary: Some(summary), ..Self::from_steps(sentences) }
+    }
+
     /// Steps that explain nothing by themselves.
     fn from_steps(sentences: impl IntoIterator<Item = Sentence>) -> Self {
         Self { sentences: sentences.into_iter().collect(), ..Self::default() }
     }
 
     /// Both together. The summary of this one has priority.
-    fn and(mut self, other: Self) -> Self {
+    pub fn and(mut self, other: Self) -> Self {
         self.sentences.extend(other.sentences);
         self.remarks.extend(other.remarks);
-        let explains = self.explains || other.explains;
-        Self { summary: self.summary.or(other.summary), explains, ..self }
+        Self { summary: self.summary.or(other.summary), ..self }
     }
 }
 
@@ -50,8 +56,15 @@ fn explanation(
     summary: String,
     sentences: impl IntoIterator<Item = Option<Sentence>>,
 ) -> Option<Explanation> {
-    let steps = Explanation::from_steps(sentences.into_iter().flatten());
-    Some(Explanation { summary: Some(summary), explains: true, ..steps })
+    Some(Explanation::new(summary, sentences.into_iter().flatten()))
+}
+
+/// An explanation that says where things went wrong, but not why.
+fn symptom(
+    summary: String,
+    sentences: impl IntoIterator<Item = Option<Sentence>>,
+) -> Option<Explanation> {
+    Some(Explanation { is_symptom: true, ..explanation(summary, sentences)? })
 }
 
 /// A sentence that tells of no fault.
@@ -66,7 +79,7 @@ fn plain(words: String) -> Option<Sentence> {
 
 type Rule = fn(&AnomalyContext<'_>) -> Option<Explanation>;
 
-const RULES: [Rule; 19] = [
+const RULES: &[Rule] = &[
     nodes::exit,
     trails::repeated_request,
     nodes::orphan,
@@ -74,27 +87,41 @@ const RULES: [Rule; 19] = [
     changes::dead_letter,
     outage::no_leader,
     outage::overload,
+    consensus::unsafe_step,
+    leaders::unfenced_write,
+    merges::wrong_merge,
+    nodes::stale_message,
     repeated::executed_twice,
-    answers::replaced_leader,
+    leaders::replaced_leader,
+    leaders::shared_epoch,
     changes::acknowledged_before_sync,
+    changes::prepared_before_sync,
+    answers::unreplicated_read,
     changes::stopped_midway,
     changes::lost_message,
     changes::not_passed_on,
     answers::outdated_answer,
     changes::overtaken,
     trails::last_trace,
+    race::outdated_version,
     race::race,
     nodes::of_nodes,
     interrupted,
 ];
 
 /// The others follow operations through messages, which those of a running system do not name.
-const OF_SYSTEMS: [Rule; 5] =
-    [nodes::exit, trails::repeated_request, stall::race, trails::last_trace, served::operations];
+const OF_SYSTEMS: &[Rule] = &[
+    nodes::exit,
+    trails::repeated_request,
+    stall::race,
+    served::failover,
+    trails::last_trace,
+    served::operations,
+];
 
 /// The number of the rule that applies, and what it tells.
 pub(super) fn explain(context: &AnomalyContext<'_>) -> (Option<usize>, Explanation) {
-    let rules = if context.timeline.is_observed() { &OF_SYSTEMS[..] } else { &RULES };
+    let rules = if context.timeline.is_observed() { OF_SYSTEMS } else { RULES };
     let mut rules = rules.iter().enumerate();
     let found = rules.find_map(|(number, rule)| Some((Some(number), rule(context)?)));
     match found.unwrap_or_default() {

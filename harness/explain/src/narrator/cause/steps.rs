@@ -6,9 +6,12 @@ use wrack_history::fact::UpdateName;
 use wrack_history::term::{Serialised, Term};
 use wrack_history::typed_trace::{EventContent, MessageContent};
 use wrack_history::{
-    Anomaly, Fact, FactRecord, NodeIndex, SmolStr, TraceEvent, TraceKind, TracedMessage,
+    Anomaly, Fact, FactRecord, NodeIndex, Operation, SmolStr, TraceEvent, TraceKind, TracedMessage,
 };
+use wrack_plain_text::operation::request;
+use wrack_plain_text::text;
 
+use super::context::AnomalyContext;
 use crate::narrator::Timeline;
 
 /// The kind of a merge with updates that the node had before. Its operations are only those.
@@ -67,6 +70,30 @@ impl<'a> Act<'a> {
         match self.operations.is_empty() {
             true => self.is_same(other),
             false => self.kind == other.kind && self.shares(&other.operations),
+        }
+    }
+
+    /// Its operation, preferably one that concerns the anomaly.
+    pub fn operation<'c>(&self, context: &AnomalyContext<'c>) -> Option<&'c Operation> {
+        let anomaly = context.anomaly;
+        let history = &context.timeline.run.history;
+        self.operations.iter().filter_map(|id| history.operation(*id)).min_by_key(|operation| {
+            (
+                !anomaly.operations.contains(&operation.id),
+                anomaly.key.as_ref() != Some(&operation.key),
+            )
+        })
+    }
+
+    /// Its message without the content: `Publish for add(7) on k0`.
+    pub fn title(&self, context: &AnomalyContext<'_>) -> String {
+        let kind = text::label(&self.kind);
+        match self.operation(context) {
+            Some(operation) if operation.function == self.kind => request(operation),
+            Some(operation) if self.shares(&context.anomaly.operations) => {
+                format!("{kind} for {}", request(operation))
+            }
+            _ => kind,
         }
     }
 

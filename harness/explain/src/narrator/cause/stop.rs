@@ -4,6 +4,7 @@ use std::fmt;
 
 use wrack_history::event::{Event, LogEntry};
 use wrack_history::fault::{ResolvedFault, failpoints};
+use wrack_history::picture::AnchorKind;
 use wrack_history::stack::{FaultBacktrace, Hit};
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 use wrack_plain_text::stack;
@@ -128,7 +129,28 @@ impl<'a> Stop<'a> {
 
     /// A sentence that tells of it.
     pub fn within(self, words: String) -> Sentence {
-        Sentence { fault_ns: Some(self.ns), ..Sentence::at(self.ns, words) }
+        let label = match self.hit {
+            Hit::Crash => "crashes",
+            Hit::PowerFailure => "loses power",
+            Hit::Pause => "is paused",
+            Hit::Stall => "a thread stalls",
+        };
+        self.labelled(words, label)
+    }
+
+    /// Like [`Self::within`], with another label for diagrams.
+    pub fn labelled(self, words: String, label: &str) -> Sentence {
+        let sentence = Sentence { fault_ns: Some(self.ns), ..Sentence::at(self.ns, words) };
+        sentence.anchor(self.node, AnchorKind::Fault, label)
+    }
+
+    pub fn verb(self) -> &'static str {
+        match self.hit {
+            Hit::Crash => "crashed",
+            Hit::PowerFailure => "lost power",
+            Hit::Pause => "was paused",
+            Hit::Stall => "had a thread stalled",
+        }
     }
 
     /// The failpoint of the place at which a member stood.
@@ -152,12 +174,7 @@ impl<'a> Stop<'a> {
 /// `crashed at 1.000 s`, with the failpoint of a design, or with where in its code a member stood.
 impl fmt::Display for Stop<'_> {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let verb = match self.hit {
-            Hit::Crash => "crashed",
-            Hit::PowerFailure => "lost power",
-            Hit::Pause => "was paused",
-            Hit::Stall => "had a thread stalled",
-        };
+        let verb = self.verb();
         let point = self.failpoint.map(|name| format!(" at `{name}`")).unwrap_or_default();
         write!(to, "{verb}{point} at {}", moment(self.ns))?;
         let Some(stood) = self.stack else { return Ok(()) };

@@ -1,6 +1,7 @@
 //! Steps, and their differences from the reference, in words.
 
 mod acts;
+mod mechanism;
 
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::{SmolStr, TraceKind};
@@ -10,6 +11,7 @@ use wrack_plain_text::text::moment;
 use super::context::AnomalyContext;
 use super::contrast::{Contrast, Part};
 use super::difference::Difference;
+use super::rules::Explanation;
 use super::steps::{self, Act, Step};
 
 /// How much later the other run may do the same: with the same operation, and with a message that has none.
@@ -30,6 +32,11 @@ pub(super) struct Wording<'s> {
 }
 
 impl<'s> Wording<'s> {
+    /// The wording for a run without a reference.
+    pub fn alone(context: &'s AnomalyContext<'s>) -> Self {
+        Self { context, own: context.steps, reference: &[], name: "" }
+    }
+
     /// `at 1.000 s, n1 receives … and sends …`
     pub fn step(&self, step: &Step<'_>) -> String {
         self.did(step, &step.actions)
@@ -80,11 +87,15 @@ impl<'s> Wording<'s> {
     }
 
     /// A later difference like the first. The first shows what the reference does, if a fault keeps it from that later.
-    pub fn instance(&self, first: &Difference<'_>, later: &Difference<'_>) -> String {
-        match self.instead(later).is_none() && self.instead(first).is_some() {
-            true => self.repetition(first, later.step()),
-            false => self.difference(later),
+    pub fn instance(
+        &self,
+        first: &Difference<'_>,
+        later: &Difference<'_>,
+    ) -> (String, Option<Explanation>) {
+        if self.instead(later).is_none() && self.instead(first).is_some() {
+            return (self.repetition(first, later.step()), self.mechanism(first, later.step()));
         }
+        (self.difference(later), self.mechanism(later, later.step()))
     }
 
     /// The label of the part in which a step differs, also if that is an identifier or a digest.
@@ -146,7 +157,7 @@ impl<'s> Wording<'s> {
             .map(|late| format!("; {name} does that only {}", self.when(late, self.own, step)));
         if difference.own.is_none() {
             let (at, later) = (moment(step.ns()), later.unwrap_or("; here it does not".into()));
-            return format!("at {at}, {name} of the {reference} {does}{later}");
+            return format!("at {at}, {name} in the {reference} {does}{later}");
         }
         let later = later.unwrap_or_default();
         match (actions_after_sync(step, omitted, self.own), step.actions.is_empty()) {

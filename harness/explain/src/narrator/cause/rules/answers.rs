@@ -1,133 +1,284 @@
 //! Rules for answers from a node that was not up to date.
 
-use wrack_history::{FaultKind, NodeIndex, Operation};
+use wrack_history::{Fact, NodeIndex, Operation};
 use wrack_plain_text::operation::request;
-use wrack_plain_text::text::{self, moment};
+use wrack_plain_text::text::{self, moment, short_duration};
 
-use super::{Explanation, explanation, timed};
+use super::{Explanation, consensus, explanation, symptom, timed};
 use crate::narrator::Role;
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::paths::Answer;
-use crate::narrator::step::is_active;
 
-/// A node acted in an exclusive role that another one had taken in a later epoch.
-pub fn replaced_leader(context: &AnomalyContext<'_>) -> Option<Explanation> {
+/// A read returned a write that had not reached the nodes behind a later read.
+pub fn unreplicated_read(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let timeline = context.timeline;
-    let answers = context.named.iter().rev().flat_map(|one| {
-        let passed_on = |by: Answer| {
-            let (name, what) = (context.name(by.node), request(one));
-            (
-                by,
-                Sentence::at(
-                    by.sent_ns,
-                    format!("{name} answered {what} at {}", moment(by.sent_ns)),
-                ),
-            )
-        };
-        context.answered(one).into_iter().chain(timeline.answer(one).map(passed_on))
-    });
-    answers.into_iter().find_map(|(Answer { node, sent_ns: ns, .. }, act)| {
-        let own = timeline.role(node, ns).filter(Role::is_exclusive)?;
-        let successor = timeline.takeovers(own.since_ns..=ns).find(|other| {
-            other.node != node && other.name == own.name && other.epoch > own.epoch
-        })?;
-        let (role, name) = (text::label(own.name), context.name(node));
-        let words = format!("{name} still considered itself {role} at {}", moment(ns));
-        let absence = absence(context, own, successor.since_ns);
-        let summary = format!(
-            "{name} answered as {role} after {} had replaced it",
-            context.name(successor.node)
-        );
-        explanation(
-            summary,
-            [absence, Some(context.became(successor)), timed(ns, words), Some(act)],
-        )
-    })
-}
-
-/// When and why a node missed that it was replaced: `n1 was cut off at 1.000 s`.
-fn absence(context: &AnomalyContext<'_>, role: Role<'_>, replaced_ns: u64) -> Option<Sentence> {
-    let name = &context.timeline.run.nodes[usize::from(role.node)];
-    let cuts = context.needed().filter(|(_, fault)| {
-        fault.kind == FaultKind::Partition
-            && fault.nodes.contains(name)
-            && is_active(fault, replaced_ns)
-    });
-    if let Some(ns) = cuts.filter_map(|(_, fault)| fault.injected_ns).max() {
-        let words = format!("{name} was cut off at {}", moment(ns));
-        return Some(Sentence { fault_ns: Some(ns), ..Sentence::at(ns, words) });
+    let late = context.read?;
+    if context.acknowledged().any(|change| context.misses(late, change)) {
+        return None;
     }
-    let stop = context.stop(role.node, role.since_ns..=replaced_ns)?;
-    Some(context.stopped(stop))
+    let early = context.named.iter().rfind(|read| {
+        read.is_ok()
+            && context.only_reads(read)
+            && read.precedes(late)
+            && read.key == late.key
+            && read.result != late.result
+    })?;
+    let write = timeline.run.history.operations.iter().find(|write| {
+        write.function == "write" && write.key == early.key && write.argument == early.result
+    })?;
+    let (first, shown) = context.answered(early)?;
+    let (second, missed) = context.answered(late)?;
+    let mut sources = timeline.consulted(&second);
+    sources.insert(second.node);
+    let has_it =
+        |node: &NodeIndex| timeline.reached(write, *node).is_some_and(|ns| ns <= second.sent_ns);
+    if sources.iter().any(has_it) {
+        return None;
+    }
+    let (_, received) = context.took(write, first.node)?;
+    let summary = format!(
+        "{} returned the value of {} before that write had reached {}, which served the later read",
+        context.name(first.node),
+        request(write),
+        context.names(sources)
+    );
+    let missed = missed.mistake(second.node, format!("lacks {}", request(write)));
+    explanation(summary, [Some(received), context.interrupted(write), Some(shown), Some(missed)])
 }
 
 /// A read did not show a change that had been acknowledged before it began.
 pub fn outdated_answer(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let (timeline, read) = (context.timeline, context.read?);
-    let one = context.acknowledged().find(|one| one.precedes(read))?;
-    let ((writer, written), (reader, answered)) = (context.answered(one)?, context.answered(read)?);
-    // The node whose data the read returned.
-    let source = match Vec::from_iter(timeline.consulted(&reader))[..] {
-        [other] if other != writer.node => other,
-        _ => reader.node,
-    };
-    let knows = knowledge(context, one, writer, source, reader.sent_ns);
-    let sources = [reader.node].into_iter().chain(timeline.consulted(&reader)).chain([writer.node]);
-    let restart = sources
-        .into_iter()
-        .find_map(|node| context.last_crash(node, writer.sent_ns..=reader.sent_ns));
+    let timeline = context.timeline;
+    let read = context.read?;
+    let change = context.acknowledged().find(|change| change.precedes(read))?;
+    let (writer, written) = context.answered(change)?;
+    let (reader, answered) = context.answered(read)?;
+    let consulted = timeline.consulted(&reader);
     let takeover = timeline
         .takeovers(writer.sent_ns..=reader.sent_ns)
-        .find(|role| role.node == reader.node && role.node != writer.node);
-    let takeover = takeover.map(|role| context.became(role));
-    let summary =
-        format!("The answer of {} missed the earlier {}", context.name(reader.node), request(one));
-    explanation(summary, [Some(written), knows, restart, takeover, Some(answered)])
+        .rfind(|role| role.node == reader.node && role.node != writer.node);
+    let source = match Vec::from_iter(&consulted)[..] {
+        [&other] if other != writer.node && takeover.is_none() => other,
+        _ => reader.node,
+    };
+    let stale = StaleRead { context, change, read, writer, reader, source, takeover };
+    let knowledge = stale.knowledge();
+    let mut nodes = [reader.node].into_iter().chain(consulted).chain([writer.node]);
+    let restart = nodes.find_map(|node| context.last_crash(node, writer.sent_ns..=reader.sent_ns));
+    let mut steps = vec![
+        Some(written),
+        stale.sentence(knowledge),
+        restart,
+        takeover.map(|role| context.became(role)),
+    ];
+    let is_behind = matches!(knowledge, Knowledge::Late(_) | Knowledge::OutOfTouch(_));
+    if !is_behind && !context.misses(read, change) {
+        return Some(Explanation::from_steps(steps.into_iter().flatten().chain([answered])));
+    }
+    steps.push(Some(answered.mistake(reader.node, format!("misses {}", request(change)))));
+    match stale.mechanism(knowledge) {
+        Some(summary) => explanation(summary, steps),
+        None => symptom(stale.symptom(knowledge), steps),
+    }
 }
 
-/// What a node had of a change when it served a read.
-fn knowledge(
-    context: &AnomalyContext<'_>,
-    change: &Operation,
+struct StaleRead<'a> {
+    context: &'a AnomalyContext<'a>,
+    change: &'a Operation,
+    read: &'a Operation,
     writer: Answer,
-    node: NodeIndex,
-    read_ns: u64,
-) -> Option<Sentence> {
-    let (timeline, name, what) = (context.timeline, context.name(node), request(change));
-    let arrivals = |one| {
-        timeline.path(one).filter(|hop| hop.to == node).flat_map(|hop| &hop.arrived_ns).copied()
-    };
-    let Some(ns) = timeline.reached(change, node) else {
-        let last = timeline
-            .heard(node, 0..=read_ns)
-            .rfind(|one| one.peer == writer.node)
-            .filter(|last| last.ns < writer.asked_ns)?;
-        return timed(
-            read_ns,
-            format!(
-                "{name} had last heard from {} at {}",
-                context.name(writer.node),
-                moment(last.ns)
-            ),
-        );
-    };
-    if ns > read_ns {
-        return timed(ns, format!("{name} received {what} only at {}", moment(ns)));
-    }
-    let is_older = |other: &&Operation| {
-        other.key == change.key && other.precedes(change) && !context.only_reads(other)
-    };
-    let is_late = |at_ns: &u64| {
-        (ns..=read_ns).contains(at_ns) && arrivals(change).all(|own_ns| own_ns < *at_ns)
-    };
-    let mut older = timeline.run.history.operations.iter().filter(is_older);
-    match older.find_map(|other| Some((other, arrivals(other).filter(is_late).max()?))) {
-        Some((other, ns)) => timed(
-            ns,
-            format!("The older {} reached {name} after {what}, at {}", request(other), moment(ns)),
-        ),
+    reader: Answer,
+    /// The node whose data the read returned.
+    source: NodeIndex,
+    /// The exclusive role that the reader took between the two.
+    takeover: Option<Role<'a>>,
+}
+
+/// What the source had of the change when it served the read.
+#[derive(Clone, Copy)]
+enum Knowledge<'a> {
+    /// It had last heard from the writer at this time, before the change.
+    OutOfTouch(u64),
+    /// The change arrived at this time, after the read.
+    Late(u64),
+    /// This older change arrived after it.
+    Overwritten(&'a Operation, u64),
+    Received(u64),
+    Unknown,
+}
+
+impl<'a> StaleRead<'a> {
+    fn knowledge(&self) -> Knowledge<'a> {
+        let Self { context, change, writer, source, .. } = *self;
+        let timeline = context.timeline;
+        let read_ns = self.reader.sent_ns;
+        let Some(ns) = timeline.reached(change, source) else {
+            return match timeline
+                .heard(source, 0..=read_ns)
+                .rfind(|event| event.peer == writer.node)
+            {
+                Some(last) if last.ns < writer.asked_ns => Knowledge::OutOfTouch(last.ns),
+                _ => Knowledge::Unknown,
+            };
+        };
+        if ns > read_ns {
+            return Knowledge::Late(ns);
+        }
+        let last_arrival = |operation: &Operation| {
+            let hops = timeline.path(operation).filter(|hop| hop.to == source);
+            hops.flat_map(|hop| &hop.arrived_ns).copied().filter(|ns| *ns <= read_ns).max()
+        };
+        if let Some(older) = self.returned()
+            && let Some(older_ns) = last_arrival(older)
+            && Some(older_ns) > last_arrival(change)
+        {
+            return Knowledge::Overwritten(older, older_ns);
+        }
         // A node that only passed the request on has not learned its outcome by that.
-        None => (ns > writer.asked_ns)
-            .then(|| Sentence::at(ns, format!("{name} received {what} at {}", moment(ns)))),
+        if ns > writer.asked_ns { Knowledge::Received(ns) } else { Knowledge::Unknown }
+    }
+
+    /// The earlier write whose value the read returned.
+    fn returned(&self) -> Option<&'a Operation> {
+        self.context.timeline.run.history.operations.iter().rfind(|other| {
+            other.function == "write"
+                && other.key == self.change.key
+                && other.argument == self.read.result
+                && other.precedes(self.change)
+        })
+    }
+
+    fn sentence(&self, knowledge: Knowledge<'_>) -> Option<Sentence> {
+        let context = self.context;
+        let name = context.name(self.source);
+        let what = request(self.change);
+        let arrival = context.arrival(self.change, self.source);
+        let (ns, words) = match knowledge {
+            Knowledge::Unknown => return None,
+            Knowledge::OutOfTouch(ns) => {
+                let writer = context.name(self.writer.node);
+                return timed(
+                    self.reader.sent_ns,
+                    format!("{name} had last heard from {writer} at {}", moment(ns)),
+                );
+            }
+            Knowledge::Overwritten(older, ns) => {
+                let words = format!(
+                    "The older {} reached {name} after {what}, at {}",
+                    request(older),
+                    moment(ns)
+                );
+                let delivery = context
+                    .timeline
+                    .events(ns..=ns)
+                    .iter()
+                    .find(|event| event.node == self.source)?;
+                return Some(
+                    Sentence::at(ns, words).hops(arrival).message(context.timeline, delivery),
+                );
+            }
+            Knowledge::Late(ns) => (ns, format!("{name} received {what} only at {}", moment(ns))),
+            Knowledge::Received(ns) => (ns, format!("{name} received {what} at {}", moment(ns))),
+        };
+        Some(Sentence::at(ns, words).hops(arrival))
+    }
+
+    fn mechanism(&self, knowledge: Knowledge<'_>) -> Option<String> {
+        let context = self.context;
+        let name = context.name(self.source);
+        let writer = context.name(self.writer.node);
+        let what = request(self.change);
+        if let Some(role) = self.takeover {
+            let title = text::label(role.name);
+            if consensus::lacks_own_commit(context, role, self.reader.asked_ns)
+                && matches!(knowledge, Knowledge::Received(_))
+            {
+                return Some(format!(
+                    "{name} had just become {title}, and accepted the read before it had committed an entry in its own term, \
+                     so it did not know that {what} was committed"
+                ));
+            }
+            if matches!(knowledge, Knowledge::Late(_) | Knowledge::OutOfTouch(_)) {
+                return Some(format!(
+                    "{writer} acknowledged {what} before {name} had it, and {name} then took over as {title}"
+                ));
+            }
+        }
+        let copy = if self.cache() == Some(self.source) { "its cache" } else { "its own copy" };
+        match knowledge {
+            Knowledge::Overwritten(older, _) => Some(format!(
+                "The older {} reached {name} late, and overwrote the newer {what}",
+                request(older)
+            )),
+            // The answer may have come from any of several nodes.
+            _ if self.source == self.reader.node && !self.is_local() => None,
+            Knowledge::Late(_) => Some(format!(
+                "{name} answered from {copy} before {what} had reached it from {writer}"
+            )),
+            Knowledge::OutOfTouch(ns) => Some(format!(
+                "{name} answered from {copy} although it had not heard from {writer} for {}, so it missed {what}",
+                short_duration(self.reader.sent_ns - ns)
+            )),
+            Knowledge::Received(_) => {
+                let older = self.returned()?;
+                let origins = [context.timeline.origin(older)?.node, self.writer.node];
+                let skewed =
+                    context.name(origins.into_iter().find(|node| context.has_wrong_clock(*node))?);
+                Some(format!(
+                    "The clock of {skewed} was wrong, and the older {} won over the newer {what}",
+                    request(older)
+                ))
+            }
+            Knowledge::Unknown => None,
+        }
+    }
+
+    fn symptom(&self, knowledge: Knowledge<'_>) -> String {
+        let context = self.context;
+        let name = context.name(self.reader.node);
+        let what = request(self.change);
+        if let Some(cache) = self.cache() {
+            return format!(
+                "{} served the read from a cached entry that did not reflect {what}",
+                context.name(cache)
+            );
+        }
+        let mut crashes =
+            context.crashes(self.reader.node, self.writer.sent_ns..=self.reader.sent_ns);
+        if self.writer.node == self.reader.node && crashes.next().is_some() {
+            return format!(
+                "{name} crashed after it had acknowledged {what}, and came back without it"
+            );
+        }
+        if !self.is_local() {
+            let asked = context.names(context.timeline.consulted(&self.reader));
+            return format!("{name} asked {asked}, but its answer still did not reflect {what}");
+        }
+        if self.writer.node == self.reader.node {
+            return format!(
+                "{name} had acknowledged {what} itself, but its copy did not reflect it at the time of the read"
+            );
+        }
+        if let Knowledge::Received(_) = knowledge {
+            return format!(
+                "{name} had received {what}, but answered on its own without taking it into account"
+            );
+        }
+        format!(
+            "{name} answered from its own copy, which lacked the {what} that {} had acknowledged",
+            context.name(self.writer.node)
+        )
+    }
+
+    fn is_local(&self) -> bool {
+        self.context.timeline.consulted(&self.reader).is_empty()
+    }
+
+    /// The node whose cache served the read.
+    fn cache(&self) -> Option<NodeIndex> {
+        let mut facts = self.context.timeline.noted(self.read);
+        facts
+            .find(|record| matches!(record.fact, Fact::CacheRead { hit: true, .. }))
+            .map(|record| record.node)
     }
 }

@@ -2,12 +2,12 @@
 
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::fact::Reported;
-use wrack_history::{Operation, TraceKind};
+use wrack_history::{Fact, Operation, TraceKind};
 use wrack_plain_text::operation::request;
-use wrack_plain_text::text::{self, moment};
+use wrack_plain_text::text::moment;
 
-use super::{Explanation, explanation, plain, timed};
-use crate::narrator::cause::context::AnomalyContext;
+use super::{Explanation, explanation, plain, symptom};
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::paths::{Answer, Hop};
 
 /// A node that sends an operation so soon after it received it passes it on.
@@ -25,8 +25,34 @@ pub fn acknowledged_before_sync(context: &AnomalyContext<'_>) -> Option<Explanat
         (sync.is_none() && timeline.consulted(&answer).is_empty()).then_some(())?;
         let (name, what, at) = (context.name(answer.node), request(one), moment(answer.sent_ns));
         let words = format!("{name} acknowledged {what} at {at} before syncing its disk");
-        let summary = format!("{name} crashed between its answer to {what} and its next sync");
-        explanation(summary, [timed(answer.sent_ns, words), Some(context.stopped(crash))])
+        let summary =
+            format!("{name} acknowledged {what} before it was safely on disk, and then crashed");
+        let early =
+            Sentence::at(answer.sent_ns, words).mistake(answer.node, "acknowledges before syncing");
+        Some(Explanation::new(summary, [early, context.stopped(crash)]))
+    })
+}
+
+/// A node prepared its part of a transaction, and lost it in a crash before its next sync.
+pub fn prepared_before_sync(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let timeline = context.timeline;
+    context.changes.iter().find_map(|change| {
+        let mut prepared = timeline.noted(change).filter(|record| matches!(record.fact, Fact::Prepared { .. }));
+        prepared.find_map(|record| {
+            let node = record.node;
+            let crash = context.crashes(node, record.ns..=context.soon_after(record.ns)).next()?;
+            let is_synced = timeline.first(TraceKind::Synced, node, timeline.reached(change, node)?..=crash.ns).is_some();
+            if is_synced || timeline.noted(change).any(|later| later.node == node && later.ns > record.ns) {
+                return None;
+            }
+            let summary = format!(
+                "{} reported its part of {} as prepared before syncing it to disk, and lost it in a crash",
+                context.name(node),
+                request(change)
+            );
+            let (_, took) = context.took(change, node)?;
+            Some(Explanation::new(summary, [took.mistake(node, "prepares without syncing"), context.stopped(crash)]))
+        })
     })
 }
 
@@ -38,10 +64,12 @@ pub fn dead_letter(context: &AnomalyContext<'_>) -> Option<Explanation> {
             .find(|record| matches!(Reported::of(&record.fact), Some(Reported::DeadLettered(_))))?;
         let name = context.name(dead.node);
         let what = request(one);
-        let words = format!("{name} moved its event to the dead letters at {}", moment(dead.ns));
+        let words =
+            format!("{name} moved its event to the dead-letter queue at {}", moment(dead.ns));
         let acknowledged = context.answered(one).map(|(_, words)| words);
-        let summary = format!("The event of {what} used up its attempts and became a dead letter");
-        explanation(summary, [acknowledged, timed(dead.ns, words)])
+        let summary = format!("The event for {what} ran out of retries and became a dead letter");
+        let moved = Sentence::at(dead.ns, words).mistake(dead.node, "gives up on the event");
+        explanation(summary, [acknowledged, Some(moved)])
     })
 }
 
@@ -59,7 +87,7 @@ pub fn stopped_midway(context: &AnomalyContext<'_>) -> Option<Explanation> {
             let until_ns =
                 context.soon_after(ns).min(if has_reported { u64::MAX } else { ns + PASSED_ON_NS });
             // After a pause it would have gone on.
-            Some((timed(ns, took), context.crashes(hop.to, ns..=until_ns).next()?))
+            Some((Some(took), context.crashes(hop.to, ns..=until_ns).next()?))
         })?;
         let (node, kind, to) = (crash.node, next.kind, timeline.kin(next.to));
         timeline.inner_path(one).all(|hop| hop.from != node || hop.kind != kind).then_some(())?;
@@ -67,15 +95,16 @@ pub fn stopped_midway(context: &AnomalyContext<'_>) -> Option<Explanation> {
             Some(answer) if answer.node == node && answer.sent_ns > crash.ns => {
                 format!("Afterwards it answered the retry, and never sent {kind} for it")
             }
-            _ => "No node did so later".into(),
+            _ => format!("No {kind} for it arrived later"),
         };
         let stopped = format!("{} {crash}, before it sent {kind} to {to}", context.name(node));
         let summary = format!(
-            "{} crashed while it had {}, and never sent {kind} to {to}",
+            "{} crashed between receiving {} and sending {kind} to {to}, and no node completed that step afterwards",
             context.name(node),
             request(one)
         );
-        explanation(summary, [took, Some(crash.within(stopped)), plain(after)])
+        let stopped = crash.labelled(stopped, &format!("crashes before sending {kind}"));
+explanation(summary, [took, Some(stopped), plain(after)])
     })
 }
 
@@ -107,10 +136,19 @@ pub fn lost_message(context: &AnomalyContext<'_>) -> Option<Explanation> {
             lost.kind
         );
         let acknowledged = context.answered(one).map(|(_, words)| words);
-        let summary = format!("A message with {} from {from} to {to} was lost", request(one));
+        let result =
+            if reader.is_some() { "answered the read without it" } else { "never received it" };
+        let summary = format!(
+            "The message that carried {} from {from} to {to} was lost, and {to} {result}",
+            request(one)
+        );
         explanation(
             summary,
-            [timed(lost.sent_ns, words), acknowledged, reader.clone().map(|(_, words)| words)],
+            [
+                Some(Sentence::at(lost.sent_ns, words).hops([lost])),
+                acknowledged,
+                reader.clone().map(|(_, words)| words),
+            ],
         )
     })
 }
@@ -148,34 +186,61 @@ pub fn not_passed_on(context: &AnomalyContext<'_>) -> Option<Explanation> {
         let receiver_stop = context.stop(next.to, ns.saturating_sub(3 * SECOND)..=context.at_ns);
         let stop = context.interrupted(one).or(receiver_stop.map(|stop| context.stopped(stop)));
         let read = context.read.and_then(|read| Some(context.answered(read)?.1));
-        let summary = format!("{} was not passed on to {}", request(one), timeline.kin(next.to));
-        explanation(summary, [timed(ns, took), plain(words), stop, read])
+        let what = request(one);
+        let to = timeline.kin(next.to);
+        let mut summary = format!("{what} was acknowledged, but never got from {from} to {to}");
+        let mut steps = vec![Some(took), plain(words), stop, read];
+        let removal = timeline.noted(one).find_map(|record| match &record.fact {
+            Fact::Taken { queue, .. } => Some((record, queue)),
+            _ => None,
+        });
+        if let Some((record, queue)) = removal {
+            let removed = format!("{} removed {what} from its {queue}", context.name(record.node));
+            summary = format!("{removed}, although it had not reached {to}");
+            let step = Sentence::at(record.ns, format!("{removed} at {}", moment(record.ns)));
+            steps.push(Some(step.state(record.node, format!("removes {what} from {queue}"))));
+        }
+        symptom(summary, steps)
     })
 }
 
 /// Two changes reached the node of the anomaly in the wrong order.
 pub fn overtaken(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let (&[node], [one, other]) = (&context.anomaly.nodes[..], &context.changes[..]) else {
+    let ("ORD", &[node], &[one, other]) =
+        (context.anomaly.code.as_str(), &context.anomaly.nodes[..], &context.changes[..])
+    else {
         return None;
     };
-    let way = |one: &Operation| {
-        let ns = context.timeline.reached(one, node)?;
-        let mut way: Vec<String> = Vec::new();
-        for hop in context
-            .timeline
-            .inner_path(one)
-            .filter(|hop| hop.arrived_ns.first().is_some_and(|at| *at <= ns))
-        {
-            way.extend(Some(context.name(hop.from)).filter(|name| !way.contains(name)));
-        }
-        let by_way = if way.is_empty() {
-            String::new()
-        } else {
-            format!(", by way of {}", text::list(&way))
-        };
-        let (name, what) = (context.name(node), request(one));
-        Some((ns, format!("{name} received {what} at {}{by_way}", moment(ns))))
+    let timeline = context.timeline;
+    let name = context.name(node);
+    let mut arrivals =
+        [(timeline.reached(one, node)?, one), (timeline.reached(other, node)?, other)];
+    arrivals.sort_by_key(|(ns, _)| *ns);
+    let route = |(ns, change): (u64, &Operation)| {
+        let hops = timeline.inner_path(change);
+        Vec::from_iter(hops.filter(|hop| hop.arrived_ns.first().is_some_and(|at| *at <= ns)))
     };
-    let summary = format!("Two changes reached {} in this order", context.name(node));
-    explanation(summary, [way(one)?, way(other)?].map(|(ns, words)| timed(ns, words)))
+    let steps = arrivals.map(|(ns, change)| {
+        let words = format!("{name} received {} at {}", request(change), moment(ns));
+        Sentence::at(ns, words).hops(route((ns, change)).into_iter().rev().take(2))
+    });
+    let [(first_ns, first), (second_ns, second)] = arrivals;
+    let applied_ns =
+        |change| timeline.noted(change).find(|record| record.node == node).map(|record| record.ns);
+    if first_ns == second_ns || applied_ns(first) > applied_ns(second) {
+        return Some(Explanation::from_steps(steps));
+    }
+    let [fast, slow] = arrivals.map(route);
+    let detour = |own: &[&Hop<'_>], other: &[&Hop<'_>]| {
+        let hop = own.iter().find(|hop| other.iter().all(|rival| rival.from != hop.from));
+        hop.map(|hop| format!(" (via {})", context.name(hop.from))).unwrap_or_default()
+    };
+    let summary = format!(
+        "{}{} overtook {}{}, and {name} applied them in the order in which they arrived",
+        request(first),
+        detour(&fast, &slow),
+        request(second),
+        detour(&slow, &fast)
+    );
+    Some(Explanation::new(summary, steps))
 }

@@ -70,7 +70,8 @@ pub fn lost(context: &AnomalyContext<'_>, hit: &FaultHit<'_>) -> Option<Explanat
         Sentence::at(
             hit.stop.ns,
             format!("The disk of {name} lost {}", disk::lost_change(loss.lost)),
-        ),
+        )
+        .mistake(hit.stop.node, format!("loses unsynced changes to {}", loss.file_name())),
         Sentence::at(loss.read.ns, format!("{name} {access} at {}", moment(loss.read.ns))),
     ];
     let others = other_files(loss, others)
@@ -78,7 +79,7 @@ pub fn lost(context: &AnomalyContext<'_>, hit: &FaultHit<'_>) -> Option<Explanat
     let summary = (loss.read.access >= FileAccess::Mapped)
         .then(|| format!("{name} {access} after a power failure had {}", loss.effect()));
     let remarks = Vec::from_iter(others);
-    Some(Explanation { summary, sentences, remarks, explains: true, has_stall: false })
+    Some(Explanation { summary, sentences, remarks, ..Explanation::default() })
 }
 
 /// The files of the losses that the member came upon as directly as upon the first.
@@ -102,6 +103,10 @@ impl Loss<'_> {
         self.lost.files.last().map_or("a file", |file| file)
     }
 
+    fn file_name(&self) -> &str {
+        self.file().rsplit('/').next().unwrap_or_default()
+    }
+
     fn access(&self) -> String {
         let verb = match self.read.access {
             FileAccess::Listed => "listed the folder of",
@@ -118,11 +123,13 @@ impl Loss<'_> {
             DiskChange::Write { length, .. } | DiskChange::Resize(length) if length.after == 0 => {
                 "left it empty"
             }
-            DiskChange::Write { .. } | DiskChange::Store => "lost data that was written to it",
+            DiskChange::Write { .. } | DiskChange::Store => {
+                "wiped out data that was not yet synced to it"
+            }
             DiskChange::Resize(_) => "undone a change of its length",
             DiskChange::Creation | DiskChange::Link => "undone its creation",
             DiskChange::Removal => "undone its removal",
-            DiskChange::Rename => "undone the rename to that name",
+            DiskChange::Rename => "undone the rename that put it there",
         }
     }
 }
@@ -148,9 +155,14 @@ fn short_write(
         writes.min_by_key(|(line, write)| (!is_open(line.ns), write.written == 0))?;
     let (name, what) = (context.name(line.node), disk::short_write(write));
     let result = if write.written == 0 { "failed with ENOSPC" } else { "returned a short count" };
-    let step = format!("The write of {name} to {} {result} at {}", write.file, moment(line.ns));
+    let step = format!("{name}'s write to {} {result} at {}", write.file, moment(line.ns));
     let summary = Some(format!("The full disk of {name} {what}"));
-    Some(Explanation { summary, ..Explanation::from_steps([Sentence::at(line.ns, step)]) })
+    Some(Explanation {
+        summary,
+        ..Explanation::from_steps([
+            Sentence::at(line.ns, step).mistake(line.node, format!("a write {result}"))
+        ])
+    })
 }
 
 /// The last damage by a fault.

@@ -46,23 +46,21 @@ pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let (name, what) = (context.name(silence.node), request(silence.operation));
     let summary = groups.first().filter(|group| is_stuck(group)).map(|group| {
         let place = stack::words(&group.stack);
-        format!(
-            "{name} did not answer {what}, and {} still waited {place}",
-            subject(context, group)
-        )
+        format!("{name} did not answer {what}, with {} stuck {place}", subject(context, group))
     });
     let asked_ns = silence.time.start;
     let asked = format!("{name} was sent {what} at {}, and did not answer", moment(asked_ns));
-    let mut sentences = vec![Sentence::at(asked_ns, asked)];
+    let mut sentences =
+        vec![Sentence::at(asked_ns, asked).mistake(silence.node, "does not answer")];
     sentences.extend(groups.iter().take(GROUPS_MAX).map(|group| step(context, group)));
     let remarks = match groups.len() {
         0 if !threads.is_empty() => vec![NONE_WAITS.into()],
         0..=GROUPS_MAX => Vec::new(),
         count => {
-            vec![format!("Left out: {}", counted((count - GROUPS_MAX) as u64, "other stacks"))]
+            vec![format!("Not shown: {}", counted((count - GROUPS_MAX) as u64, "other stacks"))]
         }
     };
-    Some(Explanation { explains: summary.is_some(), summary, sentences, remarks, has_stall: false })
+    Some(Explanation { summary, sentences, remarks, ..Explanation::default() })
 }
 
 /// The threads in the program's own code that are not idle. Groups whose stacks are shown alike are one.

@@ -38,8 +38,7 @@ pub fn harm(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Explanation 
     let is_read = |hit: &FaultHit<'_>| hit.losses.iter().any(Loss::is_read);
     let lossy = hits.iter().rev().filter(|hit| is_read(hit) || !hits.iter().any(is_read));
     let losses = lossy.filter_map(|hit| disks::lost(context, hit)).take(1);
-    let all = losses.chain(disks::damages(context)).fold(stops, Explanation::and);
-    Explanation { explains: !all.sentences.is_empty(), ..all }
+    losses.chain(disks::damages(context)).fold(stops, Explanation::and)
 }
 
 impl FaultHit<'_> {

@@ -4,11 +4,14 @@ use wrack_checkers::EXIT;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::fact::Reported;
 use wrack_history::{Fact, FactRecord, TraceEvent, TraceKind};
-use wrack_plain_text::text::moment;
+use wrack_plain_text::text::{moment, short_duration};
 
 use super::{Explanation, explanation, members, timed};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
+use crate::narrator::cause::deed::Deed;
+use crate::narrator::cause::steps;
 use crate::narrator::cause::stop::Stop;
+use crate::narrator::cause::wording::Wording;
 
 /// The number of events of nodes that are told.
 const EVENTS_MAX: usize = 4;
@@ -26,8 +29,14 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
         }
         None => format!("{name} exited at {at}, and had been running since the run began"),
     };
-    let harm = members::harm(context, &members::hits(context));
-    Some(harm.and(Explanation::from_steps(timed(context.at_ns, words))))
+    let hits = members::hits(context);
+    let summary = hits.last().map(|hit| {
+        let who = if hit.stop.node == node { "it".into() } else { context.name(hit.stop.node) };
+        let place = hit.stop.place().map(|place| format!(" {place}")).unwrap_or_default();
+        format!("{name} failed to recover after {who} {}{place}", hit.stop.verb())
+    });
+    let exit = Explanation { summary, ..Explanation::from_steps(timed(context.at_ns, words)) };
+    Some(members::harm(context, &hits).and(exit))
 }
 
 /// A resource was created, and never destroyed.
@@ -55,23 +64,81 @@ pub fn orphan(context: &AnomalyContext<'_>) -> Option<Explanation> {
         .max(*first_ns + 50 * MILLISECOND);
     let (name, at) = (context.name(*first), moment(*first_ns));
     let words = format!("{name} created {resource} for {owner} at {at}");
-    let stop = context.stop(*first, *first_ns..=until_ns).map(|stop| context.stopped(stop));
-    let fate = match (created.get(1), released_ns) {
-        (Some((ns, second, other)), _) => timed(
-            *ns,
-            format!("{} also created {other} for it at {}", context.name(*second), moment(*ns)),
-        ),
-        (None, Some(ns)) => timed(
-            ns,
-            format!(
-                "The object was deleted at {}, and no node destroyed {resource} in time",
-                moment(ns)
-            ),
-        ),
-        (None, None) => return None,
+    let stop = context.stop(*first, *first_ns..=until_ns);
+    let creation = Sentence::at(*first_ns, words).state(*first, format!("creates {resource}"));
+    let (summary, fate) = match created.get(1) {
+        Some((ns, second, other)) => {
+            let rival = context.name(*second);
+            let summary = match stop {
+                Some(stop) => format!(
+                    "{name} {} after creating {resource}, and {rival} then created a second one for {owner}",
+                    stop.verb()
+                ),
+                None if second == first => format!(
+                    "{name} created a second resource for {owner}, although it had already created {resource}"
+                ),
+                None => format!("{name} and {rival} each created a resource for {owner}"),
+            };
+            let words = format!("{rival} also created {other} for it at {}", moment(*ns));
+            (summary, Sentence::at(*ns, words).mistake(*second, format!("also creates {other}")))
+        }
+        None => {
+            let ns = released_ns?;
+            let summary =
+                format!("No node cleaned up {resource} after its owner {owner} was deleted");
+            (summary, Sentence::at(ns, format!("{owner} was deleted at {}", moment(ns))))
+        }
     };
-    let summary = format!("A resource of {owner} was created and not destroyed");
-    explanation(summary, [timed(*first_ns, words), stop, fate])
+    explanation(summary, [Some(creation), stop.map(|stop| context.stopped(stop)), Some(fate)])
+}
+
+/// A node's state went wrong when it handled a message that later ones from the same sender had overtaken.
+pub fn stale_message(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let timeline = context.timeline;
+    let step = context.witness().filter(|step| step.ns() == context.at_ns)?;
+    let wording = Wording::alone(context);
+    let message = wording.received(step)?;
+    let sent_ns = timeline.sent_ns(message.event);
+    let meanwhile = steps::before(context.steps, step.node(), message.event.ns)
+        .take_while(|other| other.ns() > sent_ns);
+    let mut deliveries = meanwhile
+        .map(|other| other.trigger.event)
+        .filter(|event| event.kind == TraceKind::Deliver && event.peer == message.event.peer);
+    let newer = deliveries.clone().find(|event| timeline.sent_ns(event) > sent_ns)?;
+    let is_duplicate = deliveries.any(|event| event.detail == message.event.detail);
+    let replaces_state = |fact: &Fact| {
+        matches!(
+            fact,
+            Fact::Truncated { .. }
+                | Fact::Installed { .. }
+                | Fact::Derived { .. }
+                | Fact::Durable { .. }
+        )
+    };
+    let deed = Deed::of(context, step.actions.iter().find(|act| act.is_fact(replaces_state))?)?;
+    let [name, sender] = [step.node(), message.event.peer].map(|node| context.name(node));
+    let title = message.title(context);
+    let copy = if is_duplicate { "a late duplicate of" } else { "a delayed copy of" };
+    let age = short_duration(message.event.ns - sent_ns);
+    let summary = format!(
+        "{name} treated {copy} {title} as current, although it was {age} old, and {}",
+        deed.past
+    );
+    let steps = [
+        Sentence::at(sent_ns, format!("{sender} sent {title} to {name} at {}", moment(sent_ns))),
+        Sentence::at(
+            newer.ns,
+            format!("{name} received a newer message from {sender} at {}", moment(newer.ns)),
+        )
+        .message(timeline, newer),
+        Sentence::at(
+            step.ns(),
+            format!("{name} handled the old message at {}, and {}", moment(step.ns()), deed.past),
+        )
+        .message(timeline, message.event)
+        .mistake(step.node(), deed.present),
+    ];
+    Some(Explanation::new(summary, steps))
 }
 
 /// The anomaly is in the state of nodes: it tells what happened to them last.
@@ -104,7 +171,7 @@ pub fn of_nodes(context: &AnomalyContext<'_>) -> Option<Explanation> {
 }
 
 /// A stop, and how its node came back before the anomaly.
-fn stop_and_return(context: &AnomalyContext<'_>, stop: Stop<'_>) -> Sentence {
+pub fn stop_and_return(context: &AnomalyContext<'_>, stop: Stop<'_>) -> Sentence {
     let later = |kind| context.timeline.first(kind, stop.node, stop.ns..=context.at_ns);
     let then = match (later(TraceKind::Resume), later(TraceKind::Boot)) {
         (Some(ns), _) if !stop.is_crash() => {
@@ -127,5 +194,5 @@ fn last_loss(context: &AnomalyContext<'_>) -> Option<Sentence> {
     let (kind, at) = (&timeline.trace.message(lost)?.kind, moment(lost.ns));
     let [from, to] = [lost.node, lost.peer].map(|node| context.name(node));
     let words = format!("Messages to {to} were lost; the last was {kind} from {from} at {at}");
-    timed(lost.ns, words)
+    Some(Sentence::at(lost.ns, words).message(timeline, lost))
 }

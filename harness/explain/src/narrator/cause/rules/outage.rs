@@ -6,8 +6,8 @@ use wrack_plain_text::capacity;
 use wrack_plain_text::operation::{request, result};
 use wrack_plain_text::text::{self, moment};
 
-use super::{Explanation, explanation, plain, timed};
-use crate::narrator::cause::context::AnomalyContext;
+use super::{Explanation, explanation, plain, symptom};
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
 
 /// A node had more work than its workers could do, for most of the time in which clients waited.
 pub fn saturated_node(context: &AnomalyContext<'_>) -> Option<Explanation> {
@@ -33,15 +33,16 @@ pub fn saturated_node(context: &AnomalyContext<'_>) -> Option<Explanation> {
     saturated.first()?;
     let names = text::first_few(saturated.iter().map(|(node, _)| text::node(run, *node)), 3);
     let verb = if saturated.len() == 1 { "was" } else { "were" };
-    let summary = format!("{} {verb} overloaded while clients waited", text::list(&names));
+    let mut summary = format!("{} {verb} overloaded while clients waited", text::list(&names));
     let mut steps = Vec::new();
     for (node, overload) in saturated.into_iter().take(3) {
         let name = text::node(run, node);
         let queued = text::counted(overload.total.queue_max, "messages");
         let when = capacity::when(run, overload);
-        steps.push(timed(
-            overload.from_ns,
-            format!("{name} was saturated {when}, with up to {queued} in its queue"),
+        let words = format!("{name} was saturated {when}, with up to {queued} in its queue");
+        steps.push(Some(
+            Sentence::at(overload.from_ns, words)
+                .mistake(node, format!("overloaded: up to {queued} queued")),
         ));
     }
     let waiting =
@@ -50,6 +51,7 @@ pub fn saturated_node(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let all_attempts: f64 = waiting.clone().map(|one| f64::from(attempts(one).unwrap_or(1))).sum();
     let amplification = all_attempts / waiting.count().max(1) as f64;
     if amplification >= 1.2 {
+        summary += ", and their retries added to the load";
         steps.push(plain(format!("Retries added to the load: clients sent each request {amplification:.1} times on average")));
     }
     explanation(summary, steps)
@@ -64,13 +66,20 @@ pub fn no_leader(context: &AnomalyContext<'_>) -> Option<Explanation> {
         (timeline.takeovers(from_ns..=context.at_ns).count(), text::label(last.name));
     if count >= 3 {
         let (from, until) = (moment(from_ns), moment(context.at_ns));
-        let often = format!("A node became {role} {count} times between {from} and {until}");
-        return explanation(often + ", so none could finish its work", []);
+        let summary = format!(
+            "A new {role} took over {count} times between {from} and {until}, so none could finish its work"
+        );
+        let steps =
+            timeline.takeovers(from_ns..=context.at_ns).take(3).map(|role| context.became(role));
+        return Some(Explanation::new(summary, steps));
     }
     let leads = |node| timeline.role(node, context.at_ns).is_some_and(|role| role.is_exclusive());
     (count == 0 && !timeline.takeovers(0..=context.at_ns).any(|one| leads(one.node)))
         .then_some(())?;
-    explanation(format!("No node was {role} while clients waited"), [Some(context.became(last))])
+    explanation(
+        format!("No node took over as {role}, so there was none to serve the requests"),
+        [Some(context.became(last))],
+    )
 }
 
 /// Clients waited or were refused: it follows one such operation as far as it got.
@@ -93,18 +102,37 @@ pub fn overload(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let when = if count == 1 { "at".into() } else { format!("{count} times, first at") };
     let (from, to) = (context.name(last.from), context.name(last.to));
     let sent = format!("{from} sent {} to {to} {when} {}", request(one), moment(last.sent_ns));
-    let fate = match (alike.flat_map(|hop| hop.arrived_ns.first()).min(), timeline.origin(one)) {
-        (None, _) => "It never arrived".into(),
-        (Some(_), Some(answer)) if answer.node == last.to && answer.sent_ns == answer.asked_ns => {
-            format!("{to} answered at once: {}", result(one))
-        }
-        (Some(ns), _) => match timeline.noted(one).find(|fact| fact.node == last.to) {
-            Some(done) => format!(
-                "{to} executed it {} later, but its client had no answer in time",
-                text::short_duration(done.ns.saturating_sub(*ns))
+    let arrived_ns = alike.flat_map(|hop| hop.arrived_ns.first()).min();
+    let done = timeline.noted(one).find(|fact| fact.node == last.to);
+    let is_refused = timeline
+        .origin(one)
+        .is_some_and(|answer| answer.node == last.to && answer.sent_ns == answer.asked_ns);
+    let what = request(one);
+    let (mut summary, fate) = match (arrived_ns, done) {
+        (None, _) => (format!("{what} from {from} never reached {to}"), "It never arrived".into()),
+        _ if is_refused => (
+            format!(
+                "{to} turned requests such as {what} away immediately, without trying to serve them"
             ),
-            None => format!("It arrived, but did not succeed: {}", result(one)),
-        },
+            format!("{to} answered at once: {}", result(one)),
+        ),
+        (Some(ns), Some(done)) => {
+            let delay = text::short_duration(done.ns.saturating_sub(*ns));
+            let summary = if done.ns > one.complete.ns
+                && done.ns.saturating_sub(*ns) > ns.saturating_sub(one.invoke.ns)
+            {
+                format!(
+                    "{to} was {delay} behind, and worked on requests whose clients had already given up"
+                )
+            } else {
+                format!("{to} handled {what}, but no successful answer reached the client in time")
+            };
+            (summary, format!("{to} handled it {delay} later"))
+        }
+        (Some(_), None) => (
+            format!("Requests such as {what} got as far as {to}, which did not complete them"),
+            format!("It arrived, but did not succeed: {}", result(one)),
+        ),
     };
     let load = |to_ns: u64| timeline.heard(last.to, to_ns.saturating_sub(SECOND)..=to_ns).count();
     let (now, before) = (
@@ -114,10 +142,13 @@ pub fn overload(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let load = before.filter(|before| count != 1 && *before > 0 && now >= 2 * before).map(
         |before| {
             format!(
-                "{to} then received {now} messages per second, against {before} before the first fault"
+                "{to} then received {now} messages per second, up from {before} before the first fault"
             )
         },
     );
-    let summary = format!("{} failed between {from} and {to}", request(one));
-    explanation(summary, [timed(last.sent_ns, sent), plain(fate), load.and_then(plain)])
+    if load.is_some() {
+        summary += ", while retries multiplied the load";
+    }
+    let sent = Sentence::at(last.sent_ns, sent).hops([last]);
+    symptom(summary, [Some(sent), plain(fate), load.and_then(plain)])
 }

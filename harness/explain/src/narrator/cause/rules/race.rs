@@ -1,11 +1,11 @@
 //! The rule for changes that were made side by side.
 
-use wrack_history::Operation;
+use wrack_history::{Fact, Operation};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::moment;
 
-use super::{Explanation, explanation, timed};
-use crate::narrator::cause::context::AnomalyContext;
+use super::{Explanation, symptom, timed};
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::paths::Answer;
 
 /// Among more operations some always overlap.
@@ -13,12 +13,27 @@ const NAMED_MAX: usize = 3;
 /// The number of earlier changes with which a single one is compared.
 const RIVALS_MAX: usize = 7;
 
+/// A node accepted a write that was based on an outdated version.
+pub fn outdated_version(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    context.acknowledged().find_map(|change| {
+        context.timeline.noted(change).find_map(|record| {
+            let Fact::Compared { base, found, accepted: true, .. } = record.fact else { return None };
+            let accepted = format!("{} accepted {}", context.name(record.node), request(change));
+            let summary = format!(
+                "{accepted}, which was computed from version {base}, although another writer had already stored version {found}"
+            );
+            let step = Sentence::at(record.ns, format!("{accepted} at {}", moment(record.ns)))
+                .mistake(record.node, format!("overwrites version {found}, based on {base}"));
+            (base < found).then(|| Explanation::new(summary, [step]).and(race(context).unwrap_or_default()))
+        })
+    })
+}
+
 /// Two nodes made changes without knowing of each other, or two changes overlapped.
 pub fn race(context: &AnomalyContext<'_>) -> Option<Explanation> {
     pairs(context).into_iter().find_map(|pair| {
-        let words = unaware(context, pair).or_else(|| overlapped(context, pair))?;
-        let summary = format!("A race between {}", pair.map(request).join(" and "));
-        explanation(
+        let (summary, words) = unaware(context, pair).or_else(|| overlapped(context, pair))?;
+        symptom(
             summary,
             [
                 timed(pair[1].invoke.ns, words),
@@ -47,8 +62,8 @@ fn pairs<'s>(context: &'s AnomalyContext<'_>) -> Vec<[&'s Operation; 2]> {
     (0..changes.len()).flat_map(with_earlier).map(|(at, early)| [early, changes[at]]).collect()
 }
 
-/// Two nodes acknowledged the changes, and neither had seen the other one.
-fn unaware(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<String> {
+/// Two nodes acknowledged the changes, and neither had seen the other one. Returns the summary and the step.
+fn unaware(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<(String, String)> {
     let (timeline, [early, late]) = (context.timeline, pair);
     let mut answers = [timeline.origin(early)?, timeline.origin(late)?];
     if answers[0].node == answers[1].node {
@@ -66,13 +81,13 @@ fn unaware(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<String
     };
     let names = answers.map(|by| context.name(by.node)).join(" and ");
     let times = answers.map(|by| moment(by.sent_ns)).join(" and ");
-    let neither = if early.precedes(late) { "Neither" } else { "The two overlapped, and neither" };
-    let unseen = format!("{neither} node had seen the other's operation");
-    Some(format!("{names} acknowledged {both}, at {times}. {unseen}"))
+    let summary =
+        format!("{names} accepted {both} independently: neither had seen the other's operation");
+    Some((summary, format!("{names} acknowledged {both}, at {times}")))
 }
 
 /// Two changes of the anomaly were open at the same time.
-fn overlapped(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<String> {
+fn overlapped(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<(String, String)> {
     let [early, late] = pair;
     if early.precedes(late) || context.named.len() == 1 || !context.anomaly.nodes.is_empty() {
         return None;
@@ -80,5 +95,6 @@ fn overlapped(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<Str
     let nodes =
         context.names([context.timeline.answer(early)?.node, context.timeline.answer(late)?.node]);
     let (both, from) = (pair.map(request).join(" and "), moment(late.invoke.ns));
-    Some(format!("The operations {both} overlapped at {nodes}, starting at {from}"))
+    let summary = format!("Probably a race: {both} ran at the same time on {nodes}");
+    Some((summary, format!("Both operations were in flight from {from}")))
 }

@@ -1,11 +1,12 @@
 //! The rule for a change that took effect twice.
 
+use wrack_history::picture::AnchorKind;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
 use wrack_plain_text::operation::request;
-use wrack_plain_text::text::moment;
+use wrack_plain_text::text::{moment, short_duration};
 
 use super::changes::PASSED_ON_NS;
-use super::{Explanation, explanation, timed};
+use super::{Explanation, explanation};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::cause::stop::Stop;
 use crate::narrator::paths::Hop;
@@ -16,17 +17,44 @@ pub fn executed_twice(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let [first, second] = two_effects(context, operation)?;
     let [once, twice] = [(first, ""), (second, " again")].map(|(effect, again)| {
         let (name, what) = (context.name(effect.node), request(operation));
-        timed(effect.ns, format!("{name} executed {what}{again} at {}", moment(effect.ns)))
+        let words = format!("{name} applied {what}{again} at {}", moment(effect.ns));
+        Some(Sentence::at(effect.ns, words).state(effect.node, format!("applies {what}{again}")))
     });
     let fork = first_fork(context, operation, second);
     let forgot = context.last_crash(second.node, first.ns..=second.ns);
     let forgot = forgot.filter(|_| fork.is_none_or(|fork| fork.subject() != second.node));
     let stop = fork.and_then(|fork| fork.stop).map(|stop| context.stopped(stop));
-    let summary = format!("{} was executed twice", request(operation));
-    explanation(
-        summary,
-        [once, stop, fork.map(|fork| fork.sentence(context, operation)), forgot, twice],
-    )
+    let name = context.name(second.node);
+    let snapshot = snapshot_after(context, [first, second]);
+    let lapse = if snapshot.is_some() {
+        format!("{name}, which had loaded a snapshot in between, did not recognise the duplicate")
+    } else if forgot.is_some() {
+        format!("{name}, which had restarted in between, did not recognise the duplicate")
+    } else if first.node == second.node {
+        format!("{name} did not recognise the duplicate")
+    } else {
+        format!("{name} applied it although {} already had", context.name(first.node))
+    };
+    let summary = match fork {
+        Some(fork) => format!("{}, and {lapse}", fork.reason(context, operation)),
+        None => format!("{} was processed a second time: {lapse}", request(operation)),
+    };
+    let resent = fork.map(|fork| fork.sentence(context, operation));
+    explanation(summary, [once, stop, snapshot, resent, forgot, twice])
+}
+
+/// The snapshot from which the node of the second effect had the first one.
+fn snapshot_after(
+    context: &AnomalyContext<'_>,
+    [first, second]: [&FactRecord; 2],
+) -> Option<Sentence> {
+    let Fact::Effect { position, .. } = first.fact else { return None };
+    let mut facts = context.facts_of(second.node, first.ns..=second.ns);
+    let loaded = facts.rfind(
+        |record| matches!(record.fact, Fact::Installed { index, .. } if index >= position),
+    )?;
+    let words = format!("{} loaded a snapshot at {}", context.name(loaded.node), moment(loaded.ns));
+    Some(Sentence::at(loaded.ns, words).state(loaded.node, "loads a snapshot"))
 }
 
 /// The first effect of an operation, and one at another position of its key, preferably on the same node.
@@ -105,17 +133,49 @@ impl<'a> Fork<'a> {
         self.stop.map_or(node, |stop| stop.node)
     }
 
+    /// Why the operation arrived again.
+    fn reason(self, context: &AnomalyContext<'_>, operation: &Operation) -> String {
+        let what = request(operation);
+        let [from, to] = [self.hop.from, self.hop.to].map(|node| context.name(node));
+        let Some(earlier) = self.earlier else {
+            return format!("The network delivered {what} to {to} twice");
+        };
+        let when = match self.stop {
+            Some(stop) => format!("after {} {}", context.name(stop.node), stop.verb()),
+            None => format!("after {}", short_duration(self.hop.sent_ns - earlier.sent_ns)),
+        };
+        if !context.timeline.is_server(self.hop.from) {
+            return format!("{from} retried {what} {when}");
+        }
+        if self.stop.is_some() {
+            return format!("{what} was sent again {when}");
+        }
+        if earlier.from != self.hop.from {
+            return format!("Both {} and {from} sent {what}", context.name(earlier.from));
+        }
+        if earlier.to != self.hop.to {
+            return format!("{from} handed {what} to both {} and {to}", context.name(earlier.to));
+        }
+        format!("{from} sent {what} to {to} again {when}")
+    }
+
     fn sentence(self, context: &AnomalyContext<'_>, operation: &Operation) -> Sentence {
         let (from, to) = (context.name(self.hop.from), context.name(self.hop.to));
         let how = match self.earlier {
             None => {
                 let words = format!("The network delivered the message from {from} to {to} twice");
-                return Sentence::at(self.hop.arrived_ns[1], words);
+                let ns = self.hop.arrived_ns[1];
+                let mut sentence = Sentence::at(ns, words).hops([self.hop, self.hop]);
+                sentence.anchors[1].kind =
+                    AnchorKind::Message { to: self.hop.to, arrived_ns: Some(ns) };
+                return sentence;
             }
             Some(earlier) if earlier.from == self.hop.from => "again".into(),
             Some(earlier) => format!("as {} had", context.name(earlier.from)),
         };
         let (what, ns) = (request(operation), self.hop.sent_ns);
         Sentence::at(ns, format!("{from} sent {what} to {to} {how} at {}", moment(ns)))
+            .hops(self.earlier)
+            .hops([self.hop])
     }
 }

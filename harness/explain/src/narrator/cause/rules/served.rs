@@ -1,16 +1,28 @@
 //! The rule for any anomaly of a running system: who served its operations, and what happened between them.
 
 mod chosen;
+mod missed;
 pub mod outcome;
 
-use wrack_checkers::WATCH;
 use wrack_history::Operation;
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
+use self::missed::MissedChange;
 use super::members::{self, FaultHit};
 use super::{Explanation, clients, hang, trails};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
+
+/// A read missed a change because the leader changed between the two.
+pub fn failover(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let hits = members::hits(context);
+    let missed = MissedChange::find(context)?;
+    let failover = missed.failover(context)?;
+    let operations =
+        [missed.change, missed.read].map(|operation| with_sync(context, operation, &hits));
+    // What a disk has lost says more than the election that followed.
+    Some(members::harm(context, &hits).and(failover).and(Explanation::from_steps(operations)))
+}
 
 /// Tells the operations, the stops that the anomaly needs and what followed them, in order of time.
 pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
@@ -32,9 +44,10 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
         Some(words) if all.summary.is_none() && !has_crash => all.summary = Some(words),
         words => all.remarks.extend(words),
     }
-    // The anomaly of a watch says itself what the stream did wrong.
-    let is_evident = context.is_tested && context.anomaly.code == WATCH;
-    Some(Explanation { explains: is_evident || context.needed().next().is_some(), ..all })
+    if all.summary.is_none() {
+        all.summary = MissedChange::find(context).and_then(|missed| missed.summary(context, &hits));
+    }
+    Some(all)
 }
 
 /// An operation. Of a change whose member then lost data, it tells whether that had synced.
@@ -82,7 +95,7 @@ fn out_of_touch(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<Str
     let [reader, writer] = [reader.node, writer.node].map(|node| context.name(node));
     let (read, change, last) = (request(read), request(change), moment(last_ns));
     Some(format!(
-        "{reader} answered {read}, but had not heard from {writer} since {last}, before {change}"
+        "{reader} answered {read} although it had not heard from {writer} since {last}, before {writer} accepted {change}"
     ))
 }
 
@@ -95,7 +108,8 @@ fn overlaps(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<String>
     let overlap = |[one, other]: [&Operation; 2]| {
         let from_ns = one.invoke.ns.max(other.invoke.ns);
         let span = text::span(from_ns, one.complete.ns.min(other.complete.ns));
-        let words = format!("{} overlapped {} from {span}", request(one), request(other));
+        let words =
+            format!("{} and {} were both in flight from {span}", request(one), request(other));
         // In either order, two writes leave the value of one of them.
         let is_unseen = |it: &Operation| {
             it.function == "write" && context.read.is_some_and(|read| read.result != it.argument)
@@ -104,5 +118,5 @@ fn overlaps(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<String>
         (can_explain && !one.precedes(other) && !other.precedes(one)).then_some(words)
     };
     let all = Vec::from_iter(pairs.filter_map(|pair| overlap(pair.map(|at| all[at]))));
-    (!all.is_empty()).then(|| format!("At their clients, {}", text::list(&all)))
+    (!all.is_empty()).then(|| format!("Probably a race: {}", all.join("; ")))
 }

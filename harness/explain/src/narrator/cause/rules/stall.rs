@@ -45,7 +45,7 @@ pub fn add_needed(context: &AnomalyContext<'_>, mut other: Explanation) -> Expla
     own.summary = Some(match other.summary.take() {
         _ if logged.is_contended() => format!("A race in memory: {stalled}"),
         Some(summary) => format!("{summary}. Before that, {stalled}"),
-        None => format!("It occurs after {stalled}"),
+        None => format!("The anomaly appeared after {stalled}"),
     });
     own.and(other)
 }
@@ -68,7 +68,9 @@ fn of_scheduler(
         }
     };
     let words = format!("A thread of {name} stalled at {at} for {length}, {point}");
-    let step = Explanation::from_steps([Sentence::at(ns, words)]);
+    let step = Explanation::from_steps([
+        Sentence::at(ns, words).mistake(node, format!("a thread stalls for {length}"))
+    ]);
     let place = call_site.as_ref().map_or(format!("in {program}"), ToString::to_string);
     (place, Explanation { remarks: vec![remark(without).into()], has_stall: true, ..step })
 }
@@ -76,7 +78,7 @@ fn of_scheduler(
 fn remark(without: Option<Seen>) -> &'static str {
     match without {
         Some(Seen::Nothing) => "Without this stall and the later ones, the guarantee holds",
-        None | Some(Seen::Unknown) => "It was not tested whether it needs the stall",
+        None | Some(Seen::Unknown) => "Wrack did not test whether it needs the stall",
         _ => "Without this stall and the later ones, the guarantee is violated at another time",
     }
 }

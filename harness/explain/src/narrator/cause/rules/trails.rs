@@ -1,8 +1,9 @@
 //! The rules for a running system that follow a value through its messages and logs.
 
 use wrack_history::event::{Event, Mention};
+use wrack_history::picture::AnchorKind;
 use wrack_history::{Fact, NodeIndex};
-use wrack_plain_text::text::moment;
+use wrack_plain_text::text::{clip, moment};
 use wrack_plain_text::trail;
 
 use super::{Explanation, members};
@@ -10,6 +11,7 @@ use crate::narrator::cause::context::{AnomalyContext, Sentence};
 
 /// The number of the last traces of a value that are told.
 const TRACES_MAX: usize = 2;
+const LABEL_CHARS_MAX: usize = 45;
 
 /// Tells of a request with the value that a member has received more than once, and of the stops that the anomaly needs.
 /// For an invariant, the member is the one that it asks.
@@ -23,9 +25,9 @@ pub fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let (_, again) = all.iter().find(|(_, one)| one.is_repeated && is_it(one))?;
     let same = all.iter().filter(|(_, one)| (one.to, &one.text) == (again.to, &again.text));
     let to = context.name(again.to?);
-    let sends = same.map(|(sent, _)| {
+    let sends = same.map(|(sent, mention)| {
         let (from, at) = (context.name(sent.node), moment(sent.ns));
-        Sentence::at(sent.ns, format!("{from} sent the request to {to} at {at}"))
+        anchored(sent, mention, format!("{from} sent the request to {to} at {at}"))
     });
     let mut own = Explanation::from_steps(sends);
     let (count, text) = (own.sentences.len(), &again.text);
@@ -50,7 +52,7 @@ pub fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
         crash(context, error.node, sent.ns).is_none_or(|crash_ns| error.ns <= crash_ns)
     };
     let error = trail.iter().find(|(record, one)| one.is_error && is_own(record));
-    let error = error.map(|(it, one)| Sentence::at(it.ns, describe_mention(context, it, one)));
+    let error = error.map(|(it, one)| anchored(it, one, describe_mention(context, it, one)));
     let down = |node| {
         let ns = crash(context, node, sent.ns).filter(|_| !context.is_tested)?;
         Some(Sentence::at(ns, format!("{} went down at {}", context.name(node), moment(ns))))
@@ -58,11 +60,13 @@ pub fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let crashes = last.to.into_iter().chain([sent.node]).filter_map(down);
     let inside = Vec::from_iter(trail.iter().filter(|(_, one)| is_inside(context, one)));
     let steps = inside[inside.len().saturating_sub(TRACES_MAX)..].iter();
-    let steps = steps.map(|(it, one)| Sentence::at(it.ns, describe_mention(context, it, one)));
+    let steps = steps.map(|(it, one)| anchored(it, one, describe_mention(context, it, one)));
     let own = Explanation::from_steps(steps.chain(error).chain(crashes));
     let mut all = own.and(members::harm(context, &hits));
     if all.sentences.len() > inside.len().min(TRACES_MAX) || context.needed().next().is_some() {
-        all.summary.get_or_insert(trace);
+        let stop = hits.iter().map(|hit| hit.stop).find(|stop| stop.ns >= sent.ns);
+        let then = stop.map(|stop| format!(", before {} {}", context.name(stop.node), stop.verb()));
+        all.summary.get_or_insert(trace + &then.unwrap_or_default());
     } else {
         all.remarks.push(trace);
     }
@@ -79,6 +83,15 @@ pub fn later_trace(context: &AnomalyContext<'_>) -> Option<Sentence> {
         sent.ns,
         format!("Its value was still in what {}", describe_mention(context, sent, one)),
     ))
+}
+
+/// The step of a message or a log line that contains the value.
+fn anchored(record: &Event, mention: &Mention, words: String) -> Sentence {
+    let kind = match mention.to {
+        Some(to) => AnchorKind::Message { to, arrived_ns: Some(record.ns) },
+        None => AnchorKind::State,
+    };
+    Sentence::at(record.ns, words).anchor(record.node, kind, clip(&mention.text, LABEL_CHARS_MAX))
 }
 
 fn is_inside(context: &AnomalyContext<'_>, one: &Mention) -> bool {

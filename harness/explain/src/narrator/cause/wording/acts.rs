@@ -3,7 +3,7 @@
 use wrack_checkers::phrase;
 use wrack_history::term::Term;
 use wrack_history::typed_trace::{EventContent, MessageContent};
-use wrack_history::{Fact, FactRecord, Operation, TraceKind};
+use wrack_history::{Fact, FactRecord, TraceKind};
 use wrack_plain_text::fact::{is_foreign, predicate, predicate_with};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
@@ -47,7 +47,7 @@ impl<'s> Wording<'s> {
             true => {
                 format!("{} from {}", self.content(trigger), self.context.name(trigger.event.peer))
             }
-            false => self.operation(trigger).map_or("a request".into(), request),
+            false => trigger.operation(self.context).map_or("a request".into(), request),
         }
     }
 
@@ -124,7 +124,7 @@ impl<'s> Wording<'s> {
 
     /// The step whose message led to a sync: a recent one with an operation that the node now passes on, or else the only
     /// one that it has not answered.
-    pub(super) fn stored(&self, step: &Step<'_>, steps: &'s [Step<'s>]) -> Option<&'s Step<'s>> {
+    pub fn stored(&self, step: &Step<'_>, steps: &'s [Step<'s>]) -> Option<&'s Step<'s>> {
         let recent = |syncs_max| {
             let mut syncs = 0;
             let earlier = steps::before(steps, step.node(), step.ns()).take_while(move |one| {
@@ -143,12 +143,12 @@ impl<'s> Wording<'s> {
             })
     }
 
-    fn is_tied(&self, action: &Act<'_>) -> bool {
+    pub(super) fn is_tied(&self, action: &Act<'_>) -> bool {
         action.shares(&self.context.anomaly.operations) || action.has_key_of(self.context.anomaly)
     }
 
     fn fact(&self, action: &Act<'_>, record: &FactRecord, steps: &[Step<'_>]) -> String {
-        let (run, operation) = (self.context.timeline.run, self.operation(action));
+        let (run, operation) = (self.context.timeline.run, action.operation(self.context));
         let words = match (&record.fact, operation) {
             (Fact::Delivered { key, updates, .. }, _)
                 if updates.len() != 1 && action.kind != MERGED_AGAIN =>
@@ -190,7 +190,7 @@ impl<'s> Wording<'s> {
     /// A reply to a client: `acknowledges write(7) on k0`, `returns 7 for k0`.
     fn replying(&self, action: &Act<'_>, is_ok: bool, reply: &Term) -> String {
         let brief = |term| Part::whole(term).brief(self.context.timeline.run);
-        let operation = self.operation(action);
+        let operation = action.operation(self.context);
         let what = operation.map_or("a request".into(), request);
         let Some(result) = reply.fields().first().filter(|_| is_ok).map(|field| &field.value)
         else {
@@ -208,18 +208,9 @@ impl<'s> Wording<'s> {
     /// A message in brief, with an operation that it carries if that is not part of it.
     fn content(&self, act: &Act<'_>) -> String {
         let brief = Part::whole(&act.term()).brief(self.context.timeline.run);
-        match self.operation(act).map(request).filter(|carried| !brief.contains(carried)) {
+        match act.operation(self.context).map(request).filter(|carried| !brief.contains(carried)) {
             Some(carried) => format!("`{brief}` for {carried}"),
             None => format!("`{brief}`"),
         }
-    }
-
-    /// The operation of an act, preferably one that concerns the anomaly.
-    fn operation(&self, act: &Act<'_>) -> Option<&'s Operation> {
-        let (anomaly, history) = (self.context.anomaly, &self.context.timeline.run.history);
-        let operations = act.operations.iter().filter_map(|id| history.operation(*id));
-        operations.min_by_key(|one| {
-            (!anomaly.operations.contains(&one.id), anomaly.key.as_ref() != Some(&one.key))
-        })
     }
 }

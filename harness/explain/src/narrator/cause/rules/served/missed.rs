@@ -1,0 +1,98 @@
+//! Why a read of a running system missed an acknowledged change.
+
+use wrack_history::Operation;
+use wrack_plain_text::operation::request;
+use wrack_plain_text::text::{self, moment};
+
+use super::super::members::FaultHit;
+use super::super::{Explanation, explanation, leaders};
+use crate::narrator::Role;
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
+use crate::narrator::paths::Answer;
+
+/// The two operations, and the members that served them.
+pub struct MissedChange<'a> {
+    pub change: &'a Operation,
+    pub read: &'a Operation,
+    writer: Answer,
+    reader: Answer,
+}
+
+impl<'a> MissedChange<'a> {
+    pub fn find(context: &'a AnomalyContext<'_>) -> Option<Self> {
+        let read = context.read.filter(|_| !context.is_outage())?;
+        let change = context.acknowledged().find(|change| context.misses(read, change))?;
+        let writer = context.timeline.served(change)?;
+        let reader = context.timeline.served(read)?;
+        Some(Self { change, read, writer, reader })
+    }
+
+    /// One of the two members was promoted while the other one was the leader.
+    pub fn failover(&self, context: &AnomalyContext<'_>) -> Option<Explanation> {
+        let timeline = context.timeline;
+        let writer = leadership(context, self.writer)?;
+        let reader = leadership(context, self.reader).filter(|role| role.node != writer.node)?;
+        let [old, new] =
+            if writer.since_ns < reader.since_ns { [writer, reader] } else { [reader, writer] };
+        // Members that have led from the start are shards, or all accept writes.
+        timeline.role(new.node, new.since_ns.checked_sub(1)?)?;
+        let [old_name, new_name] = [old, new].map(|role| context.name(role.node));
+        let role = text::label(new.name);
+        let what = request(self.change);
+        let mut heard = timeline.heard(new.node, self.writer.asked_ns..=new.since_ns);
+        let is_unreplicated =
+            !timeline.trace.events.is_empty() && !heard.any(|event| event.peer == old.node);
+        let summary = if new.node == writer.node {
+            format!(
+                "{old_name} kept answering reads after {new_name} had been promoted to {role}, so it missed {what}"
+            )
+        } else if new.since_ns <= self.writer.sent_ns {
+            format!(
+                "{old_name} still acknowledged {what} after {new_name} had been promoted to {role}, and {new_name} did not have that write"
+            )
+        } else if is_unreplicated {
+            format!(
+                "{old_name} acknowledged {what} before replicating it to {new_name}, and {new_name} was then promoted to {role} without it"
+            )
+        } else {
+            format!(
+                "{old_name} acknowledged {what}, but the write was missing after {new_name} was promoted to {role}"
+            )
+        };
+        let words = format!("{new_name} was promoted to {role} by {}", moment(new.since_ns));
+        let promotion =
+            Sentence::at(new.since_ns, words).state(new.node, format!("promoted to {role}"));
+        let is_stopped = context.stop(old.node, 0..=new.since_ns).is_some();
+        let cut = leaders::absence(context, old, new.since_ns).filter(|_| !is_stopped);
+        explanation(summary, [cut, Some(promotion)])
+    }
+
+    /// A crash between the two operations, or a member that answered alone.
+    pub fn summary(&self, context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Option<String> {
+        let timeline = context.timeline;
+        let [writer, reader] = [self.writer, self.reader].map(|answer| context.name(answer.node));
+        let what = request(self.change);
+        let between = self.writer.sent_ns..=self.reader.sent_ns;
+        let mut stops = hits.iter().map(|hit| hit.stop);
+        if let Some(crash) = stops.find(|stop| stop.is_crash() && between.contains(&stop.ns)) {
+            let crashed = context.names(context.together(crash));
+            return Some(format!(
+                "{writer} acknowledged {what}, but it was missing after {crashed} {}",
+                crash.verb()
+            ));
+        }
+        let mut heard =
+            timeline.heard(self.reader.node, self.reader.asked_ns..=self.reader.sent_ns);
+        let is_alone = !timeline.trace.events.is_empty() && heard.next().is_none();
+        (is_alone && writer != reader).then(|| {
+            format!("{reader} answered from its own copy, which lacked the {what} that {writer} had acknowledged")
+        })
+    }
+}
+
+/// The exclusive role in which a member answered, dated by its first report of it.
+fn leadership<'a>(context: &AnomalyContext<'a>, answer: Answer) -> Option<Role<'a>> {
+    let role_at = |ns| context.timeline.role(answer.node, ns).filter(Role::is_exclusive);
+    std::iter::successors(role_at(answer.sent_ns), |role| role_at(role.since_ns.checked_sub(1)?))
+        .last()
+}

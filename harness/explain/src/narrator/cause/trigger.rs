@@ -1,0 +1,83 @@
+//! The short sentence that says which faults triggered an anomaly.
+
+use wrack_history::FaultKind;
+use wrack_plain_text::text;
+
+use super::context::AnomalyContext;
+use super::needed::Blame;
+use super::rerun::Seen;
+
+/// `Triggered by partition F1`; `None` if reruns have shown nothing. `named` has the faults that the cause names.
+pub(super) fn sentence(
+    context: &AnomalyContext<'_>,
+    blame: &Blame,
+    named: &[usize],
+) -> Option<String> {
+    let faults = names(context, named);
+    Some(match blame {
+        _ if context.timeline.run.faults.is_empty() => "The run had no faults".into(),
+        Blame::EarlierStart => "It happened before any fault had an effect".into(),
+        Blame::None { is_same: true } => "It also happens without faults".into(),
+        Blame::None { is_same: false } => WITHOUT_FAULTS.into(),
+        Blame::Each { faults: all, breaks_anyway, .. } => {
+            let more = match all.len() - named.len() {
+                0 => String::new(),
+                count => format!(", together with {}", text::counted(count as u64, "other faults")),
+            };
+            format!("Triggered by {faults}{more}{}", other_triggers(context, *breaks_anyway))
+        }
+        Blame::Tried(shown) => {
+            let verb = if shown.doubt.is_some() { "Possibly triggered" } else { "Triggered" };
+            format!("{verb} by {faults}{}", other_triggers(context, shown.breaks_anyway))
+        }
+        Blame::Several { enough: Some(_) } => format!("Triggered by {faults}. {OTHER_FAULTS}"),
+        Blame::Several { enough: None } => "Several faults in this run trigger it".into(),
+        Blame::Suspected(_) | Blame::Untested | Blame::NotRepeated { .. } => return None,
+    })
+}
+
+const WITHOUT_FAULTS: &str = "The guarantee is also violated without faults";
+const OTHER_FAULTS: &str = "Other faults in this run trigger it too";
+
+fn other_triggers(context: &AnomalyContext<'_>, breaks_anyway: bool) -> String {
+    if breaks_anyway {
+        return format!(". {WITHOUT_FAULTS}");
+    }
+    if !matches!(context.confirmed.without, Some(Seen::Elsewhere | Seen::Like | Seen::Same)) {
+        return String::new();
+    }
+    // Otherwise the rerun still had some of the named faults, or the same fault on other nodes.
+    if context.needed().count() == 1 && context.confirmed.spared.is_empty() {
+        return format!(". {OTHER_FAULTS}");
+    }
+    ". That is not the only way to trigger it".into()
+}
+
+/// `partition F1 and the crash of n2 (F3)`
+pub(super) fn names(context: &AnomalyContext<'_>, faults: &[usize]) -> String {
+    text::list(&Vec::from_iter(faults.iter().map(|at| name(context, *at))))
+}
+
+fn name(context: &AnomalyContext<'_>, at: usize) -> String {
+    let number = at + 1;
+    let kind = &context.timeline.run.faults[at].kind;
+    let stops =
+        Vec::from_iter(context.stops(0..=context.until_ns()).filter(|stop| stop.fault == at));
+    match (FaultKind::from_name(kind), &stops[..]) {
+        (
+            Some(
+                FaultKind::Crash
+                | FaultKind::Pause
+                | FaultKind::PowerFailure
+                | FaultKind::Failpoint,
+            ),
+            [stop],
+        ) => format!("the {} of {} (F{number})", stop.hit.name(), context.name(stop.node)),
+        (Some(FaultKind::Failpoint), [stop, ..]) => format!("{} F{number}", stop.hit.name()),
+        (Some(FaultKind::Loss), _) => format!("message loss F{number}"),
+        (Some(FaultKind::Duplicate), _) => format!("message duplication F{number}"),
+        (Some(FaultKind::Reorder), _) => format!("message reordering F{number}"),
+        (Some(FaultKind::Drift), _) => format!("clock drift F{number}"),
+        _ => format!("{} F{number}", kind.replace('-', " ")),
+    }
+}
