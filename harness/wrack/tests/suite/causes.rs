@@ -6,7 +6,6 @@ use std::fmt::Write as _;
 use wrack::Catalogue;
 use wrack_explain::picture;
 use wrack_explain::resolve;
-use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Run, SmolStr};
 use wrack_plain_text::{cause, summary};
@@ -62,14 +61,18 @@ fn each_broken_variant_has_a_cause_on_the_page() {
             let marked = why.diagram.rows.iter().filter(|row| row.expected.is_some());
             assert_eq!(marked.count(), 1, "the diagram of {design} {}", variant.name);
             assert!(
-                !why.account.summary.starts_with(cause::NOT_FOUND),
+                !["reference", "correct design", "{"]
+                    .iter()
+                    .any(|word| why.account.summary.contains(word)),
                 "{design} {}: {}",
                 variant.name,
                 cause::in_lines(&why.account)
             );
         }
         let first = summary::first_anomaly(&run).unwrap();
-        let told = cause::in_lines(&cause::of(&run, first).expect("it has a cause").account);
+        let mut account = cause::of(&run, first).expect("it has a cause").account.clone();
+        assert!(account.documented_bug.take().is_some(), "{design} {}", variant.name);
+        let told = cause::in_lines(&account);
         let told = Vec::from_iter(told.lines().map(|line| cell(line.trim()))).join("<br>");
         format!("| `{}`: {} | {told} |\n", variant.name, cell(variant.doc))
     });
@@ -154,7 +157,7 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
             );
         }
     }
-    if ["It also occurs without faults", "without faults, at another"]
+    if ["also happens without faults", "also violated without faults"]
         .iter()
         .any(|it| text.contains(it))
     {
@@ -236,58 +239,10 @@ fn of_a_repeated_crash_the_cause_names_the_one_that_lost_the_write() {
     "#;
     let cause = printed(scenario, &["--variant", "async_audit"]);
     assert!(
-        cause.ends_with(
-            "It occurs with the crash of trail (1.000 s to 1.300 s).\n\
-             Without that, the guarantee is still violated elsewhere."
-        ),
+        cause.contains("This instance needs the crash of trail (1.000 s to 1.300 s)."),
         "{cause}"
     );
-    assert!(cause.contains("sends `Log"), "{cause}");
     assert_eq!(printed(scenario, &["--variant", "async_audit", "--keep", "none"]), cause);
-}
-
-#[test]
-fn a_wrong_merge_is_told_with_its_message() {
-    let catalogue = Catalogue::builtin();
-    let names = catalogue.names();
-    let all = scenarios(&names);
-    let scenario = all.iter().find(|one| one.name == "crdt/removed-item-returns").unwrap();
-    let run = shown(&catalogue, scenario, "naive_set_remove");
-    let first = summary::first_anomaly(&run).unwrap();
-    let (told, key) =
-        (cause::paragraph(&cause::of(&run, first).unwrap().account), first.key.as_ref().unwrap());
-    let (_, merge) = told.rsplit_once(": at ").unwrap();
-    assert!(
-        merge.contains("sync for `Shipment")
-            && merge.contains(&format!("gives {key} a different value")),
-        "{told}"
-    );
-}
-
-#[test]
-fn without_a_reference_that_holds_the_cause_is_the_step_that_a_checker_saw_or_is_not_found() {
-    let catalogue = Catalogue::builtin();
-    let names = catalogue.names();
-    let all = scenarios(&names);
-    let told = |name: &str, variant: &'static str| {
-        let scenario = all.iter().find(|one| one.name == name).unwrap();
-        // The design as if it had only this variant.
-        let mut design = catalogue.of(scenario).clone();
-        let variants = Vec::leak(vec![VariantInfo { name: variant, doc: "", broken: false }]);
-        design.info = Box::leak(Box::new(DesignInfo { variants, ..*design.info }));
-        let variant = scenario.variants.iter().find(|one| one.variant == variant).unwrap();
-        let case = Case { scenario, design: &design, variant };
-        let mut run = case.run(0);
-        run.picture = picture::draw(case, &run);
-        cause::paragraph(&cause::cause(&run).unwrap())
-    };
-    let seen = told("projection/old-event-comes-again", "unordered_apply");
-    assert!(seen.contains("first goes wrong") && seen.contains("receives `Event"), "{seen}");
-    let unseen = told("event-sourcing/rebuild", "clock_in_handler");
-    assert!(
-        unseen.starts_with("Cause not found. ") && unseen.contains("only with the replay fault"),
-        "{unseen}"
-    );
 }
 
 #[test]

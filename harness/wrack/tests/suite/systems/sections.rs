@@ -101,7 +101,7 @@ fn each_kind_of_run_tells_its_anomaly_in_the_same_sections() {
     let programs = Kind { command: "run ./programs.toml -v", has_logs: true, ..design };
     let real_time = Kind {
         command: "run ./late-crash.toml -v --time real",
-        faults: "It was not tested which faults the anomaly needs.",
+        faults: "Wrack did not test which faults the anomaly needs.",
         has_messages: false,
         has_logs: true,
     };

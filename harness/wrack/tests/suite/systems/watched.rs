@@ -68,11 +68,11 @@ fn a_stream_that_falls_silent_is_found() {
 }
 
 #[test]
-fn an_anomaly_that_needs_no_fault_has_that_as_its_cause() {
+fn an_anomaly_that_needs_no_fault_blames_none() {
     check(
         &case("skips", &[REQUESTS, WATCH, EVENTS]).replace("clients = 2", "clients = 1"),
         1,
-        "cause: It ",
+        "cause: Wrack could not find the cause. See the timeline from ",
     );
 }
 
