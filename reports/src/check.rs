@@ -3,7 +3,9 @@
 use wrack_history::check::{Assumption, Check, UNUSED};
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Judgement, Verdict};
-use wrack_plain_text::human::{anomalies, document, promise, section};
+use wrack_plain_text::document::{Document, Line};
+use wrack_plain_text::headline::Headline;
+use wrack_plain_text::human::{anomalies, guarantee, proof, scope};
 use wrack_plain_text::running;
 
 use crate::{headline, summary, text, under};
@@ -14,10 +16,13 @@ const KEYS_MAX: usize = 20;
 ///
 /// Shape: the first line is the file and its verdict. What was not used, anomalies, keys with
 /// violations, guarantees and assumptions follow; `explain` adds a minimal counterexample for each anomaly.
-pub fn text(check: &Check, explain: bool) -> String {
+pub fn text(check: &Check, explain: bool) -> Document {
     let run = &check.run;
-    let verdict = headline::line(run, &summary::examined_of(run));
-    let mut lines = vec![format!("{}: {verdict}", check.path)];
+    let verdict = headline::styled(run, &summary::examined_of(run));
+    let mut lines =
+        Document::from(Line::default().verbatim(&check.path).text(": ").join(verdict).hang_at(4));
+    lines.extend(proof(run).map(|proof| Line::from("  proof: ").hang().text(proof)));
+    lines.extend(scope(run, None).map(Line::indented));
     let (unused, assumed): (Vec<_>, Vec<_>) = check.assumed.iter().partition(|one| is_unused(one));
     lines.extend(unused.iter().map(|one| format!("  {}", one.words)));
     if run.verdict != Verdict::Valid {
@@ -28,26 +33,31 @@ pub fn text(check: &Check, explain: bool) -> String {
         let under = first.and_then(|anomaly| under::sentence(run, anomaly));
         lines.extend(under.map(|under| format!("  {under}")));
     }
-    lines.extend(section("other anomalies", anomalies(run)));
+    lines.section("other anomalies", anomalies(run));
     if explain {
         let found = summary::anomalies(run)
             .into_iter()
             .filter_map(|one| Some((one, one.counterexample.as_ref()?)));
-        lines.extend(found.flat_map(|(one, found)| section(&heading(one), counterexample(found))));
+        for (anomaly, found) in found {
+            lines.section(&heading(anomaly), counterexample(found));
+        }
     }
     if check.has_times() {
-        lines.extend(section("faults", under::faults(run)));
+        lines.section("faults", under::faults(run));
     }
-    lines.extend(section("keys", keys(check)));
+    lines.section("keys", keys(check));
     let levels = check.levels.iter().map(|(name, holds)| running::level(name, *holds));
-    lines.extend(section("levels", levels));
+    lines.section("isolation levels", levels);
     let has_bound = run.judgements.iter().any(|judgement| judgement.bound.is_some());
     if (run.judgements.len() > 1 || has_bound) && check.levels.is_empty() {
-        lines.extend(section("guarantees", run.judgements.iter().map(promise)));
+        lines.section("guarantees", run.judgements.iter().map(guarantee));
     }
     let assumed = assumed.iter();
-    lines.extend(section("assumed", assumed.map(|a| format!("{:<11} {}", a.name, a.words))));
-    document(lines)
+    lines.section(
+        "assumptions",
+        assumed.map(|one| Line::from(format!("{:<11} ", one.name)).hang().text(&one.words)),
+    );
+    lines
 }
 
 /// Whether an assumption names a part of the input that was not judged.
@@ -85,7 +95,7 @@ fn counterexample(found: &Counterexample) -> Vec<String> {
 }
 
 /// Keys with a violation and keys without a verdict, if the history has several keys.
-fn keys(check: &Check) -> Vec<String> {
+fn keys(check: &Check) -> Vec<Line> {
     let keys: Vec<_> = check.run.judgements.iter().flat_map(Judgement::keys).collect();
     if keys.len() < 2 {
         return Vec::new();
@@ -100,8 +110,8 @@ fn keys(check: &Check) -> Vec<String> {
             String::new()
         };
         let shown: Vec<String> = of.iter().take(KEYS_MAX).map(|key| text::label(key)).collect();
-        let (verdict, all, shown) = (verdict.to_string(), keys.len(), shown.join(", "));
-        (!of.is_empty()).then(|| format!("{verdict:<8}{} of {all}: {shown}{more}", of.len()))
+        let words = format!("{} of {}: {}{more}", of.len(), keys.len(), shown.join(", "));
+        (!of.is_empty()).then(|| Line::from(Headline::from(verdict)).pad_to(8).text(words))
     };
     [Verdict::Invalid, Verdict::Unknown].into_iter().filter_map(line).collect()
 }

@@ -1,8 +1,9 @@
 //! The engine matrix: compares the verdicts of each variant on different engines.
 
 use serde::Serialize;
+use wrack_plain_text::document::{Document, Line};
 
-use crate::text_table;
+use crate::{text, text_table};
 
 /// One variant of one scenario on every engine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -60,8 +61,19 @@ pub fn markdown(rows: &[MatrixRow]) -> String {
 }
 
 /// The verdicts of each variant on each engine as plain text, one line a variant.
-pub fn human(rows: &[MatrixRow]) -> String {
-    text_table::plain(&table(rows)) + "\n" + &total(rows)
+pub fn human(rows: &[MatrixRow]) -> Document {
+    let line = |row: &MatrixRow| {
+        let names = [row.scenario.clone(), row.variant.clone(), text::expectation(&row.expected)];
+        let results =
+            row.cells.iter().map(|result| Line::styled(Some(result.agrees), cell(result)));
+        Vec::from_iter(names.map(Line::from).into_iter().chain(results))
+    };
+    let mut document = Document::default();
+    document
+        .table(head(rows).into_iter().map(Line::from).collect(), rows.iter().map(line).collect());
+    document.blank();
+    document.append(total(rows));
+    document
 }
 
 fn table(rows: &[MatrixRow]) -> Vec<Vec<String>> {
@@ -106,6 +118,8 @@ mod tests {
 0 of 2 verdicts are the expected ones on all 2 engines
 ";
         assert_eq!(markdown(&rows), expected);
-        assert!(human(&rows).starts_with("Scenario              Variant    Expected  sim"));
+        assert!(
+            human(&rows).to_string().starts_with("Scenario              Variant    Expected  sim")
+        );
     }
 }

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use wrack_history::duration;
+use wrack_plain_text::document::Document;
 
 use crate::{text, text_table};
 
@@ -76,8 +77,8 @@ pub fn markdown(scores: &[Score]) -> String {
 }
 
 /// The scoreboard of broken variants as plain text, one line a variant.
-pub fn human(scores: &[Score]) -> String {
-    text_table::plain(&table(scores)) + "\n" + &total(scores)
+pub fn human(scores: &[Score]) -> Document {
+    text_table::document(&table(scores), &total(scores))
 }
 
 /// The headings, and one row for each score.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use wrack_history::duration::short;
 use wrack_history::setting::percent;
+use wrack_plain_text::document::Document;
 
 use crate::text_table;
 
@@ -36,17 +37,20 @@ pub struct Side {
 type Rows = [(String, Vec<Side>)];
 
 /// The comparisons as plain text, one table a scenario.
-pub fn human(rows: &Rows) -> String {
-    tables(rows, text_table::plain)
+pub fn human(rows: &Rows) -> Document {
+    let mut document = Document::default();
+    for (scenario, sides) in rows {
+        if !document.is_empty() {
+            document.blank();
+        }
+        document.append(text_table::document(&table(scenario, sides), ""));
+    }
+    document
 }
 
 /// The comparisons as Markdown tables.
 pub fn markdown(rows: &Rows) -> String {
-    tables(rows, text_table::markdown)
-}
-
-fn tables(rows: &Rows, write: fn(&[Vec<String>]) -> String) -> String {
-    let tables = rows.iter().map(|(scenario, sides)| write(&table(scenario, sides)));
+    let tables = rows.iter().map(|(scenario, sides)| text_table::markdown(&table(scenario, sides)));
     tables.collect::<Vec<_>>().join("\n")
 }
 

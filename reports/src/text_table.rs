@@ -1,5 +1,7 @@
 //! Tables with aligned columns, as Markdown and as plain text. The first row is the heading.
 
+use wrack_plain_text::document::{Document, Line};
+
 pub(crate) fn markdown(table: &[Vec<String>]) -> String {
     let widths = widths(table);
     let rule = widths.iter().map(|width| "-".repeat(*width)).collect();
@@ -8,10 +10,17 @@ pub(crate) fn markdown(table: &[Vec<String>]) -> String {
     line(head) + &line(&rule) + &rows.iter().map(line).collect::<String>()
 }
 
-pub(crate) fn plain(table: &[Vec<String>]) -> String {
-    let widths = widths(table);
-    let line = |cells: &Vec<String>| padded(cells, &widths).join("  ").trim_end().to_owned() + "\n";
-    table.iter().map(line).collect()
+/// The table for a terminal, followed by these lines.
+pub(crate) fn document(table: &[Vec<String>], footer: &str) -> Document {
+    let cells = |row: &Vec<String>| Vec::from_iter(row.iter().cloned().map(Line::from));
+    let mut rows = table.iter().map(cells);
+    let mut document = Document::default();
+    document.table(rows.next().unwrap_or_default(), rows.collect());
+    if !footer.is_empty() {
+        document.blank();
+        document.append(footer);
+    }
+    document
 }
 
 fn padded(cells: &[String], widths: &[usize]) -> Vec<String> {

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use wrack_history::Seed;
+use wrack_plain_text::document::Document;
 use wrack_plain_text::text;
 
 use crate::text_table;
@@ -68,8 +69,8 @@ fn table(rows: &[Unaided]) -> Vec<Vec<String>> {
 }
 
 /// The table as plain text.
-pub fn human(rows: &[Unaided]) -> String {
-    text_table::plain(&table(rows)) + "\n" + &total(rows)
+pub fn human(rows: &[Unaided]) -> Document {
+    text_table::document(&table(rows), &total(rows))
 }
 
 /// `60 of 68 broken variants are found in most searches`.

@@ -720,8 +720,8 @@ fn a_fault_without_an_effect_says_why() {
     let text = human(&run, &Links::default());
     for end in [
         ", never injected\n",
-        ": had no effect, and no operation was open\n",
-        ": had no effect on 3 open operations\n",
+        ": had no effect, and no request was in flight\n",
+        ": had no effect on 3 in-flight requests\n",
     ] {
         assert_eq!(text.matches(end).count(), 1, "{end}in {text}");
     }

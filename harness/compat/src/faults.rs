@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{
-    Failpoint, FaultDetail, LinkEffect, NodeEffect, Partition, PartitionSides,
+    Failpoint, FaultDetail, LinkEffect, NodeEffect, Obstacle, Partition, PartitionSides,
 };
 use wrack_history::setting::percent;
 use wrack_history::{History, SmolStr, duration};
@@ -33,6 +33,7 @@ pub fn words(detail: &FaultDetail) -> SmolStr {
             let effect = on_links(effect, &Exact.messages(messages));
             effect.map(|effect| format!("{effect} on {}", Exact.links(links)))
         }
+        FaultDetail::NotInjected(Obstacle::AfterHeal) => Some("it was due after the heal".into()),
         FaultDetail::Partition(partition) => bridge(partition),
         FaultDetail::Failpoint(trap) => Some(failpoint(trap)),
         _ => None,
@@ -47,6 +48,21 @@ fn on_nodes(effect: &NodeEffect, nodes: &str) -> Option<String> {
             let how = if is_stated { "as stated" } else { "more than stated" };
             format!("up to {} wrong at {nodes}, {how}", time(error_ns))
         }
+        NodeEffect::BusOutage => format!("no service by {nodes}"),
+        NodeEffect::Byzantine { is_mute: true } => format!("silence of {nodes}"),
+        NodeEffect::Byzantine { is_mute: false } => format!("contradicting messages from {nodes}"),
+        NodeEffect::DnsFailure => format!("no address for {nodes}"),
+        NodeEffect::DownstreamFailure { share } => {
+            format!("{} of requests failed by {nodes}", percent(share))
+        }
+        NodeEffect::ExternalApi { timeout_share, quota } => {
+            let quota =
+                quota.map(|most| format!(" and at most {most} a second")).unwrap_or_default();
+            format!("{} of answers withheld{quota} by {nodes}", percent(timeout_share))
+        }
+        NodeEffect::LyingDisk => format!("syncs do nothing at {nodes}"),
+        NodeEffect::SlowWorker { delay_ns: None } => format!("no work done by {nodes}"),
+        NodeEffect::WatchGap => format!("no changes announced by {nodes}"),
         NodeEffect::DiskFull { spare_bytes } => format!("{spare_bytes} bytes fit at {nodes}"),
         NodeEffect::Eviction { share, period_ns, keys } => {
             let room = keys.map(|keys| format!("room for {keys} keys, and ")).unwrap_or_default();

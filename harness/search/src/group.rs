@@ -100,7 +100,7 @@ impl Seeds {
 
     fn line(&self, what: &str) -> Option<String> {
         let (seed, why) = self.first.as_ref()?;
-        Some(format!("{} {what}, the first with seed {seed}: {why}", self.count))
+        Some(format!("{} {what}; seed {seed}: {why}", text::counted(self.count, "seeds")))
     }
 }
 
@@ -265,7 +265,7 @@ impl Group {
             )),
             Standing::AsExpected | Standing::Open => None,
         };
-        let lines = [self.unknown.line("unknown"), self.missed.line("missed an objective"), share];
+        let lines = [self.unknown.line("had no verdict"), self.missed.line("missed an SLO"), share];
         let objectives =
             self.objectives.iter().filter_map(|one| Some(one.shortfall(self.quota())?.1));
         let warning = if self.objectives_decide { "" } else { "warning: " };

@@ -132,8 +132,14 @@ fn program_command() -> String {
     configured.or_else(path).unwrap_or_else(|| "wrack".into())
 }
 
-/// Examples for a missing argument.
+/// Examples for a missing command or argument.
 fn missing_argument_hint(error: &clap::Error) -> &'static str {
+    if std::env::args_os().len() == 1 {
+        return "
+New to Wrack? Watch it catch a stale read in a broken Raft:
+  wrack run raft/leader-isolated --variant stale_local_read
+";
+    }
     let Some(ContextValue::Strings(missing)) = error.get(ContextKind::InvalidArg) else {
         return "";
     };

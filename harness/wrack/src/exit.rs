@@ -7,12 +7,13 @@ use std::thread;
 use std::time::Duration;
 
 use wrack_history::gameday::Standing;
-use wrack_plain_text::document::{Document, Line};
+use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::text;
 use wrack_runner::Refusal;
 use wrack_search::group::{GroupSummary, ObjectiveSummary};
 use wrack_sim::wait_for_stuck;
 
+use crate::output::show_diagnostic;
 use crate::results::not_listed;
 
 /// How a process ends.
@@ -62,7 +63,8 @@ pub fn headline(group: &GroupSummary, standing: Standing) -> Line {
 
 /// What the runs of a group showed, problems first. `runs` is the plural noun for them.
 pub fn outcome(group: &GroupSummary, runs: &str) -> String {
-    let share = |count: u64| format!("in {count} of {}", text::counted(group.seeds, runs));
+    let share =
+        |count: u64| format!("in {} of {}", text::count(count), text::counted(group.seeds, runs));
     let violations = |code: &str, count| format!("{} {}", text::shown(code), share(count));
     let mut parts =
         Vec::from_iter(group.foreign.iter().map(|(code, count)| violations(code, *count)));
@@ -135,6 +137,16 @@ impl Failure {
         Self { exit, message: message.into(), refusal: None }
     }
 
+    /// Prints the error. Only its first line is wrapped, because the others are often commands or logs.
+    pub fn print(&self) {
+        let label = if self.exit == Exit::Interrupted { "" } else { "error: " };
+        let mut lines = self.message.splitn(2, '\n');
+        show_diagnostic(Line::styled(Tone::Bad, label).hang().text(lines.next().unwrap_or("")));
+        if let Some(rest) = lines.next() {
+            errln!("{rest}");
+        }
+    }
+
     /// The command line is invalid.
     pub fn usage(message: impl Into<String>) -> Self {
         Self::new(Exit::Usage, message)
@@ -175,8 +187,7 @@ pub fn guarded(command: impl FnOnce() -> Result<Exit, Failure>) -> ExitCode {
     let exit = match panic::catch_unwind(AssertUnwindSafe(command)) {
         Ok(Ok(exit)) => exit,
         Ok(Err(failure)) => {
-            let label = if failure.exit == Exit::Interrupted { "" } else { "error: " };
-            errln!("{label}{}", failure.message);
+            failure.print();
             failure.exit
         }
         Err(_) => {

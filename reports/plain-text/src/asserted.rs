@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use wrack_history::event::{Assertion, Event, EventKind, Sampled, Settling};
 use wrack_history::{Anomaly, Fact, FactRecord, Run, SmolStr};
 
+use crate::document::{Line, Tone};
 use crate::members::Summary;
 use crate::{text, trail};
 
@@ -19,7 +20,7 @@ pub fn invariants(run: &Run) -> Vec<Summary> {
                 format!("\"{name}\" held after {} and {samples}", text::short_duration(ns))
             }
             _ if holds => format!("\"{name}\" held in {samples}"),
-            _ if has_failed(run, &name) => format!("\"{name}\" is BROKEN after {samples}"),
+            _ if has_failed(run, &name) => format!("\"{name}\" FAILED after {samples}"),
             _ => format!("\"{name}\" is unknown after {samples}"),
         };
         if unanswered > 0 {
@@ -59,28 +60,30 @@ pub fn unreached(run: &Run) -> impl Iterator<Item = SmolStr> {
 }
 
 /// A line for each assertion, first those that need attention. The others are only counted, unless `is_whole`.
-pub fn lines(run: &Run, is_whole: bool) -> Vec<String> {
+pub fn lines(run: &Run, is_whole: bool) -> Vec<Line> {
     let (mut lines, mut others) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
     for Assertion { name, place, is_situation, is_required, is_reached } in
         assertions(run).into_values()
     {
-        let line = |state: &str| format!("{state:<13}{name} ({place})");
+        let line = |tone: Tone, state: &str| {
+            Line::styled(tone, state).pad_to(13).text(format!("{name} ({place})"))
+        };
         match () {
-            () if has_failed(run, &name) => lines.push(line("FAILED")),
-            () if is_required && !is_reached => lines.push(line("not reached")),
+            () if has_failed(run, &name) => lines.push(line(Tone::Bad, "FAILED")),
+            () if is_required && !is_reached => lines.push(line(Tone::Doubt, "not reached")),
             () => {
-                let state = if is_situation { "reached" } else { "held" };
-                others.entry(state).or_default().push(line(state));
+                let state = if is_situation { "reached" } else { "passed" };
+                others.entry(state).or_default().push(line(Tone::Good, state));
             }
         }
     }
-    lines.sort();
+    lines.sort_by_cached_key(Line::to_string);
     for (state, all) in others {
-        match is_whole {
-            true => lines.extend(all),
-            false => {
-                lines.push(format!("{state:<13}{}", text::counted(all.len() as u64, "assertions")))
-            }
+        if is_whole {
+            lines.extend(all);
+        } else {
+            let count = text::counted(all.len() as u64, "assertions");
+            lines.push(Line::styled(Tone::Good, state).pad_to(13).text(count));
         }
     }
     lines

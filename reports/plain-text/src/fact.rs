@@ -36,7 +36,7 @@ pub fn predicate_with(
         |id: &u64| run.history.operation(*id).map_or_else(|| format!("operation {id}"), &words);
     match Reported::of(&record.fact) {
         Some(Reported::Created { resource, owner, by }) => {
-            return format!("creates {resource} for {owner}, asked by {}", node(&by));
+            return format!("creates {resource} for {owner} at the request of {}", node(&by));
         }
         Some(Reported::Destroyed(resource)) => return format!("destroys {resource}"),
         Some(Reported::Released(owner)) => return format!("deletes {owner}"),
@@ -46,7 +46,7 @@ pub fn predicate_with(
         }
         Some(Reported::Purged(entry)) => return format!("deletes the entries up to {entry}"),
         Some(Reported::DeadLettered(operation)) => {
-            return format!("moves the event of {} to the dead letters", name(&operation));
+            return format!("moves the event of {} to the dead-letter queue", name(&operation));
         }
         Some(Reported::Exited) => return "finishes its shutdown and exits".into(),
         Some(Reported::Counted(incident)) => {
@@ -72,7 +72,7 @@ pub fn predicate_with(
         Fact::Delivered { key, updates, .. } => {
             let updates = updates.iter();
             let updates = updates.map(|one| format!("{} #{}", node(&one.origin), one.sequence));
-            format!("has the updates {} of {key}", updates.collect::<Vec<_>>().join(", "))
+            format!("has applied updates {} to {key}", updates.collect::<Vec<_>>().join(", "))
         }
         Fact::Durable { resource, version } => {
             format!("has version {version} of {resource} on its disk")
@@ -102,7 +102,7 @@ pub fn predicate_with(
         }
         Fact::Recovered { operations } => {
             format!(
-                "has the effects of {} on its disk after a boot",
+                "recovers {} from its disk",
                 text::counted(operations.len() as u64, "operations")
             )
         }
@@ -113,7 +113,7 @@ pub fn predicate_with(
             format!("appends the entry at index {index} of term {term}")
         }
         Fact::Compacted { index, .. } => {
-            format!("replaces its log up to index {index} by a snapshot")
+            format!("replaces its log up to index {index} with a snapshot")
         }
         Fact::Installed { index, .. } => format!("starts from a snapshot up to index {index}"),
         Fact::Committed { index, .. } => format!("learns that index {index} is committed"),

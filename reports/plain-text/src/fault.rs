@@ -94,9 +94,9 @@ mod tests {
         let shares = [1, 12_345, 12_500, 999_990].map(|share| Wording::Rounded.share(share));
         assert_eq!(shares, ["0.0001%", "1.2%", "1.25%", "99.999%"]);
         let delay = Delay::uniform(115_985_415, 1_509_168_450);
-        assert_eq!(Wording::Rounded.delay(&delay), "116.0ms..1.5s");
+        assert_eq!(Wording::Rounded.delay(&delay), "116 ms to 1.51 s");
         assert_eq!(Wording::Exact.delay(&delay), "115.985415ms..1.50916845s");
-        assert_eq!(Wording::Rounded.duration(1_234_000_000), "1.234s");
+        assert_eq!(Wording::Rounded.duration(1_234_000_000), "1.234 s");
     }
 
     #[test]

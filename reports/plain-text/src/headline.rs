@@ -2,6 +2,7 @@
 
 use wrack_history::{Run, Verdict};
 
+use crate::document::Line;
 use crate::{objective, summary, text};
 
 /// From best to worst. The verdict that a result stores is that of the guarantees alone.
@@ -42,7 +43,7 @@ impl Headline {
         match self {
             Self::Valid => "valid",
             Self::Unknown => "unknown",
-            Self::Missed => "objective missed",
+            Self::Missed => "SLO missed",
             Self::Invalid => "invalid",
         }
     }
@@ -58,8 +59,19 @@ impl From<Verdict> for Headline {
     }
 }
 
+impl From<Headline> for Line {
+    fn from(headline: Headline) -> Self {
+        Self::styled(headline, headline.label())
+    }
+}
+
 /// The headline with its reason, or with this `evidence` if it is valid.
 pub fn line(run: &Run, evidence: &str) -> String {
+    styled(run, evidence).to_string()
+}
+
+/// The same [`line()`] for a terminal.
+pub fn styled(run: &Run, evidence: &str) -> Line {
     let unmet = objective::unmet(run).next().map(|(_, slo)| objective::finding(slo));
     let headline = Headline::of(run);
     let reason = match headline {
@@ -69,7 +81,7 @@ pub fn line(run: &Run, evidence: &str) -> String {
         Headline::Missed => unmet,
         Headline::Invalid => summary::first_anomaly(run).map(summary::finding),
     };
-    format!("{}: {}", headline.label(), reason.as_deref().unwrap_or("no reason given"))
+    Line::from(headline).text(": ").hang().text(reason.as_deref().unwrap_or("no reason given"))
 }
 
 /// The result for readers who do not know checkers. It begins with what decides the headline.
@@ -91,12 +103,12 @@ fn of_objectives(run: &Run) -> Option<String> {
     let alike = run.slos.iter().filter(|slo| slo.met == met);
     let names = Vec::from_iter(alike.map(|slo| text::label(&slo.name)));
     Some(match (met, names.len()) {
-        (Some(true), 1) => "The objective was met.".into(),
-        (Some(true), all) => format!("All {all} objectives were met."),
-        (Some(false), 1) => format!("An objective was missed: {}.", named(names)),
-        (Some(false), all) => format!("{all} objectives were missed: {}.", named(names)),
-        (None, 1) => format!("An objective cannot be judged: {}.", named(names)),
-        (None, all) => format!("{all} objectives cannot be judged: {}.", named(names)),
+        (Some(true), 1) => "The SLO was met.".into(),
+        (Some(true), all) => format!("All {all} SLOs were met."),
+        (Some(false), 1) => format!("An SLO was missed: {}.", named(names)),
+        (Some(false), all) => format!("{all} SLOs were missed: {}.", named(names)),
+        (None, 1) => format!("An SLO could not be evaluated: {}.", named(names)),
+        (None, all) => format!("{all} SLOs could not be evaluated: {}.", named(names)),
     })
 }
 

@@ -1,25 +1,18 @@
 //! The report of one run as text for a terminal.
-//!
-//! Lines are not wrapped or coloured; the caller does that.
 
-use wrack_history::alert::Alert;
-use wrack_history::event::{EventKind, Severity};
-use wrack_history::fault::ResolvedFault;
-use wrack_history::{Anomaly, Judgement, Run, Verdict};
+mod others;
+mod screen;
+mod sections;
 
-use crate::document::printable;
+use wrack_history::event::Severity;
+use wrack_history::picture::CauseAccount;
+use wrack_history::{Anomaly, Run, Verdict};
+
+use crate::document::{Document, Line, Tone, printable};
 use crate::headline::{self, Headline};
-use crate::members::{self, Summary};
-use crate::{
-    asserted, capacity, cause, errors, objective, running, story, summary, text, traffic, trail,
-};
-
-const ANOMALIES_MAX: usize = 10;
-const ERRORS_MAX: usize = 5;
-const FAULTS_MAX: usize = 40;
-const FEW_FAULTS: usize = 5;
-/// After more lines than these, the end of a report repeats the verdict.
-const GLANCE_LINES: usize = 10;
+use crate::{cause, members, objective, running, story, summary, text, traffic};
+pub use others::anomalies;
+pub use sections::guarantee;
 
 /// What the reader can do next. Only the caller knows these paths and commands.
 #[derive(Clone, Copy, Debug, Default)]
@@ -30,96 +23,161 @@ pub struct Links<'a> {
     pub replay: Option<&'a str>,
 }
 
-/// The whole report, ending with a line feed. The first line is the worst of its guarantees and objectives.
-///
-/// Bounds: at most 10 anomalies, 5 groups of errors and 40 faults are listed; the others are counted.
+/// The [`verbose`] report and its [`ending`], without colour or wrapping.
 pub fn text(run: &Run, links: &Links<'_>) -> String {
-    report(run, links, true)
+    format!("{}{}", verbose(run), ending(links))
 }
 
-/// The same without the story of an anomaly, and without details that do not bear on the result.
+/// The [`standard`] report and its [`ending`], without colour or wrapping.
 pub fn brief(run: &Run, links: &Links<'_>) -> String {
-    report(run, links, false)
+    format!("{}{}", standard(run), ending(links))
+}
+
+/// What `wrack run` prints by default. The first line is the worst result of the guarantees and SLOs.
+pub fn standard(run: &Run) -> Document {
+    if Headline::of(run) >= Headline::Missed {
+        return screen::of_failure(run);
+    }
+    let mut report = opening(run, Severity::Info);
+    report.extend(evidence(run));
+    report.extend(passed(run));
+    report.section("staleness", sections::staleness(run));
+    for (heading, lines) in sections::observations(run, false) {
+        report.section(heading, lines);
+    }
+    if run.verdict != Verdict::Valid {
+        report.section("faults", sections::faults(run));
+    }
+    report.section("guarantees", sections::guarantees(run, Verdict::Unknown));
+    report.section("SLOs", sections::slos(run, objective::worst_first(run)));
+    report
+}
+
+/// What `wrack run -v` prints.
+///
+/// Bounds: at most 10 anomalies, 5 groups of errors and 40 faults are listed; the others are counted.
+pub fn verbose(run: &Run) -> Document {
+    let mut report = opening(run, Severity::Detail);
+    report.extend(evidence(run));
+    report.extend(passed(run));
+    report.section("proof", proof(run));
+    let comparison = cause::leading(run).and_then(|account| account.comparison);
+    report.section("compared with the correct design", comparison);
+    for (heading, lines) in sections::observations(run, true) {
+        report.section(heading, lines);
+    }
+    report.append(story::sections(run));
+    report.section("successful requests", running::answers(run));
+    report.section("faults", sections::faults(run));
+    report.section("guarantees", run.judgements.iter().map(guarantee));
+    report.section("SLOs", sections::slos(run, objective::worst_first(run)));
+    if !screen::fits(&report) {
+        report.section("verdict", [verdict(run)]);
+    }
+    report
 }
 
 /// One run of several, below the line of its group: its first anomaly or miss with the cause, and what to do next.
-pub fn of_group(run: &Run, links: &Links<'_>) -> String {
+pub fn of_group(run: &Run, links: &Links<'_>) -> Document {
     let is_foreign = |anomaly: &&Anomaly| run.foreign.contains(&anomaly.code);
-    let mut lines = vec![format!("seed {}: {}", run.whole_seed(), first_line(run))];
-    lines.extend(cause::leading(run).iter().flat_map(cause::lines));
+    let first = Line::from(format!("seed {}: ", run.whole_seed())).join(first_line(run));
+    let mut report = Document::from(first.hang_at(2));
+    report.append(explanation(run));
     if !summary::first_anomaly(run).is_some_and(|first| is_foreign(&first)) {
         let foreign = summary::anomalies(run).into_iter().find(is_foreign);
-        lines.extend(foreign.map(|one| format!("first unexpected: {}", summary::finding(one))));
+        report.extend(foreign.map(|one| format!("first unexpected: {}", summary::finding(one))));
     }
-    lines.extend(next(links));
-    document(lines.iter().map(|line| format!("  {line}")).collect())
-}
-
-fn report(run: &Run, links: &Links<'_>, is_verbose: bool) -> String {
-    let mut lines = vec![first_line(run)];
-    lines.extend(notes(run, is_verbose));
-    if !is_verbose {
-        lines.extend(held(run));
-    }
-    lines.extend(observations(run, is_verbose));
-    if is_verbose || run.verdict != Verdict::Valid {
-        // The cause of an anomaly names the faults that matter.
-        let is_short = !is_verbose && run.verdict == Verdict::Invalid;
-        lines
-            .extend(section("faults", faults(run, if is_short { FEW_FAULTS } else { FAULTS_MAX })));
-    }
-    let judgements =
-        run.judgements.iter().filter(|one| is_verbose || one.verdict != Verdict::Valid);
-    lines.extend(section("guarantees", judgements.map(promise)));
-    lines.extend(section("levels", running::levels(run)));
-    let alerts = run.alerts.iter().filter(|alert| is_verbose || alert.fired_ns.is_some());
-    lines.extend(section("alerts", alerts.map(alert)));
-    lines.extend(section("left out", run.left_out.iter().cloned()));
-    if lines.len() > GLANCE_LINES {
-        lines.extend(section("verdict", [verdict(run)]));
-    }
-    lines.extend(section("objectives", slo_lines(run)));
-    document(lines) + &ending(links)
+    report.extend(next(links));
+    report.indented()
 }
 
 /// The last section of a report, with what to do next.
-pub fn ending(links: &Links<'_>) -> String {
-    document(section("next", next(links)))
+pub fn ending(links: &Links<'_>) -> Document {
+    let mut ending = Document::default();
+    ending.section("next", next(links));
+    ending
 }
 
-/// The names of the guarantees that held, and the figures of those about staleness.
-fn held(run: &Run) -> Vec<String> {
-    let valid = || run.judgements.iter().filter(|one| one.verdict == Verdict::Valid);
-    let names = Vec::from_iter(valid().map(|one| text::name_of(&one.code))).join(", ");
-    let held = if Headline::of(run) == Headline::Valid { "held" } else { "guarantees that held" };
-    let line = (!names.is_empty()).then(|| format!("  {held}: {names} (-v has the details)"));
-    let stale = valid().filter(|one| matches!(one.code.as_str(), "STALE" | "DELTA" | "TIER"));
-    line.into_iter().chain(section("staleness", stale.map(promise))).collect()
+/// A path or a command after its label: `report  wrack-out/report.html`.
+pub fn link(label: &str, target: impl std::fmt::Display) -> Line {
+    Line::from(label).pad_to(8).verbatim(target)
 }
 
-fn observations(run: &Run, is_verbose: bool) -> Vec<String> {
-    let mut lines = section("set", run.overrides.iter().cloned());
-    lines.extend(section("operations", traffic::lines(run)));
-    lines.extend(section("capacity", capacity::lines(run)));
-    lines.extend(section("other anomalies", anomalies(run)));
-    lines.extend(section(
-        "messages with the value",
-        with_lines(trail::of_loss(run).into_iter().collect()),
-    ));
-    lines.extend(section("invariants", with_lines(asserted::invariants(run))));
-    lines.extend(section("assertions", asserted::lines(run, is_verbose)));
-    lines.extend(section("errors", first_errors(run)));
-    lines.extend(section("members", with_lines(members::events(run))));
-    if is_verbose {
-        lines.extend(story::sections(run));
-        lines.extend(section("answers", running::answers(run)));
+fn next(links: &Links<'_>) -> Vec<Line> {
+    let report = links.report.map(|path| link("report", path));
+    report.into_iter().chain(links.replay.map(|command| link("replay", command))).collect()
+}
+
+/// What every report begins with: the verdict, its cause, and everything that limits it.
+fn opening(run: &Run, lowest: Severity) -> Document {
+    let mut opening = Document::from(first_line(run));
+    opening.append(explanation(run).indented());
+    opening.extend(notes(run, lowest).into_iter().map(note));
+    opening
+}
+
+/// The verdict with its evidence or reason.
+fn first_line(run: &Run) -> Line {
+    headline::styled(run, &format!("1 seed, {}", summary::evidence(run)))
+}
+
+fn note(line: impl Into<Line>) -> Line {
+    line.into().indented().hang_at(4)
+}
+
+/// The cause of a failure and its scope.
+fn explanation(run: &Run) -> Document {
+    let Some(account) = cause::leading(run) else { return Document::from_iter(scope(run, None)) };
+    let mut explanation = cause(&account);
+    explanation.extend(scope(run, account.trigger).map(Line::indented));
+    explanation
+}
+
+/// A cause with the documented bug, the numbered steps and the remarks.
+pub fn cause(account: &CauseAccount) -> Document {
+    let summary = Line::styled(Tone::Strong, "cause:").text(" ").hang().text(&account.summary);
+    let mut lines = Document::from(summary);
+    let bug = account.documented_bug.iter();
+    lines.extend(bug.map(|bug| note(format!("Documented bug of this variant: {bug}"))));
+    for (number, step) in (1..).zip(&account.steps) {
+        lines.push(Line::from(format!("  {number}. ")).hang().text(&step.text));
+        lines.extend(step.frames.iter().map(|frame| format!("       {frame}")));
     }
-    lines.extend(section("protocol", remarks(run)));
+    lines.extend(account.remarks.iter().map(|remark| note(remark.as_str())));
     lines
 }
 
+/// `121 stale reads · violates linearizable · triggered by …`.
+pub fn scope(run: &Run, trigger: Option<String>) -> Option<Line> {
+    let violated = names(run, Verdict::Invalid).map(|names| format!("Violates {names}"));
+    let parts = Vec::from_iter([violated, trigger].into_iter().flatten());
+    (!parts.is_empty()).then(|| Line::from(parts.join(" · ")).hang_at(2))
+}
+
+/// Why the first anomaly violates its guarantee, if its headline does not say it all.
+pub fn proof(run: &Run) -> Option<String> {
+    summary::proof(summary::first_anomaly(run)?)
+}
+
+/// The evidence, unless the first line has it.
+fn evidence(run: &Run) -> Option<Line> {
+    (Headline::of(run) != Headline::Valid).then(|| note(summary::evidence(run)))
+}
+
+fn passed(run: &Run) -> Option<Line> {
+    let names = names(run, Verdict::Valid)?;
+    Some(note(Line::from("guarantees ").toned(Tone::Good, "passed").text(": ").text(names)))
+}
+
+/// The names of the guarantees with this verdict, if there are any.
+fn names(run: &Run, verdict: Verdict) -> Option<String> {
+    let judgements = run.judgements.iter().filter(|judgement| judgement.verdict == verdict);
+    let codes = Vec::from_iter(judgements.map(|judgement| &judgement.code));
+    (!codes.is_empty()).then(|| text::names_of(&codes))
+}
+
 /// The result again, in one line: `INVALID, as expected. A guarantee was violated: linearizable (LIN).`
-fn verdict(run: &Run) -> String {
+fn verdict(run: &Run) -> Line {
     let headline = Headline::of(run);
     let expected =
         if run.as_expected && headline == Headline::Invalid { ", as expected" } else { "" };
@@ -127,217 +185,43 @@ fn verdict(run: &Run) -> String {
         0 => String::new(),
         count => format!(" Also found: {}.", text::counted(count, "unexpected exits")),
     };
-    format!("{}{expected}. {}{exits}", headline.label(), headline::statement(run))
+    Line::from(headline).text(format!("{expected}. {}{exits}", headline::statement(run)))
 }
 
-fn first_errors(run: &Run) -> impl Iterator<Item = String> {
-    let mut events = errors::events(run);
-    let more = left_out(events.len(), ERRORS_MAX);
-    events.truncate(ERRORS_MAX);
-    with_lines(events).chain(more)
-}
-
-fn with_lines(events: Vec<Summary>) -> impl Iterator<Item = String> {
-    events.into_iter().flat_map(|Summary { words, lines }| {
-        std::iter::once(words).chain(lines.into_iter().map(|line| format!("  | {line}")))
-    })
-}
-
-fn remarks(run: &Run) -> impl Iterator<Item = String> {
-    run.events.iter().filter_map(|event| {
-        let EventKind::Remark(remark) = &event.kind else { return None };
-        Some(format!(
-            "first at {}: {} {remark}",
-            text::moment(event.ns),
-            text::node(run, event.node)
-        ))
-    })
+/// Further reasons for doubt, the expected result, and notes of at least this severity.
+fn notes(run: &Run, lowest: Severity) -> Vec<String> {
+    let mut notes = Vec::new();
+    if run.not_deterministic {
+        notes.push(format!("engine {} is not deterministic: another run may differ", run.engine));
+    }
+    if run.verdict == Verdict::Unknown {
+        let doubts = summary::doubts(run);
+        let told = usize::from(Headline::of(run) == Headline::Unknown);
+        notes.extend(doubts.iter().skip(told).map(|doubt| format!("also: {doubt}")));
+    }
+    let (subject, expected) = (summary::subject(&run.variant), text::name_of(&run.expected));
+    if !run.as_expected && !summary::is_plain(run) {
+        let wanted = match run.expected.as_str() {
+            "valid" if run.verdict == Verdict::Valid => "to meet its SLOs".to_owned(),
+            "valid" => "to be valid".to_owned(),
+            _ => format!("to violate {expected}"),
+        };
+        notes.push(format!("not as expected: the scenario expects {subject} {wanted}"));
+        notes.extend(summary::not_listed_of(run));
+    } else if summary::expected_not_found(run) {
+        notes.push(format!(
+            "{subject} is expected to violate {expected}, but this seed did not show it"
+        ));
+    } else if run.as_expected && run.verdict == Verdict::Invalid {
+        notes.push(format!("as expected: the scenario says that {subject} violates {expected}"));
+    }
+    notes.extend(traffic::pace(run).map(|(_, limitation)| limitation));
+    notes.extend(objective::notes(run));
+    notes.extend(running::notes_from(run, lowest));
+    notes
 }
 
 /// Joins lines and replaces control characters by spaces.
 pub fn document(lines: Vec<String>) -> String {
     lines.iter().map(|line| printable(line.trim_end()) + "\n").collect()
-}
-
-/// The verdict with its evidence or reason.
-fn first_line(run: &Run) -> String {
-    headline::line(run, &format!("1 seed, {}", summary::evidence(run)))
-}
-
-/// Below the first line: the cause, evidence, further reasons for doubt, and the expected result.
-fn notes(run: &Run, is_verbose: bool) -> Vec<String> {
-    let mut notes = Vec::new();
-    if run.not_deterministic {
-        notes.push(format!("  engine {} is not deterministic: another run may differ", run.engine));
-    }
-    notes.extend(cause::leading(run).iter().flat_map(cause::lines).map(|line| format!("  {line}")));
-    if Headline::of(run) != Headline::Valid {
-        notes.push(format!("  {}", summary::evidence(run)));
-    }
-    if run.verdict == Verdict::Unknown {
-        let doubts = summary::doubts(run);
-        let told = usize::from(Headline::of(run) == Headline::Unknown);
-        notes.extend(doubts.iter().skip(told).map(|doubt| format!("  also: {doubt}")));
-    }
-    let (subject, expected) = (summary::subject(&run.variant), text::name_of(&run.expected));
-    if !run.as_expected && !summary::is_plain(run) {
-        let wanted = match run.expected.as_str() {
-            "valid" if run.verdict == Verdict::Valid => "to meet its objectives".to_owned(),
-            "valid" => "to be valid".to_owned(),
-            _ => format!("to violate {expected}"),
-        };
-        notes.push(format!("  not as expected: the scenario expects {subject} {wanted}"));
-        notes.extend(summary::not_listed_of(run).iter().map(|line| format!("  {line}")));
-    } else if summary::expected_not_found(run) {
-        notes.push(format!(
-            "  {subject} is expected to violate {expected}, but this seed did not show it"
-        ));
-    } else if run.as_expected && run.verdict == Verdict::Invalid {
-        notes.push(format!("  as expected: the scenario says that {subject} violates {expected}"));
-    }
-    let lowest = if is_verbose { Severity::Detail } else { Severity::Info };
-    notes.extend(
-        objective::notes(run)
-            .into_iter()
-            .chain(running::notes_from(run, lowest))
-            .map(|note| format!("  {note}")),
-    );
-    notes
-}
-
-/// A heading with indented lines; empty without lines.
-pub fn section(heading: &str, lines: impl IntoIterator<Item = String>) -> Vec<String> {
-    let lines: Vec<String> = lines.into_iter().collect();
-    if lines.is_empty() {
-        return lines;
-    }
-    let heading = [String::new(), heading.to_owned()];
-    let indented = lines.into_iter().map(|line| format!("  {line}"));
-    heading.into_iter().chain(indented).collect()
-}
-
-/// The anomalies besides that of the first line: one for each cause, with the number of the others.
-pub fn anomalies(run: &Run) -> Vec<String> {
-    let mut groups: Vec<Vec<&Anomaly>> = match run.picture.why.is_empty() {
-        true => summary::anomalies(run).into_iter().map(|anomaly| vec![anomaly]).collect(),
-        false => cause::grouped(run),
-    };
-    if groups.is_empty() {
-        return Vec::new();
-    }
-    let first = groups.remove(0);
-    let like_first = others(run, &first, "the same cause as the first", "like the first");
-    let line = |group: &Vec<&Anomaly>| {
-        let finding = match group[0].explanation == first[0].explanation {
-            true => format!("{}: as above", summary::violation(&group[0].code)),
-            false => summary::finding(group[0]),
-        };
-        match others(run, group, "this cause", "like it") {
-            Some(others) => format!("{finding} (and {others})"),
-            None => finding,
-        }
-    };
-    // Many early anomalies of one guarantee must not hide another guarantee.
-    let is_repeated = |place: usize| {
-        groups[..place].iter().chain([&first]).any(|other| other[0].code == groups[place][0].code)
-    };
-    let mut shown: Vec<usize> = (0..groups.len()).collect();
-    shown.sort_by_cached_key(|place| is_repeated(*place));
-    shown.truncate(ANOMALIES_MAX);
-    shown.sort_unstable();
-    let lines = shown.into_iter().map(|place| line(&groups[place]));
-    like_first.into_iter().chain(lines).chain(left_out(groups.len(), ANOMALIES_MAX)).collect()
-}
-
-/// How many anomalies follow the first of a group: `2 more with this cause; keys k0 and k1`.
-fn others(run: &Run, group: &[&Anomaly], same_cause: &str, alike: &str) -> Option<String> {
-    let others = group.get(1..).filter(|others| !others.is_empty())?;
-    let keys = summary::keys(run, group).map(|keys| format!("; {keys}")).unwrap_or_default();
-    let why =
-        cause::of(run, group[0]).filter(|why| !why.account.summary.starts_with(cause::NOT_FOUND));
-    let how = if why.is_some() { format!("with {same_cause}") } else { alike.into() };
-    Some(format!("{} more {how}{keys}", others.len()))
-}
-
-fn faults(run: &Run, shown_max: usize) -> Vec<String> {
-    let mut lines: Vec<String> = run.faults.iter().take(shown_max).map(fault).collect();
-    lines.extend(left_out(run.faults.len(), shown_max));
-    lines
-}
-
-/// `partition: n3 from the others, 5.000 s to 12.000 s: 123 messages dropped, 22 operations open`.
-fn fault(fault: &ResolvedFault) -> String {
-    let open = fault.operations_open;
-    let touched = match (fault.effect, open) {
-        _ if fault.injected_ns.is_none() => String::new(),
-        (0, 0) => ": had no effect, and no operation was open".into(),
-        (0, _) => format!(": had no effect on {}", text::counted(open, "open operations")),
-        (effect, _) => {
-            let open = text::counted(open, "operations");
-            format!(": {}, {open} open", text::effect(effect, &fault.unit))
-        }
-    };
-    let detail = match crate::fault::detail(fault).as_str() {
-        "" => String::new(),
-        detail => format!(": {detail}"),
-    };
-    format!("{}{detail}, {}{touched}", fault.kind, crate::fault::span(fault))
-}
-
-/// `valid    bounded-staleness: bound 5s; observed 112 ms at most; examined 1,480 reads`.
-pub fn promise(judgement: &Judgement) -> String {
-    let mut parts = Vec::new();
-    parts.extend(judgement.bound.as_ref().map(|bound| format!("bound {bound}")));
-    let observed = if parts.is_empty() { "" } else { "observed " };
-    parts.extend(judgement.observed.as_ref().map(|seen| format!("{observed}{seen}")));
-    parts.extend(summary::violating_keys(judgement));
-    if !judgement.examined.is_empty() {
-        parts.push(format!("examined {}", summary::examined_counts(judgement)));
-    }
-    parts.extend(judgement.reason.clone());
-    let details = if parts.is_empty() { String::new() } else { format!(": {}", parts.join("; ")) };
-    format!("{:<9}{}{details}", judgement.verdict.to_string(), text::name_of(&judgement.code))
-}
-
-/// `page    1h/5m at 14.4: would have fired at 51.850 s, resolved 303 s later`.
-fn alert(alert: &Alert) -> String {
-    let Alert { windows, severity, burn_rate_tenths, .. } = alert;
-    let rate = format!("{}.{}", burn_rate_tenths / 10, burn_rate_tenths % 10);
-    let answer = match (alert.fired_ns, alert.detected_after_ns, alert.recovered_after_ns) {
-        (None, ..) => "would not have fired".to_owned(),
-        (Some(at), after, over) => {
-            let after =
-                after.map(|ns| format!(", {} after the first fault", text::short_duration(ns)));
-            let over = over.map(|ns| format!(", resolved {} later", text::short_duration(ns)));
-            let (after, over) = (after.unwrap_or_default(), over.unwrap_or_default());
-            format!("would have fired at {}{after}{over}", text::moment(at))
-        }
-    };
-    format!("{severity:<8}{windows} at {rate}: {answer}")
-}
-
-fn next(links: &Links<'_>) -> Vec<String> {
-    let report = links.report.map(|path| format!("report  {path}"));
-    let replay = links.replay.map(|command| format!("replay  {command}"));
-    report.into_iter().chain(replay).collect()
-}
-
-fn left_out(total: usize, shown_max: usize) -> Option<String> {
-    let left_out = total.saturating_sub(shown_max) as u64;
-    (left_out > 0).then(|| format!("and {} more, in the report", text::count(left_out)))
-}
-
-/// `met     availability at least 99.9%: 99.95% (3010 of 3012)`, and below a miss its cause, unless a report begins with that.
-fn slo_lines(run: &Run) -> impl Iterator<Item = String> {
-    objective::worst_first(run).into_iter().flat_map(|(place, slo)| {
-        let word = match slo.met {
-            Some(true) => "met",
-            Some(false) => "MISSED",
-            None => "unknown",
-        };
-        let line = format!("{word:<8}{} {}: {}", slo.name, slo.objective, objective::observed(slo));
-        let cause =
-            objective::cause(run, place).filter(|_| objective::leading_miss(run) != Some(place));
-        [line].into_iter().chain(cause.map(|cause| format!("{:8}cause: {cause}", "")))
-    })
 }

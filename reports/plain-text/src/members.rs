@@ -12,7 +12,7 @@ use crate::{disk, errors, fault, text};
 const LISTED_MAX: usize = 5;
 
 /// What a user can do about such [a finding](reported_exits).
-pub const EXIT_ADVICE: &str = "such an exit changes no verdict: set `exits` of the member to \"forbidden\", or to \"accepted\" if it is by design";
+pub const EXIT_ADVICE: &str = "this exit does not affect the verdict; set the member's `exits` to \"forbidden\" to fail the run, or to \"accepted\" if it is intended";
 
 /// Something that happened to a member, once or several times.
 pub struct Summary {
@@ -41,7 +41,7 @@ pub fn events(run: &Run) -> Vec<Summary> {
         let end = match (life.end, has_booted_since(run, member, life.last_exit_ns)) {
             (Some(_), _) if refusing.contains_key(&member) => "stays down, as it may after damage",
             (Some(MemberEvent::NotRestarted), _) => "stays down, because of `restart = \"no\"`",
-            (Some(_), _) => "was given up",
+            (Some(_), _) => "kept failing, so Wrack stopped restarting it",
             (None, true) => "was restarted",
             (None, false) => "was still down at the end",
         };
@@ -134,7 +134,7 @@ pub fn predicate(event: &Event) -> Option<String> {
             format!("exits with {status}: {reason}")
         }
         MemberEvent::Damaged(damage) => disk::damage(damage),
-        MemberEvent::GivenUp => "is given up".into(),
+        MemberEvent::GivenUp => "keeps failing and is no longer restarted".into(),
         MemberEvent::NotRestarted => "stays down".into(),
     })
 }

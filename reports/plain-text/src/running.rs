@@ -6,6 +6,7 @@ use wrack_checkers::phrase;
 use wrack_history::Run;
 use wrack_history::event::{Event, EventKind, Settling, Severity, late_recovery_ns};
 
+use crate::document::Line;
 use crate::{members, note, text};
 
 /// For each member, how many operations of each function it answered with ok.
@@ -72,7 +73,7 @@ fn lateness(Settling { unfinished_ns, finished_ns }: Settling) -> Option<String>
 }
 
 /// The isolation levels from weak to strong, each with whether it holds.
-pub fn levels(run: &Run) -> Vec<String> {
+pub fn levels(run: &Run) -> Vec<Line> {
     let line = |event: &Event| match &event.kind {
         EventKind::Level { name, holds } => Some(level(name, *holds)),
         _ => None,
@@ -81,11 +82,11 @@ pub fn levels(run: &Run) -> Vec<String> {
 }
 
 /// A line of a table of isolation levels.
-pub fn level(name: &str, holds: Option<bool>) -> String {
+pub fn level(name: &str, holds: Option<bool>) -> Line {
     let word = match holds {
         Some(true) => "holds",
         Some(false) => "violated",
         None => "unknown",
     };
-    format!("{name:<34} {word}")
+    Line::from(format!("{name:<34} ")).toned(holds, word)
 }

@@ -3,7 +3,7 @@
 use wrack_history::Run;
 use wrack_history::duration::seconds;
 
-use crate::human::section;
+use crate::document::{Document, Line};
 use crate::{cause, log, summary, text};
 
 /// The number of messages, and of log lines. The report has more.
@@ -11,17 +11,18 @@ const LAST_MAX: usize = 10;
 const LINE_CHARS_MAX: usize = 140;
 
 /// The sections for which the picture of the run has lines.
-pub(crate) fn sections(run: &Run) -> Vec<String> {
-    let Some(first) = summary::first_anomaly(run) else { return Vec::new() };
+pub(crate) fn sections(run: &Run) -> Document {
+    let mut sections = Document::default();
+    let Some(first) = summary::first_anomaly(run) else { return sections };
     let (picture, until_ns) = (&run.picture, first.at_ns.unwrap_or(u64::MAX));
     let name = |node| text::node(run, node);
     let mut steps = Vec::new();
     if let Some(story) = cause::story(run, first) {
-        steps.extend(story.steps.iter().map(|step| format!("{}  {}", seconds(step.ns), step.text)));
+        steps.extend(story.steps.iter().map(|step| timed(step.ns, &step.text)));
         if story.left_out > 0 {
             steps.insert(
                 steps.len() / 2,
-                format!("… {}", text::counted(story.left_out.into(), "more steps")),
+                format!("… {}", text::counted(story.left_out.into(), "more steps")).into(),
             );
         }
     }
@@ -34,16 +35,20 @@ pub(crate) fn sections(run: &Run) -> Vec<String> {
         .logs
         .iter()
         .map(|line| (line.ns, format!("{}: {}", name(line.node), log::line(&line.entry))));
-    let (messages, logs) = (last(messages, until_ns), last(logs, until_ns));
-    [section("story", steps), section("last messages", messages), section("last log lines", logs)]
-        .concat()
+    sections.section("story", steps);
+    sections.section("last messages", last(messages, until_ns));
+    sections.section("last log lines", last(logs, until_ns));
+    sections
+}
+
+fn timed(ns: u64, text: &str) -> Line {
+    Line::from(seconds(ns)).text("  ").hang().text(text)
 }
 
 /// The last of these timed lines up to a time.
-fn last(lines: impl Iterator<Item = (u64, String)>, until_ns: u64) -> Vec<String> {
+fn last(lines: impl Iterator<Item = (u64, String)>, until_ns: u64) -> Vec<Line> {
     let lines = lines.filter(|(ns, _)| *ns <= until_ns);
-    let mut lines = Vec::from_iter(
-        lines.map(|(ns, line)| format!("{}  {}", seconds(ns), text::clip(&line, LINE_CHARS_MAX))),
-    );
+    let mut lines =
+        Vec::from_iter(lines.map(|(ns, line)| timed(ns, &text::clip(&line, LINE_CHARS_MAX))));
     lines.split_off(lines.len().saturating_sub(LAST_MAX))
 }

@@ -82,7 +82,9 @@ pub(crate) fn trail(context: &RunContext<'_>) -> Option<Panel> {
 /// The assertions inside the programs.
 pub(crate) fn assertions(context: &RunContext<'_>) -> Option<Panel> {
     let lead = "The assertions that programs have declared or evaluated.";
-    let lines = Vec::from_iter(asserted::lines(context.run, true).into_iter().map(Into::into));
+    let lines = Vec::from_iter(
+        asserted::lines(context.run, true).iter().map(|line| line.to_string().into()),
+    );
     let words = text::counted(lines.len() as u64, "assertions") + ":";
     let events = Vec::from_iter((!lines.is_empty()).then_some(Summary { words, lines }));
     Events { lead, events }.panel(context, ["assertions", "Program assertions"])
@@ -102,7 +104,7 @@ pub(crate) fn answers(context: &RunContext<'_>) -> Option<Panel> {
     let body = Answers {
         answers: running::answers(run),
         notes: running::notes(run).iter().map(|note| text::full_sentence(note)).collect(),
-        levels: running::levels(run),
+        levels: running::levels(run).iter().map(ToString::to_string).collect(),
     };
     (!body.answers.is_empty() || !body.notes.is_empty())
         .then(|| context.panel("answers", "Answers and observations", Audience::OnCall, body))

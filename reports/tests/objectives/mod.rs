@@ -47,8 +47,8 @@ fn the_headline_is_the_worst_of_guarantees_and_objectives() {
     for (run, met, title, word) in [
         (sample::valid(99), Some(true), "valid", "valid"),
         (sample::valid(99), None, "unknown", "unknown"),
-        (sample::valid(99), Some(false), "objective missed", "MISSED"),
-        (sample::unknown(99), Some(false), "objective missed", "MISSED"),
+        (sample::valid(99), Some(false), "SLO missed", "MISSED"),
+        (sample::unknown(99), Some(false), "SLO missed", "MISSED"),
         (sample::invalid(99), Some(false), "invalid", "INVALID"),
     ] {
         let run = with_lag(run, met);

@@ -111,12 +111,10 @@ impl Tally {
         if let Some((seed, observed)) =
             self.missed.first.as_ref().filter(|_| !self.is_miss_expected)
         {
-            let first = format!(
-                "the first with seed {seed}: {name} is {observed}; the target is {objective}"
-            );
+            let first = format!("seed {seed}: {name} is {observed}; the target is {objective}");
             return Some((
                 Standing::NotAsExpected,
-                format!("{} missed an objective, {first}", self.missed.count),
+                format!("{} missed an SLO; {first}", counted(self.missed.count, "seeds")),
             ));
         }
         match self.pooled {
@@ -130,8 +128,8 @@ impl Tally {
     fn of_pool(&self, pooled: Pooled, quota: Quota) -> Option<(Standing, String)> {
         let what = match (pooled.met(), self.is_miss_expected) {
             (Some(true), false) | (Some(false), true) => return None,
-            (Some(false), false) => "missed an objective",
-            (Some(true), true) => "met an objective that the scenario expects to be missed",
+            (Some(false), false) => "missed an SLO",
+            (Some(true), true) => "met an SLO that the scenario expects to be missed",
             (None, _) => {
                 let advice = match pooled.effects {
                     0 => "the design must report its effects".into(),
@@ -140,12 +138,13 @@ impl Tally {
                         format!("run about {seeds} seeds or more (`--seeds`), or raise the `rate`")
                     }
                 };
-                let reason =
-                    format!("all seeds together cannot judge the objective {pooled}: {advice}");
+                let reason = format!(
+                    "too little data in all seeds combined to evaluate the SLO {pooled}: {advice}"
+                );
                 return Some((Standing::Unknown, reason));
             }
         };
-        Some((Standing::NotAsExpected, format!("all seeds together {what}: {pooled}")))
+        Some((Standing::NotAsExpected, format!("all seeds combined {what}: {pooled}")))
     }
 
     fn of_expected_miss(&self, quota: Quota) -> Option<(Standing, String)> {
@@ -154,7 +153,7 @@ impl Tally {
             return None;
         }
         let reason = format!(
-            "the objective {name} was missed in {missed} of {}, but the scenario expects that in {}",
+            "the {name} SLO was missed in {missed} of {}, but the scenario expects a miss in {}",
             counted(quota.seeds, "seeds"),
             percent(quota.per_million as u32)
         );
@@ -173,9 +172,9 @@ impl Tally {
         let (name, count, (seed, why)) =
             (self.name(), self.unknown.count, self.unknown.first.as_ref()?);
         let reason = match self.met + self.missed.count {
-            0 => format!("no seed could judge the objective {name}: {why}"),
+            0 => format!("the {name} SLO could not be evaluated in any seed: {why}"),
             _ => format!(
-                "{count} of {seeds} seeds could not judge the objective {name}, the first with seed {seed}: {why}; to \
+                "the {name} SLO could not be evaluated in {count} of {seeds} seeds; seed {seed}: {why}; to \
                  accept such seeds, lower the variant's `share`"
             ),
         };
@@ -235,7 +234,7 @@ impl ObjectiveSummary {
     pub fn figure(&self) -> String {
         match &self.worst_seed {
             Some(seed) => format!("worst in seed {seed}: {}", self.observed),
-            None => format!("together: {}", self.observed),
+            None => format!("all seeds combined: {}", self.observed),
         }
     }
 }

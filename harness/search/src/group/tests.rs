@@ -32,7 +32,7 @@ fn an_objective_passes_if_no_seed_misses_it_and_enough_seeds_can_judge_it() {
     check("??", 1, Standing::Unknown);
     check("+?-", 1, Standing::NotAsExpected);
     let reasons = group_of("??", 100, |_| ()).reasons();
-    assert_eq!(reasons, ["no seed could judge the objective recovery: no fault"]);
+    assert_eq!(reasons, ["the recovery SLO could not be evaluated in any seed: no fault"]);
 }
 
 #[test]

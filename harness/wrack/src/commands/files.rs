@@ -92,7 +92,7 @@ fn remark(text: std::fmt::Arguments<'_>) {
 pub fn print_once(text: std::fmt::Arguments<'_>) {
     static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     if PRINTED.lock().expect("inserting does not panic").insert(text.to_string()) {
-        errln!("{text}");
+        notice!("{text}");
     }
 }
 

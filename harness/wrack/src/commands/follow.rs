@@ -97,7 +97,7 @@ impl Repeated<'_> {
                 Err(failure) => Some(failure.message).filter(|_| !input.lines().is_empty()),
             };
             if let (Some(note), None) = (&note, &noted) {
-                errln!("so far, unless later lines change it: {note}");
+                notice!("so far, unless later lines change it: {note}");
             }
             (noted, cost) = (note, began.elapsed());
         }
@@ -154,7 +154,7 @@ impl Repeated<'_> {
             document["finished"] = cut.is_none().into();
             print(format!("{document:#}\n"))?;
         } else {
-            print(wrack_reports::check_human(&check, false))?;
+            crate::output::show(wrack_reports::check_human(&check, false))?;
         }
         Ok(exit(check.run.verdict))
     }

@@ -49,7 +49,10 @@ pub fn gameday(designs: &Catalogue, what: &Gameday) -> Result<Exit, Failure> {
     let playlist = source::one(&page.playlist).map_err(Failure::usage)?;
     if let Source::BuiltIn { name, .. } = playlist {
         let message = format!("--watch needs a file, and {name} is built in: copy it first");
-        return Err(Failure::usage(format!("{message} ({} new --copy {name})", shell::program())));
+        return Err(Failure::usage(format!(
+            "{message} (`{} new --copy {name}`)",
+            shell::program()
+        )));
     }
     let results = matches!(what, Gameday::Postmortem(_)).then(|| page.out.join(JSON));
     watch(once, || playlist::files_of(designs, &playlist).chain(results.clone()).collect())
@@ -75,7 +78,7 @@ fn postmortem(designs: &Catalogue, page: &GamedayPage) -> Result<Exit, Failure> 
     let shown = path.display();
     let playlist_word = shell::word(page.playlist.display());
     let command = format!("{} gameday run {playlist_word}", shell::program());
-    let first = format!("run the day first: {command}");
+    let first = format!("run the day first: `{command}`");
     if !path.exists() {
         return Err(Failure::new(Exit::File, format!("{shown} does not exist: {first}")));
     }

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::shell;
+use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::text;
 use wrack_runner::{Catalogue, engines};
 use wrack_scenario::Scenario;
@@ -10,7 +11,7 @@ use wrack_scenario::Scenario;
 use super::{files, gameday, symptoms};
 use crate::cli::{Format, Kind};
 use crate::exit::{Exit, Failure};
-use crate::output::print;
+use crate::output::{print, show};
 
 /// One row of a list: a name and its description.
 struct Row {
@@ -33,21 +34,25 @@ pub fn list(designs: &Catalogue, kind: Kind, words: &str, format: Format) -> Res
         });
     }
     if rows.is_empty() && !words.is_empty() && format == Format::Human {
-        return Err(Failure::usage(format!("no entry fits \"{words}\": try fewer or other words")));
+        return Err(Failure::usage(format!(
+            "nothing matches \"{words}\": try fewer or different words"
+        )));
     }
-    let text = match format {
+    match format {
         Format::Json => {
             let row = |row: &Row| json!({"name": row.name, "about": row.about});
-            format!("{:#}\n", Value::from(rows.iter().map(row).collect::<Vec<_>>()))
+            print(format!("{:#}\n", Value::from(rows.iter().map(row).collect::<Vec<_>>())))?;
         }
-        Format::Human => table(&rows),
-    };
-    print(text).map(|()| Exit::AsExpected)
+        Format::Human => show(table(rows))?,
+    }
+    Ok(Exit::AsExpected)
 }
 
-fn table(rows: &[Row]) -> String {
-    let width = rows.iter().map(|row| row.name.chars().count()).max().unwrap_or(0);
-    rows.iter().map(|row| format!("{:width$}  {}\n", row.name, row.about)).collect()
+fn table(rows: Vec<Row>) -> Document {
+    let cells = |row: Row| vec![Line::styled(Tone::Strong, row.name), row.about.into()];
+    let mut table = Document::default();
+    table.table(Vec::new(), rows.into_iter().map(cells).collect());
+    table
 }
 
 fn rows(designs: &Catalogue, kind: Kind) -> Result<Vec<Row>, Failure> {
@@ -130,7 +135,8 @@ fn engine(info: &EngineInfo) -> Row {
 fn scenarios(designs: &Catalogue) -> Result<Vec<Row>, Failure> {
     let row = |scenario: Scenario| {
         let expected = |variant: &wrack_scenario::Expectation| {
-            format!("{} → {}", variant.variant, text::name_of(variant.expected()))
+            let verb = if variant.expected() == "valid" { "is" } else { "violates" };
+            format!("{} {verb} {}", variant.variant, text::name_of(variant.expected()))
         };
         let variants: Vec<_> = scenario.variants.iter().map(expected).collect();
         Row::new(scenario.path, format!("{} ({})", scenario.title, variants.join(", ")))

@@ -12,7 +12,7 @@ use super::work::{Terms, Work};
 use super::{files, limit_jobs, run, with_engine};
 use crate::cli::{self, TableFormat};
 use crate::exit::{Exit, Failure};
-use crate::output::print;
+use crate::output::{print, show};
 
 /// Runs every variant of every scenario on every engine, and prints whether the verdicts are as expected. With a running
 /// system, compares it with the reference design instead.
@@ -49,11 +49,11 @@ pub fn matrix(designs: &Catalogue, options: &cli::Matrix) -> Result<Exit, Failur
             rows[place].cells.push(cell);
         }
     }
-    print(match options.format {
-        TableFormat::Human => wrack_reports::matrix_human(&rows),
-        TableFormat::Markdown => wrack_reports::matrix_markdown(&rows),
-        TableFormat::Json => format!("{:#}\n", json!({ "rows": rows })),
-    })?;
+    match options.format {
+        TableFormat::Human => show(wrack_reports::matrix_human(&rows)),
+        TableFormat::Markdown => print(wrack_reports::matrix_markdown(&rows)),
+        TableFormat::Json => print(format!("{:#}\n", json!({ "rows": rows }))),
+    }?;
     Ok(worst.into())
 }
 

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use wrack_history::gameday::Standing;
 use wrack_history::served::{Demand, Pacing};
 use wrack_history::{Run, Verdict};
+use wrack_plain_text::document::{Document, Line};
 use wrack_plain_text::headline::Headline;
-use wrack_plain_text::text::shown;
 use wrack_plain_text::{human, running, traffic};
 use wrack_reports::Links;
 use wrack_runner::{Case, Catalogue, lack_of_memory};
@@ -19,8 +19,8 @@ use super::system::{Placement, smoke_test};
 use super::work::{self, SharedCase, Terms, Work, unless_interrupted};
 use super::{files, with_engine};
 use crate::cli::{self, Format, Keep};
-use crate::exit::{Exit, Failure, objectives, shortfalls};
-use crate::output::{self, Kind, print};
+use crate::exit::{Exit, Failure, headline, objectives, outcome, shortfalls};
+use crate::output::{self, Kind, print, show, show_diagnostic};
 use crate::results::{self, RunSummary, Summary};
 
 /// The largest number of unexpected runs that are stored for one variant of a scenario.
@@ -79,7 +79,7 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
         summary.groups.push(GroupSummary::from(&group));
         standings.push(group.standing);
         if options.format == Format::Human && group.seeds > 0 {
-            print(store.text_of(&group, &tally.system_notes()))?;
+            show(store.text_of(&group, &tally.system_notes()))?;
         }
     }
     output::write_json(&options.out.join("summary.json"), Kind::Summary, &summary)?;
@@ -134,7 +134,7 @@ pub(super) fn cases<'a>(
         return Err(Failure::usage(without.join("\n")));
     }
     for one in without {
-        errln!("skipped: {one}");
+        notice!("skipped: {one}");
     }
     Ok(cases)
 }
@@ -158,9 +158,9 @@ struct ResultStore<'a> {
     /// The worst result so far, and whether it has an anomaly.
     worst: (Standing, bool),
     /// The description of the only run, or else of the first run with the worst result that is not as expected.
-    text: Option<String>,
+    text: Option<Document>,
     /// What to do next with the only run.
-    ending: String,
+    ending: Document,
     /// A line about the first run whose clients could not keep the rate.
     too_fast: Option<String>,
     /// The notes of the first simulated run that has any, such as why a clock fault had no effect.
@@ -180,7 +180,7 @@ impl<'a> ResultStore<'a> {
             is_single,
             worst,
             text: None,
-            ending: String::new(),
+            ending: Document::default(),
             too_fast: None,
             design_notes: String::new(),
         }
@@ -240,8 +240,8 @@ impl<'a> ResultStore<'a> {
         self.ending = human::ending(&links);
         self.text = Some(match (self.is_single, self.options.verbose) {
             (false, _) => human::of_group(run, &links),
-            (true, true) => wrack_reports::human(run, &Links::default()),
-            (true, false) => wrack_reports::human_brief(run, &Links::default()),
+            (true, true) => human::verbose(run),
+            (true, false) => human::standard(run),
         });
     }
 
@@ -262,19 +262,25 @@ impl<'a> ResultStore<'a> {
     }
 
     /// What is printed for the group of these runs.
-    fn text_of(self, group: &Group, system_notes: &str) -> String {
-        let (line, text) = (group_line(group, self.case), self.text.unwrap_or_default());
-        let notes = self.too_fast.unwrap_or_default() + &self.design_notes + system_notes;
-        let is_cut_short = self.case.variant.anomaly.is_some() && group.unknown() > 0;
-        match (self.is_single, group.standing, group.share_standing()) {
-            (true, standing, Standing::AsExpected) if standing == self.worst.0 && !is_cut_short => {
-                text + &self.ending
+    fn text_of(self, group: &Group, system_notes: &str) -> Document {
+        let mut summary = group_summary(group, self.case, self.options.verbose);
+        let mut text = self.text.unwrap_or_default();
+        if !self.is_single {
+            summary.append(self.too_fast.unwrap_or_default() + &self.design_notes + system_notes);
+            if group.standing != Standing::AsExpected {
+                summary.append(text);
             }
-            // The text of a run does not know what only all seeds together can show.
-            (true, ..) => format!("{text}\n{line}{}", self.ending),
-            (false, Standing::AsExpected, _) => line + &notes,
-            (false, ..) => line + &notes + &text,
+            return summary;
         }
+        let is_cut_short = self.case.variant.anomaly.is_some() && group.unknown() > 0;
+        let needs_more_seeds = group.share_standing() != Standing::AsExpected;
+        // The text of a run does not know what only all seeds together can show.
+        if is_cut_short || needs_more_seeds || group.standing != self.worst.0 {
+            text.blank();
+            text.append(summary);
+        }
+        text.append(self.ending);
+        text
     }
 }
 
@@ -287,51 +293,31 @@ fn too_fast(run: &Run) -> Option<String> {
 
 /// Prints why a group is not as expected, for commands whose tables do not show it.
 pub(super) fn explain(group: &Group) {
-    let Group { standing, scenario, variant, .. } = group;
-    if *standing != Standing::AsExpected {
-        let why = shortfalls(&GroupSummary::from(group));
-        err!("{standing}: {}\n{why}", wrack_plain_text::text::case(scenario, variant));
+    if group.standing != Standing::AsExpected {
+        let summary = GroupSummary::from(group);
+        show_diagnostic(headline(&summary, group.standing));
+        show_diagnostic(shortfalls(&summary));
     }
 }
 
-fn group_line(group: &Group, case: Case<'_>) -> String {
-    let Group { standing, scenario, variant, expected, verdicts: found, seeds, .. } = group;
-    let summary = GroupSummary::from(group);
+/// The result of all seeds, with its reasons and SLOs. A failure lists the SLOs that it met only if `is_verbose`.
+fn group_summary(group: &Group, case: Case<'_>, is_verbose: bool) -> Document {
+    let mut summary = GroupSummary::from(group);
+    let mut document = Document::default();
     if case.design.abilities.is_black_box {
-        let (system, found) = (case.design.info.name, found_in_runs(group));
-        return format!("{standing}: {scenario} on {system}: {found}\n")
-            + &reasons(group)
-            + &objectives(&summary).to_string();
+        let system = case.design.info.name;
+        let result = format!(" {} on {system}: {}", group.scenario, outcome(&summary, "runs"));
+        document.push(Line::from(group.standing).text(result).hang_at(2));
+        document.extend(summary.reasons.iter().map(|reason| format!("  {reason}")));
+    } else {
+        document.push(headline(&summary, group.standing));
+        document.append(shortfalls(&summary));
     }
-    let expected = shown(expected);
-    let result = match group.unknown() {
-        0 => format!("{expected} in {found} of {seeds} seeds"),
-        unknown if unknown == *seeds => format!("no verdict in {unknown} of {seeds} seeds"),
-        unknown => format!("{expected} in {found} of {seeds} seeds, no verdict in {unknown}"),
-    };
-    let subject = match case.design.info.variants {
-        [_] => scenario.clone(),
-        _ => format!("{scenario} {variant}"),
-    };
-    let line = format!("{standing}: {subject} → {result}\n");
-    line + &shortfalls(&summary) + &objectives(&summary).to_string()
-}
-
-fn reasons(group: &Group) -> String {
-    group.reasons().iter().map(|line| format!("  {line}\n")).collect()
-}
-
-/// How often a running system showed each anomaly: `linearizable violated in 3 of 20 runs`.
-fn found_in_runs(Group { expected, verdicts: found, seeds, foreign, .. }: &Group) -> String {
-    let is_valid = expected == "valid";
-    let expected = (!is_valid).then_some((expected.as_str(), found)).into_iter();
-    let codes = expected.chain(foreign.iter().map(|(code, runs)| (code.as_str(), runs)));
-    let codes: Vec<_> =
-        codes.map(|(code, runs)| format!("{} in {runs} of {seeds} runs", shown(code))).collect();
-    match codes.is_empty() {
-        true => format!("valid in {found} of {seeds} runs"),
-        false => codes.join(", "),
+    if group.standing == Standing::NotAsExpected && !is_verbose {
+        summary.objectives.retain(|slo| slo.met < group.seeds || slo.miss_expected);
     }
+    document.append(objectives(&summary));
+    document
 }
 
 /// The default values that the scenario uses.
@@ -349,7 +335,7 @@ mod tests {
     use wrack_search::group::Group;
     use wrack_search::sweep::SweepRecord;
 
-    use super::found_in_runs;
+    use super::outcome;
 
     #[test]
     fn an_anomaly_of_a_running_system_is_counted_over_all_runs() {
@@ -362,10 +348,13 @@ mod tests {
                 let foreign = if is_broken && !found { vec!["LIN".into()] } else { Vec::new() };
                 group.add(&SweepRecord { verdict, found, foreign, ..SweepRecord::default() });
             }
-            found_in_runs(&group)
+            outcome(&(&group).into(), "runs")
         };
-        assert_eq!(group("valid", &[3, 7, 8]), "linearizable violated in 3 of 20 runs");
-        assert_eq!(group("LIN", &[3]), "linearizable violated in 1 of 20 runs");
+        assert_eq!(
+            group("valid", &[3, 7, 8]),
+            "linearizable violated in 3 of 20 runs; valid in 17 of 20 runs"
+        );
+        assert_eq!(group("LIN", &[3]), "linearizable violated in 1 of 20 runs, as expected");
         assert_eq!(group("valid", &[]), "valid in 20 of 20 runs");
     }
 }

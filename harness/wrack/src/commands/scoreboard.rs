@@ -15,7 +15,7 @@ use super::work::{Terms, Work};
 use super::{files, run, with_engine};
 use crate::cli::{self, TableFormat};
 use crate::exit::{Exit, Failure};
-use crate::output::print;
+use crate::output::{print, show};
 
 /// Runs every broken variant of every scenario, and prints in how many seeds its anomaly was found.
 pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit, Failure> {
@@ -63,11 +63,11 @@ pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit
         (score.design.clone(), score.variant.clone(), !score.directed, score.scenario.clone())
     };
     scores.sort_by_key(place);
-    print(match options.format {
-        TableFormat::Human => wrack_reports::scoreboard_human(&scores),
-        TableFormat::Markdown => wrack_reports::scoreboard_markdown(&scores),
-        TableFormat::Json => format!("{:#}\n", json!({ "variants": scores })),
-    })?;
+    match options.format {
+        TableFormat::Human => show(wrack_reports::scoreboard_human(&scores)),
+        TableFormat::Markdown => print(wrack_reports::scoreboard_markdown(&scores)),
+        TableFormat::Json => print(format!("{:#}\n", json!({ "variants": scores }))),
+    }?;
     groups.iter().for_each(run::explain);
     let untested = scores.iter().filter(|score| score.scenario.is_empty());
     let untested: Vec<_> =
@@ -87,12 +87,12 @@ fn print_unaided(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit,
     let wanted = all.filter(|name| options.design.as_ref().is_none_or(|only| only == name));
     let wanted: Vec<&str> = wanted.collect();
     let rows = unaided::unaided(designs, &wanted, options)?;
-    print(match options.format {
-        TableFormat::Human => wrack_reports::unaided_human(&rows),
-        TableFormat::Markdown => wrack_reports::unaided_markdown(&rows),
-        TableFormat::Json => format!("{:#}\n", json!({ "variants": rows })),
-    })
-    .map(|()| Exit::AsExpected)
+    match options.format {
+        TableFormat::Human => show(wrack_reports::unaided_human(&rows)),
+        TableFormat::Markdown => print(wrack_reports::unaided_markdown(&rows)),
+        TableFormat::Json => print(format!("{:#}\n", json!({ "variants": rows }))),
+    }?;
+    Ok(Exit::AsExpected)
 }
 
 fn score(

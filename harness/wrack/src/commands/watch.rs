@@ -35,7 +35,7 @@ pub fn watch(
             }
         }
         if let Err(failure) = unless_interrupted(action()) {
-            errln!("error: {}", failure.message);
+            failure.print();
         }
         signal::verify_none()?;
         errln!("watching {} files; press Ctrl-C to stop", files.len());

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use wrack_explain::picture;
 use wrack_history::Run;
+use wrack_plain_text::document::Document;
 use wrack_runner::Case;
 use wrack_search::pipeline::{self, Executed, Interruption, Plan};
 pub use wrack_search::pipeline::{SharedCase, Task};
@@ -93,6 +94,12 @@ impl Work {
     pub fn tell(&mut self, lines: &str) {
         self.progress.clear();
         err!("{lines}");
+    }
+
+    /// Like [`Self::tell`], but a terminal wraps and colours the lines.
+    pub fn show(&mut self, lines: impl Into<Document>) {
+        self.progress.clear();
+        crate::output::show_diagnostic(lines);
     }
 
     /// Waits for the oldest task of a queue; `None` if the time limit and the overtime pass first. `status` returns the end

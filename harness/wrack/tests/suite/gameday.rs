@@ -145,7 +145,7 @@ fn a_check_that_is_not_as_expected_ends_the_day_before_anything_is_broken() {
     let check = "[[check]]\ntitle = \"Enough happens\"\nscenario = \"vacuous.toml\"\n";
     let path = day(folder.path(), &(check.to_owned() + &step("calm", "")));
     let ran = go("run", &path, &[]);
-    ran.exits(2).prints("check   UNKNOWN: Enough happens").prints("step 1  not run: Run calm");
+    ran.exits(2).prints("check   UNKNOWN Enough happens").prints("step 1  not run: Run calm");
     let json = json(&path);
     assert_eq!(json["stopped"]["after_step"], 0);
     assert_eq!(

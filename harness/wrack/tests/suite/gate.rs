@@ -296,7 +296,7 @@ fn an_exhausted_error_budget_fails_and_shows_which_alerts_fire() {
     let alerts = value["runs"][0]["alerts"].as_array().unwrap();
     assert_eq!((alerts.len(), &alerts[0]["windows"]), (4, &"1h/5m".into()));
     with("[alert]\nobjective = \"50%\"\nevents = 100000\n");
-    gated.gate(&[]).exits(2).says("no seed could judge the objective error-budget");
+    gated.gate(&[]).exits(2).says("error-budget SLO could not be evaluated in any seed");
 }
 
 #[test]

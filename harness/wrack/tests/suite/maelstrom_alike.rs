@@ -89,7 +89,7 @@ fn nodes_send_each_other_any_body_from_the_start() {
 #[test]
 fn a_node_that_takes_0_for_nothing_is_found() {
     run("broadcast", "--node-count 1", "drops-zero")
-        .ends(1, "invalid  no-lost-writes")
+        .ends(1, "INVALID  no-lost-writes")
         .again(as_before)
         .passes();
 }
@@ -99,7 +99,7 @@ fn messages_overtake_each_other_if_their_latencies_differ() {
     let flags = "--node-count 2 --latency 300";
     run("broadcast", flags, "trusts-the-order").passes();
     let uniform = format!("{flags} --latency-dist uniform");
-    run("broadcast", &uniform, "trusts-the-order").ends(1, "invalid  no-lost-writes");
+    run("broadcast", &uniform, "trusts-the-order").ends(1, "INVALID  no-lost-writes");
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn services_are_as_far_away_as_nodes() {
     // Some of these clients lose each race for more than five seconds.
     run("g-counter", "--node-count 1 --concurrency 12 --rate 100 --latency 200", "").passes();
     run("g-counter", flags, "overwrites")
-        .ends(1, "invalid  counter-bounds")
+        .ends(1, "INVALID  counter-bounds")
         .again(as_before)
         .passes();
 }
@@ -203,7 +203,7 @@ fn each_flag_has_an_effect_or_is_named() {
     let flags = "--node-count 3 --rate 0 --topology tree --log-net-send";
     run("broadcast", flags, "").ends(2, r#""topology":{"n0":["n1","n2"],"n1":["n0"],"n2":["n0"]}"#);
     let short = run("broadcast", "--node-count 2 --nemesis partition", "")
-        .ends(1, "invalid  no-lost-writes");
+        .ends(1, "INVALID  no-lost-writes");
     short.ends(1, "faults last for its second half");
 }
 

@@ -14,12 +14,9 @@ fn a_run_ends_with_its_verdict_and_the_next_command() {
     write(&folder, "a.toml", format!("{TWO_SERVICES}{BLIND}"));
     let words = ["run", "a.toml", "--variant", "blind_rmw", "-v"];
     let brief = run_in(&folder, &words[..4]).out;
-    assert_order(
-        &brief,
-        &["guarantees that held: ", "\nverdict\n  INVALID, as expected.", "\nnext\n"],
-    );
+    assert_order(&brief, &["INVALID: ", "\n  cause: ", "\n  Add -v to see ", "\nnext\n"]);
     assert!(!brief.contains("  valid  "), "{brief}");
-    run_in(&folder, &words).prints("  valid  ");
+    run_in(&folder, &words).prints("  valid  ").prints("\nverdict\n  INVALID, as expected.");
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn an_interrupted_run_keeps_its_results_and_names_the_missing_seeds() {
     let folder = tempfile::tempdir().unwrap();
     let words = "run two.toml --variant all --seeds 0..1000000 --keep all --out .";
     let ran = interrupt(folder.path(), words, "two/reference/0/result.json", "-INT");
-    assert!(ran.out.starts_with("UNKNOWN: two reference"), "{}", ran.out);
+    assert!(ran.out.starts_with("UNKNOWN two: "), "{}", ran.out);
     let summary = json(&folder.path().join("summary.json"));
     let [begun, untouched] = &summary["groups"].as_array().unwrap()[..] else {
         panic!("{summary}")

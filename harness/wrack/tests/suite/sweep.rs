@@ -143,7 +143,7 @@ fn a_sweep_says_why_runs_are_unknown() {
         ["sweep", path.to_str().unwrap(), "--seeds", "0..3", "--out", out.to_str().unwrap()];
     let ran = run(&words);
     assert_eq!(ran.code, 2, "{}{}", ran.out, ran.err);
-    let why = "  3 unknown, the first with seed 0: only ";
+    let why = "  3 seeds had no verdict; seed 0: only ";
     assert!(ran.out.contains(why), "{}", ran.out);
 }
 

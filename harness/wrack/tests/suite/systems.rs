@@ -215,7 +215,7 @@ fn check_mended(mended: &Ran, folder: &Path) {
     assert!(mended.out.starts_with("valid: 1 seed"), "{}", mended.out);
     for expected in [
         "from the others, connections refused",
-        "clock-step: +90.5s at n1",
+        "clock-step: +90.5 s at n1",
         "milliseconds with a wrong clock",
         "disk-full: 0 bytes free at n3",
         "milliseconds without free space",
@@ -364,7 +364,7 @@ scenario = "short.toml"
     let expected: [(&[&str], &[&str]); 3] = [
         (&["matrix", "./short.toml", "--seeds", "0..1"], &["raft (sim)", "shop ("]),
         (&["gate", "./short.toml", "--seeds", "0..1"], &["gate: 1 passed", "(1 run)"]),
-        (&["gameday", "run", "./day.toml"], &["step 1", "short → valid in"]),
+        (&["gameday", "run", "./day.toml"], &["step 1", "short: valid in"]),
     ];
     // One after the other: members see this folder, so it must not change between the two runs of the gate.
     for (words, expected) in expected {

@@ -17,10 +17,10 @@ impl Wording {
             NodeEffect::BitRot { records, damage } => {
                 format!("{records} records of {nodes}, {damage}")
             }
-            NodeEffect::BusOutage => format!("no service by {nodes}"),
-            NodeEffect::Byzantine { is_mute: true } => format!("silence of {nodes}"),
+            NodeEffect::BusOutage => format!("{nodes} unavailable"),
+            NodeEffect::Byzantine { is_mute: true } => format!("no messages from {nodes}"),
             NodeEffect::Byzantine { is_mute: false } => {
-                format!("contradicting messages from {nodes}")
+                format!("conflicting messages from {nodes}")
             }
             NodeEffect::ClockStep { offset_ns } => {
                 let sign = if *offset_ns < 0 { '-' } else { '+' };
@@ -41,9 +41,9 @@ impl Wording {
             NodeEffect::IdlePeriod { length_ns } => {
                 format!("{} without requests", wrack_history::duration::format(*length_ns))
             }
-            NodeEffect::DnsFailure => format!("no address for {nodes}"),
+            NodeEffect::DnsFailure => format!("DNS lookups of {nodes} fail"),
             NodeEffect::DownstreamFailure { share: part } => {
-                format!("{} of requests failed by {nodes}", share(part))
+                format!("{} of requests to {nodes} fail", share(part))
             }
             NodeEffect::Drift { ppm } => format!("{ppm:+} ppm at {nodes}"),
             NodeEffect::Eviction { share: part, period_ns, keys } => {
@@ -56,9 +56,8 @@ impl Wording {
                 )
             }
             NodeEffect::ExternalApi { timeout_share, quota } => {
-                let quota =
-                    quota.map(|most| format!(" and at most {most} a second")).unwrap_or_default();
-                format!("{} of answers withheld{quota} by {nodes}", share(timeout_share))
+                let quota = quota.map(|most| format!(", rate limit {most}/s")).unwrap_or_default();
+                format!("{} of requests to {nodes} time out{quota}", share(timeout_share))
             }
             NodeEffect::GracefulStop { grace_ns } => {
                 format!("SIGTERM to {nodes}, SIGKILL after {}", time(grace_ns))
@@ -76,7 +75,7 @@ impl Wording {
                     share(hot_share)
                 )
             }
-            NodeEffect::LyingDisk => format!("syncs do nothing at {nodes}"),
+            NodeEffect::LyingDisk => format!("fsync is ignored on {nodes}"),
             NodeEffect::MetricDropout => format!("no metrics from {nodes}"),
             NodeEffect::MigrationFailure { share: part } => {
                 format!("{} of steps fail at {nodes}", share(part))
@@ -97,11 +96,11 @@ impl Wording {
             NodeEffect::SlowWorker { delay_ns: Some(ns) } => {
                 format!("{nodes} slower by {} per task", time(ns))
             }
-            NodeEffect::SlowWorker { delay_ns: None } => format!("no work done by {nodes}"),
+            NodeEffect::SlowWorker { delay_ns: None } => format!("{nodes} stalled"),
             NodeEffect::TtlChange { class, ttl_ns } => {
                 format!("{class} keys cached for {} by {nodes}", time(ttl_ns))
             }
-            NodeEffect::WatchGap => format!("no changes announced by {nodes}"),
+            NodeEffect::WatchGap => format!("no watch events from {nodes}"),
         }
     }
 

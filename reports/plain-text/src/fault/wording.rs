@@ -21,7 +21,7 @@ const CERTAIN: u32 = 1_000_000;
 /// How precisely a fault is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wording {
-    /// With every digit, and without markup.
+    /// With every digit, and without markup. Histories store this wording, so it does not change.
     Exact,
     /// With the values that a swarm draws rounded: `19%` for 19.103%.
     Rounded,
@@ -57,7 +57,7 @@ impl Wording {
         match obstacle {
             Obstacle::RunEnded => "the run ended before it was due".into(),
             Obstacle::InjectFailed => "its `inject` command did not succeed".into(),
-            Obstacle::AfterHeal => "it was due after the heal".into(),
+            Obstacle::AfterHeal => "it was scheduled after the fault phase had ended".into(),
             Obstacle::NoTrigger { fact } => format!("{fact} did not occur often enough"),
             Obstacle::NoTarget { role, waited_ns: None } => format!("no node was {role}"),
             Obstacle::NoTarget { role, waited_ns: Some(ns) } => {
@@ -152,13 +152,14 @@ impl Wording {
         if names.is_empty() { "no member".into() } else { text::list(&names) }
     }
 
-    /// `links from n1 to everybody`
+    /// `links from n1 to all others`
     pub fn links(self, LinkSet { target, towards, direction }: &LinkSet) -> String {
         if target.is_none() && towards.is_none() && *direction == Direction::Both {
             return "every link".into();
         }
         let target = target.as_ref().map_or("all nodes".into(), |nodes| self.members(nodes));
-        let others = towards.as_ref().map_or("everybody".into(), |nodes| self.members(nodes));
+        let everyone = if self == Self::Exact { "everybody" } else { "all others" };
+        let others = towards.as_ref().map_or(everyone.into(), |nodes| self.members(nodes));
         match direction {
             Direction::Both => format!("links between {target} and {others}"),
             Direction::In => format!("links from {others} to {target}"),
@@ -191,18 +192,19 @@ impl Wording {
 
     /// A duration. One with up to three decimals keeps them.
     pub(super) fn duration(self, ns: u64) -> String {
-        let (unit, scale) = if ns < SECOND { ("ms", MILLISECOND) } else { ("s", SECOND) };
-        if self == Self::Exact || ns < MILLISECOND || ns.is_multiple_of(scale / 1_000) {
+        if self == Self::Exact {
             return duration::format(ns);
         }
-        format!("{:.1}{unit}", ns as f64 / scale as f64)
+        let unit = if ns < SECOND { MILLISECOND } else { SECOND };
+        if ns.is_multiple_of(unit / 1_000) { duration::beside(ns, ns) } else { duration::short(ns) }
     }
 
     pub(super) fn delay(self, delay: &Delay) -> String {
         match *delay {
             Delay::Uniform { min_ns, max_ns } if min_ns == max_ns => self.duration(min_ns),
             Delay::Uniform { min_ns, max_ns } => {
-                format!("{}..{}", self.duration(min_ns), self.duration(max_ns))
+                let to = if self == Self::Exact { ".." } else { " to " };
+                format!("{}{to}{}", self.duration(min_ns), self.duration(max_ns))
             }
             Delay::Exponential { .. } | Delay::LogNormal { .. } => delay.to_string(),
         }

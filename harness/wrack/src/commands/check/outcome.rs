@@ -37,19 +37,19 @@ impl Outcome {
                 Ok(serde_json::to_writer(to, &certificate)?)
             })?;
             for missing in &check.uncertified {
-                errln!("warning: the certificate does not cover {missing}");
+                notice!("warning: the certificate does not cover {missing}");
             }
         }
         match options.format {
             Format::Json => self.documents.push(document(check)),
-            Format::Human => print(wrack_reports::check_human(check, options.explain))?,
+            Format::Human => output::show(wrack_reports::check_human(check, options.explain))?,
         }
         Ok(())
     }
 
     /// Prints the error of an unreadable history. The command continues with the other ones.
     pub fn refuse(&mut self, failure: Failure) {
-        errln!("error: {}", failure.message);
+        failure.print();
         self.refused =
             self.refused.into_iter().chain([failure.exit]).max_by_key(|exit| *exit as u8);
     }

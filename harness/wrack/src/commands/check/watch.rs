@@ -137,7 +137,7 @@ impl State {
         let told = self.outcome.add(&check, options);
         let told = told.and_then(|()| self.outcome.tell(options, histories));
         told.unwrap_or_else(|failure| {
-            errln!("error: {}", failure.message);
+            failure.print();
             failure.exit
         })
     }

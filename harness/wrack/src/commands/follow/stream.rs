@@ -11,6 +11,8 @@ use wrack_history::history::Counts;
 use wrack_history::text::Plain;
 use wrack_history::{Anomaly, Operation, Settings, Verdict};
 use wrack_history_check::Asked;
+use wrack_plain_text::document::Line;
+use wrack_plain_text::headline::Headline;
 use wrack_plain_text::summary;
 use wrack_runner::Catalogue;
 
@@ -21,7 +23,7 @@ use wrack_plain_text::text::{name_of, names_of};
 use crate::cli::{self, Format};
 use crate::commands::check::{asked, model};
 use crate::exit::Failure;
-use crate::output::print;
+use crate::output::{print, show};
 
 /// Number of events between two measurements of the operations that the checkers hold.
 const LOOK_EVERY: u64 = 1_024;
@@ -230,16 +232,12 @@ impl Stream {
             });
             print(format!("{document:#}\n"))?;
         } else {
-            let mut text = match anomaly {
-                Some(anomaly) => format!("{name}: INVALID: {}\n", summary::finding(anomaly)),
-                None => {
-                    let why = cut.or(vacuous).or(doubts.first().map(|(_, doubt)| *doubt));
-                    format!(
-                        "{name}: {verdict}{}\n",
-                        why.map(|why| format!(": {why}")).unwrap_or_default()
-                    )
-                }
-            };
+            let doubt = cut.or(vacuous).or(doubts.first().map(|(_, doubt)| *doubt));
+            let why = anomaly.as_ref().map(summary::finding).or(doubt.map(ToString::to_string));
+            let why = why.map(|why| format!(": {why}")).unwrap_or_default();
+            let first = Line::default().verbatim(name).text(": ").join(Headline::from(verdict));
+            show(first.text(why).hang_at(4))?;
+            let mut text = String::new();
             for (code, doubt) in doubts.iter().filter(|_| anomaly.is_none()) {
                 let name = name_of(code);
                 text += &format!("  {name}: {doubt}; a check of the whole history may decide it\n");
@@ -247,7 +245,7 @@ impl Stream {
             let Counts { ok, fail, info } = counts;
             let codes: Vec<_> = judges.iter().map(|judge| judge.code).collect();
             text += &format!(
-                "  {events} events of {} operations ({ok} ok, {fail} fail, {info} info); {} checked, at \
+                "  {events} events of {} operations ({ok} ok, {fail} failed, {info} timed out); {} checked, at \
                  most {held_max} items held in memory\n",
                 counts.total(),
                 names_of(&codes),
@@ -255,7 +253,7 @@ impl Stream {
             if let Some(why) = cut.filter(|_| anomaly.is_some()) {
                 text += &format!("  {why}\n");
             }
-            print(text)?;
+            show(text)?;
         }
         Ok(verdict)
     }

@@ -7,8 +7,10 @@ use wrack_history::gameday::{
     CheckDone, GAMEDAY_FORMAT, GameDay, Part, Sign, Standing, StepDone, StopWatched, Stopped,
 };
 use wrack_history::{Run, shell};
+use wrack_plain_text::document::{Line, Tone};
 use wrack_plain_text::headline;
-use wrack_plain_text::text::moment;
+use wrack_plain_text::human::link;
+use wrack_plain_text::text::{case, moment};
 use wrack_reports::{GamedayReader, RemedyRun, StepRuns};
 use wrack_runner::{Catalogue, engines};
 use wrack_scenario::{Plan, Playlist, Signal, Step};
@@ -23,7 +25,7 @@ use crate::cli::{self, Format, GamedayPage};
 use crate::commands::system::{Placement, flags};
 use crate::commands::work::{Terms, Work, unless_interrupted};
 use crate::commands::{files, with_engine};
-use crate::exit::{Exit, Failure, shortfalls};
+use crate::exit::{Exit, Failure, outcome, shortfalls};
 use crate::output::{self, Kind, print};
 use crate::results;
 
@@ -111,8 +113,8 @@ struct Json<'a> {
 
 impl DayRun<'_> {
     /// Prints a line, unless the output is JSON.
-    fn print(&self, line: String) -> Result<(), Failure> {
-        if self.format == Format::Human { print(line + "\n") } else { Ok(()) }
+    fn print(&self, line: impl Into<Line>) -> Result<(), Failure> {
+        if self.format == Format::Human { output::show(line.into()) } else { Ok(()) }
     }
 
     fn run_checks(&mut self, playlist: &Playlist) -> Result<(), Failure> {
@@ -125,15 +127,19 @@ impl DayRun<'_> {
                     None => (Standing::Unknown, "not run".into()),
                 },
             };
-            let word = if check.plan.is_none() { "manual".into() } else { standing.to_string() };
+            let word = if check.plan.is_none() { "manual".into() } else { Line::from(standing) };
+            let line = labelled("check").join(word);
             // A check usually runs the scenario of a step.
-            self.print(match has_hidden_steps && standing == Standing::AsExpected {
-                true => format!("check   {word}"),
-                false => format!("check   {word}: {} ({found})", check.title),
-            })?;
+            if has_hidden_steps && standing == Standing::AsExpected {
+                self.print(line)?;
+            } else {
+                self.print(line.text(format!(" {} ({found})", check.title)))?;
+            }
             self.day.checks.push(CheckDone { title: check.title.clone(), standing, found });
             if matches!(standing, Standing::NotAsExpected | Standing::Unknown) {
-                let because = format!("the check \"{}\" is {}", check.title, word.to_lowercase());
+                let result =
+                    if standing == Standing::Unknown { "was inconclusive" } else { "failed" };
+                let because = format!("the check \"{}\" {result}", check.title);
                 self.stop(0, because)?;
             }
         }
@@ -156,7 +162,7 @@ impl DayRun<'_> {
     fn stop(&mut self, after_step: usize, because: String) -> Result<(), Failure> {
         if self.day.stopped.is_none() {
             self.day.stopped = Some(Stopped { after_step, because: because.clone() });
-            self.print(format!("stopped: {because}"))?;
+            self.print(Line::styled(Tone::Doubt, "stopped").text(": ").hang().text(because))?;
         }
         Ok(())
     }
@@ -169,7 +175,9 @@ impl DayRun<'_> {
             };
             let Some(PlanRuns { group, runs, example, mut example_run }) = runs else {
                 let title = if step.hidden { "hidden" } else { &step.title };
-                self.print(format!("step {}  not run: {title}", index + 1))?;
+                self.print(
+                    labelled(&format!("step {}", index + 1)).text(format!("not run: {title}")),
+                )?;
                 self.day.steps.push(not_run(step));
                 continue;
             };
@@ -227,10 +235,11 @@ impl DayRun<'_> {
             };
             if !step.hidden {
                 let result = run.as_ref().map_or_else(
-                    |why| format!("not run: {why}"),
-                    |run| headline::line(run, "with the same seed"),
+                    |why| format!("not run: {why}").into(),
+                    |run| headline::styled(run, "with the same seed"),
                 );
-                self.print(format!("        remedy: {} → {result}", remedy.title))?;
+                let line = labelled("").text(format!("remedy: {} → ", remedy.title));
+                self.print(line.join(result).hang_at(10))?;
             }
             runs.remedies.push(RemedyRun { title: remedy.title.clone(), run });
         }
@@ -246,9 +255,9 @@ impl DayRun<'_> {
             let first = self.page.out.join(reader.file(1));
             match self.runs.len() {
                 0 => (),
-                1 => self.print(format!("{word:8}{}", first.display()))?,
+                1 => self.print(link(word, first.display()))?,
                 last => {
-                    self.print(format!("{word:8}{} to {}", first.display(), reader.file(last)))?
+                    self.print(link(word, first.display()).text(" to ").text(reader.file(last)))?
                 }
             }
         }
@@ -258,19 +267,20 @@ impl DayRun<'_> {
     /// The team may see the terminal, so a hidden step is described only if it is not as expected.
     fn print_step(&self, number: usize, done: &StepDone, group: &Group) -> Result<(), Failure> {
         let StepDone { title, standing, hidden, .. } = done;
+        let line = labelled(&format!("step {number}")).join(*standing);
         if *hidden && *standing == Standing::AsExpected {
-            return self
-                .print(format!("step {number}  {standing}: hidden; the report has the answer"));
+            return self.print(line.text(" (hidden from the team; the report has the answer)"));
         }
-        self.print(format!("step {number}  {}: {title} ({})", standing, group_line(group)))?;
+        self.print(line.text(format!(" {title} ({})", group_line(group))))?;
         for signal in &done.signals {
             let within = signal.within_ns.map(wrack_history::duration::format);
             let within = within.map(|within| format!(" within {within}")).unwrap_or_default();
             let what = format!("{}{within}", wrack_plain_text::text::sign(&signal.sign));
             self.print(match signal.standing {
-                Standing::Open => format!("        manual: {what}"),
+                Standing::Open => labelled("").text(format!("manual: {what}")),
                 Standing::AsExpected => {
-                    format!("        seen: {what}, in {} of {} seeds", signal.seeds, done.seeds)
+                    let words = format!(": {what}, in {} of {} seeds", signal.seeds, done.seeds);
+                    labelled("").toned(Tone::Good, "seen").text(words)
                 }
                 _ => {
                     let alike = done
@@ -281,7 +291,8 @@ impl DayRun<'_> {
                     let fired =
                         fired.map(|ns| format!("; in the run shown, it fired at {}", moment(ns)));
                     let (seen, fired) = (signal.seeds, fired.unwrap_or_default());
-                    format!("        NOT SEEN: {what}, in {seen} of {} seeds{fired}", done.seeds)
+                    let words = format!(": {what} (seen in {seen} of {} seeds){fired}", done.seeds);
+                    labelled("").toned(signal.standing, "NOT SEEN").text(words)
                 }
             })?;
         }
@@ -314,8 +325,9 @@ impl DayRun<'_> {
                     false => String::new(),
                 };
                 let program = shell::program();
-                let next = format!("next    {program} gameday postmortem {playlist}{out}");
-                self.print(format!("report  {}\n{next}", report.display()))?;
+                let next = format!("{program} gameday postmortem {playlist}{out}");
+                self.print(link("report", report.display()))?;
+                self.print(link("next", next))?;
             }
             Format::Json => {
                 let json = serde_json::to_string_pretty(&json).expect("a day is plain data");
@@ -329,6 +341,11 @@ impl DayRun<'_> {
     fn not_all_ran(&self) -> bool {
         self.day.steps.iter().any(|step| step.example_seed.is_none())
     }
+}
+
+/// A line that begins with a label in the left margin.
+fn labelled(label: &str) -> Line {
+    Line::from(label).text(" ").pad_to(8)
 }
 
 fn not_run(step: &Step) -> StepDone {
@@ -357,13 +374,9 @@ fn not_run(step: &Step) -> StepDone {
 
 /// The result of a group, and the first reason if it is not as expected.
 fn group_line(group: &Group) -> String {
-    let Group { scenario, variant, expected, verdicts: found, seeds, .. } = group;
-    let expected = wrack_plain_text::text::shown(expected);
-    let line = format!(
-        "{} → {expected} in {found} of {seeds} seeds",
-        wrack_plain_text::text::case(scenario, variant)
-    );
-    let shortfalls = shortfalls(&GroupSummary::from(group));
+    let summary = GroupSummary::from(group);
+    let line = format!("{}: {}", case(&group.scenario, &group.variant), outcome(&summary, "seeds"));
+    let shortfalls = shortfalls(&summary);
     match shortfalls.lines().next().filter(|_| group.standing != Standing::AsExpected) {
         Some(why) => format!("{line}; {}", why.trim_start()),
         None => line,

@@ -16,7 +16,7 @@ use crate::commands::system::Placement;
 use crate::commands::work::{Terms, Work};
 use crate::commands::{files, run};
 use crate::exit::{Exit, Failure};
-use crate::output::{claim_seeds, print};
+use crate::output::{claim_seeds, print, show};
 
 /// Runs the reference design and the system with the same seeds, and prints one table a scenario.
 pub fn compare(designs: &Catalogue, options: &cli::Matrix) -> Result<Exit, Failure> {
@@ -40,14 +40,17 @@ pub fn compare(designs: &Catalogue, options: &cli::Matrix) -> Result<Exit, Failu
         }
         rows.push((scenario.name.clone(), sides));
     }
-    print(match options.format {
-        TableFormat::Human => wrack_reports::sides_human(&rows),
-        TableFormat::Markdown => wrack_reports::sides_markdown(&rows),
+    match options.format {
+        TableFormat::Human => show(wrack_reports::sides_human(&rows)),
+        TableFormat::Markdown => print(wrack_reports::sides_markdown(&rows)),
         TableFormat::Json => {
             let row = |(scenario, sides)| json!({ "scenario": scenario, "sides": sides });
-            format!("{:#}\n", json!({ "rows": rows.into_iter().map(row).collect::<Vec<_>>() }))
+            print(format!(
+                "{:#}\n",
+                json!({ "rows": rows.into_iter().map(row).collect::<Vec<_>>() })
+            ))
         }
-    })?;
+    }?;
     Ok(worst.into())
 }
 

@@ -93,7 +93,7 @@ impl<'a> Examples<'a> {
         let mut awaited = Awaited { announced, ..Awaited::new(case, &run.whole_seed()) };
         if !new.is_empty() {
             let finding = Finding::new(run, &new, &awaited.command, work.spent());
-            work.tell(&finding.text(&awaited.name).to_string());
+            work.show(finding.text(&awaited.name));
             finding.append_in(&self.options.out)?;
             (self.has_found, rank) = (true, Rank::Unexpected);
         }
@@ -121,7 +121,7 @@ impl<'a> Examples<'a> {
     ) -> Result<(), Failure> {
         let Awaited { name, command, .. } = Awaited::new(case, &run.whole_seed());
         let finding = Finding::of_exits(run, new, &command, work.spent());
-        work.tell(&finding.text(&name).to_string());
+        work.show(finding.text(&name));
         self.has_found = true;
         finding.append_in(&self.options.out)
     }
@@ -205,7 +205,7 @@ impl<'a> Examples<'a> {
             let mut document = Document::from(format!("explained: {name}"));
             document.append(Document::from_iter(said).indented());
             document.push(Line::from("  report: ").verbatim(report.display()));
-            work.tell(&document.to_string());
+            work.show(document);
         }
         if self.awaited.is_empty() {
             let _ = std::fs::remove_file(self.options.out.join(MARKER));

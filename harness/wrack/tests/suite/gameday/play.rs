@@ -47,7 +47,7 @@ fn hidden(scenario: &str, more: &str) -> (TempDir, PathBuf) {
 }
 
 fn postmortem(path: &Path) -> String {
-    go("run", path, &[]).exits(0).prints("as expected: hidden");
+    go("run", path, &[]).exits(0).prints("PASS (hidden");
     go("postmortem", path, &[]).exits(0);
     left(path, "postmortem.html")
 }
@@ -80,7 +80,7 @@ fn a_miss_is_as_expected_only_if_a_signal_announces_it() {
     let lenient = LAG.replace("\"2s\"", "\"20s\"");
     for (scenario, signal) in [(LAG, ""), (&strict, PAGE_SIGNAL), (&lenient, LAG_SIGNAL)] {
         let (_folder, path) = hidden(scenario, signal);
-        go("run", &path, &[]).exits(1).prints("NOT AS EXPECTED: Run case");
+        go("run", &path, &[]).exits(1).prints("FAIL Run case");
     }
 }
 

@@ -177,7 +177,7 @@ fn invariants_hold_in_each_sample_or_after_the_clients() {
         (format!("{sum}, at_least = 1, within = '1s'"), 0, "valid    assertions"),
         (format!("{sum}, equals = {{ {sum} }}"), 0, "valid    assertions"),
         (all.to_owned(), 1, r#"{"value":"#),
-        (format!("{sum}, is = 0, within = '1s'"), 1, "invalid  assertions"),
+        (format!("{sum}, is = 0, within = '1s'"), 1, "INVALID  assertions"),
         ("command = 'sh -c \"echo order 7; exit 1\"'".to_owned(), 1, "order 7"),
     ];
     together(&cases, |(invariant, code, text)| {
@@ -197,7 +197,7 @@ fn an_upgrade_runs_the_other_command_and_is_rolled_back() {
                 [[fault]]\nkind = 'upgrade'\ntarget = 'n1'\nat = '400ms'\nfor = '1s'";
     let done = Case { system, more, time: "real", ..Case::default() }.run();
     // The service keeps its data in memory.
-    done.expect(1, &["upgrade", "invalid  linearizable"]);
+    done.expect(1, &["upgrade", "INVALID  linearizable"]);
     let log = done.log();
     let mut modes: Vec<&str> =
         log.split(' ').filter(|word| ["correct", "next"].contains(word)).collect();

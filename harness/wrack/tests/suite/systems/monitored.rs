@@ -109,7 +109,7 @@ fn the_wait_hides_no_read_that_is_not_linearizable() {
     let Some(project) = Project::new("late", "", "") else { return };
     project.change("keys = 1,", "keys = 1, mix = { add = 1, read = 0 },");
     let all = project.change("['LOST']", "['LIN', 'LOST']").check(RUN, 1, &["Stale read"]);
-    let held = all.lines().find(|line| line.starts_with("  guarantees that held: "));
+    let held = all.lines().find(|line| line.starts_with("  guarantees passed: "));
     assert!(held.is_some_and(|line| line.contains("no-lost-writes")), "{all}");
 }
 
@@ -172,7 +172,7 @@ fn errors_are_reported_and_change_the_verdict_only_if_they_are_forbidden() {
     );
     project.check(SWEEP, 0, &[" in 2 runs: KeyError", " in 2 runs: status 500"]);
     assert!(project.read("swept/report.html").contains(" in 2 runs: KeyError"));
-    project.change("#", "forbidden = ['IndexError']").check(RUN, 0, &["held: assertions"]);
+    project.change("#", "forbidden = ['IndexError']").check(RUN, 0, &["passed: assertions"]);
     project.change("IndexError", "KeyError");
     project.check(IN_REAL_TIME, 1, &["\"KeyError never occurs\" was false on web at"]);
     project.check(&["replay", RESULT], 0, &["KeyError never occurs"]);
@@ -188,7 +188,7 @@ fn a_run_without_faults_and_with_mostly_errors_is_not_valid() {
 #[test]
 fn programs_assert_in_the_format_of_the_sdks() {
     let Some(project) = Project::new("asserts", "", "#") else { return };
-    project.check(RUN, 0, &["held: assertions", "not reached  a set is huge (shop.py:12)"]);
+    project.check(RUN, 0, &["passed: assertions", "not reached  a set is huge (shop.py:12)"]);
     let swept = ["reached in 2 seeds: a set grows", "reached in 0 seeds: a set is huge"];
     project.change("#", "#\n[swarm]\nfaults = ['latency']\n");
     project.check(&[SWEEP, &["--guided"]].concat(), 0, &swept);

@@ -69,7 +69,7 @@ fn requests_between_members_get_errors_late_answers_and_duplicates() {
     TIMES.iter().for_each(|run| _ = shop.expect(run, 1, &TWICE));
     shop.edit("TIMEOUT = '30'", "TIMEOUT = '0.3'");
     shop.edit("'duplicate'", "'delay'\ndelay = '400ms'").expect(RUN, 1, &TWICE);
-    shop.edit("400ms", "50ms").expect(TIMES[0], 0, &["answered 50ms late"]);
+    shop.edit("400ms", "50ms").expect(TIMES[0], 0, &["answered 50 ms late"]);
     let quota = "kind = 'external-api'\ntarget = 'pay'\ntimeout = '0%'\nquota = 2";
     shop.edit("action = 'delay'\ndelay = '50ms'", "status = 502").edit(fault, quota).expect(
         RUN,

@@ -67,7 +67,7 @@ fn an_exit_before_the_end_of_a_join_is_only_noted() {
         "leave = 'true'\njoin = {{ command = 'sh -c \"{command}\"', after = 'sleep 1.5' }}"
     ));
     check(folder.path(), &RUN, 0, "n3 exited with code 124 during its join")
-        .says("held: no-unexpected-exits");
+        .says("passed: no-unexpected-exits");
 }
 
 #[test]

@@ -150,7 +150,7 @@ fn client_programs_outlive_the_load_and_read_their_replicas() {
     case.change("rate =", "pace = 'closed'\nrate =")
         .with("promises = ['no-lost-writes']\nsettles_within = '60s'");
     case.run(0, "late, not lost");
-    case.change("no-lost-writes", "convergence").run(0, "held: convergence");
+    case.change("no-lost-writes", "convergence").run(0, "passed: convergence");
     case.change("merges", "deaf").run(1, "Replicas diverged");
 }
 

@@ -1,0 +1,77 @@
+//! The default report of a failing run, which fits one screen.
+//!
+//! The cause, missed SLOs and anything that limits the verdict are always shown. Other sections are added while there is
+//! room, and the rest are named. The choice does not depend on the terminal, so a CI log has the same text.
+
+use wrack_history::event::Severity;
+use wrack_history::{Run, Verdict};
+
+use super::{evidence, note, opening, passed, proof, sections};
+use crate::document::{Document, Line, Tone};
+use crate::{cause, objective, text};
+
+const COLUMNS: usize = 100;
+/// A screen has 24 rows, and the paths and commands after the report take four.
+const ROWS: usize = 20;
+
+pub(super) fn fits(report: &Document) -> bool {
+    report.rows(COLUMNS).len() <= ROWS
+}
+
+pub(super) fn of_failure(run: &Run) -> Document {
+    let mut screen = Screen {
+        opening: opening(run, Severity::Info),
+        sections: Document::default(),
+        omitted: Vec::new(),
+    };
+    screen.sections.section("guarantees", sections::guarantees(run, Verdict::Unknown));
+    screen.sections.section("SLOs", sections::slos(run, objective::unmet(run)));
+    let account = cause::leading(run);
+    let mut observations = sections::observations(run, false);
+    if account.as_ref().is_none_or(|account| account.steps.is_empty()) {
+        observations.splice(..0, proof(run).map(|proof| ("proof", vec![proof.into()])));
+    }
+    screen.omitted.extend(observations.iter().map(|(heading, _)| *heading));
+    if account.is_some_and(|account| account.comparison.is_some()) {
+        screen.omitted.push("a comparison with the correct design");
+    }
+    screen.omitted.extend((!run.faults.is_empty()).then_some("faults"));
+    screen.omitted.push("all checks");
+    for (heading, lines) in observations {
+        screen.add_if_room(|screen| {
+            screen.sections.section(heading, lines);
+            screen.omitted.retain(|name| *name != heading);
+        });
+    }
+    for line in evidence(run).into_iter().chain(passed(run)) {
+        screen.add_if_room(|screen| screen.opening.push(line));
+    }
+    screen.document()
+}
+
+#[derive(Clone)]
+struct Screen {
+    opening: Document,
+    sections: Document,
+    /// What only `-v` shows.
+    omitted: Vec<&'static str>,
+}
+
+impl Screen {
+    fn add_if_room(&mut self, add: impl FnOnce(&mut Self)) {
+        let mut fuller = self.clone();
+        add(&mut fuller);
+        if fits(&fuller.document()) {
+            *self = fuller;
+        }
+    }
+
+    fn document(&self) -> Document {
+        let omitted = Vec::from_iter(self.omitted.iter().map(ToString::to_string));
+        let hint = format!("Add -v to see {}.", text::list(&omitted));
+        let mut document = self.opening.clone();
+        document.push(note(Line::styled(Tone::Faint, hint)));
+        document.append(self.sections.clone());
+        document
+    }
+}
