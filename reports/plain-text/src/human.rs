@@ -10,7 +10,7 @@ use wrack_history::{Anomaly, Run, Verdict};
 
 use crate::document::{Document, Line, Tone, printable};
 use crate::headline::{self, Headline};
-use crate::{cause, members, objective, running, story, summary, text, traffic};
+use crate::{cause, extent, members, objective, running, story, summary, text, traffic};
 pub use others::anomalies;
 pub use sections::guarantee;
 
@@ -128,29 +128,27 @@ fn note(line: impl Into<Line>) -> Line {
 /// The cause of a failure and its scope.
 fn explanation(run: &Run) -> Document {
     let Some(account) = cause::leading(run) else { return Document::from_iter(scope(run, None)) };
-    let mut explanation = cause(&account);
-    explanation.extend(scope(run, account.trigger).map(Line::indented));
-    explanation
+    let trigger = scope(run, account.trigger).map(|line| line.to_string());
+    cause(&CauseAccount { trigger, ..account })
 }
 
-/// A cause with the documented bug, the numbered steps and the remarks.
+/// A cause with the documented bug, the numbered steps, the trigger and the remarks.
 pub fn cause(account: &CauseAccount) -> Document {
     let summary = Line::styled(Tone::Strong, "cause:").text(" ").hang().text(&account.summary);
     let mut lines = Document::from(summary);
-    let bug = account.documented_bug.iter();
-    lines.extend(bug.map(|bug| note(format!("Documented bug of this variant: {bug}"))));
+    lines.extend(cause::documented_bug(account).map(note));
     for (number, step) in (1..).zip(&account.steps) {
         lines.push(Line::from(format!("  {number}. ")).hang().text(&step.text));
         lines.extend(step.frames.iter().map(|frame| format!("       {frame}")));
     }
-    lines.extend(account.remarks.iter().map(|remark| note(remark.as_str())));
+    lines.extend(account.trigger.iter().chain(&account.remarks).map(|remark| note(remark.as_str())));
     lines
 }
 
-/// `121 stale reads · violates linearizable · triggered by …`.
+/// `121 stale reads · Violates linearizable · Triggered by …`.
 pub fn scope(run: &Run, trigger: Option<String>) -> Option<Line> {
     let violated = names(run, Verdict::Invalid).map(|names| format!("Violates {names}"));
-    let parts = Vec::from_iter([violated, trigger].into_iter().flatten());
+    let parts = Vec::from_iter([extent::sentence(run), violated, trigger].into_iter().flatten());
     (!parts.is_empty()).then(|| Line::from(parts.join(" · ")).hang_at(2))
 }
 

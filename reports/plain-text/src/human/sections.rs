@@ -31,7 +31,7 @@ pub(super) fn observations(run: &Run, is_verbose: bool) -> Vec<(&'static str, Ve
         ("other anomalies", items(anomalies(run))),
         ("alerts", alerts.map(alert).collect()),
         ("overrides", items(run.overrides.clone())),
-        ("ignored settings", items(run.left_out.clone())),
+        ("left out", items(run.left_out.clone())),
     ];
     sections.retain(|(_, lines)| !lines.is_empty());
     sections
