@@ -141,7 +141,8 @@ pub fn cause(account: &CauseAccount) -> Document {
         lines.push(Line::from(format!("  {number}. ")).hang().text(&step.text));
         lines.extend(step.frames.iter().map(|frame| format!("       {frame}")));
     }
-    lines.extend(account.trigger.iter().chain(&account.remarks).map(|remark| note(remark.as_str())));
+    lines
+        .extend(account.trigger.iter().chain(&account.remarks).map(|remark| note(remark.as_str())));
     lines
 }
 

@@ -21,7 +21,7 @@ fn run(workload: &'static str, flags: &str, habits: &str) -> Run {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("names"), "n0\n").unwrap();
     let mut command = wrack();
-    command.current_dir(folder.path()).args(["maelstrom", "test", "--bin", "python3"]);
+    command.current_dir(folder.path()).args(["maelstrom", "test", "--verbose", "--bin", "python3"]);
     command.args(["-w", workload, "--rate", "20", "--time-limit", "1"]);
     command.args(flags.split_whitespace()).args(["--", "-S"]);
     command.arg(root().join("harness/wrack/tests/maelstrom/alike.py")).arg(workload);
@@ -46,7 +46,7 @@ impl Run {
     fn again(self, change: impl Fn(String) -> String) -> Self {
         let path = self.folder.path().join(format!("wrack-out/maelstrom/{}.toml", self.workload));
         fs::write(&path, change(fs::read_to_string(&path).unwrap())).unwrap();
-        Self { ran: run_in(&self.folder, &["run", path.to_str().unwrap()]), ..self }
+        Self { ran: run_in(&self.folder, &["run", path.to_str().unwrap(), "-v"]), ..self }
     }
 
     /// The bodies of all messages of this type.
@@ -219,7 +219,7 @@ fn arguments_of_the_program_need_no_dashes() {
     let folder = tempfile::tempdir().unwrap();
     let node = root().join("harness/wrack/tests/maelstrom/alike.py");
     let mut command = wrack();
-    command.current_dir(folder.path()).args(["maelstrom", "test", "--bin", "python3"]).arg(node);
+    command.current_dir(folder.path()).args(["maelstrom", "test", "--verbose", "--bin", "python3"]).arg(node);
     command.args(["-w", "unique-ids", "unique-ids", "--node-count", "1", "--time-limit", "1"]);
     let ran = Ran::of(&mut command);
     assert!(ran.code == 0 && ran.err.starts_with("arguments of the program: "), "{}", ran.err);

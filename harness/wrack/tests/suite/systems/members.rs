@@ -114,7 +114,7 @@ fn a_member_that_cannot_stay_up_is_an_anomaly_in_real_time_too() {
     let project = Project::new("locks", &fault("crash", "store", "for = '1s'"));
     let reason = "it logged: fatal: an earlier process has left a file";
     let parts = ["signal SIGABRT", "kept exiting after the faults ended", reason, "| frame 19"];
-    project.check(&[&RUN[..], &["--time", "real"]].concat(), 1, &parts);
+    project.check(&[&RUN[..], &["--time", "real", "-v"]].concat(), 1, &parts);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use super::needs::{Need, lacks};
 use super::time::retry_in_real_time;
 use super::{program, run};
 
+const VERBOSE: &[&str] = &["run", "./case.toml", "-v"];
 const RUN: &[&str] = &["run", "./case.toml"];
 const IN_REAL_TIME: &[&str] = &["run", "./case.toml", "--time", "real"];
 const SWEEP: &[&str] =
@@ -108,7 +109,7 @@ fn work_is_lost_only_after_the_bound() {
 fn the_wait_hides_no_read_that_is_not_linearizable() {
     let Some(project) = Project::new("late", "", "") else { return };
     project.change("keys = 1,", "keys = 1, mix = { add = 1, read = 0 },");
-    let all = project.change("['LOST']", "['LIN', 'LOST']").check(RUN, 1, &["Stale read"]);
+    let all = project.change("['LOST']", "['LIN', 'LOST']").check(VERBOSE, 1, &["Stale read"]);
     let held = all.lines().find(|line| line.starts_with("  guarantees passed: "));
     assert!(held.is_some_and(|line| line.contains("no-lost-writes")), "{all}");
 }
@@ -139,7 +140,7 @@ fn a_lost_element_shows_its_trail_and_the_error_at_its_end() {
     project.change("body = '{value}'", "body = '{\"item\": {value}}'");
     let cause = ["cause: The last trace of add ", "sent to web at ", ". web logged at "];
     let trail = ["⇒ web: POST /k0 {\"item\": ", "web logged: KeyError: 'no stock'"];
-    project.check(RUN, 1, &[&cause[..], &trail].concat());
+    project.check(VERBOSE, 1, &[&cause[..], &trail].concat());
     assert!(project.read(&format!("{RESULT}/report.html")).contains("web logged: KeyError"));
 }
 
@@ -227,7 +228,7 @@ fn a_broken_invariant_shows_the_requests_with_its_values() {
     let both = [format!("web ⇒ provider: {request}"), format!("web ⇒ provider, again: {request}")];
     for words in [RUN, IN_REAL_TIME] {
         let cause = "cause: provider received the same request 2 times: ";
-        project.check(words, 1, &[&both[0], &both[1], cause]);
+        project.check(&[words, &["-v"]].concat(), 1, &[&both[0], &both[1], cause]);
         assert!(project.read(&format!("{RESULT}/report.html")).contains("provider, again"));
     }
     project.change("py charges", "py plain").check(RUN, 0, &["charged twice\" held in "]);

@@ -34,7 +34,7 @@ fn each_workload_tells_a_correct_service_from_one_that_forgets_changes() {
         };
         let case = |mode| Case { mode, workload, client, more, ..Case::default() };
         case("correct").run().expect(0, &["valid: 1 seed"]);
-        case("broken").run().expect(1, &[&format!("  invalid  {}", name_of(code))]);
+        case("broken").run().expect(1, &[&format!("  INVALID  {}", name_of(code))]);
     });
 }
 
@@ -47,7 +47,7 @@ fn the_bound_of_a_stale_replica_is_judged() {
     together(&cases, |(code, bound, exit)| {
         let bound = if bound.is_empty() { String::new() } else { format!("bound = '{bound}'") };
         let more = &format!("[[guarantee]]\ncode = '{code}'\n{bound}");
-        let verdict = if *exit == 0 { "valid" } else { "invalid" };
+        let verdict = if *exit == 0 { "valid" } else { "INVALID" };
         let ran = Case { mode: "stale", more, ..Case::default() }.run();
         ran.expect(*exit, &[&format!("  {verdict:<9}{}", name_of(code))]);
     });
