@@ -16,10 +16,11 @@ use wrack_plain_text::text::share_rounded_up;
 use wrack_scenario::slo::{BUDGET_SPENT, DRAIN_TIME, THROUGHPUT, TIME_TO_ALERT};
 use wrack_scenario::{Bound, Objective, Scenario};
 
+pub use self::ages::oldest_ages;
 pub use self::catalogue::ALL;
 pub use self::delays::Delay;
 pub use self::recovery::recovery_ns;
-pub use self::samples::{Fold, Samples};
+pub use self::samples::{Fold, Plotted, Samples};
 pub use self::spans::Spans;
 
 use self::budget::Spending;
@@ -31,6 +32,7 @@ use self::queue::Queues;
 use self::selected::Measurement;
 
 mod advice;
+mod ages;
 pub mod alerts;
 mod budget;
 mod caches;

@@ -6,6 +6,7 @@ use std::ops::Range;
 use wrack_history::duration::SECOND;
 use wrack_history::objective_chart::{Curve, Points, Shape};
 
+use super::ages::oldest_ages;
 use super::{Spans, Wait, at_quantile};
 
 /// Bounds of the number of intervals. Between them, an interval has about [`SAMPLES_PER_INTERVAL`].
@@ -28,6 +29,18 @@ pub struct Samples {
     spans: Option<Spans>,
     /// The worst window. The intervals of the curve are aligned with it, so that the curve shows the judged value.
     pub(super) window: Option<Range<u64>>,
+    plotted: Plotted,
+}
+
+/// Where a curve puts a sample. This does not affect the value of a metric, or which samples an SLO selects.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Plotted {
+    /// At the sample's time.
+    AsSampled,
+    /// The sample is a wait that begins at its time. The curve rises while it lasts, as lag does in monitoring.
+    WhileWaiting,
+    /// The sample is a wait that is only reported when it ends.
+    AtEnd,
 }
 
 /// How samples become a figure.
@@ -57,7 +70,19 @@ impl Samples {
     pub fn new(fold: Fold, values: impl IntoIterator<Item = (u64, u64)>) -> Self {
         let mut values = Vec::from_iter(values);
         values.sort_by_key(|(ns, _)| *ns);
-        Self { fold, values, unfinished: BTreeSet::new(), spans: None, window: None }
+        Self {
+            fold,
+            values,
+            unfinished: BTreeSet::new(),
+            spans: None,
+            window: None,
+            plotted: Plotted::AsSampled,
+        }
+    }
+
+    /// The same samples with another kind of curve.
+    pub fn plotted(self, plotted: Plotted) -> Self {
+        Self { plotted, ..self }
     }
 
     pub(super) fn of_waits(fold: Fold, waits: impl IntoIterator<Item = (u64, Wait)>) -> Self {
@@ -99,7 +124,12 @@ impl Samples {
             }
             _ => Self::new(self.fold, self.values.iter().copied().filter(inside)),
         };
-        Self { unfinished: self.unfinished.clone(), spans: Some(spans.clone()), ..selected }
+        Self {
+            unfinished: self.unfinished.clone(),
+            spans: Some(spans.clone()),
+            plotted: self.plotted,
+            ..selected
+        }
     }
 
     /// The values as waits, with their times.
@@ -141,7 +171,14 @@ impl Samples {
 
     /// The curve over a run that ends at `end_ns`; it has no points without samples.
     pub fn curve(&self, end_ns: u64) -> Curve {
+        if self.plotted == Plotted::AtEnd {
+            let at_end = |&(ns, wait_ns): &(u64, u64)| {
+                (ns.saturating_add(wait_ns).min(end_ns.saturating_sub(1)), wait_ns)
+            };
+            return Self::new(self.fold, self.values.iter().map(at_end)).curve(end_ns);
+        }
         let shape = match self.fold {
+            _ if self.plotted == Plotted::WhileWaiting => Shape::Ages,
             Fold::Mean | Fold::Quantile(_) | Fold::Rate => Shape::Intervals,
             Fold::Total if self.drawn_window().is_some() => Shape::Intervals,
             Fold::Faults(_) => Shape::Faults,
@@ -151,6 +188,7 @@ impl Samples {
         let points = match shape {
             _ if self.values.is_empty() => Vec::new(),
             Shape::Faults => self.values.iter().map(|(ns, it)| (*ns, Some(signed(*it)))).collect(),
+            Shape::Ages => self.ages(end_ns),
             _ => self.in_intervals(end_ns),
         };
         Curve { shape, points }
@@ -161,11 +199,29 @@ impl Samples {
         self.window.as_ref().filter(|window| length_ns / (window.end - window.start) <= WINDOWS_MAX)
     }
 
-    fn in_intervals(&self, end_ns: u64) -> Points {
+    /// Outside the selected spans, the curve continues only while a selected wait lasts.
+    fn ages(&self, end_ns: u64) -> Points {
+        let width_ns = self.interval_ns(end_ns);
+        let ages = oldest_ages(&self.values, width_ns, end_ns.div_ceil(width_ns) as usize);
+        let point = |(index, age_ns): (u64, u64)| {
+            let ns = index * width_ns;
+            let is_selected = self.spans.as_ref().is_none_or(|spans| spans.contain(ns));
+            (ns, (is_selected || age_ns > 0).then_some(signed(age_ns)))
+        };
+        let mut points = Vec::from_iter((0..).zip(ages).map(point));
+        points.dedup_by(|next, point| next.1.is_none() && point.1.is_none());
+        points
+    }
+
+    fn interval_ns(&self, end_ns: u64) -> u64 {
         let lasts = matches!(self.fold, Fold::Level | Fold::Total);
         let wanted =
             if lasts { INTERVALS_MAX } else { self.values.len() as u64 / SAMPLES_PER_INTERVAL };
-        let width_ns = round_up(end_ns / wanted.clamp(INTERVALS_MIN, INTERVALS_MAX));
+        round_up(end_ns / wanted.clamp(INTERVALS_MIN, INTERVALS_MAX))
+    }
+
+    fn in_intervals(&self, end_ns: u64) -> Points {
+        let width_ns = self.interval_ns(end_ns);
         let mut points = match &self.spans {
             Some(spans) => {
                 Vec::from_iter(spans.0.iter().flat_map(|span| self.in_span(span, width_ns)))

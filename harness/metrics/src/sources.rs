@@ -7,8 +7,8 @@ use wrack_scenario::slo::{BUDGET_SPENT, DRAIN_TIME, THROUGHPUT};
 
 use super::budget::Spending;
 use super::{
-    Delay, Fold, MetricSources, Samples, Spans, Wait, attempts_of, clients, conflicts, counts,
-    delays, drain, latency, recovery, usage,
+    Delay, Fold, MetricSources, Plotted, Samples, Spans, Wait, attempts_of, clients, conflicts,
+    counts, delays, drain, latency, recovery, usage,
 };
 
 impl MetricSources<'_> {
@@ -84,7 +84,13 @@ impl MetricSources<'_> {
             let at_ns = to_ns.filter(|_| are_ages).unwrap_or(*from_ns);
             (at_ns, Wait::between(*from_ns, *to_ns, self.run.phases.end_ns))
         };
-        Samples::of_waits(fold, delays.iter().map(timed))
+        let plotted = match metric {
+            _ if are_ages => Plotted::AsSampled,
+            // Skewed clocks give these waits a start that never happened.
+            "event-lag-as-seen" => Plotted::AtEnd,
+            _ => Plotted::WhileWaiting,
+        };
+        Samples::of_waits(fold, delays.iter().map(timed)).plotted(plotted)
     }
 
     /// The time within these spans so far, in steps that are too small to see.

@@ -2,7 +2,7 @@
 
 use wrack_checkers::{Evidence, StalenessSeries};
 use wrack_history::{Fact, FactRecord, Run};
-use wrack_metrics::{Fold, Samples};
+use wrack_metrics::{Fold, Plotted, Samples};
 use wrack_scenario::Objective;
 
 use crate::{Case, RunRequest, judge};
@@ -24,14 +24,13 @@ pub fn samples(
     let facts = without_consumer.as_deref().unwrap_or(facts);
     let tier = objective.function.as_deref();
     let whole = tier.is_none_or(|tier| tier == "read").then(|| promised("STALE", run, case, facts));
-    let values = match (whole.flatten(), tier) {
-        (Some(curve), _) => curve.visibility?,
-        (None, Some(tier)) => {
-            checked(run, case, facts, |all| wrack_checkers::tier_over_time(all, tier)).reads
-        }
-        (None, None) => return None,
-    };
-    Some(Samples::new(Fold::Quantile(objective.quantile_per_million), values))
+    let fold = Fold::Quantile(objective.quantile_per_million);
+    if let Some(series) = whole.flatten() {
+        return Some(Samples::new(fold, series.visibility?).plotted(Plotted::WhileWaiting));
+    }
+    let tier = tier?;
+    let series = checked(run, case, facts, |all| wrack_checkers::tier_over_time(all, tier));
+    Some(Samples::new(fold, series.reads))
 }
 
 /// What the guarantee with this code measures; `None` if it is not promised.

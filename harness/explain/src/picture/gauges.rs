@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use wrack_checkers::StalenessSeries;
 use wrack_history::picture::Series;
 use wrack_history::{Fact, FactRecord, NodeIndex, Run};
-use wrack_metrics::{Delay, Fold, MetricSources, Samples};
+use wrack_metrics::{Delay, Fold, MetricSources, Samples, oldest_ages};
 use wrack_plain_text::gauge::{Gauge, interval_ns};
 
 use super::series::{NODES_MAX, backlog};
@@ -122,15 +122,13 @@ impl Gauges {
             return;
         }
         delays.sort_by_key(|one| one.from_ns);
-        let (mut later, mut waiting) = (delays.into_iter().peekable(), Vec::new());
-        let end_ns = self.end_ns;
-        let until_ns = |one: &Delay| one.to_ns.unwrap_or(end_ns);
-        self.add(gauge, node, |from_ns, to_ns| {
-            waiting.retain(|one| until_ns(one) > from_ns);
-            waiting.extend(std::iter::from_fn(|| later.next_if(|one| one.from_ns < to_ns)));
-            let age = |one: &Delay| until_ns(one).min(to_ns).saturating_sub(one.from_ns);
-            Some(waiting.iter().map(age).max().unwrap_or(0))
-        });
+        let wait = |delay: &Delay| {
+            (delay.from_ns, delay.to_ns.unwrap_or(self.end_ns).saturating_sub(delay.from_ns))
+        };
+        let waits = Vec::from_iter(delays.iter().map(wait));
+        let count = (self.end_ns / self.interval_ns + 1) as usize;
+        let mut ages = oldest_ages(&waits, self.interval_ns, count).into_iter();
+        self.add(gauge, node, |_, _| ages.next());
     }
 
     fn add_samples(&mut self, gauge: Gauge, samples: &Samples) {

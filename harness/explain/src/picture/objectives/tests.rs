@@ -81,16 +81,16 @@ fn a_miss_that_needs_no_fault_names_one_only_if_it_made_the_miss_worse() {
 }
 
 #[test]
-fn the_lag_of_an_event_in_an_outage_is_the_rest_of_that_outage() {
+fn event_lag_is_the_time_since_an_outage_began() {
     on(&[OUTBOX, LAG, "[[slo]]\nmetric = 'peak-backlog'\nat_most = 9\n", &cut(4, 12)], |_, run| {
         let points = |place| run.picture.curve(place).unwrap().points.clone();
         for (ns, lag) in points(0).into_iter().filter(|(ns, _)| (4..12).contains(&(ns / SECOND))) {
             assert!(
-                (ns + lag.unwrap() as u64).abs_diff(12 * SECOND) < 2 * SECOND,
+                (lag.unwrap() as u64).abs_diff(ns - 4 * SECOND) < 2 * SECOND,
                 "{lag:?} at {ns}"
             );
         }
-        assert_eq!(points(0).last().unwrap().1, None, "no event is queued after the load");
+        assert_eq!(points(0).last().unwrap().1, Some(0), "no event is queued after the load");
         let backlog = run.picture.series.iter().find(|series| series.name == "backlog").unwrap();
         let peaks = [
             points(1).iter().filter_map(|it| it.1).max(),
