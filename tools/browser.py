@@ -213,7 +213,7 @@ def works_without_scripts(browser, page):
     browser.open(page, scripts=False)
     for heading in sorted(HEADINGS):
         check(heading in browser.text("h2"), f"without scripts there is no panel {heading}")
-    for part in (".cause", ".counterexample", ".command", ".overview .chart", ".sequence li", ".unscripted .chart"):
+    for part in (".cause", ".counterexample", ".command", ".overview .graph", ".sequence li", ".unscripted .graph"):
         check(browser.count(part), f"without scripts there is no {part}")
     check(browser.each("html", "e.scrollHeight")[0] <= HEIGHTS["of-run"], "without scripts the page is too long")
     check(not browser.count("button"), "without scripts there are buttons")
@@ -326,10 +326,10 @@ def zooms(browser):
     start, end = shown_time(browser)
     check(0.7 * whole < start < end < 0.8 * whole, f"a drag selects {start} to {end}")
     browser.click("#over-time")
-    browser.drag("[aria-labelledby^=latency-title]", 0.2, 0.3)
+    browser.drag(".fold [aria-label='Latency over time']", 0.15, 0.25)
     check(shown_time(browser)[1] < 0.3 * whole, "the timeline does not follow a chart")
-    widths = browser.each(".fold .plane", "e.viewBox.baseVal.width")
-    check(len(widths) == 2 and max(widths) < 200, f"the charts do not zoom together: {widths}")
+    widths = browser.each(".fold .plane", "e.clientWidth / e.parentNode.clientWidth")
+    check(len(widths) == 2 and min(widths) > 5, f"the charts do not zoom together: {widths}")
     browser.click("[data-key=a]")
 
 
@@ -368,10 +368,10 @@ def shows_a_miss(browser, page, axe, artifacts):
             where, verdict = f"{words}, {view}", browser.text(".verdict")
             check(verdict.startswith("MISSED") and "availability" in verdict, f"{where}: the headline is {verdict}")
             check("partition" in browser.text(".cause"), f"{where}: no fault is named")
-            [bottom] = browser.each(".missed .curve", "e.getBoundingClientRect().bottom")
+            [bottom] = browser.each(".missed .graph", "e.getBoundingClientRect().bottom")
             check(bottom <= size[1], f"{where}: the chart of the miss ends at {bottom}")
-            check(browser.count(".objective line.by-limit") == browser.count(".objective") > 2, f"{where}: a limit is not drawn")
-        labels = browser.each(".curve text", "e.getBoundingClientRect().toJSON()")
+            check(browser.count(".objective .plane .by-limit") == browser.count(".objective") > 2, f"{where}: a limit is not drawn")
+        labels = [box for box in browser.each(".graph text", "e.getBoundingClientRect().toJSON()") if box["width"]]
         check(all(0 < box["left"] and box["right"] < size[0] and box["height"] >= 10 for box in labels),
               f"{words}: a label of a chart cannot be read")
         audit(browser, axe, f"missed, {words}")
@@ -379,6 +379,24 @@ def shows_a_miss(browser, page, axe, artifacts):
     rows = set(browser.each(".lanes .operation rect", "e.y.baseVal.value"))
     check(len(rows) > browser.text(".lanes .lane-name").count("client") + 1, "concurrent operations share a row")
     prints(browser, artifacts / "missed-executive.pdf")
+
+
+def shows_values(browser: Browser, page: pathlib.Path) -> None:
+    """Reads a chart on a phone by mouse, keyboard and touch."""
+    browser.open(page, size=PHONE)
+    chart = ".overview figure .area"
+    browser.click(chart)
+    clicked = browser.text(".readout")
+    check("successful" in clicked and "/s" in clicked, f"the pointer shows {clicked!r}")
+    browser.key("ArrowRight", shift=True)
+    check(browser.text(".readout") not in ("", clicked), "an arrow key does not move through a chart")
+    browser.key("Escape")
+    check(not browser.text(".readout"), "Escape does not hide a chart's values")
+    box = browser.each(chart, "e.getBoundingClientRect().toJSON()")[0]
+    check(box["left"] > 0 and box["right"] < PHONE[0], "the whole run does not fit a phone")
+    browser.send("Input.dispatchTouchEvent", type="touchStart", touchPoints=[{"x": box["x"] + 50, "y": box["y"] + 20}])
+    browser.send("Input.dispatchTouchEvent", type="touchEnd", touchPoints=[])
+    check("successful" in browser.text(".readout"), "a touch shows no values")
 
 
 def reveals_steps(browser, report):
@@ -437,6 +455,9 @@ def plays(browser, page):
             check(signs == [has_begun] * 3, f"{media}, at {now}: node, page and scale show {signs}")
         drawn = max(browser.each("path.values", "e.getBBox().x + e.getBBox().width"))
         check(abs(drawn / 1000 * 60 - float(now[:-2])) < 0.1, f"at {now} the lines end at {drawn}")
+    for share, is_past in [(0.3, True), (0.4, False)]:
+        browser.drag("#played .area", share, share)
+        check(bool(browser.text(".readout")) == is_past, f"at {now}, {share:.0%} of a chart shows {browser.text('.readout')!r}")
     browser.key(" ", code="Space")
     browser.evaluate("new Promise(done => setTimeout(done, 600))")
     check(browser.text("#now") != now, "Space does not play")
@@ -534,6 +555,7 @@ def main():
                 in_every_mode(browser, page, axe, artifacts)
         explore(browser, named["stale-local-read"], axe, artifacts)
         shows_a_miss(browser, named["missed"], axe, artifacts)
+        shows_values(browser, named["stale-local-read"])
         leads_to_runs(browser, named["curves"])
         leads_to_runs(browser, named["heat-maps"])
         links_to_reports(browser, named["index"], axe)

@@ -14,6 +14,7 @@ mod cycle;
 mod export;
 mod gameday;
 mod gate;
+mod graph;
 mod html;
 mod index;
 mod margin;

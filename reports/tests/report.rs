@@ -431,18 +431,13 @@ fn panels_are_in_order_and_each_chart_has_a_name_and_values() {
     ];
     let places = ids.map(|id| page.find(&format!("id=\"{id}\"")).expect(id));
     assert!(places.is_sorted(), "{places:?}");
-    for id in ["blast", "latency", "throughput", "nodes-over-time", "anomaly-1"] {
-        assert!(page.contains(&format!("aria-labelledby=\"{id}-title {id}-description\"")));
-        assert!(page.contains(&format!("<title id=\"{id}-title\">")));
-        assert!(page.contains(&format!("<desc id=\"{id}-description\">")));
+    for name in ["Blast radius", "Latency", "Throughput", "Node roles"] {
+        assert!(page.contains(&format!("role=\"img\" aria-label=\"{name} over time\"")), "{name}");
     }
     for id in ["blast", "latency", "throughput", "by-function", "nodes-over-time"] {
         assert!(page.contains(&format!("<details class=\"numbers-of\" id=\"{id}-numbers\">")));
     }
-    for id in ["phases", "throughput"] {
-        assert!(page.contains(&format!("<title id=\"overview-{id}-title\">")));
-    }
-    assert_eq!(without_scripts(&page).matches("<svg class=\"chart").count(), 8);
+    assert_eq!(page.matches("class=\"graph over-time\"").count(), 7);
 }
 
 #[test]
@@ -469,11 +464,8 @@ fn a_baseline_is_compared_by_settings_and_results() {
     let now = Run { trace_hash: "c0ffee".into(), ..sample::invalid(500) };
     let page = html_against(&now, &before);
     assert_eq!(page, html_against(&now, &before));
-    let found = now.anomalies().count();
-    let anomalies =
-        format!("<th scope=\"row\">Anomalies</th><td>0</td><td>{found}</td><td>+{found}</td>");
     for cells in [
-        anomalies.as_str(),
+        "<th scope=\"row\">Violations</th><td>0</td><td>at least ",
         "<th scope=\"row\">Variant</th><td>reference</td><td>stale_local_read</td>",
         "<th scope=\"row\">Verdict</th><td>valid</td><td>invalid</td>",
     ] {
@@ -570,7 +562,7 @@ fn a_signal_comes_after_its_cause() {
     let page = html(&run);
     let signals = signals(&page);
     let (at, words) = signals[0];
-    assert!(words.starts_with("more than 1% of operations fail, until 14.1"), "{signals:?}");
+    assert!(words.starts_with("the error rate exceeds 1% until 14.1"), "{signals:?}");
     assert!((10.13..10.2).contains(&at), "{signals:?}");
 }
 
@@ -597,8 +589,8 @@ fn an_outage_is_visible_although_every_operation_ends_ok() {
     assert!(page.contains("<dt>No responses</dt><dd><b>for 9.0"));
     let signals = signals(&page);
     let shows = |words: &str| signals.iter().any(|(_, seen)| seen.contains(words));
-    assert!(shows("no client has received a response since 19.9"), "{signals:?}");
-    assert!(shows("more than 1% of operations take longer than 50 ms"), "{signals:?}");
+    assert!(shows("no client gets a response from 19.9"), "{signals:?}");
+    assert!(shows("more than 1% of requests take longer than 50 ms"), "{signals:?}");
     let bins = page.split("id=\"blast-numbers\"").nth(1).unwrap();
     assert!(bins.contains("<th scope=\"row\">25 s</th><td>1</td><td>0</td><td>1</td>"));
 }

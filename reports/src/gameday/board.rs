@@ -3,7 +3,6 @@
 //! The HTML shows the whole run. It also has each text and scale as it was in each interval, so `scripts/player.js` only
 //! selects among them.
 
-pub(super) mod axis;
 mod lanes;
 pub(super) mod plot;
 
@@ -11,15 +10,17 @@ use askama::Template;
 use wrack_history::served::Pacing;
 
 use super::dashboard::{Dashboard, State};
-use axis::{Axis, Shade};
-use lanes::{Change, Lanes};
+use crate::graph::Frames;
+use crate::graph::axis::{Axis, instant};
+use crate::plot::band::Band;
+use lanes::Change;
 use plot::Plot;
 
 #[derive(Template)]
 #[template(path = "gameday-board.html")]
 pub(super) struct Board {
     plots: Vec<Plot>,
-    lanes: Vec<Lanes>,
+    lanes: Vec<Plot>,
     /// The latest one first.
     changes: Vec<Change>,
     notes: Vec<String>,
@@ -34,19 +35,18 @@ pub(super) struct Player {
     firing: Frames,
 }
 
-/// One text for each interval.
-struct Frames(Vec<String>);
-
 impl Board {
-    /// Draws these spans over each chart.
-    pub fn new(dashboard: &Dashboard, shades: &[Shade]) -> Self {
+    /// Shades these faults on each chart.
+    pub fn new(dashboard: &Dashboard, faults: &[Band]) -> Self {
         let Dashboard { intervals, charts, alerts, nodes, clients, .. } = dashboard;
-        let axis = Axis::new(intervals.end_ns(), shades);
+        let axis = Axis::time(intervals.end_ns()).with_faults(faults, None);
         let lanes = [("Nodes", nodes), ("Clients", clients), ("Alerts", alerts)].into_iter();
         let lanes = lanes.filter(|(_, lanes)| !lanes.is_empty());
         Self {
             plots: charts.iter().map(|chart| Plot::of(chart, *intervals, &axis)).collect(),
-            lanes: lanes.map(|(title, lanes)| Lanes::new(title, lanes, &axis)).collect(),
+            lanes: lanes
+                .map(|(title, lanes)| lanes::plot(title, lanes, *intervals, &axis))
+                .collect(),
             changes: lanes::changes(nodes.iter().chain(alerts), *intervals),
             notes: notes(dashboard),
         }
@@ -63,16 +63,16 @@ fn notes(
 ) -> Vec<String> {
     let is_held_back = matches!(pacing, Some(Pacing::Closed | Pacing::TooFast));
     let held_back =
-        "Clients send less while they wait, so errors and latency understate an outage.";
+        "Clients send fewer requests while they wait, so errors and latency understate an outage.";
     let notes = [
         Some(format!(
-            "Each value covers {}. A number after a role is its term or epoch. A node that does not run is down. \
-             An alert of the error budget goes on for minutes after the last error.",
-            axis::time(intervals.length_ns)
+            "Each value covers {}. The number after a role is its term or epoch. A node is down when its process \
+             is not running. Error-budget alerts keep firing for minutes after the last error.",
+            instant(intervals.length_ns)
         )),
-        clients.is_empty().then(|| "No operation was recorded.".into()),
+        clients.is_empty().then(|| "No requests were recorded.".into()),
         (!unmeasured.is_empty()).then(|| format!("Not measured: {}.", unmeasured.join(", "))),
-        alerts.is_empty().then(|| "No alert is evaluated.".into()),
+        alerts.is_empty().then(|| "No alerts are configured.".into()),
         is_held_back.then(|| held_back.into()),
     ];
     notes.into_iter().flatten().collect()
@@ -86,21 +86,8 @@ impl Player {
         };
         Self {
             count: intervals.count,
-            times: Frames(intervals.spans().map(|(_, ns)| axis::time(ns)).collect()),
+            times: Frames(intervals.spans().map(|(_, ns)| instant(ns)).collect()),
             firing: Frames((0..intervals.count).map(firing).collect()),
         }
-    }
-}
-
-impl Frames {
-    fn last(&self) -> &str {
-        self.0.last().map_or("", String::as_str)
-    }
-}
-
-/// The value of an attribute, which the script splits.
-impl std::fmt::Display for Frames {
-    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        to.write_str(&Vec::from_iter(self.0.iter().map(|text| text.replace('|', "¦"))).join("|"))
     }
 }

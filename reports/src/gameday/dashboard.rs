@@ -15,6 +15,7 @@ use wrack_history::served::{Demand, Pacing};
 use wrack_plain_text::gauge::interval_ns;
 use wrack_scenario::metric_of;
 
+use crate::graph::scale::Quantity;
 use traffic::Traffic;
 
 pub(super) struct Dashboard {
@@ -44,15 +45,6 @@ pub(super) struct Chart {
     /// The limit of an objective or a guarantee.
     pub limit: Option<u64>,
     pub lines: Vec<Line>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Quantity {
-    /// Thousandths per second.
-    Rate,
-    Ns,
-    Count,
-    PerMillion,
 }
 
 pub(super) struct Line {

@@ -11,7 +11,6 @@ use wrack_history::served::{
 use wrack_history::setting::percent;
 use wrack_history::{Run, Verdict};
 
-use super::board::axis::time;
 use super::dashboard::{Dashboard, alerts};
 use super::symptoms::{self, Symptom};
 use crate::text;
@@ -80,11 +79,11 @@ fn time_to_detect(run: &Run, dashboard: &Dashboard, start_ns: Option<u64>) -> Fi
     let Some(first) = later.min_by_key(|one| one.from_ns) else { return alert };
     let note = format!(
         "from the fault at {} until the dashboard shows {}; {}",
-        time(fault_ns),
+        text::short_duration(fault_ns),
         first.words,
         alert.note
     );
-    Figure::new(time(first.from_ns - fault_ns), note)
+    Figure::new(text::short_duration(first.from_ns - fault_ns), note)
 }
 
 /// The time until the first page, or until the first ticket if no page fires.
@@ -107,12 +106,13 @@ fn first_alert(run: &Run, start_ns: Option<u64>) -> Figure {
     let what = format!("the {} at {}", alert.severity, text::moment(ns));
     match (start_ns, alert.detected_after_ns) {
         (Some(start_ns), _) if start_ns < ns => Figure::new(
-            time(ns - start_ns),
-            format!("from the fault at {} until {what}{source}", time(start_ns)),
+            text::short_duration(ns - start_ns),
+            format!("from the fault at {} until {what}{source}", text::short_duration(start_ns)),
         ),
-        (None, Some(after_ns @ 1..)) => {
-            Figure::new(time(after_ns), format!("from the first error until {what}{source}"))
-        }
+        (None, Some(after_ns @ 1..)) => Figure::new(
+            text::short_duration(after_ns),
+            format!("from the first error until {what}{source}"),
+        ),
         _ => Figure::new("unknown", format!("{what} fired before any fault{source}")),
     }
 }
@@ -172,30 +172,33 @@ fn first_symptom(run: &Run, all: &[Symptom]) -> Figure {
     let Some(first) = all.iter().min_by_key(|one| one.from_ns) else { return no_symptom() };
     let distance = start_ns(run, all).map(|ns| {
         let side = if first.from_ns > ns { "after" } else { "before" };
-        format!(", {} {side} the fault", time(first.from_ns.abs_diff(ns)))
+        format!(", {} {side} the fault", text::short_duration(first.from_ns.abs_diff(ns)))
     });
     let note = format!("{}{}", first.words, distance.unwrap_or_default());
-    Figure::new(format!("at {}", time(first.from_ns)), note)
+    Figure::new(format!("at {}", text::short_duration(first.from_ns)), note)
 }
 
 fn time_to_recover(run: &Run, all: &[Symptom]) -> Figure {
     let last = all.iter().max_by_key(|one| (one.lasts, one.to_ns));
     let Some(Symptom { from_ns, to_ns, lasts, words }) = last else { return no_symptom() };
-    let end = format!("the last symptom at {}: {words}", time(*to_ns));
+    let end = format!("the last symptom at {}: {words}", text::short_duration(*to_ns));
     let damage = if run.verdict == Verdict::Invalid { "; a guarantee was violated" } else { "" };
     match start_ns(run, all).filter(|ns| ns <= to_ns) {
         None => Figure::new("unknown", format!("no fault precedes {end}")),
         Some(ns) if ns > *from_ns => {
-            let value =
-                if *lasts { "unknown".into() } else { format!("at most {}", time(to_ns - ns)) };
+            let value = if *lasts {
+                "unknown".into()
+            } else {
+                format!("at most {}", text::short_duration(to_ns - ns))
+            };
             Figure::new(value, format!("{end}, as before the first fault{damage}"))
         }
         Some(_) if *lasts => {
             Figure::new("never recovered", format!("{words} at the end of the load"))
         }
         Some(ns) => Figure::new(
-            time(to_ns - ns),
-            format!("from the fault at {} until {end}{damage}", time(ns)),
+            text::short_duration(to_ns - ns),
+            format!("from the fault at {} until {end}{damage}", text::short_duration(ns)),
         ),
     }
 }
@@ -206,7 +209,7 @@ fn without_service(run: &Run) -> Figure {
     }
     let outages = time_without_service(run);
     let lasts = outages.last().is_some_and(|last| last.to_ns >= run.phases.quiet_end_ns);
-    let total = time(outages.iter().map(|one| one.to_ns - one.from_ns).sum());
+    let total = text::short_duration(outages.iter().map(|one| one.to_ns - one.from_ns).sum());
     let note = "periods of over a second in which no request succeeds";
     Figure::new(if lasts { format!("at least {total}") } else { total }, note)
 }

@@ -9,7 +9,7 @@ use super::dashboard::Dashboard;
 use super::events::{self, Event};
 use super::figures::Figures;
 use super::remedies::Remedies;
-use super::reveal::{Faults, shades};
+use super::reveal::Faults;
 use super::{StepRuns, brief, overview, report};
 use crate::html::context::RunContext;
 use crate::html::frame::{self, Group};
@@ -17,6 +17,7 @@ use crate::html::mark::Mark;
 use crate::html::notes;
 use crate::html::objectives::Objectives;
 use crate::html::panel::{Audience, Panel};
+use crate::plot::band::bands;
 use crate::{cause, headline, html, summary, text};
 
 #[derive(Template)]
@@ -71,7 +72,7 @@ fn after(step: &StepDone, number: usize, runs: &StepRuns) -> Panel {
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
         figures: Figures::of(run, &dashboard),
         faults: Faults::of(run),
-        board: Board::new(&dashboard, &shades(run)).without_changes(),
+        board: Board::new(&dashboard, &bands(run)).without_changes(),
         remedies: Remedies::of(runs, &dashboard),
         moments,
         left_out,

@@ -5,12 +5,13 @@ use wrack_history::run::Slo;
 use wrack_history::{Run, Verdict};
 use wrack_plain_text::objective;
 
-use super::board::axis::Axis;
 use super::board::plot::Plot;
 use super::dashboard::{Chart, Dashboard, Line};
 use super::figures::{Figure, Figures, TIME_TO_RECOVER};
-use super::reveal::{Faults, shades};
+use super::reveal::Faults;
 use super::{RemedyRun, StepRuns};
+use crate::graph::axis::Axis;
+use crate::plot::band::bands;
 use crate::{headline, summary, text};
 
 #[derive(Template)]
@@ -115,7 +116,7 @@ fn guarantees(run: &Run) -> Figure {
 fn plots([played, remedy]: [Side<'_>; 2]) -> Vec<Plot> {
     let sides = [("with the remedy", remedy.dashboard), ("as played", played.dashboard)];
     let end_ns = played.dashboard.intervals.end_ns().max(remedy.dashboard.intervals.end_ns());
-    let axis = Axis::new(end_ns, &shades(remedy.run));
+    let axis = Axis::time(end_ns).with_faults(&bands(remedy.run), None);
     let plot = |chart: &Chart| {
         let lines = sides.map(|(name, dashboard)| {
             let values = dashboard.chart(chart.title).map(Chart::combined).unwrap_or_default();

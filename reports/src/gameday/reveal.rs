@@ -5,7 +5,6 @@ use wrack_history::Run;
 use wrack_history::gameday::StepDone;
 
 use super::StepRuns;
-use super::board::axis::Shade;
 use super::dashboard::Dashboard;
 use super::figures::Figures;
 use super::remedies::Remedies;
@@ -24,7 +23,7 @@ pub(super) struct Reveal<'a> {
     remedies: Remedies<'a>,
 }
 
-/// The legend of the [`shades`].
+/// The legend of the faults that the charts shade.
 #[derive(Template)]
 #[template(path = "gameday-faults.html")]
 pub(super) struct Faults(Vec<Band>);
@@ -54,10 +53,4 @@ impl Faults {
     pub fn of(run: &Run) -> Self {
         Self(bands(run))
     }
-}
-
-/// The faults of a run, for its charts.
-pub(super) fn shades(run: &Run) -> Vec<Shade> {
-    let shade = |Band { label, from_ns, to_ns, .. }| Shade { label, from_ns, to_ns };
-    bands(run).into_iter().map(shade).collect()
 }

@@ -9,17 +9,26 @@ use wrack_scenario::Playlist;
 use super::board::{Board, Player};
 use super::brief::Runbook;
 use super::dashboard::Dashboard;
-use super::reveal::{Reveal, shades};
+use super::reveal::Reveal;
 use super::{Reader, StepRuns};
 use crate::html::frame::hash;
+use crate::plot::band::bands;
 
 const STYLE: &str = concat!(
     include_str!("../../templates/colors.css"),
     include_str!("../../templates/gameday-page.css"),
+    include_str!("../../templates/graph.css"),
     include_str!("../../templates/gameday-board.css"),
 );
-const STYLE_OF_ANSWERS: &str = include_str!("../../templates/gameday-answers.css");
-const SCRIPT: &str = include_str!("../../templates/scripts/player.js");
+const STYLE_OF_ANSWERS: &str = concat!(
+    include_str!("../../templates/graph-faults.css"),
+    include_str!("../../templates/gameday-answers.css"),
+);
+const SCRIPT: &str = concat!(
+    "'use strict';\n",
+    include_str!("../../templates/scripts/readout.js"),
+    include_str!("../../templates/scripts/player.js"),
+);
 
 /// All that the team may know of a step, beside its dashboard.
 struct Task<'a> {
@@ -61,7 +70,7 @@ pub fn of_facilitator(
 ) -> String {
     let played = runs.map(|runs| {
         let dashboard = Dashboard::of(&runs.run);
-        let board = Board::new(&dashboard, &shades(&runs.run));
+        let board = Board::new(&dashboard, &bands(&runs.run));
         ((Player::new(&dashboard), board), Reveal::new(done, runs, &dashboard))
     });
     let (board, reveal) = played.unzip();

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use askama::Template;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::{Run, shell};
+use wrack_plain_text::extent;
 
 use super::about;
 use super::charts::Charts;
@@ -117,7 +118,7 @@ fn promises(baseline: &Run, run: &Run) -> Vec<Row> {
 /// Compares one guarantee: valid is better than unknown, and unknown is better than invalid.
 fn row(what: &str, before: Option<(Headline, String)>, now: Option<(Headline, String)>) -> Row {
     let described = |side: &Option<(Headline, String)>| match side {
-        None => "not judged".into(),
+        None => "not checked".into(),
         Some((verdict, observed)) if observed.is_empty() => verdict.word().into(),
         Some((verdict, observed)) => format!("{}; {observed}", verdict.word()),
     };
@@ -133,7 +134,7 @@ fn row(what: &str, before: Option<(Headline, String)>, now: Option<(Headline, St
 fn by_order(order: std::cmp::Ordering) -> Mark {
     match order {
         std::cmp::Ordering::Less => Mark::good("better"),
-        std::cmp::Ordering::Equal => Mark { kind: "none", word: "the same" },
+        std::cmp::Ordering::Equal => Mark { kind: "none", word: "unchanged" },
         std::cmp::Ordering::Greater => Mark::bad("worse"),
     }
 }
@@ -155,9 +156,9 @@ fn measured(context: &RunContext<'_>, baseline: &Run, bins: &Bins) -> Vec<Row> {
             whole.map(|whole| share(whole.failed, whole.operations)),
         ),
         numbers("Median latency", Unit::Ns, Some(false), took(|took| took.p50)),
-        numbers("99th percentile of latency", Unit::Ns, Some(false), took(|took| took.p99)),
+        numbers("p99 latency", Unit::Ns, Some(false), took(|took| took.p99)),
         numbers("Maximum latency", Unit::Ns, Some(false), took(|took| took.max)),
-        numbers("Anomalies", Unit::Count, Some(false), both(|run| run.anomalies().count() as u64)),
+        violations(baseline, run),
         numbers(
             "Faults with an effect",
             Unit::Count,
@@ -169,6 +170,24 @@ fn measured(context: &RunContext<'_>, baseline: &Run, bins: &Bins) -> Vec<Row> {
     ];
     rows.extend(objectives(baseline, run));
     rows
+}
+
+/// A count that is only a lower bound cannot show that its run is the better one.
+fn violations(baseline: &Run, run: &Run) -> Row {
+    let extents = [baseline, run].map(extent::all);
+    let counts = extents.each_ref().map(|all| all.iter().map(|extent| extent.count).sum::<u64>());
+    let mut row = numbers("Violations", Unit::Count, Some(false), counts.map(Some));
+    for (side, cell) in [&mut row.before, &mut row.now].into_iter().enumerate() {
+        if extents[side].iter().all(|extent| extent.is_complete) {
+            continue;
+        }
+        cell.insert_str(0, "at least ");
+        row.change.clear();
+        if counts[side] <= counts[1 - side] {
+            row.mark = Mark { kind: "none", word: "unknown" };
+        }
+    }
+    row
 }
 
 /// Objectives that both runs measured.
@@ -216,7 +235,7 @@ fn number_of(number: u64, unit: Unit) -> String {
     match unit {
         Unit::Ns => text::short_duration(number),
         Unit::Count => text::count(number),
-        Unit::PerMillion => format!("{}.{:02}%", number / 10_000, number % 10_000 / 100),
+        Unit::PerMillion => text::percent(number),
     }
 }
 
@@ -247,19 +266,18 @@ fn charts(context: &RunContext<'_>, baseline: &Run) -> Vec<Chart> {
         vec![line("this run", &context.bins, of), line("baseline", &before, of)]
     };
     let served = context.lines(Lines {
-            id: "baseline-served",
-            title: &format!("Successful operations in each {}", tick_label(width_ns)),
-            caption: "Operations that ended ok in this run and in the baseline, by time of their answer. Shaded faults are those of this run.",
-            unit: Unit::Count,
-            limit: None,
-            lines: both(|bin| bin.ok),
-        },
-    );
+        id: "baseline-served",
+        title: &format!("Successful requests per {}", tick_label(width_ns)),
+        caption: "A request counts when it completes. The shaded faults belong to this run.",
+        unit: Unit::Count,
+        limit: None,
+        lines: both(|bin| bin.ok),
+    });
     let slow = context.lines(Lines {
             id: "baseline-latency",
-            title: "99th percentile of latency",
-            caption: "Latency in this run and in the baseline, by the time at which operations were due; 0 if there \
-                      are none. Shaded faults are those of this run.",
+            title: "p99 latency",
+            caption: "A request is plotted at its scheduled start, and an interval without requests shows 0. \
+                      The shaded faults belong to this run.",
             unit: Unit::Ns,
             limit: None,
             lines: both(|bin| bin.latency.map_or(0, |latency| latency.p99)),

@@ -46,7 +46,7 @@ fn lead(budget: &Budget) -> String {
     let objective = percent(budget.objective_per_million);
     let source = match budget.declared {
         true => "the scenario's [alert]",
-        false => "the scenario's availability objective, because it has no [alert]",
+        false => "the scenario's availability SLO",
     };
     let quiet = match is_seen(budget) {
         true => "",
@@ -55,8 +55,8 @@ fn lead(budget: &Budget) -> String {
         }
     };
     format!(
-        "{objective} of operations must end ok in time, as defined by {source}. The budget covers this run only. Alert \
-         windows are longer than a run and assume the declared traffic before it.{quiet}"
+        "{objective} of requests must succeed in time, according to {source}. The budget covers this run only. Alert \
+         windows are longer than the run, so Wrack assumes the declared traffic before it.{quiet}"
     )
 }
 
@@ -94,9 +94,9 @@ fn remaining<'a>(context: &RunContext<'a>, budget: &'a Budget) -> Option<crate::
     context.lines(Lines {
         id: "budget-left",
         title: "Remaining error budget",
-        caption: "The remaining error budget of this run. Below 0 the budget is exceeded.",
+        caption: "How much of this run's error budget was left. Below 0%, the budget is overspent.",
         unit: Unit::PerMillion,
-        limit: Some((0, "budget used up".into())),
+        limit: Some((0, "budget exhausted".into())),
         lines: vec![Line::new("remaining", &budget.remaining)],
     })
 }
@@ -111,8 +111,8 @@ fn burns(context: &RunContext<'_>, budget: &Budget) -> Option<crate::plot::Chart
     context.lines(Lines {
             id: "burn",
             title: "Burn rate relative to the alert threshold",
-            caption: "The lower burn rate of each pair of windows, as a share of the alert threshold. Above 100% \
-                      the alert fires.",
+            caption: "An alert fires when both its windows burn faster than the threshold. Each line shows the slower \
+                      window, so the alert fires above 100%.",
             unit: Unit::PerMillion,
             limit: Some((1_000_000, "alert threshold".into())),
             lines: budget.burns.iter().map(line).collect(),

@@ -15,13 +15,13 @@ const CHARTS: [(&str, &str, Unit, &str); 3] = [
         UTILISATION,
         "Utilisation",
         Unit::PerMillion,
-        "The share of each interval in which a node's workers were busy.",
+        "The percentage of time that a node's workers were busy.",
     ),
     (
         QUEUE_LENGTH,
         "Queue length",
         Unit::Count,
-        "The most requests and peer messages that waited for a worker in each interval.",
+        "The peak number of requests and peer messages waiting for a worker in each interval.",
     ),
     (
         SHED,

@@ -14,11 +14,11 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
         causes.curve.iter().map(|one| (one.ns, one.per_million())).collect();
     let chart = context.lines(Lines {
         id: "causes-over-time",
-        title: "Share of continuations that end in the anomaly",
-        caption: "The run was continued from several moments with other random draws.",
+        title: "Chance of ending in the anomaly",
+        caption: "Wrack continued the run from several points in time with different random choices, and counted how many continuations ended in the anomaly.",
         unit: Unit::PerMillion,
         limit: None,
-        lines: vec![Line::new("share", points)],
+        lines: vec![Line::new("chance", points)],
     });
     context.charts("causes", "When it became likely", Audience::OnCall, &lead(causes), [chart])
 }

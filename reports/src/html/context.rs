@@ -9,7 +9,7 @@ use crate::plot::band::{Band, bands};
 use crate::plot::bins::Bins;
 use crate::plot::lines::{self, Lines};
 use crate::plot::time::TimeAxis;
-use crate::plot::{Canvas, Chart, HEIGHT};
+use crate::plot::{Canvas, Chart};
 
 /// A run with its time axis, faults and measurements.
 pub(crate) struct RunContext<'a> {
@@ -70,6 +70,6 @@ impl<'a> RunContext<'a> {
 
     /// What all charts of this run share.
     pub(crate) fn canvas(&self) -> Canvas<'_> {
-        Canvas { axis: &self.axis, bands: &self.bands, prefix: &self.prefix, height: HEIGHT }
+        Canvas { axis: &self.axis, bands: &self.bands, prefix: &self.prefix, is_compact: false }
     }
 }

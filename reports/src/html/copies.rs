@@ -20,33 +20,37 @@ const COUNTS: [(&str, &str, &str); 7] = [
     (
         series::BACKLOG,
         "Backlog",
-        "Events that were not yet consumed, or changes that replicas had not applied: the most in each interval.",
+        "The peak number of unconsumed events, or of writes that replicas had not applied, in each interval.",
     ),
-    (series::ORPHANS, "Orphaned resources", "Resources whose object is gone, or has another one."),
+    (
+        series::ORPHANS,
+        "Orphaned resources",
+        "External resources whose owner was deleted or now uses a different resource.",
+    ),
     (
         series::UNAUDITED,
         "Changes without an audit entry",
-        "Effects whose entry is not yet in the trail, or no longer.",
+        "Changes that were missing from the audit trail.",
     ),
     (
         series::UNAUTHORISED,
         "Access after revocation",
-        "Accesses that were allowed after a revocation, so far.",
+        "The running total of accesses that were allowed after a revocation.",
     ),
     (
         Incident::ColdStart.metric(),
         "Cold starts",
-        "Instances that had to start before they could serve, so far.",
+        "The running total of instances that had to start before they could serve a request.",
     ),
     (
         Incident::FailedMigration.metric(),
-        "Failed steps of migrations",
-        "Steps that failed, so far.",
+        "Failed migration steps",
+        "The running total of failed steps.",
     ),
     (
         Incident::RegionConflict.metric(),
-        "Conflicts between regions",
-        "Changes outside of the home of their key, so far.",
+        "Cross-region conflicts",
+        "The running total of writes outside their key's home region.",
     ),
 ];
 
@@ -58,7 +62,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
         context.lines(Lines { id: name, title, caption, unit: Unit::Count, limit: None, lines })
     }));
     charts.extend(distributions(context).map(Some));
-    let lead = "Measured in simulated true time, which no node can see. Event lag is also shown as the clocks of the nodes measured it.";
+    let lead = "Lag is measured with Wrack's own clock, so clock skew does not distort it.";
     let title = "Staleness, lag and backlog";
     context.charts("copies", title, Audience::OnCall, lead, charts)
 }
@@ -78,8 +82,8 @@ pub(crate) fn of_nodes(context: &RunContext<'_>) -> Option<Panel> {
     let clocks = context.lines(Lines {
             id: "clocks",
             title: "Clock offset",
-            caption: "Offset of each node's wall clock from true time. Below 0 the clock is behind. Clocks without \
-                  an offset are not drawn.",
+            caption: "How far each node's wall clock was ahead of the actual time (positive) or behind it (negative). \
+                  Accurate clocks are not shown.",
             unit: Unit::Ns,
             limit: None,
             lines: of(context, series::CLOCK_OFFSET),
@@ -92,7 +96,7 @@ fn lag(context: &RunContext<'_>) -> Option<Chart> {
     context.lines(Lines {
         id: "replica-lag",
         title: "Replica lag",
-        caption: "How far each replica was behind, in true time: the most in each interval. A gap has no change.",
+        caption: "How far each replica was behind. The line shows the peak in each interval.",
         unit: Unit::Ns,
         limit: None,
         lines: of(context, series::REPLICA_LAG),
@@ -102,8 +106,8 @@ fn lag(context: &RunContext<'_>) -> Option<Chart> {
 fn convergence(context: &RunContext<'_>) -> Option<Chart> {
     context.lines(Lines {
         id: "convergence",
-        title: "Convergence",
-        caption: "Time until an update had reached the last replica: the longest of the updates in each interval.",
+        title: "Convergence lag",
+        caption: "How long updates waited to reach every replica. The line shows the peak in each interval.",
         unit: Unit::Ns,
         limit: None,
         lines: of(context, "convergence"),
@@ -128,8 +132,8 @@ fn staleness(context: &RunContext<'_>) -> Option<Chart> {
         named(context, series::STALENESS_OF_CONSUMER, "consumer"),
     ];
     let caption = format!(
-        "How long ago the oldest change that a read or the consumer lacked was acknowledged: the longest in \
-         each interval. The highest point is the smallest bound: {}.",
+        "The age of the oldest acknowledged write that a read or the consumer was missing. The tightest bound \
+         that this run satisfies is {}.",
         judgement.observed.as_deref()?
     );
     let bound = judgement.bound.as_ref()?;
@@ -139,21 +143,21 @@ fn staleness(context: &RunContext<'_>) -> Option<Chart> {
         title: "Staleness",
         caption: &caption,
         unit: Unit::Ns,
-        limit: limit.map(|ns| (ns, format!("promised bound, {bound}"))),
+        limit: limit.map(|ns| (ns, format!("bound {bound}"))),
         lines: both.into_iter().flatten().collect(),
     })
 }
 
 fn events(context: &RunContext<'_>) -> Option<Chart> {
     let both = [
-        named(context, series::EVENT_LAG, "true lag"),
-        named(context, series::EVENT_LAG_AS_SEEN, "lag by the clocks of the nodes"),
+        named(context, series::EVENT_LAG, "actual lag"),
+        named(context, series::EVENT_LAG_AS_SEEN, "as reported by the consumer"),
     ];
     context.lines(Lines {
             id: "event-lag",
             title: "Event lag",
-            caption: "Time from the commit of a change until a consumer had processed its event: the longest of \
-                  the commits in each interval. The second line is the difference between the clocks of consumer and producer.",
+            caption: "How long committed events waited for the consumer. The line shows the peak in each interval. The consumer \
+                  reports lag only when it processes an event, and its value includes any clock skew.",
             unit: Unit::Ns,
             limit: None,
             lines: both.into_iter().flatten().collect(),
@@ -167,7 +171,7 @@ pub(super) fn of<'a>(context: &RunContext<'a>, name: &str) -> Vec<Line<'a>> {
     let found = run.picture.series.iter().filter(|series| series.name == name);
     let line = |series: &'a Series| {
         let node = series.node.and_then(|node| run.nodes.get(usize::from(node)));
-        line(context, node.map_or("all".into(), |node| text::label(node)), series)
+        line(context, node.map_or("all nodes".into(), |node| text::label(node)), series)
     };
     found.map(line).collect()
 }

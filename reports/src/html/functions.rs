@@ -123,10 +123,10 @@ impl Function {
 fn chart(context: &RunContext<'_>, functions: &[Function]) -> Option<Chart> {
     let width_ns = context.bins.width_ns;
     let mut lines = Vec::new();
-    for outcome in OUTCOMES {
+    for (outcome, word) in OUTCOMES.into_iter().zip(["ok", "failed", "timed out"]) {
         for function in functions.iter().filter(|function| function.sum(outcome) > 0) {
             let (name, total) = (text::label(&function.name), text::count(function.sum(outcome)));
-            let name = format!("{name} {}: {total} in total", text::outcome(outcome));
+            let name = format!("{name} {word} ({total} in total)");
             let counts = (0..).zip(&function.bins[outcome as usize]);
             let points = counts.map(|(place, count)| (place * width_ns, *count as i64));
             lines.push(Line::new(name, Vec::from_iter(points)));
@@ -134,8 +134,8 @@ fn chart(context: &RunContext<'_>, functions: &[Function]) -> Option<Chart> {
     }
     context.lines(Lines {
         id: "by-function",
-        title: &format!("Operations by function and outcome, in each {}", tick_label(width_ns)),
-        caption: "The number of operations by function and outcome. Successful ones count at their answer.",
+        title: &format!("Requests per {}, by function and outcome", tick_label(width_ns)),
+        caption: "A successful request counts when it completes, and any other request when it starts.",
         unit: Unit::Count,
         limit: None,
         lines,

@@ -10,7 +10,7 @@ use super::context::RunContext;
 use super::mark::Mark;
 use super::panel::{Audience, Panel};
 use crate::margin;
-use crate::plot::objective::{Bar, Plot, table};
+use crate::plot::objective::{bar, over_time, table};
 use crate::plot::table::Table;
 
 /// A card for each objective, the worst first.
@@ -72,8 +72,8 @@ pub(super) fn chart(context: &RunContext<'_>, place: usize) -> Option<String> {
     let (slo, picture) = (&context.run.slos[place], &context.run.picture);
     let blamed = picture.blame(place).and_then(Blame::fault);
     Some(match picture.curve(place) {
-        Some(curve) => Plot::of(&context.canvas(), slo, curve, blamed)?.to_string(),
-        None => Bar::of(slo)?.to_string(),
+        Some(curve) => over_time(&context.canvas(), slo, curve, blamed)?.to_string(),
+        None => bar(slo)?.to_string(),
     })
 }
 

@@ -1,33 +1,53 @@
-//! The whole run in one picture: faults, anomalies and alerts above the throughput.
+//! The whole run in one picture: faults, violations and alerts above the throughput.
 
 use askama::Template;
+use wrack_history::extent::Extent;
+use wrack_plain_text::extent;
 use wrack_plain_text::objective::leading_miss;
 
 use super::context::RunContext;
+use crate::graph::Graph;
 use crate::plot::{Canvas, Chart, latency, strip, throughput};
+use crate::text;
 
-/// With plots of this height, the picture fits on the first screen below the verdict.
-const HEIGHT: u32 = 80;
-
-#[derive(Template)]
+#[derive(Default, Template)]
 #[template(path = "overview.html")]
 pub(super) struct Overview {
-    strip: Option<String>,
+    strip: Option<Graph>,
     charts: Vec<Chart>,
+    caveat: Option<String>,
 }
 
 impl Overview {
     /// Latency takes the space that a run without an anomaly or a miss has left.
     pub(super) fn of(context: &RunContext<'_>) -> Self {
         if !context.timed {
-            return Self { strip: None, charts: Vec::new() };
+            return Self::default();
         }
-        let prefix = &context.id("overview-");
-        let canvas = &Canvas { prefix, height: HEIGHT, ..context.canvas() };
+        let canvas = &Canvas { is_compact: true, ..context.canvas() };
         let mut charts = Vec::from_iter(throughput::chart(canvas, &context.bins));
         if context.run.anomalies().next().is_none() && leading_miss(context.run).is_none() {
             charts.extend(latency::chart(canvas, &context.bins));
         }
-        Self { strip: strip::drawing(canvas, context.run), charts }
+        let extents = extent::all(context.run);
+        Self {
+            strip: strip::graph(canvas, context.run, &extents),
+            charts,
+            caveat: caveat(&extents),
+        }
     }
+}
+
+/// Without this warning, a fault with no mark would look harmless. `None` if every violation has a mark.
+fn caveat(extents: &[Extent]) -> Option<String> {
+    let marked: u64 = extents.iter().flat_map(|extent| &extent.marks).map(|mark| mark.count).sum();
+    let known: u64 = extents.iter().map(|extent| extent.count).sum();
+    if marked < known {
+        let unmarked = text::counted(known - marked, "violations");
+        return Some(format!("Not marked: {unmarked} without a known time."));
+    }
+    if extents.iter().all(|extent| extent.is_complete) {
+        return None;
+    }
+    Some(format!("{} marked; there may be more.", text::counted(marked, "violations")))
 }

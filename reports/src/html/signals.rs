@@ -86,21 +86,19 @@ impl Ended {
 
 fn failing(episode: &Episode) -> Signal {
     let Episode { from_ns, to_ns, count, all, .. } = *episode;
-    let share = count * 1_000 / all.max(1);
     let words = format!(
-        "more than 1% of operations fail, until {}: {} of {} ({}.{}%)",
+        "the error rate exceeds 1% until {}: {} of {} requests fail ({})",
         text::moment(to_ns),
         text::count(count),
         text::count(all),
-        share / 10,
-        share % 10
+        text::percent(count * 1_000_000 / all.max(1))
     );
     saw(from_ns, words)
 }
 
 fn late(episode: &Episode, slow_ns: u64) -> Signal {
     let words = format!(
-        "more than 1% of operations take longer than {}, until {}: {} at worst",
+        "more than 1% of requests take longer than {} until {}; the slowest takes {}",
         text::short_duration(slow_ns),
         text::moment(episode.to_ns),
         text::short_duration(episode.longest_ns)
@@ -110,10 +108,10 @@ fn late(episode: &Episode, slow_ns: u64) -> Signal {
 
 fn silent(outage: &Outage) -> Signal {
     let words = format!(
-        "no client has received a response since {}, until {}: {} waited",
+        "no client gets a response from {} to {}, which affects {}",
         text::moment(outage.from_ns),
         text::moment(outage.to_ns),
-        text::counted(outage.operations, "operations")
+        text::counted(outage.operations, "requests")
     );
     saw(outage.noticed_ns, words)
 }
@@ -121,9 +119,8 @@ fn silent(outage: &Outage) -> Signal {
 /// Alerts that fire, and when they resolve.
 fn alerts(run: &Run) -> Vec<Signal> {
     let described = |alert: alerts::Fired| {
-        let over =
-            alert.over_ns.map(|ns| saw(ns, format!("the alert for {} resolves", alert.windows)));
-        [Some(saw(alert.at_ns, format!("the alert for {} {}", alert.windows, alert.verb))), over]
+        let over = alert.over_ns.map(|ns| saw(ns, format!("the {} alert resolves", alert.windows)));
+        [Some(saw(alert.at_ns, format!("the {} alert {}", alert.windows, alert.verb))), over]
     };
     alerts::fired(run).into_iter().flat_map(described).flatten().collect()
 }

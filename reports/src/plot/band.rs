@@ -3,7 +3,6 @@
 use wrack_history::Run;
 use wrack_history::fault::ResolvedFault;
 
-use super::time::TimeAxis;
 use crate::text;
 
 /// Maximum number of faults that are drawn and listed; the others are counted.
@@ -33,6 +32,13 @@ pub(crate) struct Band {
     pub(crate) had_effect: bool,
 }
 
+impl Band {
+    /// `F1 partition`.
+    pub(crate) fn name(&self) -> String {
+        format!("{} {}", self.label, self.kind)
+    }
+}
+
 /// The label of a fault by its position in the run.
 pub(crate) fn label(position: usize) -> String {
     format!("F{}", position + 1)
@@ -46,11 +52,6 @@ pub(crate) fn bands(run: &Run) -> Vec<Band> {
         .take(FAULTS_MAX)
         .filter_map(|(position, fault)| band(position, fault))
         .collect()
-}
-
-/// The time spans in which any fault is active. Overlapping faults are merged into one area.
-pub(super) fn covered(bands: &[Band], axis: &TimeAxis) -> Vec<(u64, u64)> {
-    super::merged(bands.iter().map(|band| axis.visible(band.from_ns, band.to_ns)).collect(), 0)
 }
 
 /// A fault without a heal ends with its last effect, or immediately if it had none.
@@ -70,22 +71,4 @@ fn band(position: usize, fault: &ResolvedFault) -> Option<Band> {
         to_ns: to_ns.max(from_ns),
         had_effect: fault.effect > 0,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use wrack_history::Run;
-    use wrack_history::run::Phases;
-
-    use super::*;
-
-    #[test]
-    fn overlapping_faults_are_one_area() {
-        let band = |(from_ns, to_ns)| Band { from_ns, to_ns, ..Band::default() };
-        let phases = Phases { end_ns: 1_000, ..Phases::default() };
-        let axis = TimeAxis::of(&Run { phases, ..Run::default() });
-        let bands = [(500, 600), (100, 300), (200, 250), (300, 400)].map(band);
-        assert_eq!(covered(&bands, &axis), [(100, 400), (500, 600)]);
-        assert!(covered(&[], &axis).is_empty());
-    }
 }

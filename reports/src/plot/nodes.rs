@@ -3,10 +3,10 @@
 use wrack_history::fact::is_exclusive;
 use wrack_history::{Fact, FactRecord, Run, SmolStr};
 
-use super::rows::{Row, Segment, draw};
 use super::table::Table;
-use super::time::TimeAxis;
-use super::{Canvas, Chart, Key, Name};
+use super::{Canvas, Chart};
+use crate::graph::lanes::{Lane, Segment};
+use crate::graph::{Graph, Swatch};
 use crate::text;
 
 const NODES_MAX: usize = 24;
@@ -27,21 +27,21 @@ pub(crate) fn chart(run: &Run, canvas: &Canvas<'_>) -> Option<Chart> {
     if lanes.iter().all(|(_, spans)| spans.is_empty()) {
         return None;
     }
-    let caption = caption(servers);
-    let id = canvas.id("nodes-over-time");
-    let name = Name { id: &id, title: "Nodes over time", description: &caption };
-    let svg = draw(&name, axis, canvas.bands, rows(&lanes, axis)).with_ticks(axis).to_string();
+    let mut graph = Graph::of_lanes("Node roles over time", canvas.time_axis());
+    let least_ns = axis.end_ns / (SEGMENTS_LEGIBLE / lanes.len() as u64);
+    for (name, spans) in &lanes {
+        let segments = legible(spans, least_ns).iter().map(|span| segment(name, span)).collect();
+        graph.lane(Lane { name: text::label(name), segments, states: None });
+    }
+    graph.key(Swatch::Area, "is-leading", "leader or owner");
+    graph.key(Swatch::Area, "is-following", "other role");
+    graph.key(Swatch::Area, "is-crashed", "crashed");
+    graph.key(Swatch::Area, "is-paused", "paused");
     Some(Chart {
-        id,
-        title: "Role and state".into(),
-        caption,
-        legend: vec![
-            Key::surface("leading", "leading role with its term"),
-            Key::surface("following", "any other role"),
-            Key::surface("crashed", "crashed"),
-            Key::surface("paused", "paused"),
-        ],
-        svg,
+        id: canvas.id("nodes-over-time"),
+        title: "Node roles".into(),
+        caption: caption(servers),
+        graph,
         table: table(&lanes),
     })
 }
@@ -121,28 +121,22 @@ fn legible(spans: &[Span], least_ns: u64) -> Vec<Span> {
     legible
 }
 
-fn rows(lanes: &[(&SmolStr, Vec<Span>)], axis: &TimeAxis) -> Vec<Row> {
-    let least_ns = axis.end_ns / (SEGMENTS_LEGIBLE / lanes.len() as u64);
-    let row = |(name, spans): &(&SmolStr, Vec<Span>)| Row {
-        name: name.to_string(),
-        segments: legible(spans, least_ns).iter().map(|span| segment(name, span)).collect(),
-    };
-    lanes.iter().map(row).collect()
-}
-
 fn segment(name: &str, span: &Span) -> Segment {
     let words = words(&span.state);
     Segment {
-        from_ns: span.from_ns,
-        to_ns: span.to_ns,
+        from: span.from_ns,
+        to: span.to_ns,
         class: class(&span.state),
-        words: format!("{}: {words}, {}", text::label(name), text::span(span.from_ns, span.to_ns)),
+        tooltip: format!(
+            "{}: {words}, {}",
+            text::label(name),
+            text::span(span.from_ns, span.to_ns)
+        ),
         labels: match &span.state {
             // If there is no space for both, the epoch is more useful than the role.
             State::Role(_, epoch) if *epoch > 0 => vec![words, epoch.to_string()],
             _ => vec![words],
         },
-        beside: false,
     }
 }
 

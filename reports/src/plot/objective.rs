@@ -1,193 +1,111 @@
-//! The chart of an objective: its curve with the limit and the faults, or a bar if it is only one number.
-//!
-//! Positions are percentages, so the chart takes any width while its labels keep their size.
+//! The chart of an SLO: its metric over time with the target, or a bar if the metric is only one number.
 
-pub(crate) mod scale;
-
-use std::fmt;
-
-use askama::Template;
 use wrack_history::gate::{Measured, Unit};
-use wrack_history::objective_chart::{Curve, Shape};
+use wrack_history::objective_chart::{Curve, Points, Shape};
 use wrack_history::run::Slo;
 use wrack_scenario::metric_of;
 use wrack_scenario::slo::THROUGHPUT;
 
-use super::lines::written;
 use super::table::Table;
 use super::time::tick_label;
-use super::{Canvas, band, round_step};
+use super::{Canvas, band};
+use crate::graph::axis::{Axis, position};
+use crate::graph::lanes::{Lane, Segment};
+use crate::graph::scale::{Quantity, Scale, signed};
+use crate::graph::series::Series;
+use crate::graph::{Graph, Swatch};
 use crate::{margin, text};
-use scale::Scale;
 
 const ROWS_MAX: usize = 130;
-/// The least distance between the labels of two faults, in percent of the width.
-const LABEL_WIDTH: f64 = 9.0;
+/// Durations whose intervals hold the waits that began in them. Earlier releases stored lag this way, too.
+const PLOTTED_AT_START: [&str; 6] =
+    ["latency", "staleness", "event-lag", "backlog-age", "convergence", "propagation"];
 
-/// A position from the left or from the top.
-#[derive(Clone, Copy, PartialEq, PartialOrd)]
-struct Percent(f64);
-
-impl fmt::Display for Percent {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", (self.0 * 100.0).round() / 100.0)
-    }
-}
-
-/// A curve over time.
-#[derive(Template)]
-#[template(path = "objective-curve.html")]
-pub(crate) struct Plot<'a> {
-    slo: &'a Slo,
-    meaning: String,
-    limit: (Percent, String),
-    values: Vec<(Percent, String)>,
-    times: Vec<(Percent, String)>,
-    faults: Vec<Fault>,
-    /// The path of the values.
-    line: String,
-    /// The path of the areas between the limit and the values beyond it.
-    excess: String,
-    /// Values without a duration, and whether each is beyond the limit.
-    dots: Vec<(Percent, Percent, bool)>,
-}
-
-struct Fault {
-    x: Percent,
-    width: Percent,
-    /// Empty if there is no room.
-    label: String,
-    words: String,
-    is_blamed: bool,
-}
-
-impl<'a> Plot<'a> {
-    /// `blamed` is the place of the fault that cost most. `None` if the objective has no figure.
-    pub(crate) fn of(
-        canvas: &Canvas<'_>,
-        slo: &'a Slo,
-        curve: &Curve,
-        blamed: Option<usize>,
-    ) -> Option<Self> {
-        let (Measured { unit, higher_is_better, .. }, limit) =
-            (slo.measured?, margin::limit_of(slo)?);
-        let end_ns = canvas.axis.end_ns;
-        let scale = Scale::over(steps(curve, end_ns).map(|(.., value)| value), limit, unit);
-        let (x, y) = (|ns| share(ns, end_ns), |value| Percent(scale.depth(value) * 100.0));
-        let (mut line, mut excess, mut dots) = (String::new(), String::new(), Vec::new());
-        let mut drawn_ns = None;
-        for (from_ns, to_ns, value) in steps(curve, end_ns) {
-            let is_beyond = if higher_is_better { value < limit } else { value > limit };
-            let (left, right, level) = (x(from_ns), x(to_ns), y(value));
-            if curve.shape == Shape::Faults {
-                dots.push((left, level, is_beyond));
-                continue;
-            }
-            let pen = if drawn_ns.replace(to_ns) == Some(from_ns) { 'L' } else { 'M' };
-            line += &format!("{pen}{left} {level}H{right}");
-            excess.extend(is_beyond.then(|| format!("M{left} {}V{level}H{right}V{0}z", y(limit))));
+/// `blamed` is the index of the fault that cost most. `None` if the SLO was not measured.
+pub(crate) fn over_time(
+    canvas: &Canvas<'_>,
+    slo: &Slo,
+    curve: &Curve,
+    blamed: Option<usize>,
+) -> Option<Graph> {
+    let Measured { unit, higher_is_better, .. } = slo.measured?;
+    let quantity = Quantity::from(unit);
+    let limit = signed(margin::limit_of(slo)?);
+    let is_beyond = |value: &i64| if higher_is_better { *value < limit } else { *value > limit };
+    let points = points(curve);
+    let scale = Scale::around(points.iter().filter_map(|(_, value)| *value), limit, unit);
+    let name = meaning(slo, curve) + if scale.is_logarithmic { " (log scale)" } else { "" };
+    let blamed = blamed.map(band::label);
+    let axis = Axis::time(canvas.axis.end_ns).with_faults(canvas.bands, blamed.as_deref());
+    let mut graph = Graph::new(format!("{} over time", slo.name), axis, scale);
+    graph.limit(limit, format!("SLO {}", quantity.exact(limit)));
+    if curve.shape == Shape::Faults {
+        for (ns, value) in points {
+            let Some(value) = value else { continue };
+            let class = if is_beyond(&value) { "beyond" } else { "" };
+            graph.dot(ns, value, class, quantity.rounded(value, Some(limit)));
         }
-        let times = (0..=end_ns).step_by(round_step(end_ns, 5) as usize);
-        let unit_words = if metric_of(&slo.name) == THROUGHPUT { "requests/s " } else { "" };
-        Some(Self {
-            slo,
-            meaning: format!("{unit_words}{}", meaning(curve))
-                + if scale.is_logarithmic { ", log scale" } else { "" },
-            limit: (y(limit), figure(limit, unit)),
-            values: scale.ticks.iter().map(|tick| (y(*tick), figure(*tick, unit))).collect(),
-            times: times.map(|ns| (x(ns), tick_label(ns))).collect(),
-            faults: faults(canvas, blamed),
-            line,
-            excess,
-            dots,
-        })
+        graph.key(Swatch::Dot, "", name);
+        return Some(graph);
     }
+    let beyond = points.iter().map(|(ns, value)| (*ns, value.filter(is_beyond))).collect();
+    graph.fill_to_limit(if slo.met == Some(false) { "excess" } else { "spread" }, &beyond);
+    graph.line(0, Series { name, summary: String::new(), points });
+    Some(graph)
 }
 
-/// Each value with the times from and until which it holds. A negative one counts as 0, as in its metric.
-fn steps(curve: &Curve, end_ns: u64) -> impl Iterator<Item = (u64, u64, u64)> {
-    let ends = curve.points.iter().skip(1).map(|(ns, _)| *ns).chain([end_ns]);
-    let points = curve.points.iter().zip(ends);
-    points.filter_map(|((ns, value), to_ns)| Some((*ns, to_ns, (*value)?.max(0) as u64)))
-}
-
-fn meaning(curve: &Curve) -> String {
-    let drawn = curve.points.windows(2).filter(|pair| pair[0].1.is_some());
-    let width_ns = drawn.map(|pair| pair[1].0 - pair[0].0).min();
-    let interval = width_ns.map_or("interval".into(), tick_label);
-    match curve.shape {
-        Shape::Intervals => format!("in each {interval}"),
-        Shape::Peaks | Shape::Ages => format!("highest in each {interval}"),
-        Shape::Total => "so far".into(),
-        Shape::Faults => "of each fault".into(),
-    }
-}
-
-/// The blamed fault is the first to get a label.
-fn faults(canvas: &Canvas<'_>, blamed: Option<usize>) -> Vec<Fault> {
-    let (blamed, end_ns) = (blamed.map(band::label), canvas.axis.end_ns);
-    let mut faults = Vec::from_iter(canvas.bands.iter().map(|band| {
-        let (from_ns, to_ns) = canvas.axis.visible(band.from_ns, band.to_ns);
-        Fault {
-            x: share(from_ns, end_ns),
-            width: share(to_ns - from_ns, end_ns),
-            label: band.label.clone(),
-            words: band.words.clone(),
-            is_blamed: blamed.as_ref() == Some(&band.label),
-        }
-    }));
-    faults.sort_by_key(|fault| !fault.is_blamed);
-    let mut taken: Vec<f64> = Vec::new();
-    for fault in &mut faults {
-        match taken.iter().all(|x| (x - fault.x.0).abs() >= LABEL_WIDTH) {
-            true => taken.push(fault.x.0),
-            false => fault.label.clear(),
-        }
-    }
-    faults
+/// One number against its target; `None` if the SLO was not measured.
+pub(crate) fn bar(slo: &Slo) -> Option<Graph> {
+    let Measured { number, unit, .. } = slo.measured?;
+    let quantity = Quantity::from(unit);
+    let value = signed(number);
+    let limit = signed(margin::limit_of(slo)?);
+    let scale = Scale::from_zero([value, limit], quantity);
+    let axis = Axis::of_scale(String::new(), &scale);
+    let mut graph = Graph::of_lanes(format!("{} against its SLO", slo.name), axis);
+    let bar = Segment {
+        to: position(&scale, value),
+        class: match slo.met {
+            Some(true) => "fill-good",
+            Some(false) => "excess",
+            None => "fill-doubt",
+        },
+        tooltip: quantity.rounded(value, Some(limit)),
+        ..Segment::default()
+    };
+    graph.lane(Lane { name: "result".into(), segments: vec![bar], states: None });
+    graph.vertical_limit(position(&scale, limit), format!("SLO {}", quantity.exact(limit)));
+    Some(graph)
 }
 
 pub(crate) fn table(curve: &Curve, unit: Unit) -> Table {
-    let row = |(ns, value): &(u64, Option<i64>)| {
-        let value = value.map_or("no sample".into(), |value| figure(value.max(0) as u64, unit));
-        vec![text::moment(*ns), value]
+    let row = |(ns, value): (u64, Option<i64>)| {
+        let value = value.map(|value| Quantity::from(unit).rounded(value, None));
+        vec![text::moment(ns), value.unwrap_or("no data".into())]
     };
-    Table::new(vec!["from", "value"], curve.points.iter().map(row), ROWS_MAX)
+    Table::new(vec!["from", "value"], points(curve).into_iter().map(row), ROWS_MAX)
 }
 
-/// One number against its limit.
-#[derive(Template)]
-#[template(path = "objective-bar.html")]
-pub(crate) struct Bar<'a> {
-    slo: &'a Slo,
-    length: Percent,
-    limit: (Percent, String),
+/// A negative value counts as 0, as it does in the metric.
+fn points(curve: &Curve) -> Points {
+    curve.points.iter().map(|(ns, value)| (*ns, value.map(|value| value.max(0)))).collect()
 }
 
-impl<'a> Bar<'a> {
-    /// `None` if the objective has no figure.
-    pub(crate) fn of(slo: &'a Slo) -> Option<Self> {
-        let (Measured { number, unit, .. }, limit) = (slo.measured?, margin::limit_of(slo)?);
-        let whole = number.max(limit).max(1);
-        Some(Self {
-            slo,
-            length: share(number, whole),
-            limit: (share(limit, whole), figure(limit, unit)),
-        })
-    }
-}
-
-fn share(part: u64, whole: u64) -> Percent {
-    Percent(part.min(whole) as f64 * 100.0 / whole as f64)
-}
-
-/// A share keeps its decimals: 99.9% is not 99%.
-fn figure(value: u64, unit: Unit) -> String {
-    match unit {
-        Unit::PerMillion => {
-            let decimals = format!(".{:04}", value % 10_000);
-            format!("{}{}%", text::count(value / 10_000), decimals.trim_end_matches(['0', '.']))
+fn meaning(slo: &Slo, curve: &Curve) -> String {
+    let drawn = curve.points.windows(2).filter(|pair| pair[0].1.is_some());
+    let width_ns = drawn.map(|pair| pair[1].0 - pair[0].0).min();
+    let interval = width_ns.map_or("interval".into(), |ns| format!("{} interval", tick_label(ns)));
+    match curve.shape {
+        Shape::Intervals if metric_of(&slo.name) == THROUGHPUT => {
+            format!("requests/s in each {interval}")
         }
-        _ => written(i64::try_from(value).unwrap_or(i64::MAX), unit),
+        Shape::Intervals if PLOTTED_AT_START.contains(&metric_of(&slo.name)) => {
+            format!("per {interval}, by start time")
+        }
+        Shape::Intervals => format!("per {interval}"),
+        Shape::Peaks => format!("peak per {interval}"),
+        Shape::Ages => "age of the oldest pending change".into(),
+        Shape::Total => "running total".into(),
+        Shape::Faults => "one dot per fault".into(),
     }
 }

@@ -1,117 +1,107 @@
-//! The chart of phases, faults, anomalies and alerts over time.
+//! The lanes of "The whole run": phases, faults, violations and alerts.
+
+use std::collections::BTreeMap;
 
 use wrack_history::Run;
+use wrack_history::extent::Extent;
 
-use super::band::Band;
-use super::rows::{Row, Segment, draw, reach};
-use super::{Canvas, Name};
-use crate::{alerts, summary, text};
+use super::Canvas;
+use crate::graph::Graph;
+use crate::graph::axis::Axis;
+use crate::graph::lanes::{Lane, Segment};
+use crate::{alerts, text};
 
-/// Maximum number of marked anomalies.
-const ANOMALIES_MAX: usize = 100;
-/// Maximum number of rows for overlapping faults.
-const FAULT_ROWS_MAX: usize = 3;
-/// With more faults, a short one is labelled only by its number.
-const NAMED_MAX: usize = 12;
+/// The run is cut into this many slices, and the violations in one slice share a mark.
+const MARKS_MAX: u64 = 100;
+/// Maximum number of lanes for overlapping faults.
+const FAULT_LANES_MAX: usize = 3;
 
-/// The drawing, of at most six rows; `None` if it would have none.
-pub(crate) fn drawing(canvas: &Canvas<'_>, run: &Run) -> Option<String> {
-    let mut rows = Vec::from_iter(phases(canvas));
-    rows.extend(faults(canvas));
-    rows.extend(anomalies(run));
-    rows.extend(called(canvas, run));
-    let description = "Phases, faults, anomalies, and alerts that would have fired, over time.";
-    let name = Name { id: &canvas.id("phases"), title: "Phases and faults", description };
-    (!rows.is_empty()).then(|| draw(&name, canvas.axis, &[], rows).to_string())
+/// The chart, of at most six lanes; `None` if it would have none.
+pub(crate) fn graph(canvas: &Canvas<'_>, run: &Run, extents: &[Extent]) -> Option<Graph> {
+    let mut lanes = vec![("phase", phases(canvas))];
+    lanes.extend(["faults", "", ""].into_iter().zip(faults(canvas)));
+    lanes.push(("violations", violations(extents, canvas.axis.end_ns)));
+    lanes.push(("alerts", fired_alerts(canvas, run)));
+    lanes.retain(|(_, segments)| !segments.is_empty());
+    if lanes.is_empty() {
+        return None;
+    }
+    let mut axis = Axis::time(canvas.axis.end_ns);
+    if !run.history.operations.is_empty() {
+        // The throughput chart below has the labels.
+        axis = axis.without_ticks();
+    }
+    let mut graph = Graph::of_lanes("Phases, faults, violations and alerts over time", axis);
+    for (name, segments) in lanes {
+        graph.lane(Lane { name: name.into(), segments, states: None });
+    }
+    Some(graph)
 }
 
-/// The times at which anomalies became visible.
-fn anomalies(run: &Run) -> Option<Row> {
-    let seen = summary::anomalies(run).into_iter().take(ANOMALIES_MAX);
-    let mut seen: Vec<_> = seen.filter_map(|anomaly| Some((anomaly.at_ns?, anomaly))).collect();
-    seen.sort_by_key(|(ns, _)| *ns);
-    let segment = |(ns, anomaly): (u64, &wrack_history::Anomaly)| Segment {
-        from_ns: ns,
-        to_ns: ns,
-        class: "is-anomaly",
-        labels: Vec::new(),
-        beside: false,
-        words: format!("{} at {}", text::shown(&anomaly.code), text::moment(ns)),
-    };
-    let segments: Vec<Segment> = seen.into_iter().map(segment).collect();
-    (!segments.is_empty()).then(|| Row { name: "anomalies".into(), segments })
-}
-
-/// The alerts that would have fired.
-fn called(canvas: &Canvas<'_>, run: &Run) -> Option<Row> {
-    let segment = |alert: alerts::Fired| {
-        let to_ns = alert.over_ns.unwrap_or(canvas.axis.end_ns);
-        let span = text::span(alert.at_ns, to_ns);
-        Segment {
-            from_ns: alert.at_ns,
-            to_ns,
-            class: "is-alert",
-            labels: Vec::new(),
-            beside: false,
-            words: format!("the alert for {} {}, {span}", alert.windows, alert.verb),
+fn violations(extents: &[Extent], end_ns: u64) -> Vec<Segment> {
+    let mut slices = BTreeMap::<u64, Segment>::new();
+    let slice = |ns: u64| ns / end_ns.div_ceil(MARKS_MAX);
+    for extent in extents {
+        let guarantee = text::name_of(&extent.code);
+        for marks in extent.marks.chunk_by(|mark, next| slice(mark.ns) == slice(next.ns)) {
+            let from = marks[0].ns;
+            let empty = Segment { from, class: "is-anomaly", ..Segment::default() };
+            let segment = slices.entry(slice(from)).or_insert(empty);
+            segment.from = segment.from.min(from);
+            segment.to = segment.to.max(marks[marks.len() - 1].ns);
+            let count = text::counted(marks.iter().map(|mark| mark.count).sum(), "violations");
+            let separator = if segment.tooltip.is_empty() { "" } else { ", " };
+            segment.tooltip += &format!("{separator}{count} ({guarantee})");
         }
+    }
+    slices.into_values().collect()
+}
+
+fn fired_alerts(canvas: &Canvas<'_>, run: &Run) -> Vec<Segment> {
+    let segment = |alert: alerts::Fired| Segment {
+        from: alert.at_ns,
+        to: alert.over_ns.unwrap_or(canvas.axis.end_ns),
+        class: "is-alert",
+        labels: Vec::new(),
+        tooltip: format!(
+            "the {} alert {} at {}",
+            alert.windows,
+            alert.verb,
+            text::moment(alert.at_ns)
+        ),
     };
-    let segments = Vec::from_iter(alerts::fired(run).into_iter().map(segment));
-    (!segments.is_empty()).then(|| Row { name: "alerts".into(), segments })
+    alerts::fired(run).into_iter().map(segment).collect()
 }
 
-fn phases(canvas: &Canvas<'_>) -> Option<Row> {
-    let segments: Vec<Segment> = canvas
-        .axis
-        .phases()
-        .into_iter()
-        .map(|(name, from_ns, to_ns)| Segment {
-            from_ns,
-            to_ns,
-            class: if name == "quiet" { "is-quiet" } else { "is-phase" },
-            labels: vec![name.into()],
-            beside: false,
-            words: format!("{name}: {}", text::span(from_ns, to_ns)),
-        })
-        .collect();
-    (!segments.is_empty()).then(|| Row { name: "phase".into(), segments })
+fn phases(canvas: &Canvas<'_>) -> Vec<Segment> {
+    let segment = |(name, from, to): (&str, u64, u64)| Segment {
+        from,
+        to,
+        class: if name == "quiet" { "is-quiet" } else { "is-phase" },
+        labels: vec![name.into()],
+        tooltip: format!("phase: {name}"),
+    };
+    canvas.axis.phases().into_iter().map(segment).collect()
 }
 
-/// Puts each fault into the first row in which it overlaps no other, or else unlabelled into the last.
-fn faults(canvas: &Canvas<'_>) -> Vec<Row> {
-    let mut rows: Vec<(f64, Row)> = Vec::new();
-    let mut bands: Vec<&Band> = canvas.bands.iter().collect();
+/// Puts each fault into the first lane in which it overlaps no other, or else into the last.
+fn faults(canvas: &Canvas<'_>) -> [Vec<Segment>; FAULT_LANES_MAX] {
+    let label_ns = canvas.axis.end_ns / 25;
+    let mut lanes = [const { Vec::new() }; FAULT_LANES_MAX];
+    let mut free_from_ns = [0; FAULT_LANES_MAX];
+    let mut bands = Vec::from_iter(canvas.bands);
     bands.sort_by_key(|band| band.from_ns);
     for band in bands {
-        let mut segment = segment(band);
-        if canvas.bands.len() > NAMED_MAX {
-            segment.labels.push(band.label.clone());
-        }
-        let (from, to) = reach(canvas.axis, &segment);
-        let free = rows.iter().position(|(taken, _)| *taken <= from);
-        let index = free.unwrap_or_else(|| rows.len().min(FAULT_ROWS_MAX - 1));
-        if index == rows.len() {
-            let name = if index == 0 { "faults" } else { "" };
-            let row = Row { name: name.into(), segments: Vec::new() };
-            rows.push((0.0, row));
-        }
-        let (taken, row) = &mut rows[index];
-        if *taken > from {
-            segment.labels.clear();
-        }
-        *taken = taken.max(to);
-        row.segments.push(segment);
+        let free = free_from_ns.iter().position(|ns| *ns <= band.from_ns);
+        let index = free.unwrap_or(FAULT_LANES_MAX - 1);
+        free_from_ns[index] = band.to_ns.max(band.from_ns.saturating_add(label_ns));
+        lanes[index].push(Segment {
+            from: band.from_ns,
+            to: band.to_ns,
+            class: if band.had_effect { "is-fault" } else { "is-ineffective" },
+            labels: vec![band.name(), band.label.clone()],
+            tooltip: band.words.clone(),
+        });
     }
-    rows.into_iter().map(|(_, row)| row).collect()
-}
-
-fn segment(band: &Band) -> Segment {
-    Segment {
-        from_ns: band.from_ns,
-        to_ns: band.to_ns,
-        class: if band.had_effect { "is-fault" } else { "is-ineffective" },
-        labels: vec![format!("{} {}", band.label, band.kind)],
-        beside: true,
-        words: band.words.clone(),
-    }
+    lanes
 }

@@ -4,15 +4,6 @@ use wrack_history::duration::in_largest_unit;
 use wrack_history::run::Phases;
 use wrack_history::{Moment, Run};
 
-use super::round_step;
-
-/// Width of every chart, in units of its drawing.
-pub(crate) const WIDTH: u32 = 1_040;
-/// Space for labels at the left.
-pub(crate) const LEFT: u32 = 84;
-/// Space at the right.
-pub(crate) const RIGHT: u32 = 18;
-
 /// The time from 0 to the end of a run, with its phases.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TimeAxis {
@@ -34,12 +25,6 @@ impl TimeAxis {
         Self { end_ns: last.max(run.phases.end_ns).max(1), phases: run.phases }
     }
 
-    /// The quiet period, if the run had phases.
-    pub(crate) fn quiet(&self) -> Option<(u64, u64)> {
-        let Phases { heal_ns, quiet_end_ns, .. } = self.phases;
-        (heal_ns > 0 && quiet_end_ns > heal_ns).then_some((heal_ns, quiet_end_ns))
-    }
-
     /// The phases with their names, start and end.
     pub(crate) fn phases(&self) -> Vec<(&'static str, u64, u64)> {
         let Phases { heal_ns, quiet_end_ns, .. } = self.phases;
@@ -53,24 +38,6 @@ impl TimeAxis {
             ("final reads", quiet_end_ns, self.end_ns),
         ];
         spans.into_iter().filter(|(_, from, to)| from < to).collect()
-    }
-
-    pub(crate) fn x(&self, ns: u64) -> f64 {
-        let share = ns.min(self.end_ns) as f64 / self.end_ns as f64;
-        f64::from(LEFT) + share * f64::from(WIDTH - LEFT - RIGHT)
-    }
-
-    /// Extends a span to the minimum visible width.
-    pub(crate) fn visible(&self, from_ns: u64, to_ns: u64) -> (u64, u64) {
-        let least = self.end_ns / 400 + 1;
-        let from_ns = from_ns.min(self.end_ns.saturating_sub(least));
-        (from_ns, to_ns.max(from_ns + least).min(self.end_ns.max(least)))
-    }
-
-    /// Round times for labels.
-    pub(crate) fn ticks(&self) -> Vec<u64> {
-        let step = round_step(self.end_ns, 12);
-        (0..=self.end_ns / step).map(|index| index * step).collect()
     }
 }
 
@@ -89,8 +56,6 @@ mod tests {
     fn an_empty_run_has_an_axis() {
         let axis = TimeAxis::of(&Run::default());
         assert_eq!((axis.end_ns, axis.phases().len()), (1, 0));
-        let (from, to) = axis.visible(0, 0);
-        assert!(from < to);
     }
 
     #[test]

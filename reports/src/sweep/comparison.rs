@@ -66,11 +66,6 @@ pub(crate) fn bound(comparison: &Comparison, name: &str) -> Option<String> {
     if targets.len() > 1 { Some("varies".into()) } else { targets.pop()? }
 }
 
-/// The values of a configuration.
-pub(crate) fn label(point: &Point) -> String {
-    text::label(&point.values.join(", "))
-}
-
 fn seeds_min(comparison: &Comparison) -> u64 {
     comparison.points.iter().map(|point| point.seeds).min().unwrap_or(0)
 }

@@ -1,5 +1,5 @@
 // Moves the time of a dashboard. The page has one text, scale and piece of each line for each interval.
-'use strict';
+/* global Readout */
 
 const INTERVAL_MS = 500;
 // With Shift, an arrow moves by this many intervals.
@@ -22,6 +22,7 @@ function show(wanted) {
   for (const [element, pieces] of paths) element.setAttribute('d', pieces.slice(0, index + 1).join(' '));
   for (const element of timed('[data-from]')) element.toggleAttribute('hidden', Number(element.dataset.from) > index);
   played.style.setProperty('--later', `${100 * (last - index) / (last + 1)}%`);
+  played.dataset.until = (index + 1) / (last + 1);
   slider.value = index;
   slider.setAttribute('aria-valuetext', now.textContent);
   if (index === last) stop();
@@ -34,6 +35,7 @@ function stop() {
 }
 
 function start() {
+  Readout.hide();
   if (slider.valueAsNumber === last) show(0);
   timer = setInterval(() => show(slider.valueAsNumber + 1), INTERVAL_MS);
   play.firstChild.textContent = 'Stop';
@@ -41,6 +43,7 @@ function start() {
 
 function move(intervals) {
   stop();
+  Readout.hide();
   show(slider.valueAsNumber + intervals);
 }
 

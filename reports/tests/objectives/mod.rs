@@ -65,10 +65,13 @@ fn the_headline_is_the_worst_of_guarantees_and_objectives() {
 #[test]
 fn a_miss_has_a_bar_or_its_curve_with_gaps_and_its_fault() {
     let mut run = with_lag(sample::valid(99), Some(false));
-    assert!(first_screen(&run).contains("class=\"by-limit\" x1=\"25%\""));
+    assert!(first_screen(&run).contains("class=\"by-limit\" d=\"M200 0V"));
     draw(&mut run);
     let screen = first_screen(&run);
-    assert_eq!(between(&screen, "class=\"by-l1\" d=\"", "\"").matches('M').count(), 2);
+    assert_eq!(
+        between(&screen, "class=\"values color-0 dash-0\" d=\"", "\"").matches('M').count(),
+        2
+    );
     for report in [screen, human_brief(&run, &Links::default())] {
         assert!(report.contains("riggered by F2, the "), "{report}");
     }

@@ -215,7 +215,7 @@ fn alerts_are_evaluated_for_broken_variants_too() {
     assert!(signal["at_ns"].as_u64().unwrap() > 0);
     assert_eq!(json["steps"][0]["slos"][0]["name"], "error-budget");
     go("postmortem", &path, &[]);
-    assert!(left(&path, "postmortem.html").contains("the alert for 1h/5m pages"));
+    assert!(left(&path, "postmortem.html").contains("the 1h/5m alert pages"));
 }
 
 #[test]

@@ -1,36 +1,12 @@
 //! Draws the states of nodes, clients and alerts as lanes, and lists their changes.
 
-use askama::Template;
 use wrack_history::fact::place;
 
-use super::Frames;
-use super::axis::{self, Axis, percent};
+use super::plot::Plot;
 use crate::gameday::dashboard::{Intervals, Lane, State};
-
-/// About as many letters fit the width of a lane.
-const LETTERS: usize = 50;
-
-#[derive(Template)]
-#[template(path = "gameday-lanes.html")]
-pub(super) struct Lanes {
-    title: &'static str,
-    axis: Axis,
-    rows: Vec<Row>,
-}
-
-struct Row {
-    name: String,
-    segments: Vec<Segment>,
-    states: Frames,
-}
-
-struct Segment {
-    x: String,
-    width: String,
-    class: &'static str,
-    /// Its words, and the index of the interval from which they fit.
-    label: Option<(String, usize)>,
-}
+use crate::graph::axis::{Axis, instant};
+use crate::graph::lanes::{self, Segment};
+use crate::graph::{Frames, Graph};
 
 /// What changed in one interval.
 pub(super) struct Change {
@@ -39,30 +15,29 @@ pub(super) struct Change {
     pub words: String,
 }
 
-impl Lanes {
-    pub fn new(title: &'static str, lanes: &[Lane], axis: &Axis) -> Self {
-        let row = |Lane { name, states }: &Lane| Row {
+pub(super) fn plot(title: &'static str, lanes: &[Lane], intervals: Intervals, axis: &Axis) -> Plot {
+    let mut graph = Graph::of_lanes(format!("{title} over time"), axis.clone());
+    for Lane { name, states } in lanes {
+        graph.lane(lanes::Lane {
             name: name.clone(),
-            segments: segments(states),
-            states: Frames(states.iter().map(words).collect()),
-        };
-        Self { title, axis: axis.clone(), rows: lanes.iter().map(row).collect() }
+            segments: segments(states, intervals),
+            states: Some(Frames(states.iter().map(words).collect())),
+        });
     }
+    Plot { title, caption: "", graph }
 }
 
-fn segments(states: &[State]) -> Vec<Segment> {
-    let (mut segments, mut first) = (Vec::new(), 0);
+fn segments(states: &[State], intervals: Intervals) -> Vec<Segment> {
+    let mut segments = Vec::new();
+    let mut from = 0;
     for same in states.chunk_by(State::eq) {
-        let words = words(&same[0]);
-        let needed = ((words.chars().count() + 1) * states.len()).div_ceil(LETTERS);
-        let has_label = needed <= same.len() && !matches!(same[0], State::Ok | State::NoData);
-        segments.push(Segment {
-            x: percent(first as u64, states.len() as u64),
-            width: percent(same.len() as u64, states.len() as u64),
-            class: class(&same[0]),
-            label: has_label.then_some((words, first + needed - 1)),
-        });
-        first += same.len();
+        let to = from + same.len() as u64 * intervals.length_ns;
+        let labels = match &same[0] {
+            State::Ok | State::NoData => Vec::new(),
+            state => vec![words(state)],
+        };
+        segments.push(Segment { from, to, class: class(&same[0]), labels, ..Segment::default() });
+        from = to;
     }
     segments
 }
@@ -82,7 +57,7 @@ pub(super) fn changes<'a>(
         });
         changes.push(Change {
             index,
-            time: axis::time(ns),
+            time: instant(ns),
             words: Vec::from_iter(changed).join("; "),
         });
     }
@@ -100,19 +75,19 @@ fn words(state: &State) -> String {
         State::Role { name, epoch: 0, .. } => name.clone(),
         State::Role { name, epoch, .. } => format!("{name} {}", place(*epoch)),
         State::SomeDown(count) => format!("{count} down"),
-        State::Waiting => "waits".into(),
-        State::SomeFail => "some fail".into(),
-        State::AllFail => "all fail".into(),
+        State::Waiting => "waiting".into(),
+        State::SomeFail => "some errors".into(),
+        State::AllFail => "failing".into(),
     }
 }
 
 fn class(state: &State) -> &'static str {
     match state {
-        State::NoData => "none",
-        State::Ok | State::Up => "ok",
-        State::Role { is_exclusive: true, .. } => "leading",
-        State::Role { .. } => "following",
-        State::Started | State::SomeDown(_) | State::Waiting | State::SomeFail => "degraded",
-        State::Firing | State::Down | State::AllFail => "failing",
+        State::NoData => "state-none",
+        State::Ok | State::Up => "state-ok",
+        State::Role { is_exclusive: true, .. } => "state-leading",
+        State::Role { .. } => "state-following",
+        State::Started | State::SomeDown(_) | State::Waiting | State::SomeFail => "state-degraded",
+        State::Firing | State::Down | State::AllFail => "state-failing",
     }
 }

@@ -5,6 +5,7 @@ use wrack_history::alert::Alert;
 use wrack_history::picture::Burn;
 
 use super::{Chart, Intervals, Lane, State};
+use crate::graph::scale::signed;
 
 /// The alerts of the scenario. Without `[alert]`, those that the report derives from the objective of availability.
 pub fn of(run: &Run) -> Vec<Alert> {
@@ -39,7 +40,7 @@ pub fn above_limit(chart: &Chart) -> Option<Lane> {
     let limit = chart.limit?;
     let states = chart.highest().into_iter();
     let states = states.map(|value| value.map_or(State::NoData, |value| state(value > limit)));
-    let name = format!("{} above {}", chart.title, chart.quantity.text(limit));
+    let name = format!("{} above {}", chart.title, chart.quantity.exact(signed(limit)));
     Some(Lane { name, states: states.collect() })
 }
 

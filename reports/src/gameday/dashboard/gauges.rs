@@ -10,8 +10,8 @@ use crate::text;
 
 const COUNTERS: [(Incident, &str); 3] = [
     (Incident::ColdStart, "Cold starts"),
-    (Incident::FailedMigration, "Failed steps of migrations"),
-    (Incident::RegionConflict, "Conflicts between regions"),
+    (Incident::FailedMigration, "Failed migration steps"),
+    (Incident::RegionConflict, "Cross-region conflicts"),
 ];
 
 pub(super) fn lag(run: &Run, intervals: Intervals) -> [Chart; 3] {
@@ -21,14 +21,14 @@ pub(super) fn lag(run: &Run, intervals: Intervals) -> [Chart; 3] {
     [
         Chart {
             title: "Event lag",
-            caption: "age of what waits",
+            caption: "unprocessed events",
             quantity: Quantity::Ns,
             limit: limit(run, &["event-lag"]).or_else(|| limit(run, &["backlog-age"])),
             lines: lines(Gauge::EventLag, "oldest event"),
         },
         Chart {
             title: "Replica lag",
-            caption: "age of what is missing",
+            caption: "oldest missing write",
             quantity: Quantity::Ns,
             limit: limit(run, &["replica-lag", "propagation", "convergence"]),
             lines: lines(Gauge::ReplicaLag, "slowest replica"),
@@ -48,7 +48,7 @@ pub(super) fn staleness(run: &Run, intervals: Intervals) -> Chart {
     let both = [(Gauge::Staleness, "reads"), (Gauge::ConsumerStaleness, "consumer")].into_iter();
     Chart {
         title: "Staleness",
-        caption: "of the oldest answer",
+        caption: "worst case",
         quantity: Quantity::Ns,
         limit: promise.and_then(|promise| duration::parse(promise.bound.as_ref()?).ok()),
         lines: both.flat_map(|(gauge, name)| lines(run, intervals, gauge, name)).collect(),
@@ -63,13 +63,13 @@ pub(super) fn of_nodes(run: &Run, intervals: Intervals) -> Vec<Chart> {
     let applied = applied.into_iter().map(Line::without_leading_zeros).collect();
     let hits = lines(run, intervals, Gauge::CacheHits, "hits");
     let mut charts = vec![
-        Chart::new("Changes applied", "without copies", Quantity::Rate, applied),
-        Chart::new("Cache hits", "of reads at a cache", Quantity::PerMillion, hits),
+        Chart::new("Writes applied", "excluding replicas", Quantity::Rate, applied),
+        Chart::new("Cache hit rate", "", Quantity::PerMillion, hits),
     ];
     charts.extend(COUNTERS.map(|(incident, title)| {
         let all = run.picture.series.iter().filter(|series| series.name == incident.metric());
         let lines = all.map(|series| counter(series, intervals)).collect();
-        Chart::new(title, "since the start", Quantity::Count, lines)
+        Chart::new(title, "running total", Quantity::Count, lines)
     }));
     charts
 }

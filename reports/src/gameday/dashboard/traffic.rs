@@ -47,13 +47,13 @@ impl<'a> Traffic<'a> {
             return Vec::new();
         }
         let latency = vec![self.latency(50), self.latency(99)];
-        let latency = Chart::new("Latency", "of ended operations", Quantity::Ns, latency);
+        let latency = Chart::new("Latency", "completed requests", Quantity::Ns, latency);
         vec![
-            Chart::new("Rate", "ok, and in time", Quantity::Rate, self.served()),
-            Chart::new("Errors", "all other operations", Quantity::Rate, self.errors()),
+            Chart::new("Successful requests", "", Quantity::Rate, self.served()),
+            Chart::new("Errors", "", Quantity::Rate, self.errors()),
             Chart { limit: limit(self.run, &["latency p99 of all"]), ..latency },
-            Chart::new("Open operations", "in all", Quantity::Count, self.waiting()),
-            Chart::new("Retries", "of ended operations", Quantity::Rate, self.retries()),
+            Chart::new("In-flight requests", "", Quantity::Count, self.waiting()),
+            Chart::new("Retries", "", Quantity::Rate, self.retries()),
         ]
     }
 
@@ -69,7 +69,8 @@ impl<'a> Traffic<'a> {
     }
 
     fn errors(&self) -> Vec<Line> {
-        let kinds = [("failed", Outcome::Fail), ("unknown", Outcome::Info), ("late", Outcome::Ok)];
+        let kinds =
+            [("failed", Outcome::Fail), ("timed out", Outcome::Info), ("too slow", Outcome::Ok)];
         let lines = kinds.map(|(name, outcome)| {
             self.rate(name, |one| {
                 !one.is_served && one.operation.is_some_and(|it| it.outcome == outcome)
@@ -85,7 +86,10 @@ impl<'a> Traffic<'a> {
 
     fn waiting(&self) -> Vec<Line> {
         let value = |index: usize| Some(self.open.values().map(|counts| counts[index]).sum());
-        vec![Line { name: "open".into(), values: (0..self.intervals.count).map(value).collect() }]
+        vec![Line {
+            name: "all clients".into(),
+            values: (0..self.intervals.count).map(value).collect(),
+        }]
     }
 
     /// No line for a running system, whose clients can retry unseen.

@@ -3,8 +3,8 @@
 use askama::Template;
 use wrack_history::figure::MetricSummary;
 
+use crate::graph::scale::{Scale, signed};
 use crate::html::panel::{Audience, Panel};
-use crate::plot::objective::scale::Scale;
 use crate::plot::rows::px;
 use crate::sweep::{Sweep, figures};
 
@@ -40,10 +40,10 @@ impl Table<'_> {
 
     fn box_plot(metric: &MetricSummary) -> Option<BoxPlot> {
         let all = metric.distribution?;
-        let numbers = all.amounts().map(|amount| amount.number);
-        let limit = metric.objective.as_ref().and_then(|objective| objective.limit);
-        let scale = Scale::over(numbers.into_iter(), limit.unwrap_or(all.max.number), all.unit);
-        let place = |number| px(BOX_WIDTH * (1.0 - scale.depth(number)));
+        let numbers = all.amounts().map(|amount| signed(amount.number));
+        let limit = metric.objective.as_ref().and_then(|objective| objective.limit).map(signed);
+        let scale = Scale::around(numbers, limit.unwrap_or(signed(all.max.number)), all.unit);
+        let place = |number| px(BOX_WIDTH * scale.fraction(number));
         Some(BoxPlot { quantiles: numbers.map(place), limit: limit.map(place) })
     }
 }

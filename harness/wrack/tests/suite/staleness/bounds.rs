@@ -102,7 +102,7 @@ fn the_terminal_and_the_report_show_the_smallest_bound() {
     let ran = run(&["run", "outbox/stale-in-a-partition", "--out", out]);
     ran.exits(0).prints("bounded-staleness: bound 12s; observed 10.");
     let report = ran.out.split_whitespace().find(|word| word.ends_with("report.html")).unwrap();
-    assert!(std::fs::read_to_string(report).unwrap().contains("promised bound, 12s"));
+    assert!(std::fs::read_to_string(report).unwrap().contains("</svg>bound 12s"));
     let stored = |name| std::fs::read_to_string(report.replace("report.html", name)).unwrap();
     let result = wrack_compat::stored::read_result(&stored("result.json")).unwrap();
     let picture = wrack_compat::stored::read_picture(&stored("picture.json")).unwrap();
