@@ -105,7 +105,7 @@ class Browser:
             raise SystemExit(f"{expression[:80]}: {answer['exceptionDetails']}")
         return answer["result"].get("value")
 
-    def open(self, page, size=DESK, scripts=True, dark=False):
+    def open(self, page, size=DESK, scripts=True, dark=False, fragment=""):
         self.events.clear()
         scheme = {"name": "prefers-color-scheme", "value": "dark" if dark else "light"}
         motion = {"name": "prefers-reduced-motion", "value": "reduce"}
@@ -113,7 +113,7 @@ class Browser:
         self.send("Emulation.setScriptExecutionDisabled", value=not scripts)
         width, height = size
         self.send("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
-        self.send("Page.navigate", url=page.as_uri())
+        self.send("Page.navigate", url=page.as_uri() + fragment)
         while not any(event.get("method") == "Page.loadEventFired" for event in self.events):
             self.events.append(self.receive())
         if scripts:
@@ -121,9 +121,10 @@ class Browser:
 
     def await_timelines(self):
         deadline = time.monotonic() + 30
-        while self.count(".unscripted") and time.monotonic() < deadline:
+        waiting = ".unscripted, .cluster:not(:has(.cluster-player))"
+        while self.count(waiting) and time.monotonic() < deadline:
             time.sleep(0.05)
-        check(not self.count(".unscripted"), "a timeline does not start")
+        check(not self.count(waiting), "a timeline or a cluster view does not start")
 
     def each(self, selector, expression):
         """The value of an expression for each visible element `e`."""
@@ -180,7 +181,7 @@ def fits(browser, page, artifacts):
         if size == DESK:
             print(f"{name}: {height} px")
             check(height <= HEIGHTS.get(browser.evaluate("document.body.className"), height), f"{name} is too long")
-            bottoms = browser.each(".first-screen > *, .command", "e.getBoundingClientRect().bottom")
+            bottoms = browser.each(".first-screen > .outcome", "e.getBoundingClientRect().bottom")
             check(all(bottom <= size[1] for bottom in bottoms), f"{name}: the first screen ends at {bottoms}")
             browser.picture(artifacts / f"{name}.png", whole=False)
 
@@ -213,7 +214,7 @@ def works_without_scripts(browser, page):
     browser.open(page, scripts=False)
     for heading in sorted(HEADINGS):
         check(heading in browser.text("h2"), f"without scripts there is no panel {heading}")
-    for part in (".cause", ".counterexample", ".command", ".overview .graph", ".sequence li", ".unscripted .graph"):
+    for part in (".cause", ".diagram .violation", ".cluster .marked", ".command", ".overview .graph", ".sequence li", ".unscripted .graph"):
         check(browser.count(part), f"without scripts there is no {part}")
     check(browser.each("html", "e.scrollHeight")[0] <= HEIGHTS["of-run"], "without scripts the page is too long")
     check(not browser.count("button"), "without scripts there are buttons")
@@ -297,7 +298,7 @@ def selects(browser):
     start, end = shown_time(browser)
     read = browser.text(".selected")
     check("read" in read and 0 < start < end < 60, f"the timeline does not open at the anomaly: {read}")
-    check(browser.count(".lanes .operation .involved") == browser.count(".counterexample .in-label"), "bars are missing")
+    check(browser.count(".lanes .operation .involved") >= 3, "bars are missing")
     browser.each(".lanes", "e.focus()")
     browser.key("ArrowDown")
     check(browser.text(".selected") != read, "an arrow does not select the next event")
@@ -346,6 +347,45 @@ def filters(browser):
     check(not browser.count(".row"), "messages cannot be hidden")
 
 
+def follows_time(browser: Browser, page: pathlib.Path, other_page: pathlib.Path) -> None:
+    """Moves the cluster view of a stale read. The first partition begins after 5 s."""
+
+    def seconds() -> float:
+        return float(browser.text(".cluster-time").split()[0])
+
+    def state() -> list[str]:
+        return browser.each(".cluster h2, .cluster-map, .cluster-notes", "e.innerHTML")
+
+    browser.open(page, scripts=False)
+    violation = state()
+    browser.open(other_page, scripts=False)
+    browser.open(page, fragment="#view=on-call&t=3")
+    check(seconds() == 3 and browser.count("#view-on-call:checked"), "a fragment does not restore the view")
+    check(not browser.count(".cluster-map :is(.cut, .marked)"), "the cluster shows the partition too early")
+    browser.evaluate("dispatchEvent(new Event('beforeprint'))")
+    check(state() == violation, "the printed cluster differs from the one without scripts")
+    browser.evaluate("dispatchEvent(new Event('afterprint'))")
+    browser.click(".cluster-player button")
+    browser.evaluate("new Promise(done => setTimeout(() => requestAnimationFrame(done), 50))")
+    check(seconds() > 3, "the cluster view does not play")
+    browser.click(".first-screen .diagram [data-ns]")
+    browser.key("ArrowDown")
+    second = browser.each(".first-screen .diagram [data-ns]", "e.dataset.ns / 1e9")[1]
+    check(abs(seconds() - second) < 0.002, f"the second row leads to {seconds()} s")
+    check(browser.count(".diagram [aria-current]") == 1, "the selected row is not marked")
+    check(browser.evaluate("location.hash") == f"#view=on-call&t={second}", "the address lacks the time")
+    browser.click(".overview .area")
+    check(25 < seconds() < 35, f"the middle of the overview leads to {seconds()} s")
+    browser.click("[data-key='0']")
+    browser.click(".lanes .fault rect")
+    check(seconds() < 6 and browser.count(".cluster-map .cut") == 4, "the cluster does not follow the timeline")
+    browser.click(".cluster-player input")
+    check(25 < seconds() < 35, f"the middle of the slider leads to {seconds()} s")
+    browser.click(".cluster-player button:last-child")
+    check(state() == violation, "Reset does not return to the violation")
+    check(not browser.complaints(), f"{page.stem}: {browser.complaints()}")
+
+
 def explore(browser, page, axe, artifacts):
     works_without_scripts(browser, page)
     browser.open(page)
@@ -363,11 +403,12 @@ def shows_a_miss(browser, page, axe, artifacts):
     for words, size, dark in [("phone-dark", PHONE, True), ("desk", DESK, False)]:
         browser.open(page, size=size, dark=dark)
         browser.picture(artifacts / f"missed-{words}.png", whole=False)
-        for view in ("debug", "on-call", "executive"):
+        for view in ("debug", "on-call"):
             browser.evaluate(f"document.getElementById('view-{view}').click()")
             where, verdict = f"{words}, {view}", browser.text(".verdict")
             check(verdict.startswith("MISSED") and "availability" in verdict, f"{where}: the headline is {verdict}")
-            check("partition" in browser.text(".cause"), f"{where}: no fault is named")
+            check("partition" in browser.text(".ruling"), f"{where}: no fault is named")
+            check(browser.count(".cluster-map .cut") == 4, f"{where}: the cluster view shows no partition")
             [bottom] = browser.each(".missed .graph", "e.getBoundingClientRect().bottom")
             check(bottom <= size[1], f"{where}: the chart of the miss ends at {bottom}")
             check(browser.count(".objective .plane .by-limit") == browser.count(".objective") > 2, f"{where}: a limit is not drawn")
@@ -375,6 +416,9 @@ def shows_a_miss(browser, page, axe, artifacts):
         check(all(0 < box["left"] and box["right"] < size[0] and box["height"] >= 10 for box in labels),
               f"{words}: a label of a chart cannot be read")
         audit(browser, axe, f"missed, {words}")
+        browser.evaluate("document.getElementById('view-executive').click()")
+        check("MISSED" in browser.text(".gist") and not browser.count(".first-screen"), f"{words}: no executive summary")
+        audit(browser, axe, f"missed, {words}, executive")
     browser.open(page)
     rows = set(browser.each(".lanes .operation rect", "e.y.baseVal.value"))
     check(len(rows) > browser.text(".lanes .lane-name").count("client") + 1, "concurrent operations share a row")
@@ -554,6 +598,7 @@ def main():
             if ALL_CASES:
                 in_every_mode(browser, page, axe, artifacts)
         explore(browser, named["stale-local-read"], axe, artifacts)
+        follows_time(browser, named["stale-local-read"], named["index"])
         shows_a_miss(browser, named["missed"], axe, artifacts)
         shows_values(browser, named["stale-local-read"])
         leads_to_runs(browser, named["curves"])

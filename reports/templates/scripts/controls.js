@@ -43,7 +43,11 @@ function addFilters(timeline) {
     timeline.match();
     timeline.draw();
   };
-  $('.controls', root).addEventListener('input', apply);
+  $('.controls', root).addEventListener('input', () => {
+    apply();
+    // A search must not seem to find nothing because its matches are out of view.
+    if (!timeline.shown.length && timeline.matching.length) timeline.show({ from: 0, to: timeline.end });
+  });
   const unlisted = [...timeline.names].slice(nodes.length - 1).sort(([a], [b]) => a - b);
   for (const [value, name] of unlisted) nodes.append(html('option', { value }, name));
   for (const event of events) counts[kindOf(event)] = (counts[kindOf(event)] ?? 0) + 1;

@@ -106,8 +106,10 @@ class Timeline {
     const margin = lengths.length ? clamp(lengths[(lengths.length - 1) >> 1] * 0.7, 5e5, marginMax) : NODES_MARGIN_NS;
     this.selected = completed.at(-1) ?? anomaly;
     this.cursor = anomaly.ns;
-    if (!operations.length) return this.show({ from: anomaly.ns - margin, to: anomaly.ns + MESSAGE_MARGIN_NS });
-    this.show(rangeAround([anomaly.ns, ...operations.map(one => one.ns), ...completed.map(one => one.end)], margin));
+    const causes = anomaly === this.first ? this.events.filter(event => event.kind === 'message' && event.isMarked) : [];
+    const times = [...operations.map(one => one.ns), ...[...completed, ...causes].map(one => one.end)];
+    if (!times.length) return this.show({ from: anomaly.ns - margin, to: anomaly.ns + MESSAGE_MARGIN_NS });
+    this.show(rangeAround([anomaly.ns, ...times], margin));
   }
 
   select(event) {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::picture::{DiskSync, Message};
 use wrack_history::{Anomaly, Fact, Moment, NodeIndex, Run};
 use wrack_plain_text::order::{self, Entry};
-use wrack_plain_text::{disk, members};
+use wrack_plain_text::{diagram, disk, members};
 
 use super::logs;
 use crate::html::context::RunContext;
@@ -76,6 +76,8 @@ pub(crate) struct Event {
     pub(crate) lines: Vec<String>,
     /// The ids of an anomaly's operations.
     pub(crate) operations: Vec<u64>,
+    /// Whether it is a message that the cause names.
+    pub(crate) is_cause: bool,
 }
 
 impl Event {
@@ -104,7 +106,9 @@ pub(crate) fn of(context: &RunContext<'_>) -> Vec<Event> {
     events.extend(states(context));
     events.extend(facts(run));
     events.extend(run.picture.syncs.iter().map(sync));
-    events.extend(run.picture.space_time.iter().flat_map(|one| &one.messages).map(message));
+    for sent in run.picture.space_time.iter().flat_map(|stored| &stored.messages) {
+        events.push(Event { is_cause: diagram::is_cause_message(run, sent), ..message(sent) });
+    }
     events.extend(logs::of(run));
     if context.timed {
         let signals = signals::seen(context);
