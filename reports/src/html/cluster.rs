@@ -47,6 +47,14 @@ pub(crate) struct ClusterView {
     tracks: String,
 }
 
+impl ClusterView {
+    /// Always to the millisecond, as the script writes it.
+    fn time(&self) -> String {
+        let ms = self.at_ns / 1_000_000;
+        format!("{}.{:03} s", ms / 1_000, ms % 1_000)
+    }
+}
+
 struct NodeBox {
     name: String,
     place: Rectangle,

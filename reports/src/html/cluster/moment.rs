@@ -18,7 +18,10 @@ pub(super) fn most_telling(run: &Run) -> u64 {
     let blame = objective::leading_miss(run).and_then(|slo| run.picture.blame(slo));
     let fault = match blame {
         Some(blame) => blame.fault().and_then(|fault| run.faults.get(fault)),
-        None => run.faults.iter().find(|fault| fault.effect > 0),
+        None => {
+            let injected = run.faults.iter().filter(|fault| fault.injected_ns.is_some());
+            injected.min_by_key(|fault| (fault.effect == 0, fault.injected_ns))
+        }
     };
     let from_ns = fault.and_then(|fault| fault.injected_ns).unwrap_or(0);
     let to_ns = fault.and_then(|fault| fault.healed_ns).unwrap_or(run.phases.quiet_end_ns);

@@ -15,6 +15,8 @@ use crate::summary;
 
 /// How long before and after the anomaly its nodes are marked.
 const MARKED_NS: u64 = 100 * MILLISECOND;
+/// About how many characters fit into a row of a box.
+const ROW_CHARS: usize = 23;
 
 pub(super) struct Node<'a> {
     pub(super) name: &'a SmolStr,
@@ -26,11 +28,16 @@ pub(super) struct Node<'a> {
 }
 
 impl Node<'_> {
-    /// The largest number of lines that have a text at the same time. Empty lines take no space.
+    /// The largest number of rows that its lines need at the same time. A long value wraps once.
     pub(super) fn lines_max(&self) -> usize {
-        let lines = || self.lines.iter().map(|(_, line)| line);
-        let filled = |ns| lines().filter(|line| !line.at(ns).is_empty()).count();
-        lines().flat_map(Track::times).map(filled).max().unwrap_or(0)
+        let rows_at = |ns: u64| -> usize {
+            let rows = self.lines.iter().map(|(class, line)| {
+                let rows_max = if *class == values::CLASS { 2 } else { 1 };
+                line.at(ns).chars().count().div_ceil(ROW_CHARS).min(rows_max)
+            });
+            rows.sum()
+        };
+        self.lines.iter().flat_map(|(_, line)| line.times()).map(rows_at).max().unwrap_or(0)
     }
 }
 
@@ -51,13 +58,19 @@ pub(super) fn describe<'a>(
     let is_compact = shown.len() > DETAILED_NODES_MAX;
     let states = Vec::from_iter(shown.iter().map(|node| spans(&run.facts, *node, u64::MAX)));
     let takeovers = Takeovers::new(run, &states);
+    // A fault of the whole cluster appears only in the list of faults.
+    let selective = Vec::from_iter(faults.iter().filter(|active| {
+        let is_spared =
+            |node: &NodeIndex| !active.fault.nodes.contains(&run.nodes[usize::from(*node)]);
+        shown.len() == 1 || shown.iter().any(is_spared)
+    }));
     let mut nodes = Vec::new();
     for (&node, states) in shown.iter().zip(&states) {
         let name = &run.nodes[usize::from(node)];
         let own_faults =
             Vec::from_iter(faults.iter().filter(|active| active.fault.nodes.contains(name)));
         let mut tags = Vec::new();
-        for active in &own_faults {
+        for active in selective.iter().filter(|active| active.fault.nodes.contains(name)) {
             let Some(tag) = fault_tag(active, is_compact) else { continue };
             tags.extend(links::phases(active).into_iter().map(|time| (time, tag)));
         }
@@ -87,6 +100,10 @@ pub(super) fn describe<'a>(
             active.time.contains(&at_ns) && matches!(active.fault.detail, FaultDetail::Partition(_))
         });
         nodes.push(Node { name, is_cut_off, class: Track::joined(&classes, " "), lines });
+    }
+    if is_compact {
+        // A large grid scrolls, so the nodes that stand out come first.
+        nodes.sort_by_key(|node| node.class.at(at_ns).is_empty());
     }
     nodes
 }

@@ -64,7 +64,8 @@ fn a_node_shows_its_state_and_its_clock() {
     ] {
         let view = during(nodes, &format!("{fault}, target = 'n1'"));
         assert_eq!(boxes(&view).len(), nodes);
-        assert!(boxes(&view)[0].contains(words) && view.matches(words).count() == 1, "{view}");
+        let target = boxes(&view).into_iter().find(|node| node.contains(">n1<")).unwrap();
+        assert!(target.contains(words) && view.matches(words).count() == 1, "{view}");
     }
 }
 
