@@ -219,7 +219,10 @@ fn arguments_of_the_program_need_no_dashes() {
     let folder = tempfile::tempdir().unwrap();
     let node = root().join("harness/wrack/tests/maelstrom/alike.py");
     let mut command = wrack();
-    command.current_dir(folder.path()).args(["maelstrom", "test", "--verbose", "--bin", "python3"]).arg(node);
+    command
+        .current_dir(folder.path())
+        .args(["maelstrom", "test", "--verbose", "--bin", "python3"])
+        .arg(node);
     command.args(["-w", "unique-ids", "unique-ids", "--node-count", "1", "--time-limit", "1"]);
     let ran = Ran::of(&mut command);
     assert!(ran.code == 0 && ran.err.starts_with("arguments of the program: "), "{}", ran.err);
