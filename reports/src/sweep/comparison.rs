@@ -117,7 +117,7 @@ pub(crate) fn violations(point: &Point) -> Vec<String> {
 pub(crate) fn failures(point: &Point) -> Vec<String> {
     let mut failures = violations(point);
     for metric in point.metrics.iter().filter(|metric| missed_seeds(metric) > 0) {
-        let name = figures::name(&metric.name);
+        let name = figures::heading(&metric.name);
         let missed = missed_seeds(metric);
         // The median can be within the SLO unless every seed misses it.
         failures.push(match metric.distribution.filter(|_| missed == point.seeds) {

@@ -73,10 +73,10 @@ impl View<'_> {
             let rate = share_rounded_up((at_most * 1e6).ceil() as u128);
             document.push(format!("  the failure rate is at most {rate}, with 95% confidence"));
         }
-        if let Some(first) = group.failures.first() {
-            let failed = counted(group.failures.len() as u64, "seeds");
-            document.push(format!("  {failed} failed, starting with seed {first}"));
-        } else if summary.variant != "reference" && (self.advice)(group).is_some() {
+        if group.failures.is_empty()
+            && summary.variant != "reference"
+            && (self.advice)(group).is_some()
+        {
             document.push("  the bug of this variant was not found");
         }
         document.append(shortfalls(summary));

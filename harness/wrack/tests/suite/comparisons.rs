@@ -123,7 +123,9 @@ fn a_wrong_comparison_is_refused_before_it_starts() {
 fn a_comparison_names_what_meets_everything_and_is_the_same_in_parts() {
     let (project, sweep) = (Project::with(OBJECTIVE), format!("{DISTANCES} --seeds 0..12"));
     let whole = project.run(&sweep);
-    whole.exits(0).prints("Every SLO is met only with a client latency of 1ms or 10ms.");
+    whole
+        .exits(0)
+        .prints("Every SLO is met with a client latency of 1ms or 10ms, but not with 40ms.");
     whole.prints("latency p50 of read: best with client latency 1ms");
     project.run(project.comparison()["points"][2]["command"].as_str().unwrap()).exits(1);
 

@@ -3,7 +3,7 @@
 use wrack_history::comparison::{Comparison, Point, Ranking};
 use wrack_history::gameday::Standing;
 
-use super::selection::Selection;
+use super::selection::{Selection, Thresholds};
 use super::{configuration_name, guarantees, metrics, missed_seeds, seeds_min};
 use crate::sweep::figures;
 use crate::text;
@@ -49,6 +49,10 @@ fn goal(comparison: &Comparison) -> &'static str {
 
 fn which_pass(comparison: &Comparison, passing: &Selection<'_>, others_fail: bool) -> String {
     let goal = goal(comparison);
+    if others_fail && let Some(Thresholds { is_upper, setting, limits }) = passing.thresholds() {
+        let extreme = if is_upper { "highest" } else { "lowest" };
+        return format!("The {extreme} tested {setting} that meets every {goal} is {limits}");
+    }
     let Some(description) = passing.description("by") else {
         let example = comparison.points.iter().find(|point| point.meets_everything == Some(true));
         return format!(
@@ -59,14 +63,18 @@ fn which_pass(comparison: &Comparison, passing: &Selection<'_>, others_fail: boo
         );
     };
     let irrelevant = passing.irrelevant_axis();
-    let regardless =
-        irrelevant.map(|name| format!(", for every tested choice of {name}")).unwrap_or_default();
+    let regardless = irrelevant.map(|name| format!(", regardless of {name}")).unwrap_or_default();
     if !others_fail {
         return format!("Every {goal} is met {description}{regardless}");
     }
+    if let Some(others) = passing.other_values() {
+        return format!("Every {goal} is met {description}, but not with {others}");
+    }
     let candidates = passing.candidates(&passing.blocks[0]);
     if candidates.is_empty() || passing.blocks.len() > 1 {
-        return format!("Every {goal} is met only {description}{regardless}");
+        return format!(
+            "Among the tested values, every {goal} is met only {description}{regardless}"
+        );
     }
     let verb = if candidates.len() == 1 { "meets" } else { "meet" };
     let claim = format!("Only {} {verb} every {goal}", text::list(&candidates));

@@ -3,16 +3,20 @@
 use std::collections::BTreeSet;
 
 use wrack_history::comparison::{Comparison, Point};
+use wrack_history::figure::MetricSummary;
 use wrack_plain_text::document::{Document, Line, Tone};
 
 use super::{
     answer, axis_name, bound, difference, is_broken, key_metrics, missed_seeds, notes, outcome,
-    ranking, reasons, seeds, value_name, value_names, violations,
+    ranking, reasons, seeds, value_name, value_names,
 };
 use crate::sweep::figures;
+use crate::text;
 
 /// A larger grid shows only PASS or FAIL for each configuration.
 const ROWS_MAX: usize = 24;
+/// With more axes and metrics than this, a table would not fit 100 columns, so it is split.
+const COLUMNS_MAX: usize = 5;
 
 /// The answer, a table, the significant differences, and a command for each kind of result.
 pub fn human(comparison: &Comparison) -> Document {
@@ -25,7 +29,7 @@ pub fn human(comparison: &Comparison) -> Document {
         document.append(matrix(comparison, &size));
     } else {
         document.push(format!("{size} (medians):"));
-        document.append(table(comparison).indented());
+        document.append(tables(comparison).indented());
     }
     document.blank();
     for metric in key_metrics(comparison) {
@@ -46,15 +50,34 @@ pub fn human(comparison: &Comparison) -> Document {
             None => "inconclusive:  ",
         };
         if let Some(command) = point.command.as_ref().filter(|_| seen.insert(label)) {
-            document.push(Line::from(label).verbatim(command));
+            document.push(Line::from(label).verbatim(command).hang_at(2));
         }
     }
     document
 }
 
-/// A row for each configuration, below the SLO targets.
-fn table(comparison: &Comparison) -> Document {
+fn tables(comparison: &Comparison) -> Document {
     let metrics = key_metrics(comparison);
+    let mut parts = metrics.chunks(COLUMNS_MAX - comparison.axes.len());
+    let mut document = table(comparison, parts.next().unwrap_or_default());
+    for part in parts {
+        document.blank();
+        document.append(table(comparison, part));
+    }
+    let sometimes_misses = |point: &Point| {
+        point.metrics.iter().any(|metric| (1..point.seeds).contains(&missed_seeds(metric)))
+    };
+    if comparison.points.iter().any(sometimes_misses) {
+        document.push(Line::styled(
+            Tone::Faint,
+            "* in some seeds, so the median may be within the SLO",
+        ));
+    }
+    document
+}
+
+/// A row for each configuration, below the SLO targets.
+fn table(comparison: &Comparison, metrics: &[&MetricSummary]) -> Document {
     let axes = 0..comparison.axes.len();
     let mut heading =
         Vec::from_iter(axes.clone().map(|axis| Line::from(axis_name(comparison, axis))));
@@ -71,9 +94,7 @@ fn table(comparison: &Comparison) -> Document {
     for point in &comparison.points {
         let mut row = Vec::from_iter(value_names(comparison, point).into_iter().map(Line::from));
         row.extend(metrics.iter().map(|metric| median(point, &metric.name)));
-        let violated = violations(point).join(", ");
-        let remark = if violated.is_empty() { violated } else { format!(" {violated}") };
-        row.push(result(point).text(remark));
+        row.push(result(point).text(violated(point)));
         rows.push(row);
     }
     let mut document = Document::default();
@@ -81,7 +102,7 @@ fn table(comparison: &Comparison) -> Document {
     document
 }
 
-/// `77.2% MISSED`, or `99.5% MISSED 2/30` if only some seeds missed the SLO.
+/// `77.2% MISSED`, or `99.5% MISSED*` if only some seeds missed the SLO.
 fn median(point: &Point, name: &str) -> Line {
     let Some(metric) = point.metric(name) else { return "–".into() };
     let mut value = metric
@@ -93,7 +114,16 @@ fn median(point: &Point, name: &str) -> Line {
     match missed_seeds(metric) {
         0 => value.into(),
         missed if missed == point.seeds => Line::styled(Tone::Bad, format!("{value} MISSED")),
-        missed => Line::styled(Tone::Bad, format!("{value} MISSED {missed}/{}", point.seeds)),
+        _ => Line::styled(Tone::Bad, format!("{value} MISSED*")),
+    }
+}
+
+/// ` (linearizable)`, or the number of violated guarantees if there are several.
+fn violated(point: &Point) -> String {
+    match Vec::from_iter(point.guarantees.iter().filter(|(_, counts)| counts.broken > 0))[..] {
+        [] => String::new(),
+        [(code, _)] => format!(" ({})", text::name_of(code)),
+        ref several => format!(" ({} guarantees)", several.len()),
     }
 }
 

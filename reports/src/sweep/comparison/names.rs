@@ -33,9 +33,9 @@ fn readable(axis: &ComparedKey) -> String {
         ["phases", "faults"] => "fault phase".into(),
         ["phases", "quiet"] => "quiet phase".into(),
         ["workload", "rate"] => "request rate".into(),
-        ["design" | "system" | "workload", name] | ["network", name @ "client_latency"] => {
-            name.into()
-        }
+        ["client", name @ ("attempts" | "backoff")]
+        | ["design" | "system" | "workload", name]
+        | ["network", name @ "client_latency"] => name.into(),
         _ => {
             let words = parts[1..].iter().copied().filter(|part| part.parse::<usize>().is_err());
             Vec::from_iter([subject].into_iter().chain(words)).join(" ")

@@ -28,6 +28,16 @@ pub(super) struct Selection<'a> {
 /// All combinations of some values. For each axis, it has their indexes in ascending order.
 pub(super) struct Block(Vec<Vec<usize>>);
 
+/// How far each candidate gets along a numeric axis.
+pub(super) struct Thresholds {
+    /// Whether the limits are the highest selected values, or the lowest.
+    pub is_upper: bool,
+    /// `request rate`.
+    pub setting: String,
+    /// `120/s for crdt, and 30/s for raft`.
+    pub limits: String,
+}
+
 impl<'a> Selection<'a> {
     pub fn new(comparison: &'a Comparison, is_selected: impl Fn(&Point) -> bool) -> Self {
         let selected = Vec::from_iter(comparison.points.iter().map(is_selected));
@@ -58,17 +68,9 @@ impl<'a> Selection<'a> {
 
     /// `by raft with a lease of 2s`, if it is short. The preposition goes before candidates.
     pub fn description(&self, preposition: &str) -> Option<String> {
-        let mut clauses =
-            Vec::from_iter(self.blocks.iter().map(|block| self.clause(block, preposition)));
-        let last = clauses.pop()?;
-        let description = if clauses.is_empty() {
-            last
-        } else if candidate_axis(self.comparison).is_some() {
-            format!("{}, and {last}", clauses.join(", "))
-        } else {
-            format!("{}, or {last}", clauses.join(", "))
-        };
-        (description.chars().count() <= DESCRIPTION_CHARS_MAX).then_some(description)
+        let clauses = self.blocks.iter().map(|block| self.clause(block, preposition));
+        let conjunction = if candidate_axis(self.comparison).is_some() { "and" } else { "or" };
+        joined(clauses.collect(), conjunction)
     }
 
     fn clause(&self, block: &Block, preposition: &str) -> String {
@@ -120,6 +122,40 @@ impl<'a> Selection<'a> {
         Some(axis_name(self.comparison, axis))
     }
 
+    /// Where each candidate's selected values end on a numeric axis, if all of them begin at the same end of that axis.
+    pub fn thresholds(&self) -> Option<Thresholds> {
+        let candidates = candidate_axis(self.comparison)?;
+        let axis = 1 - candidates;
+        let length = self.comparison.axes.get(axis)?.magnitudes.as_ref()?.len();
+        let rows = || self.blocks.iter().map(|block| &block.0[axis]);
+        let is_upper = rows().all(|row| row[row.len() - 1] + 1 == row.len());
+        let is_lower = rows().all(|row| row[0] + row.len() == length);
+        let covered: usize = self.blocks.iter().map(|block| block.0[candidates].len()).sum();
+        let has_all_candidates = covered == self.comparison.axes[candidates].values.len();
+        if self.blocks.len() < 2 || !has_all_candidates || !(is_upper || is_lower) {
+            return None;
+        }
+        let mut blocks = Vec::from_iter(&self.blocks);
+        blocks.sort_by_key(|block| Reverse(block.0[axis].len()));
+        let limits = Vec::from_iter(blocks.into_iter().map(|block| {
+            let row = &block.0[axis];
+            let index = if is_upper { row[row.len() - 1] } else { row[0] };
+            let value = value_name(self.comparison, axis, index);
+            format!("{value} for {}", text::list(&self.candidates(block)))
+        }));
+        let name = axis_name(self.comparison, axis);
+        let setting = if is_plural(&name) { format!("value of {name}") } else { name };
+        Some(Thresholds { is_upper, setting, limits: joined(limits, "and")? })
+    }
+
+    /// The values that are not selected, if the grid is a single numeric axis.
+    pub fn other_values(&self) -> Option<String> {
+        let [axis] = &self.comparison.axes[..] else { return None };
+        let selected = &self.blocks.first()?.0[0];
+        let others = (0..axis.magnitudes.as_ref()?.len()).filter(|index| !selected.contains(index));
+        Some(self.values(0, &Vec::from_iter(others)))
+    }
+
     fn spans(&self, block: &Block, axis: usize) -> bool {
         block.0[axis].len() == self.comparison.axes[axis].values.len()
     }
@@ -134,8 +170,7 @@ impl<'a> Selection<'a> {
         if key.magnitudes.is_none() || !is_noun {
             return format!("{name} set to {values}");
         }
-        let is_plural = name.ends_with('s') && !name.ends_with("ss") && !name.ends_with("us");
-        if !is_plural {
+        if !is_plural(&name) {
             let article = if name.starts_with(['a', 'e', 'i', 'o', 'u']) { "an" } else { "a" };
             return format!("{article} {name} of {values}");
         }
@@ -159,6 +194,19 @@ impl<'a> Selection<'a> {
         let last = parts.pop().unwrap_or_default();
         if parts.is_empty() { last } else { format!("{} or {last}", parts.join(", ")) }
     }
+}
+
+/// Joins clauses into a list, unless that is empty or too long to read.
+fn joined(mut clauses: Vec<String>, conjunction: &str) -> Option<String> {
+    let mut list = clauses.pop()?;
+    if !clauses.is_empty() {
+        list = format!("{}, {conjunction} {list}", clauses.join(", "));
+    }
+    (list.chars().count() <= DESCRIPTION_CHARS_MAX).then_some(list)
+}
+
+fn is_plural(name: &str) -> bool {
+    name.ends_with('s') && !name.ends_with("ss") && !name.ends_with("us")
 }
 
 fn candidate_axis(comparison: &Comparison) -> Option<usize> {

@@ -83,18 +83,19 @@ fn the_answer_is_one_sentence() {
     let designs = "alternative=raft,crdt";
     check(&[lease], "++++", "All 4 tested configurations meet every SLO.");
     check(&[lease], "----", "No tested configuration meets every SLO.");
-    check(&[lease], "+++-", "Every SLO is met only with a lease of 1s to 4s.");
+    check(&[lease], "+++-", "Every SLO is met with a lease of 1s to 4s, but not with 8s.");
+    check(
+        &[designs, lease],
+        "+--- +++-",
+        "The highest tested lease that meets every SLO is 4s for crdt, and 1s for raft.",
+    );
     check(
         &[lease],
         "+?+-",
         "Every SLO is met with a lease of 1s or 4s; 1 configuration is inconclusive.",
     );
     check(&[designs], "+!", "Only raft meets every SLO and guarantee.");
-    check(
-        &[designs, lease],
-        "++++ ----",
-        "Only raft meets every SLO, for every tested choice of lease.",
-    );
+    check(&[designs, lease], "++++ ----", "Only raft meets every SLO, regardless of lease.");
     check(
         &["design.nodes=3,5", designs],
         "-- +-",
@@ -107,6 +108,14 @@ fn the_answer_is_one_sentence() {
 fn named_in(sentence: &str, comparison: &Comparison) -> BTreeSet<usize> {
     if sentence.starts_with("No") {
         return BTreeSet::new();
+    }
+    if let Some((passing, failing)) = sentence.split_once(", but not ") {
+        let named = named_in(passing, comparison);
+        assert!(named.is_disjoint(&named_in(failing, comparison)), "{sentence}");
+        return named;
+    }
+    if sentence.starts_with("The ") {
+        return within_thresholds(sentence, comparison);
     }
     let separators = [", and by ", ", by ", ", or with ", ", with "];
     let clauses = separators.iter().fold(sentence.to_owned(), |text, word| text.replace(word, "|"));
@@ -131,6 +140,19 @@ fn named_in(sentence: &str, comparison: &Comparison) -> BTreeSet<usize> {
         }
     }
     named
+}
+
+/// Reads "The highest … is 4s for a1, and 1s for a2 and a3".
+fn within_thresholds(sentence: &str, comparison: &Comparison) -> BTreeSet<usize> {
+    let numeric = usize::from(comparison.axes[0].magnitudes.is_none());
+    let is_within = |index: &usize| {
+        let values = &comparison.points[*index].values;
+        let (before, _) = sentence.split_once(&values[1 - numeric]).unwrap();
+        let limit = before.rsplit(' ').find(|word| word.starts_with(char::is_numeric)).unwrap();
+        let value = values[numeric].as_str();
+        if sentence.contains("highest") { value <= limit } else { value >= limit }
+    };
+    (0..comparison.points.len()).filter(is_within).collect()
 }
 
 #[test]
@@ -202,7 +224,8 @@ fn the_index_links_to_the_run_in_which_a_merged_sweep_missed_an_slo() {
 #[test]
 fn a_sample_report_does_not_claim_that_a_search_for_its_cause_failed() {
     let folder = tempfile::tempdir().unwrap();
-    write(&folder, "two.toml", format!("{TWO_SERVICES}{BLIND}"));
+    let fault = "[[fault]]\nkind = 'latency'\ndelay = '1ms'\ntarget = { some = 'all' }\nat = '0s'";
+    write(&folder, "two.toml", format!("{TWO_SERVICES}{BLIND}{fault}"));
     run_in(&folder, &["gate", "two.toml", "--seeds", "0..1"]).exits(0);
     let page =
         fs::read_to_string(folder.path().join("wrack-gate/samples/two/blind_rmw.html")).unwrap();
