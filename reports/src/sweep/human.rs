@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use wrack_plain_text::cause;
 use wrack_plain_text::document::{Document, Line, Tone};
+use wrack_plain_text::human;
 use wrack_plain_text::members::EXIT_ADVICE;
 
 use super::{Sweep, SweepChange, SweepFinding};
@@ -52,7 +52,7 @@ fn details(finding: &SweepFinding, folder: &Path) -> Document {
     if let Some(example) = &finding.example {
         let seed = example.other_seed.as_ref().map(|seed| format!("seed {seed}: "));
         document.push(seed.unwrap_or_default() + &example.anomaly);
-        document.extend(example.cause.iter().flat_map(cause::lines));
+        document.append(example.cause.as_ref().map(human::cause).unwrap_or_default());
     }
     document.extend(finding.with.iter().map(|other| format!("also: {other}")));
     document.push(format!("smallest run: {}", finding.smallest));

@@ -9,7 +9,7 @@ use std::time::Duration;
 use wrack_explain::picture;
 use wrack_history::{Anomaly, Run, Seed};
 use wrack_plain_text::document::{Document, Line};
-use wrack_plain_text::{cause, text};
+use wrack_plain_text::{cause, human, text};
 use wrack_runner::{Case, Purpose, parallel};
 use wrack_scenario::Abilities;
 use wrack_search::pipeline::{Executed, NOT_REPEATED, Plan};
@@ -102,7 +102,7 @@ impl<'a> Examples<'a> {
         store(&mut example, &self.options.out)?;
         if case.design.abilities.is_costly {
             if work.is_over() && !awaited.is_first {
-                work.tell(&format!("{}\n", awaited.left_out()));
+                work.show(awaited.left_out());
                 return Ok(());
             }
             let _ = std::fs::File::create(self.options.out.join(MARKER));
@@ -189,7 +189,7 @@ impl<'a> Examples<'a> {
             let Some(Some(explained)) = unless_interrupted(next)? else { break };
             self.complete(explained, work)?;
         }
-        self.awaited.iter().for_each(|awaited| work.tell(&format!("{}\n", awaited.left_out())));
+        self.awaited.iter().for_each(|awaited| work.show(awaited.left_out()));
         let _ = std::fs::remove_file(self.options.out.join(MARKER));
         Ok(())
     }
@@ -198,12 +198,12 @@ impl<'a> Examples<'a> {
         let Awaited { name, announced, .. } = self.awaited.pop_front().expect("each task has one");
         let (said, mut example) = match explained {
             Explained::Whole(it) => (announced.and_then(|one| cause_of(&it.run, &one)), it),
-            Explained::NotRepeated(it) => (Some(vec![NOT_REPEATED.into()]), it),
+            Explained::NotRepeated(it) => (Some(Document::from(NOT_REPEATED)), it),
         };
         let report = store(&mut example, &self.options.out)?.join("report.html");
         if let Some(said) = said {
             let mut document = Document::from(format!("explained: {name}"));
-            document.append(Document::from_iter(said).indented());
+            document.append(said.indented());
             document.push(Line::from("  report: ").verbatim(report.display()));
             work.show(document);
         }
@@ -247,10 +247,10 @@ fn new_anomalies<'a>(run: &'a Run, known: &Sightings) -> Vec<&'a Anomaly> {
 }
 
 /// A run that was stopped early can have other anomalies than the whole one.
-fn cause_of(run: &Run, announced: &Anomaly) -> Option<Vec<String>> {
+fn cause_of(run: &Run, announced: &Anomaly) -> Option<Document> {
     let alike = run.anomalies().filter(|anomaly| anomaly.code == announced.code);
     let anomaly = alike.min_by_key(|anomaly| *anomaly != announced)?;
-    Some(cause::lines(&cause::of(run, anomaly)?.account))
+    Some(human::cause(&cause::of(run, anomaly)?.account))
 }
 
 fn whole_run(case: Case<'_>, seed: u64) -> Executed {
