@@ -167,12 +167,16 @@ mod tests {
         let rejected = |reports, why: &str| case(reports).rejects(why);
         rejected(
             vec![],
-            "write(7) on k by process 1 took effect, but the audit trail has no entry for it",
+            "Missing audit entry: write(7) on k took effect, but the audit trail has no entry for \
+             it",
         );
-        rejected(vec![audited(0, 1), audited(0, 2)], "write(7) on k by process 1 has 2 entries");
+        rejected(
+            vec![audited(0, 1), audited(0, 2)],
+            "Duplicate audit entry: write(7) on k was logged twice",
+        );
         rejected(
             vec![audited(0, 1), audited(1, 2)],
-            "write(8) on k by process 2 has an entry, but never took effect",
+            "False audit entry: write(8) on k was logged but never took effect",
         );
     }
 
@@ -180,8 +184,8 @@ mod tests {
     fn an_entry_may_be_deleted_only_after_its_retention() {
         let purged = |ms| case(vec![audited(0, 1), (ms, Reported::Purged(1))]);
         purged(3_600_050).accepts();
-        let why =
-            "write(7) on k by process 1 got its entry at 0.050 s, which was deleted at 2.000 s";
+        let why = "Audit entry deleted early: write(7) on k was logged at 0.050 s, but its entry \
+            was deleted at 2.000 s";
         purged(2_000).rejects(why);
     }
 }

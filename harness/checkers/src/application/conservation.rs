@@ -143,7 +143,7 @@ mod tests {
         GUARANTEE
             .on("bank", HISTORY)
             .settings(total)
-            .rejects("process 1 read a total of 10 instead of 11 at 0.002 s");
+            .rejects("Wrong balances: process 1 read a total of 10 instead of 11 at 0.002 s");
     }
 
     #[test]
@@ -152,7 +152,7 @@ mod tests {
         GUARANTEE
             .on("bank", "p1 read - - 1..2 [[a,5],[b,2]]")
             .initial(initial)
-            .rejects("process 1 read a total of 7 instead of 5 at 0.002 s");
+            .rejects("Wrong balances: process 1 read a total of 7 instead of 5 at 0.002 s");
     }
 
     #[test]
@@ -176,13 +176,13 @@ mod tests {
         GUARANTEE.on("bank", &history("[[a,5],[b,7]]")).accepts();
         GUARANTEE
             .on("bank", &history("[[a,4]]"))
-            .rejects("process 2 read a total of 4 instead of 5 at 0.011 s");
+            .rejects("Wrong balances: process 2 read a total of 4 instead of 5 at 0.011 s");
         GUARANTEE
             .on("bank", &history("[[a,5],[b,6]]"))
-            .rejects("process 2 read a total of 11 instead of 12 at 0.011 s");
-        GUARANTEE
-            .on("bank", &history("[]"))
-            .rejects("process 2 read no account \"a\", although it existed, at 0.011 s");
+            .rejects("Wrong balances: process 2 read a total of 11 instead of 12 at 0.011 s");
+        GUARANTEE.on("bank", &history("[]")).rejects(
+            "Wrong balances: process 2 read no account \"a\", although it existed, at 0.011 s",
+        );
     }
 
     #[test]
@@ -211,21 +211,21 @@ mod tests {
         }
         GUARANTEE
             .on("bank", &history(one, "[[a,9],[n,4]]"))
-            .rejects("process 1 read a total of 13 instead of 9 at 0.011 s");
+            .rejects("Wrong balances: process 1 read a total of 13 instead of 9 at 0.011 s");
     }
 
     #[test]
     fn the_position_of_a_bare_balance_is_its_account() {
         let history = |read: &str| format!("p1 read - - 1..2 [4,4]\n p1 read - - 3..4 {read}");
         GUARANTEE.on("bank", &history("[[1,3],[0,5]]")).accepts();
-        GUARANTEE
-            .on("bank", &history("[9,-1]"))
-            .rejects("process 1 read a negative balance of -1 in account 1 at 0.004 s");
+        GUARANTEE.on("bank", &history("[9,-1]")).rejects(
+            "Wrong balances: process 1 read a negative balance of -1 in account 1 at 0.004 s",
+        );
     }
 
     fn rejected(read: &str, why: &str) {
         let history = format!("{HISTORY}\n p3 read - - 10..11 {read}");
-        let explanation = format!("process 3 read {why} at 0.011 s");
+        let explanation = format!("Wrong balances: process 3 read {why} at 0.011 s");
         GUARANTEE.on("bank", &history).rejects(&explanation);
     }
 

@@ -194,7 +194,8 @@ mod tests {
         };
         until(4_000).accepts();
         until(4_001).rejects(
-            "m1 has had no owner since 0.020 s, because web is deleted, and it still existed at 4.000 s",
+            "Orphaned resource: m1 still existed at 4.000 s, although its owner web had been \
+             deleted. Proof: it had had no owner since 0.020 s",
         );
     }
 
@@ -204,7 +205,8 @@ mod tests {
         case(vec![(10, created("m1")), (20, created("m2")), (30, destroyed)]).accepts();
         case(vec![(10, created("m1")), (20, created("m1"))]).accepts();
         case(vec![(10, created("m1")), (20, created("m2"))]).rejects(
-            "m2 was created at 0.020 s for web, which had m1 already, and both still existed at 4.000 s",
+            "Duplicate resource: m2 was created for web, which already had m1. Proof: it was \
+             created at 0.020 s, and both still existed at 4.000 s",
         );
     }
 

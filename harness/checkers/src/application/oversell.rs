@@ -137,18 +137,21 @@ mod tests {
     #[test]
     fn a_piece_that_is_sold_twice_is_an_anomaly() {
         case(&HISTORY.replace("50 false", "50 true")).rejects(
-            "buy(1) on k by process 3 was confirmed at 0.050 s, when 3 of 3 pieces were sold",
+            "Oversold: buy(1) on k was confirmed at 0.050 s, when 3 of the 3 in stock had already \
+             been sold",
         );
         let stock = Settings::default().with("stock", Setting::Integer(2));
         case(HISTORY).settings(stock).rejects(
-            "buy(1) on k by process 2 was confirmed at 0.040 s, when 2 of 2 pieces were sold",
+            "Oversold: buy(1) on k was confirmed at 0.040 s, when 2 of the 2 in stock had already \
+             been sold",
         );
     }
 
     #[test]
     fn an_order_that_took_effect_counts_without_an_answer() {
         case(HISTORY).facts(effects("k", &[(0, 2, 1), (1, 1, 2), (3, 1, 3)])).rejects(
-            "buy(1) on k by process 4 was confirmed at 0.000 s, when 3 of 3 pieces were sold",
+            "Oversold: buy(1) on k was confirmed at 0.000 s, when 3 of the 3 in stock had already \
+             been sold",
         );
     }
 

@@ -165,9 +165,16 @@ mod tests {
             "p4 add k 5 5..?\np2 contains k 5 3000..3010 true\np1 remove k 6 40..50\np3 contains k 6 5000..5001 false",
         );
         accepted("p1 add k 5 5005..5020\np2 contains k 5 5000..5010 true");
-        GUARANTEE.on("set", &format!("{REVOKED}p4 add k 5 100..110 fail\np2 contains k 5 3000..3010 true")).rejects(
-            "user 5 was granted access to k at 3.010 s, 2.97 s after the revocation was acknowledged at 0.030 s",
-        );
+        GUARANTEE
+            .on(
+                "set",
+                &format!("{REVOKED}p4 add k 5 100..110 fail\np2 contains k 5 3000..3010 true"),
+            )
+            .rejects(
+                "Access after revocation: user 5 was granted access to k 2.97 s after it had been \
+                 revoked. Proof: access was granted at 3.010 s, and the revocation was \
+                 acknowledged at 0.030 s",
+            );
     }
 
     #[test]

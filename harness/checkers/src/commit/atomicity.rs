@@ -178,25 +178,25 @@ mod tests {
     #[test]
     fn a_part_that_is_aborted_or_forgotten_breaks_atomicity() {
         case("1 n1 prepared 0\n2 n2 prepared 0\n5 n2 aborted 0\n8 n1 committed 0").rejects(
-            "n2 committed its part of transfer(3 from 1 to 2) by process 1 at 0.008 s, but n3 \
+            "Partial commit: n2 committed its part of transfer(3 from 1 to 2) at 0.008 s, but n3 \
              aborted its part at 0.005 s",
         );
         // Facts count nodes from 0, and the fourth has no name.
         case("1 n1 prepared 0\n2 n3 prepared 0\n5 n3 booted\n8 n1 committed 0").rejects(
-            "n2 committed its part of transfer(3 from 1 to 2) by process 1 at 0.008 s, but node \
-             3 forgot the part that it had prepared at 0.005 s",
+            "Partial commit: n2 committed its part of transfer(3 from 1 to 2) at 0.008 s, but \
+             node 3 forgot the part that it had prepared at 0.005 s",
         );
         case("1 n1 prepared 0\n5 n1 aborted 0\n8 n1 committed 0").rejects(
-            "n2 both committed and aborted its part of transfer(3 from 1 to 2) by process 1, the \
-             second of them at 0.008 s",
+            "Conflicting outcomes: n2 both committed and aborted its part of transfer(3 from 1 to \
+             2). Proof: it changed the outcome at 0.008 s",
         );
     }
 
     #[test]
     fn an_acknowledged_operation_commits_on_some_node() {
         case("1 n1 prepared 0\n5 n1 booted").rejects(
-            "transfer(3 from 1 to 2) by process 1 completed with ok at 0.020 s, but every node \
-             aborted or forgot its part",
+            "Lost transaction: transfer(3 from 1 to 2) was acknowledged at 0.020 s, but every \
+             node aborted or forgot its part",
         );
     }
 }

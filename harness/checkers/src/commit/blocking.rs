@@ -155,13 +155,12 @@ mod tests {
 
     #[test]
     fn a_part_in_doubt_after_the_bound_is_an_anomaly() {
-        let promised = "n2 prepared its part of transfer(3 from 1 to 2) by process 1 at 0.001 s \
-            and was in doubt until";
-        let healed = "although the faults were healed at 0.100 s";
-        case("1 n1 prepared 0\n50 n1 booted\n51 n1 prepared 0", 300).rejects(&format!(
-            "{promised} 0.300 s, {healed}: it was still in doubt when the run ended"
-        ));
+        let blocked = "Blocked transaction: n2 prepared transfer(3 from 1 to 2) at 0.001 s and \
+            was left in doubt until";
+        let proof = "Proof: the faults had ended at 0.100 s";
+        case("1 n1 prepared 0\n50 n1 booted\n51 n1 prepared 0", 300)
+            .rejects(&format!("{blocked} the run ended at 0.300 s. {proof}"));
         case("1 n1 prepared 0\n200 n1 aborted 0", 300)
-            .rejects(&format!("{promised} 0.200 s, {healed}: it learned the outcome only then"));
+            .rejects(&format!("{blocked} 0.200 s. {proof}"));
     }
 }

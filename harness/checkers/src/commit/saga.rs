@@ -193,8 +193,8 @@ mod tests {
     fn a_step_that_is_never_undone_is_an_anomaly() {
         let left = [(40, "flight", 2, 1, 1)];
         case(HISTORY, &[&DONE[..], &left].concat()).rejects(
-            "buy(1) on k by process 2 was half done from 0.040 s to the end of the run: 1 in the \
-             flight and 0 in the hotel",
+            "Inconsistent saga: buy(1) on k was half done from 0.040 s to the end of the run, \
+             leaving 1 in the flight and 0 in the hotel",
         );
     }
 
@@ -202,19 +202,21 @@ mod tests {
     fn a_step_that_is_undone_after_the_bound_is_an_anomaly() {
         let late = [(40, "flight", 2, 1, 1), (4_001, "flight", 3, 1, -1)];
         case(HISTORY, &[&DONE[..], &late].concat()).rejects(
-            "buy(1) on k by process 2 was half done from 0.040 s to 4.001 s: 0 in the flight and \
-             0 in the hotel",
+            "Inconsistent saga: buy(1) on k was half done from 0.040 s to 4.001 s, leaving 0 in \
+             the flight and 0 in the hotel",
         );
     }
 
     #[test]
     fn the_client_is_told_what_happened() {
         case(&HISTORY.replace("20 true", "20 false"), &DONE).rejects(
-            "buy(2) on k by process 1 was refused, but not undone: 2 in the flight and 2 in the hotel",
+            "Inconsistent saga: buy(2) on k was refused but never rolled back, leaving 2 in the \
+             flight and 2 in the hotel",
         );
         let undone = [(60, "flight", 2, 0, -2), (61, "hotel", 2, 0, -2)];
         case(HISTORY, &[&DONE[..], &undone].concat()).rejects(
-            "buy(2) on k by process 1 was confirmed, but undone: 0 in the flight and 0 in the hotel",
+            "Inconsistent saga: buy(2) on k was confirmed but then rolled back, leaving 0 in the \
+             flight and 0 in the hotel",
         );
     }
 

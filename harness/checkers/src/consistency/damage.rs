@@ -104,20 +104,25 @@ mod tests {
 
     #[test]
     fn a_damaged_read_is_told_with_the_last_change_of_its_data() {
-        let (error, start) = (format!("{DAMAGED}\"\""), "process 2 read damaged data");
+        let (error, start) =
+            (format!("{DAMAGED}\"\""), "Corrupt read: process 2 read damaged data");
         let counter = "p1 increment k 1 10..11
                        p1 increment k 2 12..13 fail
                        p1 increment j 3 14..15
                        p3 increment k 4 31..32
                        p2 read k - 20..30 fail";
         let last = "increment(1) by process 1, acknowledged at 0.011 s";
-        let told = format!("{start} of k at 0.030 s: \"\"; the last change was {last}");
+        let told = format!("{start} of k at 0.030 s: \"\". Proof: the last change was {last}");
         check(counter, &error, &[&told]);
         check(counter, "timeout", &[]);
         let lists = "p1 txn - [[append,1,7]] 10..?
                      p3 txn - [[append,2,8],[r,1,-]] 12..13
                      p2 txn - [[r,1,-]] 20..30 info";
         let last = "T0 by process 1, invoked at 0.010 s with unknown outcome";
-        check(lists, &error, &[&format!("{start} at 0.030 s: \"\"; the last change was {last}")]);
+        check(
+            lists,
+            &error,
+            &[&format!("{start} at 0.030 s: \"\". Proof: the last change was {last}")],
+        );
     }
 }

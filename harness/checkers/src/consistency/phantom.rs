@@ -199,24 +199,25 @@ mod tests {
     #[test]
     fn a_value_that_was_never_written_or_later_or_without_success_is_a_phantom() {
         let rejected = |history: &str, why: &str| {
-            let explanation = format!("process 2 read k = 1 at 0.030 s, but {why}");
+            let explanation =
+                format!("Unwritten value: process 2 read k = 1 at 0.030 s, but {why}");
             GUARANTEE.on("cas-register", history).rejects(&explanation);
         };
         rejected("p2 read k - 20..30 1", "no client wrote it");
         rejected(
             "p2 read  k - 20..30 1
              p1 write k 1 31..40",
-            "write(1) by process 1 was invoked only at 0.031 s",
+            "write(1) did not begin until 0.031 s",
         );
         rejected(
             "p1 write k 1 10..19 fail
              p2 read  k - 20..30 1",
-            "write(1) by process 1 had failed",
+            "write(1) had failed",
         );
         rejected(
             "p1 cas  k [7,1] 10..19 false
              p2 read k - 20..30 1",
-            "cas(7, 1) by process 1 was refused",
+            "cas(7, 1) was refused",
         );
     }
 
@@ -227,7 +228,7 @@ mod tests {
         GUARANTEE
             .on("register", "p2 read k - 20..30")
             .initial(7.into())
-            .rejects("process 2 read k = nil at 0.030 s, but no client wrote it");
+            .rejects("Unwritten value: process 2 read k = nil at 0.030 s, but no client wrote it");
         let initial = Value::list([7.into()]);
         GUARANTEE.on("set", "p2 read k - 20..30 [7]").initial(initial).accepts();
         GUARANTEE.on("set", "p2 read k - 20..30").accepts();
@@ -239,6 +240,6 @@ mod tests {
                        p2 read k - 20..30 [1,7]";
         GUARANTEE
             .on("set", history)
-            .rejects("process 2 read 7 in k at 0.030 s, but no client wrote it");
+            .rejects("Unwritten value: process 2 read 7 in k at 0.030 s, but no client wrote it");
     }
 }

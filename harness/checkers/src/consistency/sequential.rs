@@ -215,9 +215,11 @@ mod tests {
                        p2 write y 1 1..2
                        p2 read  x - 3..4";
         GUARANTEE.on("register", history).rejects(
-            "CyclicOrder: each operation must precede the next, and the last must precede the \
-             first: process 1 read y = nil at 0.004 s, process 2 wrote y = 1 at 0.002 s, process \
-             2 read x = nil at 0.004 s and process 1 wrote x = 1 at 0.002 s",
+            "Ordering cycle: no single order fits read of y = nil by process 1, write(1) on y by \
+             process 2, read of x = nil by process 2 and 1 more. Proof: CyclicOrder: each \
+             operation must precede the next, and the last must precede the first: process 1 read \
+             y = nil at 0.004 s, process 2 wrote y = 1 at 0.002 s, process 2 read x = nil at \
+             0.004 s and process 1 wrote x = 1 at 0.002 s",
         );
     }
 
@@ -229,9 +231,9 @@ mod tests {
                        p1 write x 1 3..4
                        p1 read  x - 5..6";
         GUARANTEE.on("register", history).rejects(
-            "no legal order of all operations respects the order of each process: the longest \
-             valid beginning contains 2 operations of 3, and none of these can follow it: \
-             process 1 read x = nil",
+            "Not sequentially consistent: no single order of the operations explains what every \
+             client saw. Proof: the longest valid order contains 2 operations of 3, and none of \
+             these can follow it: process 1 read x = nil",
         );
     }
 
@@ -256,7 +258,7 @@ mod tests {
             crate::Evidence { states_max: 10, ..crate::Evidence::of_history(&history, "register") };
         let judgement = GUARANTEE.judge(&evidence, &wrack_history::Settings::default());
         assert_eq!(judgement.verdict, Verdict::Unknown, "{judgement:?}");
-        assert_eq!(judgement.reason.as_deref(), Some("more than 10 states of all processes"));
+        assert_eq!(judgement.reason.as_deref(), Some("the search gave up after 10 states"));
     }
 
     /// Tries every order.

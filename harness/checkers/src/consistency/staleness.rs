@@ -207,8 +207,9 @@ mod tests {
     #[test]
     fn an_older_read_is_stale() {
         case(2_999).rejects(
-            "process 2 read k = 1 at 5.020 s, but the newer write(2) by process 1 had completed \
-             at 2.010 s, 3 s before the read began: more than 2.999s",
+            "Stale read: process 2 read k = 1, which was 3 s behind write(2) (limit 2.999s). \
+             Proof: process 2 read k = 1 at 5.020 s, but the newer write(2) by process 1 had \
+             completed at 2.010 s, 3 s before the read began",
         );
         let judgement = case(2_999).judge();
         let observed = format!("{NEVER}; violated by 1 of 1 keys (k) and 1 of 1 sessions (0)");
@@ -227,8 +228,9 @@ mod tests {
             .initial(0.into())
             .settings(Settings::default().with("bound", Setting::Duration(0)))
             .rejects(
-                "process 2 read k = 0 at 5.020 s, but the newer write(2) by process 1 had \
-                 completed at 2.010 s, 3 s before the read began: more than 0s",
+                "Stale read: process 2 read k = 0, which was 3 s behind write(2) (limit 0s). \
+                 Proof: process 2 read k = 0 at 5.020 s, but the newer write(2) by process 1 had \
+                 completed at 2.010 s, 3 s before the read began",
             );
     }
 
@@ -246,7 +248,8 @@ mod tests {
     fn a_read_of_a_value_that_no_client_wrote_keeps_no_bound() {
         let history = format!("{HISTORY}\n p2 read k - 6000..6010 99");
         Case { history: &history, ..case(9_000) }.rejects(
-            "process 2 read k = 99 at 6.010 s, but that is not the initial value, and no write of it took effect",
+            "Unwritten value: process 2 read k = 99 at 6.010 s, but no write of that value took \
+             effect",
         );
     }
 

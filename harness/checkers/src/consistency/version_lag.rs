@@ -193,8 +193,8 @@ mod tests {
     #[test]
     fn a_read_that_misses_more_is_an_anomaly() {
         case(2).rejects(
-            "process 2 read k = 1 at 0.070 s, but 2 newer writes had completed before the read \
-             began: write(2) by process 1 and write(3) by process 1",
+            "Stale read: process 2 read k = 1 after 2 newer writes had completed. Proof: the read \
+             ended at 0.070 s and missed write(2) by process 1 and write(3) by process 1",
         );
     }
 

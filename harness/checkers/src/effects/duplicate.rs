@@ -115,7 +115,10 @@ mod tests {
         GUARANTEE
             .on("counter", "p1 add k 7 10..20 7")
             .facts(effects("k", &[(0, 7, 1), (0, 14, 3)]))
-            .rejects("add(7) on k by process 1 took effect 2 times, at positions 1 and 3");
+            .rejects(
+                "Duplicate effect: add(7) on k was applied twice. Proof: add(7) by process 1 took \
+                 effect at 0.000 s (position 1) and at 0.000 s (position 3)",
+            );
     }
 
     #[test]
@@ -123,11 +126,17 @@ mod tests {
         GUARANTEE
             .on("counter", "p1 add k 7 10..20 fail")
             .facts(effects("k", &[(0, 7, 1)]))
-            .rejects("add(7) on k by process 1 failed, but took effect at position 1");
+            .rejects(
+                "Unexpected effect: add(7) on k was reported as failed but was applied anyway. \
+                 Proof: add(7) by process 1 took effect at 0.000 s (position 1)",
+            );
         GUARANTEE
             .on("cas-register", "p1 cas k [1,2] 10..20 false")
             .facts(effects("k", &[(0, 2, 5)]))
-            .rejects("cas(1, 2) on k by process 1 was refused, but took effect at position 5");
+            .rejects(
+                "Unexpected effect: cas(1, 2) on k was refused but was applied anyway. Proof: \
+                 cas(1, 2) by process 1 took effect at 0.000 s (position 5)",
+            );
     }
 
     #[test]

@@ -434,8 +434,9 @@ mod tests {
                        p4 read  k - 40..50  2
                        p4 read  k - 100..110 1";
         GUARANTEE.on("register", history).phases(50, 90, 120).rejects(
-            "write(2) on k by process 2 was acknowledged by 0.035 s, but the final read at 0.110 \
-             s returned 1, the value of an earlier write that had completed at 0.020 s",
+            "Lost write: write(2) on k was acknowledged, but the final read returned the older \
+             value 1. Proof: the last acknowledgement was at 0.035 s, and the final read at 0.110 \
+             s; write(1) had completed earlier, at 0.020 s",
         );
     }
 
@@ -444,8 +445,9 @@ mod tests {
         let history = "p1 write k 1 10..20
                        p4 read  k - 100..110";
         GUARANTEE.on("register", history).phases(50, 90, 120).rejects(
-            "write(1) on k by process 1 was acknowledged by 0.020 s, but the final read at 0.110 \
-             s returned nil, the initial value",
+            "Lost write: write(1) on k was acknowledged, but the final read returned the initial \
+             value nil. Proof: the last acknowledgement was at 0.020 s, and the final read at \
+             0.110 s",
         );
     }
 
@@ -457,8 +459,9 @@ mod tests {
         let history = "p1 write k 1 10..20
                        p4 read  k - 100..110 0";
         case(history).rejects(
-            "write(1) on k by process 1 was acknowledged by 0.020 s, but the final read at 0.110 \
-             s returned 0, the initial value",
+            "Lost write: write(1) on k was acknowledged, but the final read returned the initial \
+             value 0. Proof: the last acknowledgement was at 0.020 s, and the final read at 0.110 \
+             s",
         );
         let history = "p1 write k 1 10..20
                        p4 read  k - 100..110";
@@ -476,8 +479,9 @@ mod tests {
         GUARANTEE.on("set", history).phases(50, 90, 120).accepts();
         let lost = format!("{history}\n p9 add k 4 11..12\n p9 add k 5 13..14");
         GUARANTEE.on("set", &lost).phases(50, 90, 120).rejects(
-            "2 adds on k (4 and 5) were acknowledged by 0.014 s, but the final read at 0.110 s \
-             did not return them",
+            "Lost write: 2 adds on k (4 and 5) were acknowledged, but the final read did not \
+             return them. Proof: the last acknowledgement was at 0.014 s, and the final read at \
+             0.110 s",
         );
     }
 
@@ -487,15 +491,15 @@ mod tests {
                            p1 add    k 1 10..20
                            p4 read   k - 100..110 []";
         GUARANTEE.on("set", added_again).phases(50, 90, 120).rejects(
-            "add(1) on k by process 1 was acknowledged by 0.020 s, but the final read at 0.110 s \
-             did not return it",
+            "Lost write: add(1) on k was acknowledged, but the final read did not return it. \
+             Proof: the last acknowledgement was at 0.020 s, and the final read at 0.110 s",
         );
         let late = "p1 add    k 1 10..20
                     p4 read   k - 100..110 []
                     p1 remove k 1 111..112";
         GUARANTEE.on("set", late).phases(50, 90, 120).rejects(
-            "add(1) on k by process 1 was acknowledged by 0.020 s, but the final read at 0.110 s \
-             did not return it",
+            "Lost write: add(1) on k was acknowledged, but the final read did not return it. \
+             Proof: the last acknowledgement was at 0.020 s, and the final read at 0.110 s",
         );
     }
 
@@ -503,8 +507,8 @@ mod tests {
     fn an_entry_missing_in_a_read_of_the_whole_log_is_lost() {
         let read = |range: &str| format!("p1 append k 1 10..20 0\n p4 read k {range} 100..110 []");
         GUARANTEE.on("log", &read("-")).phases(50, 90, 120).rejects(
-            "append(1) on k by process 1 was acknowledged by 0.020 s, but the final read at \
-             0.110 s did not return it",
+            "Lost write: append(1) on k was acknowledged, but the final read did not return it. \
+             Proof: the last acknowledgement was at 0.020 s, and the final read at 0.110 s",
         );
         GUARANTEE.on("log", &read("1")).phases(50, 90, 120).accepts();
     }
@@ -515,8 +519,8 @@ mod tests {
             |sum: u32| format!("p1 add k 1 1..2\n p2 add k 2 3..4\n p3 read k - 100..110 {sum}");
         GUARANTEE.on("counter", &sum(3)).phases(50, 90, 120).accepts();
         GUARANTEE.on("counter", &sum(2)).phases(50, 90, 120).rejects(
-            "the final read of k = 2 by process 3 at 0.110 s should have returned at least 3: 2 \
-             increments acknowledged, 0 with unknown outcome",
+            "Counter too low: the final read returned k = 2, expected at least 3. Proof: 2 \
+             increments acknowledged and 0 with unknown outcome before the read at 0.110 s",
         );
     }
 

@@ -282,8 +282,8 @@ mod tests {
                        p3 add  k -5 12..?
                        p4 read k - 100..110 -4";
         GUARANTEE.on("counter", history).phases(50, 90, 120).rejects(
-            "the final read of k = -4 by process 4 at 0.110 s should have returned at least -3: \
-             2 increments acknowledged, 1 with unknown outcome",
+            "Counter too low: the final read returned k = -4, expected at least -3. Proof: 2 \
+             increments acknowledged and 1 with unknown outcome before the read at 0.110 s",
         );
     }
 
@@ -292,8 +292,9 @@ mod tests {
         let history = "p1 add k 1 10..20 1
                        p2 add k 2 11..21 2";
         GUARANTEE.on("counter", history).rejects(
-            "process 1's add(1) on k returned 1 at 0.020 s, and process 2's add(2) on k returned \
-             2 at 0.021 s: both updated the value 0, so one of the updates is lost",
+            "Lost update: add(1) by process 1 and add(2) by process 2 both started from k = 0, so \
+             one overwrote the other. Proof: process 1's add(1) on k returned 1 at 0.020 s, and \
+             process 2's add(2) on k returned 2 at 0.021 s",
         );
     }
 
@@ -311,8 +312,9 @@ mod tests {
                        p2 cas   k [1,2] 30..40 true
                        p3 cas   k [1,3] 31..41 true";
         GUARANTEE.on("cas-register", history).rejects(
-            "process 2's cas(1, 2) on k succeeded at 0.040 s, and process 3's cas(1, 3) on k \
-             succeeded at 0.041 s: both updated the value 1, so one of the updates is lost",
+            "Lost update: cas(1, 2) by process 2 and cas(1, 3) by process 3 both started from k = \
+             1, so one overwrote the other. Proof: process 2's cas(1, 2) on k succeeded at 0.040 \
+             s, and process 3's cas(1, 3) on k succeeded at 0.041 s",
         );
         let history = "p1 write k 1     10..20
                        p2 cas   k [1,2] 30..40 true
@@ -327,8 +329,8 @@ mod tests {
                        p4 read k - 100..110 2";
         let case = GUARANTEE.on("counter", history).phases(50, 90, 120);
         case.rejects(
-            "the final read of k = 2 by process 4 at 0.110 s should have returned at most 1: 1 \
-             increment acknowledged, 0 with unknown outcome",
+            "Counter too high: the final read returned k = 2, expected at most 1. Proof: 1 \
+             increment acknowledged and 0 with unknown outcome before the read at 0.110 s",
         );
         case.facts(effects("k", &[(0, 1, 1), (0, 2, 2)])).accepts();
     }

@@ -136,7 +136,7 @@ mod tests {
     #[test]
     fn an_ok_write_without_an_effect_is_missing() {
         GUARANTEE.on("cas-register", HISTORY).facts(effects("k", &[(2, 9, 1)])).rejects(
-            "write(7) on k by process 1 was acknowledged at 0.020 s, but never took effect",
+            "Missing effect: write(7) on k was acknowledged at 0.020 s but never took effect",
         );
     }
 

@@ -250,8 +250,8 @@ mod tests {
             (1, 6, effect(1, "a", 1, 2)),
         ];
         GUARANTEE.on("set", "").facts(facts(recorded)).rejects(
-            "on n2, operation 1 on a took effect at 0.006 s, although the later operation 2 had \
-             already taken effect at 0.005 s",
+            "Out of order: n2 applied operation 2 before operation 1 on a, although operation 1 \
+             was committed first. Proof: they took effect at 0.005 s and 0.006 s",
         );
     }
 
@@ -266,8 +266,8 @@ mod tests {
         case(in_order).accepts();
         let backwards = [(1, 3, derived("a", 6)), (1, 4, derived("a", 5)), (1, 5, derived("a", 5))];
         case(backwards).rejects(
-            "on n2, operation 1 on a took effect at 0.004 s, although the later operation 2 had \
-             already taken effect at 0.003 s",
+            "Out of order: n2 applied operation 2 before operation 1 on a, although operation 1 \
+             was committed first. Proof: they took effect at 0.003 s and 0.004 s",
         );
     }
 

@@ -104,7 +104,7 @@ mod tests {
         GUARANTEE
             .on("register", "")
             .facts(facts([(1, 7, failed("panic", "index out of bounds"))]))
-            .rejects("n2 panicked at 0.007 s: index out of bounds");
+            .rejects("Panic: n2 panicked at 0.007 s: index out of bounds");
     }
 
     #[test]
@@ -114,7 +114,7 @@ mod tests {
             (0, 8, failed("one leader", "")),
             (1, 9, failed("one leader", "two of them")),
         ]));
-        case.rejects("\"one leader\" was false on n1 at 0.007 s");
+        case.rejects("Assertion failed: \"one leader\" was false on n1 at 0.007 s");
         assert_eq!(case.judge().anomalies.len(), 2);
     }
 }

@@ -195,7 +195,8 @@ mod tests {
         check([(1_001, exit()), (9_000, exit())], &[]);
         check(
             [(1_000, exit()), (2_000, exit())],
-            &["n1 exited with code 1 at 1.000 s, although no fault preceded it; it logged: no way"],
+            &["Unexpected exit: n1 exited with code 1 at 1.000 s, although no fault preceded it; \
+                it logged: no way"],
         );
     }
 
@@ -206,15 +207,15 @@ mod tests {
         check(
             [(2_000, exit()), (3_000, exit()), (3_000, MemberEvent::GivenUp)],
             &[
-                "n1 exited with code 1 at 2.000 s, after the crash at 1.000 s, and cannot stay up after \
-               the heal (2 exits in all); it logged: no way",
+                "Unexpected exit: n1 exited with code 1 at 2.000 s, after the crash at 1.000 s, and \
+                kept exiting after the faults ended (2 exits in all); it logged: no way",
             ],
         );
         check(
             [(2_000, exit()), (2_000, MemberEvent::NotRestarted), (3_000, damage())],
             &[
-                "n1 exited with code 1 at 2.000 s, after the crash at 1.000 s, and stays down, because \
-               of its `restart`; it logged: no way",
+                "Unexpected exit: n1 exited with code 1 at 2.000 s, after the crash at 1.000 s, and \
+                stayed down because of its `restart` setting; it logged: no way",
             ],
         );
     }

@@ -146,8 +146,8 @@ mod tests {
                        p2 write k 1 1300..?
                        p3 write k 1 1400..1500 fail";
         case(history).rejects(
-            "of 3 operations invoked from 1.200 s on (200ms after the heal), 33.3333% completed \
-             with ok instead of at least 50%",
+            "No recovery: 200ms after the faults ended, only 33.3% of requests were succeeding \
+             (expected at least 50%). Proof: 1 of the 3 requests sent from 1.200 s on succeeded",
         );
     }
 

@@ -367,11 +367,12 @@ fn contradict(judgement: &mut Judgement, check: &ResponseCheck, asked: &[&Operat
     };
     judgement.keep_first(Anomaly {
         explanation: format!(
-            "No progress: no request{whose} {missing} within {}{after}{}{PROOF}{} sent from {} on",
+            "No progress: no request{whose} sent from {} on {missing} within {}{after}{}{PROOF}{} \
+             sent",
+            duration::seconds(begins),
             duration::format(check.within_ns),
             reasons(asked),
             count(asked.len(), "request"),
-            duration::seconds(begins),
         ),
         operations: asked.iter().take(5).map(|one| one.id).collect(),
         at_ns: Some(begins + check.within_ns),

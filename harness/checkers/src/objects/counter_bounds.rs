@@ -192,11 +192,11 @@ mod tests {
                  p2 add  k 9 31..33 fail
                  p3 read k - 35..36 {read}"
             );
-            let explanation = format!("read of k = {read} by process 3 at 0.036 s {why}");
+            let explanation = format!("Wrong count: process 3 read k = {read} at 0.036 s, {why}");
             GUARANTEE.on("counter", &history).rejects(&explanation);
         };
-        rejected(0, "contradicts the adds, which allow 1 to 3");
-        rejected(4, "contradicts the adds, which allow 1 to 3");
+        rejected(0, "expected 1 to 3");
+        rejected(4, "expected 1 to 3");
     }
 
     #[test]
@@ -207,9 +207,9 @@ mod tests {
                        p3 read k - 35..36 1";
         let settled = Settings::default().with("reads", Setting::Choice("settled".into()));
         GUARANTEE.on("counter", history).settings(settled).accepts();
-        GUARANTEE.on("counter", history).rejects(
-            "read of k = 0 by process 2 at 0.026 s contradicts the adds, which allow only 1",
-        );
+        GUARANTEE
+            .on("counter", history)
+            .rejects("Wrong count: process 2 read k = 0 at 0.026 s, expected 1");
     }
 
     proptest! {

@@ -346,12 +346,14 @@ mod tests {
     fn an_element_read_before_its_add_or_twice_is_an_anomaly() {
         GUARANTEE
             .on("set", "p1 read k - 1..2 [1]\n p2 add k 1 3..4\n p1 read k - 5..6 [1]")
-            .rejects("process 1 read 1 in k at 0.002 s, before any client added it");
+            .rejects(
+                "Unexpected element: process 1 read 1 in k at 0.002 s, before any client added it",
+            );
         let initial = wrack_history::Value::list([0.into()]);
         GUARANTEE
             .on("g-set", "p1 add k 5 1..2\n p1 read k - 3..4 [0,0,5]")
             .initial(initial)
-            .rejects("process 1 read 0 in k at 0.004 s, more than once");
+            .rejects("Unexpected element: process 1 read 0 in k at 0.004 s, more than once");
     }
 
     #[test]
@@ -365,8 +367,8 @@ mod tests {
         assert_eq!(judgement.distribution("time until stable").unwrap().max, 10_000_000);
         let immediate = Settings::default().with("immediate", Setting::Flag(true));
         GUARANTEE.on("set", history).settings(immediate).rejects(
-            "1 was known to be in the set of k at 0.020 s, but the read of process 2 that began \
-             at 0.030 s did not return it, and it was returned only by later reads",
+            "Stale read: 1 had been added by 0.020 s, but was missing from process 2's read of k \
+             at 0.030 s. Proof: it was returned only by later reads",
         );
     }
 
@@ -376,12 +378,12 @@ mod tests {
                        p2 read k - 30..40 [1]
                        p2 read k - 50..60 []";
         GUARANTEE.on("set", history).rejects(
-            "1 was known to be in the set of k at 0.040 s, but the read of process 2 that began \
-             at 0.050 s did not return it, and it was last returned to process 2 at 0.040 s",
+            "Lost element: 1 had been added by 0.040 s, but was missing from process 2's read of \
+             k at 0.050 s. Proof: it was last returned to process 2 at 0.040 s",
         );
         GUARANTEE.on("set", "p1 add k 1 10..20\n p2 read k - 30..40").rejects(
-            "1 was known to be in the set of k at 0.020 s, but the read of process 2 that began \
-             at 0.030 s did not return it, and it was never returned",
+            "Lost element: 1 had been added by 0.020 s, but was missing from process 2's read of \
+             k at 0.030 s. Proof: it was never returned",
         );
     }
 
@@ -391,9 +393,15 @@ mod tests {
             let history = format!("p1 add k 1 10..20\n p2 read k - 30..40 {read}");
             GUARANTEE.on("set", &history).rejects(why);
         };
-        rejected("[1,1]", "process 2 read 1 in k at 0.040 s, more than once");
-        rejected("[1,7]", "process 2 read 7 in k at 0.040 s, which no client added");
-        rejected("[7]", "process 2 read 7 in k at 0.040 s, which no client added");
+        rejected("[1,1]", "Unexpected element: process 2 read 1 in k at 0.040 s, more than once");
+        rejected(
+            "[1,7]",
+            "Unexpected element: process 2 read 7 in k at 0.040 s, which no client added",
+        );
+        rejected(
+            "[7]",
+            "Unexpected element: process 2 read 7 in k at 0.040 s, which no client added",
+        );
     }
 
     #[test]

@@ -117,8 +117,8 @@ mod tests {
              p2 generate ids - 22..23 8",
         );
         case.rejects(
-            "the identifier 7 of ids was returned 2 times: to process 1 at 0.020 s and to process \
-             2 at 0.021 s",
+            "Duplicate ID: 7 of ids was handed out twice. Proof: it was returned to process 1 at \
+             0.020 s and to process 2 at 0.021 s",
         );
     }
 

@@ -158,8 +158,8 @@ mod tests {
         let recorded =
             [(0, 1, effect(7, "a", 3)), (1, 4, effect(8, "a", 3)), (2, 5, effect(8, "a", 3))];
         GUARANTEE.on("register", "").facts(facts(recorded)).rejects(
-            "conflicting changes were chosen for position 3 of a: operation 7, learned by n1 at \
-             0.001 s; and operation 8, learned by n2 at 0.004 s",
+            "Two values chosen: for position 3 of a, n1 learned operation 7 at 0.001 s, but n2 \
+             learned operation 8 at 0.004 s",
         );
     }
 

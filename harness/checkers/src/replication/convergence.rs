@@ -216,15 +216,15 @@ mod tests {
                               p3 read k 1 7..8 [8]";
         GUARANTEE.on("log", whole_and_part).accepts();
         GUARANTEE.on("list", "p1 read k - 1..2 [1,2]\n p2 read k - 1..2 [2,1]").rejects(
-            "after all changes to k had completed, process 1 read [1, 2] at 0.002 s, and process \
-             2 read [2, 1] at 0.002 s",
+            "Replicas diverged: after all writes had finished, process 1 read k = [1, 2], but \
+             process 2 read [2, 1]. Proof: the reads ended at 0.002 s and 0.002 s",
         );
     }
 
     #[test]
     fn replicas_that_end_up_different_are_an_anomaly() {
-        let explanation = "after all changes to k had completed, process 1 read 2 at 0.022 s, \
-            and process 2 read 1 at 0.049 s";
+        let explanation = "Replicas diverged: after all writes had finished, process 1 read k = \
+            2, but process 2 read 1. Proof: the reads ended at 0.022 s and 0.049 s";
         let history = "p1 write k 2 10..20
                        p1 read  k - 21..22 2
                        p2 read  k - 40..49 1";
@@ -244,8 +244,8 @@ mod tests {
         };
         GUARANTEE.on("set", &sets("[1,2]")).doubts(why);
         GUARANTEE.on("set", &sets("[1,2,3]")).rejects(
-            "after all changes to k had completed, process 1 read [1] at 0.022 s, and process 2 \
-             read [1, 2, 3] at 0.049 s",
+            "Replicas diverged: after all writes had finished, process 1 read k = [1], but \
+             process 2 read [1, 2, 3]. Proof: the reads ended at 0.022 s and 0.049 s",
         );
     }
 

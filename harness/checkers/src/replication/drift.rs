@@ -306,8 +306,8 @@ mod tests {
         let copy =
             [(1, 10, derived(1, "a", 5)), (1, 20, derived(2, "b", 7)), (1, 40, derived(4, "b", 8))];
         case(&copy).rejects(
-            "n2 reported at 0.040 s that it had applied everything up to change 4, and held a = \
-             5, but change 3 had set it to 6",
+            "Copy drifted: n2 had a = 5 where its source had 6. Proof: it reported at 0.040 s \
+             that it had applied everything up to change 4",
         );
     }
 
@@ -320,8 +320,8 @@ mod tests {
             (1, 40, derived(3, "a", 5)),
         ];
         case(&copy).rejects(
-            "n2 reported at 0.040 s that it had applied everything up to change 3, and held a = \
-             5, but change 3 had set it to 6",
+            "Copy drifted: n2 had a = 5 where its source had 6. Proof: it reported at 0.040 s \
+             that it had applied everything up to change 3",
         );
     }
 
@@ -329,8 +329,8 @@ mod tests {
     fn what_the_base_never_had_is_an_anomaly() {
         let copy = [(1, 10, derived(1, "a", 5)), (1, 20, derived(1, "c", 9))];
         case(&copy).rejects(
-            "n2 reported at 0.020 s that it had applied everything up to change 1, and held c = \
-             9, but no change up to that one had written this key",
+            "Copy drifted: n2 had c = 9 where its source had no such key. Proof: it reported at \
+             0.020 s that it had applied everything up to change 1",
         );
         let all = [(0, 5), (1, 7), (2, 6), (3, 8)].map(|(change, value)| {
             let key = if change % 2 == 0 { "a" } else { "b" };
@@ -338,8 +338,8 @@ mod tests {
         });
         let beyond = [&all[..], &[(1, 20, derived(5, "b", 8))]].concat();
         case(&beyond).rejects(
-            "n2 reported at 0.020 s that it had applied everything up to change 5, but the base \
-             never had more than 4 changes",
+            "Copy ahead of its source: n2 claimed at 0.020 s to have applied change 5, but the \
+             source never got past change 4",
         );
     }
 

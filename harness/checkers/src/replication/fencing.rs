@@ -158,8 +158,8 @@ mod tests {
     fn a_late_write_of_an_old_epoch_is_an_anomaly() {
         let writes = [(2, 1, accepted(1, 0)), (2, 2, accepted(2, 1)), (2, 3, accepted(1, 0))];
         GUARANTEE.on("register", "").facts(facts(writes)).rejects(
-            "disk accepted a write of epoch 1 by n1 at 0.003 s, although it had already accepted a \
-             write of epoch 2 by n2 at 0.002 s",
+            "Split brain: disk accepted a write from n1 (epoch 1) after it had already accepted \
+             one from n2 (epoch 2). Proof: the writes were accepted at 0.002 s and 0.003 s",
         );
     }
 
@@ -169,8 +169,8 @@ mod tests {
         let epoch = |counter: u64| (1 << 32) + counter;
         let writes = [(2, 1, accepted(epoch(17), 0)), (2, 2, accepted(epoch(9), 1))];
         GUARANTEE.on("register", "").facts(facts(writes)).rejects(
-            "disk accepted a write of epoch 1.9 by n2 at 0.002 s, although it had already accepted a write of \
-             epoch 1.17 by n1 at 0.001 s",
+            "Split brain: disk accepted a write from n2 (epoch 1.9) after it had already accepted \
+             one from n1 (epoch 1.17). Proof: the writes were accepted at 0.001 s and 0.002 s",
         );
     }
 
@@ -178,8 +178,8 @@ mod tests {
     fn an_epoch_of_two_writers_is_an_anomaly() {
         let writes = [(2, 1, accepted(1, 0)), (2, 2, accepted(1, 1))];
         GUARANTEE.on("register", "").facts(facts(writes)).rejects(
-            "disk accepted a write of epoch 1 by n2 at 0.002 s, but another writer had already \
-             used this epoch: a write of epoch 1 by n1 at 0.001 s",
+            "Split brain: disk accepted a write from n2 (epoch 1) after it had already accepted \
+             one from n1 (epoch 1). Proof: the writes were accepted at 0.001 s and 0.002 s",
         );
     }
 

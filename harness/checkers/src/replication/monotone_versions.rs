@@ -158,10 +158,10 @@ mod tests {
             (0, 4, Fact::Crashed),
             (0, 5, durable("k", 7)),
         ];
-        GUARANTEE
-            .on("register", "")
-            .facts(facts(recorded))
-            .rejects("n1 had version 9 of k on its disk at 0.003 s, but only version 7 at 0.005 s");
+        GUARANTEE.on("register", "").facts(facts(recorded)).rejects(
+            "Version went backwards: n1 had version 9 of k on its disk at 0.003 s, but only \
+             version 7 at 0.005 s",
+        );
     }
 
     #[test]

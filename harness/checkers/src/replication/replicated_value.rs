@@ -304,8 +304,8 @@ mod tests {
         ];
         case("set", &history("[7]"), told).accepts();
         case("set", &history("[]"), told).rejects(
-            "read of k = [] by process 3 at 0.110 s should have returned [7], the value of all \
-             updates together",
+            "Wrong merge result: the final read returned k = [], but merging all updates gives \
+             [7]",
         );
         let all: &[Delivery<'_>] = &[
             (0, 1, &[(0, 0)], 0),
@@ -329,8 +329,7 @@ mod tests {
         ];
         case("counter", history, told).accepts();
         case("counter", &history.replace("110 1", "110 3"), told).rejects(
-            "read of k = 3 by process 3 at 0.110 s should have returned 1, the value of all \
-             updates together",
+            "Wrong merge result: the final read returned k = 3, but merging all updates gives 1",
         );
     }
 
@@ -342,8 +341,8 @@ mod tests {
             &[(0, 1, &[(0, 0)], 0)],
         )
         .rejects(
-            "increment(1) on k by process 2 was acknowledged by 0.004 s, but no replica recorded \
-             an update for it",
+            "Lost write: increment(1) on k was acknowledged at 0.004 s, but no replica recorded \
+             it. Proof: there is no update for increment(1) on k by process 2",
         );
     }
 
@@ -363,8 +362,8 @@ mod tests {
         let judgement = case("register", history, told).judge();
         assert_eq!(judgement.distribution("siblings").unwrap().max, 2);
         case("register", &history.replace("[4,6]", "[6]"), told).rejects(
-            "read of k = [6] by process 3 at 0.110 s should have returned [4, 6], the value of \
-             all updates together",
+            "Wrong merge result: the final read returned k = [6], but merging all updates gives \
+             [4, 6]",
         );
     }
 
@@ -381,8 +380,8 @@ mod tests {
         ];
         case("set", history, told).accepts();
         case("set", &history.replace("[5,4]", "[4,5,4]"), told).rejects(
-            "read of k = [4, 5, 4] by process 3 at 0.110 s should have returned [4, 5], the \
-             value of all updates together",
+            "Wrong merge result: the final read returned k = [4, 5, 4], but merging all updates \
+             gives [4, 5]",
         );
     }
 

@@ -164,14 +164,16 @@ mod tests {
         };
         case(both(3)).accepts();
         case(both(4)).rejects(
-            "after the same 2 updates of k, n1 at 0.003 s and n2 at 0.004 s had different values",
+            "Replicas diverged: after the same 2 updates, n2 had one value of k, but n1 had \
+             another. Proof: n1 reported its value at 0.003 s, and n2 at 0.004 s",
         );
     }
 
     #[test]
     fn a_repeated_delivery_must_not_change_the_value() {
         case(delivered(&[(0, 1, &[(0, 0)], 1), (0, 2, &[(0, 0)], 2)])).rejects(
-            "after the same 1 update of k, n1 at 0.001 s and n1 at 0.002 s had different values",
+            "Replicas diverged: after the same 1 update, n1 had one value of k, but it earlier \
+             had another. Proof: n1 reported its value at 0.001 s, and n1 at 0.002 s",
         );
     }
 

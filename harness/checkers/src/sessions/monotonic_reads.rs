@@ -81,8 +81,8 @@ mod tests {
                        p2@2 read  k - 50..60 2
                        p4@2 read  k - 61..62 1";
         case(history).rejects(
-            "process 4 read k = 1 at 0.062 s, but its session had already read the newer version \
-             2 at 0.060 s",
+            "Read went backwards: process 4 read k = 1 after it had already read the newer value \
+             2. Proof: process 2 read k = 2 at 0.060 s, and process 4 read k = 1 at 0.062 s",
         );
     }
 }

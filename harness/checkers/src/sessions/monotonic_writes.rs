@@ -100,13 +100,14 @@ mod tests {
         );
         let recorded = effects_of(&[(0, "a", 1, 1), (1, "b", 2, 2)]);
         GUARANTEE.on("register", &history).facts(recorded).rejects(
-            "process 2 read a = nil at 0.070 s, but its session had read b = 2 at 0.060 s, which \
-             session 1 wrote after write(1) on a by process 1, acknowledged at 0.020 s",
+            "Writes out of order: process 2 read a = nil although it had seen b = 2, which \
+             process 1 wrote after write(1) on a. Proof: process 1 wrote a = 1 at 0.020 s, and \
+             process 2 read a = nil at 0.070 s",
         );
         GUARANTEE.on("register", &history).rejects(
-            "no order of versions explains these operations, because nil of a would have to be \
-             both newer and older than 1: process 1 wrote a = 1 at 0.020 s, process 2 read b = 2 \
-             at 0.060 s and process 2 read a = nil at 0.070 s",
+            "Conflicting versions: the value nil of a would have to be both newer and older than \
+             1. Proof: no order of versions explains these operations: process 1 wrote a = 1 at \
+             0.020 s, process 2 read b = 2 at 0.060 s and process 2 read a = nil at 0.070 s",
         );
     }
 
@@ -117,8 +118,9 @@ mod tests {
                        p3@2 write a 3 30..40";
         let recorded = effects_of(&[(1, "a", 2, 1), (2, "a", 3, 2), (0, "a", 1, 3)]);
         GUARANTEE.on("register", history).facts(recorded).rejects(
-            "process 2 wrote a = 2 at 0.040 s, but its version is older than the earlier \
-             write(1) on a by process 1 of the same session, acknowledged at 0.020 s",
+            "Writes out of order: process 2 wrote a = 2, but that write was ordered before its \
+             own earlier write(1) on a. Proof: process 1 wrote a = 1 at 0.020 s, and process 2 \
+             wrote a = 2 at 0.040 s",
         );
     }
 }

@@ -80,8 +80,9 @@ mod tests {
                        p1@1 write k 2 15..25
                        p9@1 read  k - 30..40 1";
         case(history).rejects(
-            "process 9 read k = 1 at 0.040 s, which is older than its session's own write(2) by \
-             process 1, acknowledged at 0.025 s",
+            "Own write not seen: process 9 read k = 1, an older value, after its own write(2) had \
+             been acknowledged. Proof: process 1 wrote k = 2 at 0.025 s, and process 9 read k = 1 \
+             at 0.040 s",
         );
     }
 

@@ -102,13 +102,14 @@ mod tests {
         );
         let recorded = effects_of(&[(0, "a", 1, 1), (2, "b", 2, 2)]);
         GUARANTEE.on("register", &history).facts(recorded).rejects(
-            "process 3 read a = nil at 0.070 s, but its session had read b = 2 at 0.060 s, which \
-             session 2 wrote after it had read a = 1 at 0.022 s",
+            "Causality violation: process 3 read a = nil although it had seen b = 2, which \
+             process 2 wrote after reading a = 1. Proof: process 2 read a = 1 at 0.022 s, and \
+             process 3 read a = nil at 0.070 s",
         );
         GUARANTEE.on("register", &history).rejects(
-            "no order of versions explains these operations, because nil of a would have to be \
-             both newer and older than 1: process 2 read a = 1 at 0.022 s, process 3 read b = 2 \
-             at 0.060 s and process 3 read a = nil at 0.070 s",
+            "Conflicting versions: the value nil of a would have to be both newer and older than \
+             1. Proof: no order of versions explains these operations: process 2 read a = 1 at \
+             0.022 s, process 3 read b = 2 at 0.060 s and process 3 read a = nil at 0.070 s",
         );
     }
 
@@ -121,8 +122,9 @@ mod tests {
             .on("register", history)
             .facts(effects_of(&[(2, "a", 2, 1), (0, "a", 1, 3)]))
             .rejects(
-                "process 2 wrote a = 2 at 0.040 s, but its version is older than a = 1, which \
-                 its session had read at 0.022 s",
+                "Causality violation: process 2 wrote a = 2, but that write was ordered before a \
+                 = 1, which it had already read. Proof: process 2 read a = 1 at 0.022 s, and \
+                 process 2 wrote a = 2 at 0.040 s",
             );
     }
 }

@@ -191,9 +191,6 @@ impl Case<'_> {
     pub fn rejects(&self, explanation: &str) {
         let judgement = self.judge();
         assert_eq!(judgement.verdict, wrack_history::Verdict::Invalid, "{judgement:#?}");
-        if std::env::var_os("WRACK_BLESS").is_some() {
-            return println!("\nBLESS\t{explanation:?}\t{:?}", judgement.anomalies[0].explanation);
-        }
         assert_eq!(judgement.anomalies[0].explanation, explanation);
         assert_eq!(judgement.anomalies[0].code, self.guarantee.info.code);
     }

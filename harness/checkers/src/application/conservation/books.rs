@@ -161,8 +161,8 @@ mod tests {
     fn an_entry_that_is_missing_in_one_book_is_an_anomaly() {
         let entries = [("gateway", 1, 0, 7, -7), ("gateway", 2, 1, 5, -5), ("ledger", 1, 1, 5, -5)];
         case(&entries).rejects(
-            "at the end of the run, account settlement has different amounts for charge(7) on k \
-             by process 1: 7 in the gateway and 0 in the ledger",
+            "Books disagree: account settlement ended with different amounts for charge(7) on k: \
+             7 in the gateway and 0 in the ledger",
         );
     }
 
@@ -170,16 +170,17 @@ mod tests {
     fn an_operation_booked_twice_is_an_anomaly() {
         let entries = [("gateway", 1, 0, 7, -7), ("ledger", 1, 0, 7, -7), ("ledger", 2, 0, 7, -7)];
         case(&entries).rejects(
-            "at the end of the run, account settlement has different amounts for charge(7) on k \
-             by process 1: 7 in the gateway and 14 in the ledger",
+            "Books disagree: account settlement ended with different amounts for charge(7) on k: \
+             7 in the gateway and 14 in the ledger",
         );
     }
 
     #[test]
     fn an_entry_that_does_not_add_up_is_an_anomaly() {
         let entries = [("gateway", 1, 0, 7, -7), ("ledger", 1, 0, 7, -6)];
-        case(&entries)
-            .rejects("entry 1 of the ledger for charge(7) on k by process 1 adds up to 1, not 0");
+        case(&entries).rejects(
+            "Unbalanced entry: entry 1 of the ledger for charge(7) on k adds up to 1, not 0",
+        );
     }
 
     #[test]

@@ -37,9 +37,10 @@ fn a_session_that_observed_a_write_does_not_read_an_overwritten_value() {
                    p3@3 read  x - 7..8 2
                    p3@3 read  x - 9..10 1";
     GUARANTEE.on("register", history).rejects(
-        "WriteCORead: the second write overwrote the first and causally precedes the read, but \
-         the read returned the first: process 1 wrote x = 1 at 0.002 s, process 2 wrote x = 2 at \
-         0.006 s and process 3 read x = 1 at 0.010 s",
+        "Causality violation: process 3 read x = 1 and missed write(2), which causally preceded \
+         it. Proof: WriteCORead: the second write overwrote the first and causally precedes the \
+         read, but the read returned the first: process 1 wrote x = 1 at 0.002 s, process 2 wrote \
+         x = 2 at 0.006 s and process 3 read x = 1 at 0.010 s",
     );
 }
 
@@ -85,15 +86,16 @@ fn the_figures_of_the_paper_are_judged_as_the_paper_says() {
 
 #[test]
 fn a_value_that_was_never_written_and_an_effect_before_its_cause_are_anomalies() {
-    GUARANTEE
-        .on("register", "p1 read x - 1..2 7")
-        .rejects("ThinAirRead: the value was never written: process 1 read x = 7 at 0.002 s");
+    GUARANTEE.on("register", "p1 read x - 1..2 7").rejects(
+        "Unwritten value: process 1 read x = 7, but no client wrote that value. Proof: \
+         ThinAirRead: the value was never written: process 1 read x = 7 at 0.002 s",
+    );
     let history = "p1@1 read  x - 1..2 1
                    p1@1 write y 1 3..4
                    p2@2 read  y - 1..2 1
                    p2@2 write x 1 3..4";
     let judgement = GUARANTEE.on("register", history).judge();
-    assert!(judgement.anomalies[0].explanation.starts_with("CyclicCO: "), "{judgement:?}");
+    assert!(judgement.anomalies[0].explanation.contains("Proof: CyclicCO: "), "{judgement:?}");
     assert_eq!(judgement.anomalies[0].operations, [0, 1, 2, 3]);
 }
 
@@ -106,9 +108,10 @@ fn a_write_with_unknown_outcome_precedes_only_its_readers() {
     let known =
         format!("{history}\n p2@2 write y 1 5..6\n p9@1 read y - 7..8 1\n p9@1 read x - 9..10");
     GUARANTEE.on("register", &known).rejects(
-        "WriteCOInitRead: the write causally precedes the read, but the read returned the \
-         initial value: process 1's write(1) on x had an unknown outcome and process 9 read x = \
-         nil at 0.010 s",
+        "Causality violation: process 9 read x = nil and missed write(1), which causally preceded \
+         it. Proof: WriteCOInitRead: the write causally precedes the read, but the read returned \
+         the initial value: process 1's write(1) on x had an unknown outcome and process 9 read x \
+         = nil at 0.010 s",
     );
 }
 

@@ -35,7 +35,8 @@ fn a_read_of_what_was_overwritten_before_it_began_is_stale() {
                    p4 read  k1 -  45..50 7
                    p3 read  k1 -  51..60 4";
     GUARANTEE.on("register", history).rejects(
-        "process 3 read k1 = 4 at 0.060 s, but write(7) by process 2 had overwritten 4 at 0.040 s",
+        "Stale read: process 3 read k1 = 4 after it had been overwritten with 7. Proof: process 3 \
+         read k1 = 4 at 0.060 s, but write(7) by process 2 had overwritten 4 at 0.040 s",
     );
 }
 
@@ -46,8 +47,9 @@ fn a_cas_that_found_a_newer_value_shows_that_a_read_is_stale() {
                    p2 cas   k [23,35] 30..40 true
                    p3 read  k -     51..60";
     GUARANTEE.on("cas-register", history).rejects(
-        "process 3 read k = nil at 0.060 s, but cas(23, 35) by process 2 had already found the \
-         newer value 23 at 0.040 s",
+        "Stale read: process 3 read k = nil after it had been set to 35. Proof: process 3 read k \
+         = nil at 0.060 s, but cas(23, 35) by process 2 had already found the newer value 23 at \
+         0.040 s",
     );
 }
 
@@ -80,8 +82,8 @@ fn a_read_never_goes_back() {
                    p3 read  k -  31..35 2
                    p4 read  k -  36..40 1";
     GUARANTEE.on("register", history).rejects(
-        "process 4 read k = 1 at 0.040 s, but process 3 had already found the newer value 2 at \
-         0.035 s",
+        "Stale read: process 4 read k = 1 after process 3 had already seen the newer value 2. \
+         Proof: process 4 read k = 1 at 0.040 s, but the newer value was returned at 0.035 s",
     );
 }
 
@@ -89,16 +91,16 @@ fn a_read_never_goes_back() {
 fn a_read_returns_a_value_that_was_written_before() {
     GUARANTEE
         .on("register", "p1 read k - 10..20 9")
-        .rejects("process 1 read k = 9 at 0.020 s, but no client wrote 9");
+        .rejects("Unwritten value: process 1 read k = 9, but no client wrote 9");
     let history = "p1 write k 9 1..5 fail
                    p2 read k - 10..20 9";
     GUARANTEE
         .on("register", history)
-        .rejects("process 2 read k = 9 at 0.020 s, but write(9) by process 1 had failed");
+        .rejects("Unwritten value: process 2 read k = 9, but write(9) had failed");
     let history = "p2 read k - 10..20 9
                    p1 write k 9 21..25";
     GUARANTEE.on("register", history).rejects(
-        "process 2 read k = 9 at 0.020 s, but write(9) by process 1 was invoked only later, at \
+        "Read from the future: process 2 read k = 9, but write(9) did not begin until later, at \
          0.021 s",
     );
 }
@@ -109,9 +111,8 @@ fn two_cas_from_one_value_are_a_lost_update() {
                    p2 cas   k [1,2] 21..30 true
                    p3 cas   k [1,3] 22..31 true";
     GUARANTEE.on("cas-register", history).rejects(
-        "process 2's cas(1, 2) on k succeeded at 0.030 s, and process 3's cas(1, 3) on k \
-         succeeded at 0.031 s: both replaced 1, but write(1) by process 1 is the only operation \
-         that wrote it",
+        "Lost update: cas(1, 2) and cas(1, 3) on k both succeeded. Proof: both replaced 1, but \
+         write(1) is the only operation that wrote it",
     );
 }
 
@@ -120,8 +121,9 @@ fn a_refused_cas_found_another_value() {
     let refused = "p1 write k 1     10..20
                    p3 cas   k [1,3] 22..31 false";
     GUARANTEE.on("cas-register", refused).rejects(
-        "process 3's cas(1, 3) on k was refused at 0.031 s, but write(1) by process 1 had \
-         completed at 0.020 s, and nothing that leaves another value was invoked between",
+        "Wrongly refused: process 3's cas(1, 3) on k was refused, although the value was 1. \
+         Proof: write(1) by process 1 had completed at 0.020 s, and no other write could have \
+         come in between",
     );
     let doubtful = format!("{refused}\n p2 write k 5 21..?");
     GUARANTEE.on("cas-register", &doubtful).accepts();
@@ -140,9 +142,10 @@ fn a_pending_write_is_absorbed_by_a_later_write_but_never_by_a_cas() {
                    p3 cas   k [1,2] 24..30 true
                    p4 read  k -     51..60 2";
     GUARANTEE.on("cas-register", history).rejects(
-        "no order of these 4 operations is legal: process 1 wrote k = 1 (0.010 s to 0.020 s); \
-         process 2 wrote k = 5 (0.023 s to 0.050 s); process 3's cas(1, 2) on k succeeded (0.024 \
-         s to 0.030 s); process 4 read k = 2 (0.051 s to 0.060 s)",
+        "Not linearizable: process 4 read k = 2, which no order of the operations can explain. \
+         Proof: no order of these 4 operations is legal: process 1 wrote k = 1 (0.010 s to 0.020 \
+         s); process 2 wrote k = 5 (0.023 s to 0.050 s); process 3's cas(1, 2) on k succeeded \
+         (0.024 s to 0.030 s); process 4 read k = 2 (0.051 s to 0.060 s)",
     );
 }
 
@@ -157,19 +160,18 @@ fn a_set_read_finds_what_had_been_added() {
                    p2 add  k 2 15..16
                    p3 read k - 30..40 [1]";
     GUARANTEE.on("set", history).rejects(
-        "the read of k by process 3 at 0.040 s did not find 2, but add(2) by process 2 had \
-         already completed at 0.016 s",
+        "Stale read: process 3's read of k did not find 2, although add(2) had already completed",
     );
     let history = "p1 add  k 1 10..20
                    p2 read k - 30..40 [1,1]";
-    GUARANTEE.on("set", history).rejects("the read of k by process 2 at 0.040 s found 1 twice");
+    GUARANTEE.on("set", history).rejects("Duplicate element: process 2's read of k found 1 twice");
     let history = "p1 add  k 1 10..50
                    p2 add  k 2 10..50
                    p3 read k - 30..40 [1]
                    p4 read k - 30..40 [2]";
     GUARANTEE.on("set", history).rejects(
-        "the read of k by process 3 at 0.040 s found 1 and not 2, but the read of k by process 4 \
-         at 0.040 s found 2 and not 1: one of these reads is wrong for either order of the adds",
+        "Conflicting reads: process 3's read of k found 1 without 2, but process 4 found 2 \
+         without 1",
     );
 }
 
@@ -189,18 +191,20 @@ fn an_element_is_present_until_a_client_removes_it() {
     GUARANTEE.on("set", &history("70..85 true")).accepts();
     GUARANTEE.on("set", &history("70..85 false")).accepts();
     GUARANTEE.on("set", &history("90..95 true")).rejects(
-        "process 4 found 1 in k at 0.095 s, but remove(1) by process 2 had already completed at \
-         0.080 s, and no client added it since",
+        "Wrong set membership: process 4 found 1 in k, although remove(1) had already completed \
+         and no client had added it since",
     );
     let history = "p1 add k 1 10..20 true
                    p2 add k 1 15..25 true";
     GUARANTEE.on("set", history).rejects(
-        "no order of these 2 operations is legal: process 1's add(1) on k returned true (0.010 s \
-         to 0.020 s); process 2's add(1) on k returned true (0.015 s to 0.025 s)",
+        "Not linearizable: process 2's add(1) on k returned true, which no order of the \
+         operations can explain. Proof: no order of these 2 operations is legal: process 1's \
+         add(1) on k returned true (0.010 s to 0.020 s); process 2's add(1) on k returned true \
+         (0.015 s to 0.025 s)",
     );
     GUARANTEE.on("set", "p1 remove k 1 10..20 true").rejects(
-        "process 1's remove(1) on k returned true at 0.020 s, but 1 was not there initially, and \
-         no client added it since",
+        "Wrong set membership: process 1's remove(1) on k returned true, although 1 was not there \
+         initially and no client had added it since",
     );
 }
 
@@ -227,15 +231,15 @@ fn a_counter_loses_no_add() {
                    p2 add  k 1 15..30 1
                    p3 add  k 5 16..?";
     GUARANTEE.on("counter", history).rejects(
-        "process 1's add(1) on k returned 1 at 0.020 s, and process 2's add(1) on k returned 1 \
-         at 0.030 s: both added to 0, so one of them is lost",
+        "Lost update: process 1's add(1) on k returned 1 and process 2's add(1) on k returned 1, \
+         so both started from 0",
     );
     let history = "p1 add  k 1 10..20
                    p2 add  k 1 15..30
                    p3 read k - 40..50 1";
     GUARANTEE.on("counter", history).rejects(
-        "process 3 read k = 1 at 0.050 s, so the sum of k was 1 before it, but 2 increments of 2 \
-         in all had already completed",
+        "Wrong count: process 3 read k = 1, but the result should have been at least 2. Proof: 2 \
+         increments totalling 2 had already completed",
     );
 }
 

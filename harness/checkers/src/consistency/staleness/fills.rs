@@ -73,7 +73,8 @@ mod tests {
         assert_eq!(found(vec![cached("k", 7), Fact::Booted { boot: 1 }, cached("k", 3)]), [""; 0]);
         assert_eq!(
             found(vec![cached("k", 7), cached("k", 3)]),
-            ["app cached version 3 of k at 2.000 s, although it had cached version 7 at 1.000 s"]
+            ["Stale cache fill: app cached version 3 of k after it had already cached version 7. \
+                Proof: the older version was cached at 2.000 s, and the newer one at 1.000 s"]
         );
     }
 }

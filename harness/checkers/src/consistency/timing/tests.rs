@@ -282,7 +282,7 @@ fn keys_that_have_an_order_one_by_one_may_have_none_together() {
     let judgement = judge("register", "LIN", text);
     assert_eq!(judgement.verdict, Verdict::Invalid);
     let why = &judgement.anomalies[0].explanation;
-    assert!(why.contains("both the times and the order within each client"), "{why}");
+    assert!(why.contains("their timestamps and each client's own order"), "{why}");
 }
 
 #[test]
@@ -312,5 +312,8 @@ fn a_search_that_ends_at_its_bound_is_unknown_with_the_reason() {
     let judgement = timing.judge_together(&asked).next().unwrap();
     assert_eq!(judgement.verdict, Verdict::Unknown);
     let reason = judgement.reason.unwrap();
-    assert!(reason.starts_with("a clock error of 5ms leaves orders between clients"), "{reason}");
+    assert!(
+        reason.starts_with("a clock error of 5ms leaves the order between clients"),
+        "{reason}"
+    );
 }

@@ -176,8 +176,9 @@ mod tests {
     fn an_acknowledged_append_that_is_missing_before_a_later_one_is_lost() {
         GUARANTEE.on("list-append", &case("7..8 [[r,x,[1,2,3]]]")).accepts();
         GUARANTEE.on("list-append", &case("7..8 [[r,x,[1,3]]]")).rejects(
-            "T1 appended 2 to x (acknowledged at 0.004 s), but no read returns it, although T3 \
-             read [1, 3] at 0.008 s with the later append of 3",
+            "Lost write: T1 appended 2 to x and committed, but no read returned that element. \
+             Proof: it was acknowledged at 0.004 s, and T3 read [1, 3] at 0.008 s with the later \
+             append of 3",
         );
     }
 

@@ -88,8 +88,9 @@ mod tests {
     #[test]
     fn a_write_whose_replica_had_applied_the_kept_one_is_lost() {
         case(&[(0, 11, &[(0, 0)], 0), (1, 24, &[(0, 0)], 0), (1, 26, &[(1, 1)], 0)]).rejects(
-            "write(2) on k by process 2 was acknowledged by 0.035 s, but the final read at 0.110 \
-             s returned 1, which its replica had already applied",
+            "Lost write: write(2) on k was acknowledged, but the final read returned the older \
+             value 1, which its replica had already applied. Proof: the last acknowledgement was \
+             at 0.035 s, and the final read at 0.110 s",
         );
     }
 

@@ -81,8 +81,8 @@ mod tests {
             |found| format!("p1 add k 7 0..1\n p1 increment k 2 2..3\n p2 read k - 8..9 {found}");
         GUARANTEE.on("cart", &cart("[2,[7]]")).accepts();
         GUARANTEE.on("cart", &cart("[2,[]]")).rejects(
-            "process 2 read k = [2, []] at 0.009 s, a final value that lacks add(7) by process \
-             1, acknowledged by 0.001 s",
+            "Lost write: the final value k = [2, []] lacks add(7) by process 1, which was \
+             acknowledged at 0.001 s",
         );
         let observed = |model, history: &str| GUARANTEE.on(model, history).judge().observed;
         assert_eq!(observed("cart", &cart("[0,[]]")).unwrap(), "2 lost");

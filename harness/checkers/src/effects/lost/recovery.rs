@@ -238,8 +238,9 @@ mod tests {
             |recovered: &[u64]| GUARANTEE.on("set", ADDS).facts(recovery(&[0, 1], recovered));
         case(&[0, 1, 2]).accepts();
         case(&[0]).rejects(
-            "n1 had acknowledged add(2) on k by process 2, but when it recovered at 0.041 s, its \
-             disk contained neither this nor a newer write",
+            "Lost write: n1 acknowledged add(2) on k, but it was not on its disk after a restart. \
+             Proof: when it recovered at 0.041 s, it lacked add(2) on k by process 2, and had no \
+             newer write",
         );
     }
 
@@ -252,8 +253,9 @@ mod tests {
         };
         case(&[1]).accepts();
         case(&[0]).rejects(
-            "n1 had acknowledged write(2) on k by process 2, but when it recovered at 0.041 s, \
-             its disk contained neither this nor a newer write",
+            "Lost write: n1 acknowledged write(2) on k, but it was not on its disk after a \
+             restart. Proof: when it recovered at 0.041 s, it lacked write(2) on k by process 2, \
+             and had no newer write",
         );
     }
 
@@ -266,7 +268,7 @@ mod tests {
             |facts| GUARANTEE.on("register", history).phases(50, 90, 120).facts(facts).judge();
         assert_eq!(judge([saved.clone(), recovery(&[0], &[])].concat()).anomalies, []);
         let late = judge([recovery(&[0], &[]), saved].concat());
-        assert!(late.anomalies[0].explanation.ends_with("another node after the acknowledgement"));
+        assert!(late.anomalies[0].explanation.contains("another node after the acknowledgement"));
         assert_eq!(late.observed.as_deref(), Some("0 lost"));
     }
 

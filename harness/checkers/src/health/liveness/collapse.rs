@@ -10,6 +10,7 @@ use wrack_history::{Anomaly, Judgement};
 
 use super::reasons;
 use crate::Evidence;
+use crate::explanation::extend_headline;
 
 /// A shorter collapse at the end of the load may be an ordinary election.
 const SUSPICIOUS_NS: u64 = 2 * SECOND;
@@ -69,8 +70,8 @@ pub(super) fn note_earlier_start(judgement: &mut Judgement, service: &Service<'_
         && let Some(since_ns) = service.down_before_faults_ns()
     {
         let since = seconds(since_ns);
-        anomaly.explanation +=
-            &format!("; requests had been failing since {since}, before the first fault");
+        let note = format!("; requests had been failing since {since}, before the first fault");
+        extend_headline(&mut anomaly.explanation, &note);
     }
 }
 

@@ -26,8 +26,8 @@ fn a_first_completion_after_the_bound_is_an_anomaly() {
                    p2 write k 1 1100..1301
                    p2 write k 1 1900..1910";
     case(history).rejects(
-        "of 1 operation invoked from 1.100 s on, none was answered \
-         within 200ms",
+        "No progress: no request sent from 1.100 s on was answered within 200ms. Proof: 1 request \
+         sent",
     );
 }
 
@@ -37,8 +37,8 @@ fn refusals_alone_are_no_progress() {
                    p2 write k 1 1200..1201 fail
                    p2 write k 1 1320..1330";
     case(history).rejects(
-        "of 2 operations invoked from 1.100 s on, none succeeded \
-         within 200ms",
+        "No progress: no request sent from 1.100 s on succeeded within 200ms. Proof: 2 requests \
+         sent",
     );
 }
 
@@ -56,8 +56,8 @@ fn each_key_needs_a_response() {
                    p2 write j 1 1180..1230 info
                    p1 write k 2 1900..1910";
     case(history).rejects(
-        "of 2 operations of j invoked from 1.120 s on, none was \
-         answered within 200ms",
+        "No progress: no request for j sent from 1.120 s on was answered within 200ms. Proof: 2 \
+         requests sent",
     );
 }
 
@@ -71,8 +71,8 @@ fn a_failure_is_a_response_to_a_client() {
                   p2@2 write k 1 1180..?";
     case(served).accepts();
     case(&served.replace("1170 fail", "1170 info")).rejects(
-        "of 4 operations of session 2 invoked from 1.120 s on, none was \
-         answered within 200ms",
+        "No progress: no request from process 2 sent from 1.120 s on was answered within 200ms. \
+         Proof: 4 requests sent",
     );
 }
 
@@ -112,8 +112,8 @@ fn a_design_that_stalls_again_is_an_anomaly() {
                    p2 write k 1 1800..?
                    p3 write k 1 1900..1910 fail";
     case(history).rejects(
-        "of 2 operations invoked in the last quarter of the quiet phase, from 1.750 s on, none \
-         completed ok",
+        "No progress: no request succeeded from 1.750 s on, although no fault was active. Proof: \
+         2 requests sent in the last quarter of the quiet phase",
     );
 }
 
@@ -149,8 +149,8 @@ fn a_recorded_history_contains_its_heals() {
                  p2 enqueue k 3 1900..2000 info";
     let stuck = recorded(stuck, true);
     assert_eq!(stuck.verdict, Verdict::Invalid);
-    let why = "of 2 operations invoked from 1.100 s on, after the faults ended at 1.000 s, none was answered \
-               within 200ms";
+    let why = "No progress: no request sent from 1.100 s on was answered within 200ms, although \
+        the faults had ended at 1.000 s. Proof: 2 requests sent";
     assert_eq!(stuck.anomalies[0].explanation, why);
     assert_eq!(recorded("p1 enqueue k 1 1050..1060", true).verdict, Verdict::Unknown);
     let seldom = "p1 enqueue k 1 100..110

@@ -45,14 +45,14 @@ fn an_acknowledged_entry_that_no_read_returns_is_lost_if_a_later_one_is_returned
     let from_the_second = history("p2 poll k - 10..11 [[1,b],[2,c]]");
     GUARANTEE.on("log", &from_the_second).accepts();
     GUARANTEE.on("log", &from_the_second).settings(choice("begin", "first")).rejects(
-        "lost: append(\"a\") by process 1 to k was acknowledged at 0.002 s, but no read returned \
-         it, although process 2 read later entries at 0.011 s",
+        "Lost entry: append(\"a\") to k was acknowledged at 0.002 s, but no read returned it. \
+         Proof: process 2 read later entries at 0.011 s",
     );
     rejected(
         "p4 append k d 7..8
          p2 read k - 10..11 [a,b,c]",
-        "lost: append(\"d\") by process 4 to k was acknowledged at 0.008 s, but no read returned \
-         it, although process 2 read the whole log at 0.011 s",
+        "Lost entry: append(\"d\") to k was acknowledged at 0.008 s, but no read returned it. \
+         Proof: process 2 read the whole log at 0.011 s",
     );
 }
 
@@ -66,8 +66,8 @@ fn an_entry_that_no_read_covers_is_not_lost() {
     );
     GUARANTEE.on("log", &polled).accepts();
     GUARANTEE.on("log", &polled).settings(choice("begin", "first")).rejects(
-        "lost: append(\"a\") by process 1 to k was acknowledged at 0.002 s, but no read returned \
-         it, although process 3 read later entries at 0.015 s",
+        "Lost entry: append(\"a\") to k was acknowledged at 0.002 s, but no read returned it. \
+         Proof: process 3 read later entries at 0.015 s",
     );
 }
 
@@ -89,14 +89,14 @@ fn an_acknowledged_entry_beyond_all_reads_is_counted_as_unseen() {
 fn an_entry_at_two_offsets_is_duplicated_and_two_at_one_are_a_conflict() {
     rejected(
         "p2 poll k - 10..11 [[0,a],[1,b],[2,c],[3,a]]",
-        "duplicated: \"a\" was appended to k once, but process 1 observed it at offset 0 at 0.002 \
-         s, and process 2 at offset 3 at 0.011 s",
+        "Duplicate entry: \"a\" was appended to k once but appears at offsets 0 and 3. Proof: \
+         process 1 saw the first at 0.002 s, and process 2 the second at 0.011 s",
     );
     rejected(
         "p4 append k d 7..?
          p2 poll k - 10..11 [[0,a],[1,d],[2,c]]",
-        "conflict: offset 1 of k held \"b\" for process 1 at 0.004 s, but \"d\" for process 2 at \
-         0.011 s",
+        "Conflicting entries: offset 1 of k held \"b\" for process 1 at 0.004 s, but \"d\" for \
+         process 2 at 0.011 s",
     );
 }
 
@@ -104,12 +104,14 @@ fn an_entry_at_two_offsets_is_duplicated_and_two_at_one_are_a_conflict() {
 fn an_entry_that_no_client_appended_is_a_phantom() {
     rejected(
         "p2 poll k - 10..11 [[0,a],[1,b],[2,c],[3,z]]",
-        "phantom: process 2 received \"z\" at offset 3 of k at 0.011 s, but no client appended it",
+        "Phantom entry: process 2 received \"z\" at offset 3 of k at 0.011 s, but no client \
+         appended it",
     );
     rejected(
         "p3 append k z 6..7 fail
          p2 poll k - 10..11 [[0,a],[1,b],[2,c],[3,z]]",
-        "phantom: process 2 received \"z\" at offset 3 of k at 0.011 s, but its append had failed",
+        "Phantom entry: process 2 received \"z\" at offset 3 of k at 0.011 s, but its append had \
+         failed",
     );
 }
 
@@ -118,13 +120,14 @@ fn polls_move_forward_and_skip_nothing() {
     rejected(
         "p2 poll k - 10..11 [[0,a],[1,b]]
          p2 poll k - 12..13 [[1,b],[2,c]]",
-        "reordered: process 2 received offset 1 of k at 0.013 s, after offset 1 at 0.011 s",
+        "Reordered entries: process 2 received offset 1 of k at 0.013 s, after offset 1 at 0.011 \
+         s",
     );
     rejected(
         "p2 poll k - 10..11 [[0,a],[2,c]]
          p3 poll k - 12..13 [[0,a],[1,b]]",
-        "skipped: process 2 received offset 2 of k at 0.011 s, after offset 0 at 0.011 s, and so \
-         skipped \"b\" at offset 1",
+        "Skipped entry: process 2 skipped \"b\" at offset 1 of k. Proof: process 2 received \
+         offset 2 of k at 0.011 s, after offset 0 at 0.011 s",
     );
     accepted(
         "p2 poll k - 10..11 [[0,a],[1,b]]
@@ -149,7 +152,8 @@ fn a_history_without_entries_is_unknown() {
 #[test]
 fn an_entry_read_before_its_append_is_a_phantom() {
     GUARANTEE.on("log", "p1 read k - 1..2 [7]\n p1 append k 7 3..4 0").rejects(
-        "phantom: process 1 received 7 at offset 0 of k at 0.002 s, before any client appended it",
+        "Phantom entry: process 1 received 7 at offset 0 of k at 0.002 s, before any client \
+         appended it",
     );
 }
 
@@ -168,8 +172,8 @@ fn appends_that_return_offsets_are_judged_without_a_poll() {
     let sends = "p1 append k a 1..2 537\n p2 append k b 1..3 538";
     GUARANTEE.on("log", sends).accepts();
     GUARANTEE.on("log", &sends.replace("538", "537")).rejects(
-        "conflict: offset 537 of k held \"a\" for process 1 at 0.002 s, but \"b\" for process 2 at \
-         0.003 s",
+        "Conflicting entries: offset 537 of k held \"a\" for process 1 at 0.002 s, but \"b\" for \
+         process 2 at 0.003 s",
     );
 }
 
@@ -184,8 +188,8 @@ fn a_subscriber_may_continue_at_any_offset_after_a_rebalance() {
     accepted(moved);
     rejected(
         &moved.replace("subscribe", "assign"),
-        "skipped: process 2 received offset 2 of k at 0.015 s, after offset 0 at 0.011 s, and so \
-         skipped \"b\" at offset 1",
+        "Skipped entry: process 2 skipped \"b\" at offset 1 of k. Proof: process 2 received \
+         offset 2 of k at 0.015 s, after offset 0 at 0.011 s",
     );
     // An entry that all subscribers skipped is lost.
     rejected(
@@ -193,13 +197,14 @@ fn a_subscriber_may_continue_at_any_offset_after_a_rebalance() {
          p3 subscribe - - 7..8
          p2 poll k - 10..11 [[0,a]]
          p3 poll k - 12..13 [[2,c]]",
-        "lost: append(\"b\") by process 1 to k was acknowledged at 0.004 s, but no read returned \
-         it, although process 3 read later entries at 0.013 s",
+        "Lost entry: append(\"b\") to k was acknowledged at 0.004 s, but no read returned it. \
+         Proof: process 3 read later entries at 0.013 s",
     );
     rejected(
         "p2 subscribe - - 7..8
          p2 poll k - 10..11 [[1,b],[0,a]]",
-        "reordered: process 2 received offset 0 of k at 0.011 s, after offset 1 at 0.011 s",
+        "Reordered entries: process 2 received offset 0 of k at 0.011 s, after offset 1 at 0.011 \
+         s",
     );
 }
 

@@ -27,6 +27,7 @@ impl Broken {
             Self::NotHeld { value } if forgotten.find(&by.key, value).is_some() => stale_kind(by),
             Self::NotHeld { .. } if key.forgot => "Not linearizable",
             Self::NotHeld { .. } | Self::Void { .. } => "Unwritten value",
+            Self::Overlap { .. } if found(by).is_none() => "Not linearizable",
             Self::Overlap { .. } => stale_kind(by),
             Self::ReplacedTwice { .. } => "Lost update",
         };

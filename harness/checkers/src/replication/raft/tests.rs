@@ -88,8 +88,8 @@ fn a_change_of_leader_that_keeps_committed_entries_is_valid() {
 fn election_safety_two_leaders_in_a_term() {
     rejected(
         first_term_then([(N2, leader(1))]),
-        "n1 and n2 were both leaders of term 1, at 0.007 s: election safety (Figure 3, §5.2) is \
-         violated",
+        "Two leaders: n1 and n2 were both elected in term 1. Proof: at 0.007 s, this broke a rule \
+         of Raft: election safety (Figure 3, §5.2)",
     );
 }
 
@@ -102,7 +102,8 @@ fn one_vote_per_term_even_after_a_crash() {
             (N3, Fact::Booted { boot: 1 }),
             (N3, voted(4, N2)),
         ],
-        "n3 voted for n1 and for n2 in term 4, at 0.004 s: one vote per term (§5.2) is violated",
+        "Double vote: n3 voted for both n1 and n2 in term 4. Proof: at 0.004 s, this broke a rule \
+         of Raft: one vote per term (§5.2)",
     );
 }
 
@@ -110,8 +111,8 @@ fn one_vote_per_term_even_after_a_crash() {
 fn leader_append_only_a_leader_truncates_its_log() {
     rejected(
         first_term_then([(N1, Fact::Truncated { from: 1 })]),
-        "n1, the leader of term 1, truncated its own log at index 1, at 0.007 s: leader \
-         append-only (Figure 3, §5.3) is violated",
+        "Leader rewrote its log: n1 truncated its own log at index 1 while leading term 1. Proof: \
+         at 0.007 s, this broke a rule of Raft: leader append-only (Figure 3, §5.3)",
     );
 }
 
@@ -131,8 +132,8 @@ fn a_leader_that_crashed_and_lost_its_unsynced_entries_has_not_truncated_its_log
 fn log_matching_one_index_and_term_with_two_entries() {
     rejected(
         first_term_then([(N3, other(1, 1, 7))]),
-        "n1 and n3 have different entries at index 1 of term 1, at 0.007 s: log matching (Figure \
-         3, §5.3) is violated",
+        "Logs diverged: n1 and n3 have different entries at index 1 of term 1. Proof: at 0.007 s, \
+         this broke a rule of Raft: log matching (Figure 3, §5.3)",
     );
 }
 
@@ -145,8 +146,8 @@ fn log_matching_one_entry_after_different_ones() {
             (N2, appended(1, 2)),
             (N2, appended(2, 3)),
         ],
-        "n1 and n2 have logs that differ before the same entry at index 2 of term 3, at 0.004 s: \
-         log matching (Figure 3, §5.3) is violated",
+        "Logs diverged: n1 and n2 have logs that differ before the same entry at index 2 of term \
+         3. Proof: at 0.004 s, this broke a rule of Raft: log matching (Figure 3, §5.3)",
     );
 }
 
@@ -154,8 +155,9 @@ fn log_matching_one_entry_after_different_ones() {
 fn leader_completeness_a_leader_without_a_committed_entry() {
     rejected(
         first_term_then([(N3, leader(2))]),
-        "n3, the leader of term 2, was elected without the entry at index 1 that n1 recorded as \
-         committed in term 1, at 0.007 s: leader completeness (Figure 3, §5.4) is violated",
+        "Leader missing a committed entry: n3 won term 2 without entry 1, which n1 had committed \
+         in term 1. Proof: at 0.007 s, this broke a rule of Raft: leader completeness (Figure 3, \
+         §5.4)",
     );
 }
 
@@ -173,9 +175,9 @@ fn leader_completeness_figure_8() {
             (N1, committed(1, 4)),
             (N3, leader(5)),
         ],
-        "n1, the leader of term 4, committed the entry at index 1, which is of term 2, before any \
-         entry of its own term, at 0.007 s: commit of entries of the own term only (§5.4.2) is \
-         violated",
+        "Unsafe commit: leader n1 committed entry 1 from the older term 2 before committing any \
+         entry from its own term 4. Proof: at 0.007 s, this broke a rule of Raft: a leader \
+         commits only entries from its own term (§5.4.2)",
     );
 }
 
@@ -186,8 +188,9 @@ fn leader_completeness_a_commit_that_becomes_known_late() {
     recorded.extend([(N3, leader(2)), commit]);
     rejected(
         recorded,
-        "n3, the leader of term 2, was elected without the entry at index 1 that n1 recorded as \
-         committed in term 1, at 0.007 s: leader completeness (Figure 3, §5.4) is violated",
+        "Leader missing a committed entry: n3 won term 2 without entry 1, which n1 had committed \
+         in term 1. Proof: at 0.007 s, this broke a rule of Raft: leader completeness (Figure 3, \
+         §5.4)",
     );
     let mut recorded = first_term();
     let commit = recorded.pop().expect("it ends with the commit");
@@ -203,8 +206,8 @@ fn state_machine_safety_two_entries_applied_at_one_index() {
             (N1, Fact::Applied { index: 5, digest: 1 }),
             (N2, Fact::Applied { index: 5, digest: 2 }),
         ],
-        "n1 and n2 applied different entries at index 5, at 0.003 s: state machine safety (Figure \
-         3, §5.4.3) is violated",
+        "State machines diverged: n1 and n2 applied different entries at index 5. Proof: at 0.003 \
+         s, this broke a rule of Raft: state machine safety (Figure 3, §5.4.3)",
     );
 }
 
@@ -212,8 +215,8 @@ fn state_machine_safety_two_entries_applied_at_one_index() {
 fn a_commit_of_another_entry_is_an_anomaly() {
     rejected(
         first_term_then([(N3, appended(1, 2)), (N3, committed(1, 2))]),
-        "n1 and n3 recorded different committed entries at index 1 or before, at 0.008 s: one \
-         committed entry per index (§5.4.3) is violated",
+        "Conflicting commits: n1 and n3 committed different entries at or before index 1. Proof: \
+         at 0.008 s, this broke a rule of Raft: one committed entry per index (§5.4.3)",
     );
 }
 
@@ -242,8 +245,8 @@ fn a_committed_entry_stays_in_the_log() {
     };
     rejected(
         removed(vec![(N2, appended(1, 1))]),
-        "n2 removed the entry at index 1 from its log, although n1 had recorded it as committed, \
-         at 0.007 s: committed entries stay in the log (§5.3) is violated",
+        "Committed entry removed: n2 dropped entry 1 from its log after n1 had committed it. \
+         Proof: at 0.007 s, this broke a rule of Raft: committed entries stay in the log (§5.3)",
     );
     // An older snapshot replaces the log.
     rejected(
@@ -253,8 +256,8 @@ fn a_committed_entry_stays_in_the_log() {
             (N1, committed(2, 1)),
             (N2, installed(1, 1, 9)),
         ]),
-        "n2 removed the entry at index 2 from its log, although n1 had recorded it as committed, \
-         at 0.010 s: committed entries stay in the log (§5.3) is violated",
+        "Committed entry removed: n2 dropped entry 2 from its log after n1 had committed it. \
+         Proof: at 0.010 s, this broke a rule of Raft: committed entries stay in the log (§5.3)",
     );
     // The same after a snapshot of the node's own.
     rejected(
@@ -265,8 +268,8 @@ fn a_committed_entry_stays_in_the_log() {
             (N2, compacted(2, 1, 8)),
             (N2, installed(1, 1, 9)),
         ]),
-        "n2 removed the entry at index 2 from its log, although n1 had recorded it as committed, \
-         at 0.011 s: committed entries stay in the log (§5.3) is violated",
+        "Committed entry removed: n2 dropped entry 2 from its log after n1 had committed it. \
+         Proof: at 0.011 s, this broke a rule of Raft: committed entries stay in the log (§5.3)",
     );
 }
 
@@ -318,9 +321,9 @@ fn a_step_that_commits_an_entry_of_its_term_can_commit_earlier_ones_before() {
     at_once(recorded.clone()).accepts();
     rejected(
         recorded,
-        "n2, the leader of term 2, committed the entry at index 1, which is of term 1, before any \
-         entry of its own term, at 0.006 s: commit of entries of the own term only (§5.4.2) is \
-         violated",
+        "Unsafe commit: leader n2 committed entry 1 from the older term 1 before committing any \
+         entry from its own term 2. Proof: at 0.006 s, this broke a rule of Raft: a leader \
+         commits only entries from its own term (§5.4.2)",
     );
 }
 
@@ -368,8 +371,9 @@ fn leader_completeness_a_snapshot_that_ends_too_early() {
             (N3, installed(1, 1, 9)),
             (N3, leader(2)),
         ]),
-        "n3, the leader of term 2, was elected without the entry at index 2 that n1 recorded as \
-         committed in term 1, at 0.010 s: leader completeness (Figure 3, §5.4) is violated",
+        "Leader missing a committed entry: n3 won term 2 without entry 2, which n1 had committed \
+         in term 1. Proof: at 0.010 s, this broke a rule of Raft: leader completeness (Figure 3, \
+         §5.4)",
     );
 }
 
@@ -377,8 +381,8 @@ fn leader_completeness_a_snapshot_that_ends_too_early() {
 fn state_machine_safety_two_snapshots_of_one_index() {
     rejected(
         first_term_then([(N1, compacted(1, 1, 8)), (N2, compacted(1, 1, 9))]),
-        "n1 and n2 have different snapshots of the state at index 1, at 0.008 s: state machine \
-         safety (Figure 3, §5.4.3) is violated",
+        "State machines diverged: n1 and n2 have different snapshots of the state at index 1. \
+         Proof: at 0.008 s, this broke a rule of Raft: state machine safety (Figure 3, §5.4.3)",
     );
 }
 
@@ -419,18 +423,18 @@ fn majorities_that_could_elect_a_leader_share_a_node() {
         recorded.extend([(N2, appended(3, 2)), (N2, members(&[N2, N3, N4]))]);
         recorded
     };
-    let explanation = "n2 and n1 know different members, and could both be elected: by two \
-                       majorities that share no node, at 0.014 s: overlap of majorities \
-                       (thesis §4.1) is violated";
+    let explanation = "Disjoint majorities: n2 and n1 had member lists so different that both \
+        could have been elected. Proof: at 0.014 s, this broke a rule of Raft: overlap of \
+        majorities (thesis §4.1)";
     only_early(changed(false), explanation);
     early(changed(true)).accepts();
 }
 
 #[test]
 fn a_leader_relies_on_its_lease_only_until_the_next_election() {
-    let explanation = "n1, the leader of term 1, answered a read by its lease, although n2 was \
-                       already elected in term 2, at 0.009 s: exclusive lease (thesis §6.4.1) is \
-                       violated";
+    let explanation = "Stale lease: n1 served a read under its lease from term 1 after n2 had \
+        been elected in term 2. Proof: at 0.009 s, this broke a rule of Raft: exclusive lease \
+        (thesis §6.4.1)";
     only_early(first_term_then([(N1, leased()), (N2, leader(2)), (N1, leased())]), explanation);
     let in_time = first_term_then([(N1, leased()), (N2, leader(2)), (N2, leased())]);
     early(in_time).accepts();

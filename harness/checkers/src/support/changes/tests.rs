@@ -34,8 +34,9 @@ fn a_read_of_a_set_is_behind_from_the_first_add_that_it_lacks() {
                    p1 add  k 2 1000..1010
                    p2 read k - 3010..3020 [2]";
     case("STALE", "set", history).settings(bound(2_999)).rejects(
-        "process 2 read k = [2] at 3.020 s, which lacks add(1) by process 1, acknowledged 3.00 \
-         s before the read began: more than 2.999s",
+        "Stale read: process 2 read k = [2], which was 3 s behind add(1) (limit 2.999s). Proof: \
+         process 2 read k = [2] at 3.020 s, which lacks add(1) by process 1, acknowledged 3 s \
+         before the read began",
     );
     let observed = |history: &str| case("STALE", "set", history).judge().observed.unwrap();
     assert_eq!(observed(history), "at least 3 s, because add(1) on k by process 1 never arrives");
@@ -148,7 +149,8 @@ fn a_consumer_lacks_a_change_until_its_effect() {
     );
     assert_eq!(
         case(Some(4_010), 3_000).anomalies[0].explanation,
-        "add(7) on k by process 1 was acknowledged at 0.010 s, but n3 processed it only 4 s later: more than 3s"
+        "Consumer lag: add(7) on k was acknowledged at 0.010 s, but n3 did not process it until 4 \
+         s later (limit 3s)"
     );
     assert!(case(None, 3_000).observed.unwrap().starts_with("at least 9 s, because add(7)"));
     assert_eq!(

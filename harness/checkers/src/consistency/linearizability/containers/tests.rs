@@ -140,28 +140,28 @@ fn what_comes_out_went_in_once_and_before() {
         "queue",
         "p1 enqueue q 1 10..20
          p2 dequeue q - 30..40 7",
-        "process 2's dequeue(q) returned 7 at 0.040 s, but no client inserted 7",
+        "Unexpected element: process 2's dequeue(q) returned 7, but no client inserted 7",
     );
     check_story(
         "stack",
         "p1 pop  s - 10..20 7
          p2 push s 7 30..40",
-        "process 1's pop(s) returned 7 at 0.020 s, but push(7) by process 2 was invoked only \
+        "Unexpected element: process 1's pop(s) returned 7, but push(7) did not begin until \
          later, at 0.030 s",
     );
     check_story(
         "priority-queue",
         "p1 insert     h 7 10..15 fail
          p2 delete-min h - 30..40 7",
-        "process 2's delete-min(h) returned 7 at 0.040 s, but insert(7) by process 1 had failed",
+        "Unexpected element: process 2's delete-min(h) returned 7, but insert(7) had failed",
     );
     check_story(
         "queue",
         "p1 enqueue q 7 10..20
          p2 dequeue q - 30..40 7
          p3 dequeue q - 30..41 7",
-        "process 2's dequeue(q) returned 7 at 0.040 s, and process 3's dequeue(q) returned 7 at \
-         0.041 s: 7 was removed twice, but enqueue(7) by process 1 is its only insertion",
+        "Duplicate delivery: 7 in q was returned to process 2 and again to process 3. Proof: \
+         enqueue(7) is its only insertion",
     );
 }
 
@@ -174,20 +174,19 @@ fn nothing_is_found_only_where_nothing_is_inside() {
     let found_nothing = |from, to| format!("{overlapping}\n p5 dequeue q - {from}..{to}");
     GUARANTEE.on("queue", &found_nothing(15, 50)).accepts();
     GUARANTEE.on("queue", &found_nothing(25, 44)).rejects(
-        "process 5's dequeue(q) returned nothing at 0.044 s, but enqueue(1) by process 1 had \
-         already completed at 0.020 s, and dequeue of 1 by process 3 was invoked only later, at \
-         0.045 s",
+        "Skipped element: process 5's dequeue(q) returned nothing, but enqueue(1) had already \
+         completed, and dequeue did not begin until later, at 0.045 s",
     );
     GUARANTEE.on("queue", &found_nothing(25, 65)).rejects(
-        "process 5's dequeue(q) returned nothing at 0.065 s, but something was present the whole \
-         time: 1 from 0.020 s to 0.045 s and 2 from 0.040 s to 0.070 s",
+        "Skipped element: process 5's dequeue(q) returned nothing, but something was present the \
+         whole time. Proof: 1 from 0.020 s to 0.045 s and 2 from 0.040 s to 0.070 s",
     );
     check_story(
         "stack",
         "p1 push s 1 10..20
          p2 pop  s - 30..40",
-        "process 2's pop(s) returned nothing at 0.040 s, but push(1) by process 1 had already \
-         completed at 0.020 s, and no client had removed 1",
+        "Skipped element: process 2's pop(s) returned nothing, but push(1) had already completed, \
+         and no client had removed 1",
     );
 }
 
@@ -199,13 +198,14 @@ fn a_queue_keeps_turns() {
     let (early, late) = ("p3 dequeue q - 40..50 2", "p4 dequeue q - 51..60 1");
     GUARANTEE.on("queue", &both(early, "p4 dequeue q - 49..60 1")).accepts();
     GUARANTEE.on("queue", &both(early, late)).rejects(
-        "enqueue(1) by process 1 had completed at 0.020 s, before enqueue(2) by process 2 began, \
-         but process 3's dequeue(q) returned 2 at 0.050 s, before dequeue of 1 by process 4 \
-         began",
+        "Wrong order: process 3's dequeue(q) returned 2 while 1 was still ahead of it in the \
+         queue. Proof: enqueue(1) had completed before enqueue(2) began, but 2 was removed before \
+         dequeue began",
     );
     GUARANTEE.on("queue", &both(early, "")).rejects(
-        "enqueue(1) by process 1 had completed at 0.020 s, before enqueue(2) by process 2 began, \
-         but process 3's dequeue(q) returned 2 at 0.050 s, and no client removed 1",
+        "Wrong order: process 3's dequeue(q) returned 2 while 1 was still ahead of it in the \
+         queue. Proof: enqueue(1) had completed before enqueue(2) began, but 2 was removed and no \
+         client removed 1",
     );
     GUARANTEE.on("queue", &both(early, "p4 dequeue q - 35..?")).accepts();
     let too_late = GUARANTEE.on("queue", &both(early, "p4 dequeue q - 55..?")).judge();
@@ -220,9 +220,8 @@ fn a_stack_gives_what_lies_on_top() {
     check_story(
         "stack",
         pushed,
-        "process 3's pop(s) returned 1 at 0.040 s, but push(2) by process 2 had already \
-         completed at 0.030 s, after push(1) by process 1, and no client had removed 2: 2 was on \
-         top",
+        "Wrong order: process 3's pop(s) returned 1 while 2 was on top of the stack. Proof: \
+         push(2) had already completed, after push(1), and no client had removed 2",
     );
     let popped = format!("{pushed}\n p4 pop s - 35..45 2");
     GUARANTEE.on("stack", &popped).accepts();
@@ -249,7 +248,8 @@ fn a_stack_without_a_gap_has_one_bottom() {
     check_story(
         "stack",
         &three("22"),
-        "the stack was never empty: 1 from 0.020 s to 0.030 s, 2 from 0.025 s to 0.045 s and 3 \
+        "Wrong order: elements left the stack in an order that is not last in, first out. Proof: \
+         the stack was never empty: 1 from 0.020 s to 0.030 s, 2 from 0.025 s to 0.045 s and 3 \
          from 0.040 s to 0.060 s; but none of these was pushed before and popped after all \
          others, so none of them can have been at the bottom",
     );
@@ -263,8 +263,7 @@ fn a_priority_queue_gives_the_smallest() {
          p2 insert     h 5 10..20
          p3 delete-min h - 30..40 5
          p3 delete-min h - 41..50 2",
-        "process 3's delete-min(h) returned 5 at 0.040 s, but insert(2) by process 1 had already \
-         completed at 0.020 s, and delete-min of 2 by process 3 was invoked only later, at 0.041 \
-         s",
+        "Skipped element: process 3's delete-min(h) returned 5, but insert(2) had already \
+         completed, and delete-min did not begin until later, at 0.041 s",
     );
 }

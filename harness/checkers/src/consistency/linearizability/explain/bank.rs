@@ -6,7 +6,7 @@ use wrack_history::{Operation, Value};
 use wrack_sequential::bank::as_pairs;
 
 use super::{Explainer, Explanation, explanation};
-use crate::support::words::count;
+use crate::support::words::{count, done_at};
 
 /// The number of accounts whose wrong balance the text mentions.
 const BALANCES_MAX: usize = 3;
@@ -35,8 +35,9 @@ impl<'a> Explainer<'a> {
     fn since_a_read(&self, mut told: Explanation<'a>) -> Explanation<'a> {
         if let Some(read) = self.since {
             told.proof = format!(
-                "starting from the balances that {} found, {}",
+                "starting from the balances that {} found at {}, {}",
                 self.the_read(read),
+                done_at(self.full(read)),
                 told.proof
             );
             told.operations.push(self.full(read));

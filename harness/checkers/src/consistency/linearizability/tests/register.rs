@@ -233,5 +233,5 @@ fn a_cap_is_met_with_unknown_and_the_result_does_not_depend_on_threads() {
     let capped = judge(50, 2);
     assert!(capped.iter().any(|key| key.verdict == Verdict::Unknown));
     let reason = capped.iter().find_map(|key| key.reason.clone()).unwrap();
-    assert_eq!(reason, "more than 50 configurations of one key");
+    assert_eq!(reason, "the search gave up after 50 configurations of one key");
 }

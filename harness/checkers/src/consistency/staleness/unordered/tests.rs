@@ -54,8 +54,9 @@ fn a_read_is_matched_with_the_most_favourable_write_of_its_value() {
     explained(
         flag,
         500,
-        "process 2 read k = \"on\" at 0.910 s, but write(\"off\") by process 1 had replaced that \
-         value by 0.310 s, 590 ms before the read began: more than 500ms",
+        "Stale read: process 2 read k = \"on\", which was 590 ms behind write(\"off\") (limit \
+         500ms). Proof: process 2 read k = \"on\" at 0.910 s, but write(\"off\") by process 1 had \
+         replaced that value by 0.310 s",
     );
     check(&format!("{flag}\n p1 write k on 905..990"), [0, 0]);
 }
@@ -110,18 +111,18 @@ fn concurrent_writes_have_one_order_for_all_reads() {
     explained(
         text,
         299,
-        "no order of the writes of k keeps all reads at most 299ms behind: those that come \
-         closest fail at read of 1 by process 3 (0.400 s to 0.410 s) and read of 2 by process 4 \
-         (0.700 s to 0.710 s)",
+        "Stale read: in every possible order of the writes of k, some read is more than 299ms \
+         behind. Proof: the closest orders fail at read of 1 by process 3 (0.400 s to 0.410 s) \
+         and read of 2 by process 4 (0.700 s to 0.710 s)",
     );
 }
 
 #[test]
 fn no_bound_explains_an_unwritten_value_or_a_wrong_cas() {
-    let start = "process 2 read k = 7 at 0.002 s, but that is not the initial value, and";
-    explained("p2 read k - 1..2 7", 9, &format!("{start} no write of it took effect"));
+    let start = "Unwritten value: process 2 read k = 7 at 0.002 s, but";
+    explained("p2 read k - 1..2 7", 9, &format!("{start} no write of that value took effect"));
     let later = "p2 read k - 1..2 7\n p1 write k 7 3..4";
-    explained(later, 9, &format!("{start} write(7) by process 1 began only at 0.003 s"));
+    explained(later, 9, &format!("{start} write(7) did not begin until 0.003 s"));
     let wrong = "p1 write k 1 1..2\n p1 cas k [1,2] 3..4 false\n p2 read k - 5..6 1";
     for text in [later, wrong] {
         assert_eq!(smallest_told(&judge("STALE", text, 9)), "no bound would hold");
