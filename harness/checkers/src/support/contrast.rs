@@ -11,7 +11,26 @@ const DIFFERENT_MAX: usize = 3;
 
 /// Both values as text. Long lists show only what differs: `[17 and 40 shared elements]`.
 pub(crate) fn contrast(one: &Value, other: &Value) -> [String; 2] {
-    [beside(one, other), beside(other, one)]
+    [beside(one, other), beside(other, one) + &hint(other, one).unwrap_or_default()]
+}
+
+/// Points out the difference between lists that are shown in full but are hard to compare: ` (without 4)`.
+fn hint(value: &Value, other: &Value) -> Option<String> {
+    let elements = value.as_list()?;
+    let others = other.as_list()?;
+    let length = elements.len().max(others.len());
+    if length <= DIFFERENT_MAX {
+        return elements.iter().zip(others).find_map(|(element, other)| hint(element, other));
+    }
+    let mut parts = Vec::new();
+    for (word, all, rest) in [("with", elements, others), ("without", others, elements)] {
+        let only = all.iter().filter(|element| length <= WHOLE_MAX && !rest.contains(element));
+        let only = Vec::from_iter(only.map(short));
+        if !only.is_empty() {
+            parts.push(format!("{word} {}", super::words::brief_list(&only)));
+        }
+    }
+    (!parts.is_empty()).then(|| format!(" ({})", parts.join(", ")))
 }
 
 fn beside(value: &Value, other: &Value) -> String {
@@ -73,6 +92,7 @@ mod tests {
     #[test]
     fn the_difference_is_never_cut_off() {
         assert_eq!(contrast(&list([4, 6]), &list([4])), ["[4, 6]", "[4]"]);
+        assert_eq!(contrast(&list(1..6), &list([1, 2, 3, 5]))[1], "[1, 2, 3, 5] (without 4)");
         let cart = |end| Value::pair(5.into(), list(0..end));
         assert_eq!(
             contrast(&cart(41), &cart(40)),

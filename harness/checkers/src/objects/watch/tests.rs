@@ -64,7 +64,7 @@ fn check(text: &str, delivery: Delivery, watchers: &[&[usize]], expected: &str) 
 fn a_delete_is_judged_by_the_values_around_it() {
     let register = "p1 write k 1 1..2; p1 delete k - 3..4; p1 delete k - 5..6; p1 write k 2 7..8";
     check(register, ExactlyOnce, &[&[0, 1, 3], &[0, 1, 2, 3]], "Valid");
-    check(register, AtLeastOnce, &[&[0, 3]], "no event for delete");
+    check(register, AtLeastOnce, &[&[0, 3]], "no event for the earlier delete");
     check(register, ExactlyOnce, &[&[0, 1, 1, 3]], "a duplicate");
     check(register, AtMostOnce, &[&[0, 3, 1]], "no client had deleted it");
     let set = "p1 add k 1 1..2; p1 add k 2 3..4; p1 delete k 1 5..6; p1 delete k 2 7..8";

@@ -59,7 +59,7 @@ fn a_watch_needs_no_read_and_may_repeat_events_if_it_says_so() {
 
 #[test]
 fn a_wrong_resumption_is_found() {
-    check(&case("skips", &[REQUESTS, WATCH, EVENTS]), 1, "after a gap");
+    check(&case("skips", &[REQUESTS, WATCH, EVENTS]), 1, "no event for the earlier");
 }
 
 #[test]

@@ -128,7 +128,7 @@ impl<'a> Explainer<'a> {
         sentence(self.full(operation))
     }
 
-    /// `write(1) by process 2 had already completed at 0.020 s`.
+    /// `write(1) had already completed`.
     fn completed(&self, change: &Operation) -> String {
         format!("{} had already completed", self.noun(change))
     }
