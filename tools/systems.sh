@@ -39,6 +39,6 @@ check() {
 check etcd 0 valid &
 etcd=$!
 failed=0
-(check shop.toml 1 "INVALID: " && grep -qi "invalid  *linearizable\|violates linearizab" shop.toml.out) || failed=$((failed == 1 ? 1 : $?))
+(check shop.toml 1 "INVALID: " && grep -q "Violates.* linearizable" shop.toml.out) || failed=$((failed == 1 ? 1 : $?))
 wait "$etcd" || failed=$((failed == 1 ? 1 : $?))
 exit "$failed"

@@ -289,7 +289,7 @@ impl Open<'_, '_> {
                 continue;
             };
             let judgement = &mut all[kept[usize::from(*first)]].1;
-            let with = format!("{} together: ", list(&codes));
+            let with = format!(" to satisfy {} together", list(&codes));
             self.contradict(judgement, cycle, &with);
             judgement.observed = Some(format!("no order of versions satisfies {}", list(&codes)));
             for other in others {
@@ -359,7 +359,7 @@ fn contradiction(culprits: &[&Operation], [one, other]: [String; 2], with: &str)
     Anomaly {
         explanation: format!(
             "Conflicting versions: the value {one}{of} would have to be both newer and older than \
-             {other}{PROOF}{with}no order of versions explains these operations: {}",
+             {other}{with}{PROOF}no order of versions explains these operations: {}",
             list(&told)
         ),
         operations,

@@ -8,7 +8,7 @@
 use wrack_history::picture::{Causes, Continued, Decisive};
 use wrack_history::{Anomaly, Branch, Fact, Run, SmolStr, TraceEvent, TraceKind};
 use wrack_plain_text::fact::clause;
-use wrack_plain_text::operation::process_invocation;
+use wrack_plain_text::operation::full_invocation;
 use wrack_plain_text::{fault, text};
 use wrack_runner::{Case, parallel};
 use wrack_scenario::{Expectation, Scenario};
@@ -128,7 +128,7 @@ fn events(run: &Run, anomaly: &Anomaly, end_ns: u64) -> Vec<Event> {
     let facts = run.facts.iter().filter(|record| is_turning(&record.fact));
     let facts = facts.map(|record| (record.ns, clause(record, run)));
     let named = run.history.operations.iter().filter(|one| anomaly.operations.contains(&one.id));
-    let operations = named.map(|one| (one.invoke.ns, process_invocation(one, run)));
+    let operations = named.map(|one| (one.invoke.ns, full_invocation(one, run)));
     let mut all: Vec<Event> = faults.chain(facts).chain(operations).collect();
     all.retain(|(ns, _)| *ns < end_ns);
     all.sort();

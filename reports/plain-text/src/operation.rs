@@ -10,7 +10,7 @@ use crate::text;
 
 /// An operation and its result as a sentence.
 pub fn sentence(operation: &Operation, run: &Run) -> String {
-    format!("{}: {}.", process_invocation(operation, run), outcome(operation))
+    format!("{}: {}.", full_invocation(operation, run), outcome(operation))
 }
 
 /// The client and its request: `client-2: write(7) on k0`.
@@ -19,7 +19,7 @@ pub fn invocation(operation: &Operation, run: &Run) -> String {
 }
 
 /// Like [`invocation`], with the steps of a transaction.
-pub fn process_invocation(operation: &Operation, run: &Run) -> String {
+pub fn full_invocation(operation: &Operation, run: &Run) -> String {
     format!("{}: {}", client(operation, run), whole(operation))
 }
 

@@ -200,13 +200,6 @@ fn may_omit_keys(judgement: &Judgement) -> bool {
 /// A checker keeps only the first anomalies, up to this number, so it may have found more.
 const ANOMALIES_KEPT: usize = 10;
 
-/// How many anomalies were found: `3`, `10 or more`.
-pub fn anomalies_found<'a>(judgements: impl IntoIterator<Item = &'a Judgement>) -> String {
-    let kept: Vec<usize> = judgements.into_iter().map(|one| one.anomalies.len()).collect();
-    let more = if kept.iter().any(|kept| *kept >= ANOMALIES_KEPT) { " or more" } else { "" };
-    format!("{}{more}", text::count(kept.iter().sum::<usize>() as u64))
-}
-
 /// Why the verdict is unknown.
 pub fn doubts(run: &Run) -> Vec<String> {
     if !run.doubts.is_empty() {

@@ -114,8 +114,7 @@ fn nodes(run: &Run, rows: &mut Vec<Event>) {
 fn anomalies(run: &Run, rows: &mut Vec<Event>) {
     for anomaly in summary::anomalies(run).into_iter().take(ANOMALIES_MAX) {
         if let Some(ns) = anomaly.at_ns {
-            let explanation = text::clip(&anomaly.explanation, 220);
-            let words = format!("{}: {explanation}", text::name_of(&anomaly.code));
+            let words = text::clip(&summary::finding(anomaly), 220);
             rows.push(happened(ns, "anomaly", "anomaly", words));
         }
     }

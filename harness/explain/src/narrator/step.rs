@@ -9,7 +9,7 @@ use wrack_history::typed_trace::{self, EventContent};
 use wrack_history::{Fact, FactRecord, Moment, NodeIndex, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::fact::{clause, is_change};
 use wrack_plain_text::fault::detail;
-use wrack_plain_text::operation::{invocation, process_invocation, result};
+use wrack_plain_text::operation::{full_invocation, invocation, result};
 use wrack_plain_text::order::{self, Entry};
 use wrack_plain_text::{log, members};
 
@@ -122,7 +122,7 @@ impl<'a> Timeline<'a> {
     }
 
     fn words(&self, what: What<'a>) -> (StepKind, String) {
-        let request = |operation| process_invocation(operation, self.run);
+        let request = |operation| full_invocation(operation, self.run);
         match what {
             What::Fault { number, fault, begins } => {
                 let verb = if begins { "begins" } else { "ends" };

@@ -263,9 +263,7 @@ fn a_client_may_continue_after_a_timeout_in_the_own_format() {
     history[1].is_ok = false;
     follow(&own(&history), &[]).exits(0).prints("a new process in the same session");
     history[2].value = 0;
-    follow(&own(&history), &["--guarantee", "SEQ"])
-        .exits(1)
-        .prints("INVALID: Not sequentially consistent");
+    follow(&own(&history), &["--guarantee", "SEQ"]).exits(1).prints("INVALID: Ordering cycle");
 }
 
 #[test]

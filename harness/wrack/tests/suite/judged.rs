@@ -118,7 +118,9 @@ fn the_default_guarantee_follows_from_the_model() {
         (3, "send", "[[:send 7 1]]", "[[:send 7 [5 1]]]"),
         (4, "send", "[[:send 7 2]]", "[[:send 7 [5 2]]]"),
     ];
-    check_text("a.edn", &edn(&again, true), &["--model", "log"]).exits(1).prints("conflict");
+    check_text("a.edn", &edn(&again, true), &["--model", "log"])
+        .exits(1)
+        .prints("Conflicting entries");
 }
 
 #[test]
@@ -143,19 +145,23 @@ fn guarantees_that_are_checked_together_share_one_order_of_versions() {
 fn locks_can_expire_be_reentrant_and_have_tokens() {
     let twice = edn(&[(0, "acquire", "nil", "7"), (1, "acquire", "nil", "9")], true);
     check_text("a.edn", &twice, &["--model", "lock:ttl=1ms"]).exits(0).prints("valid");
-    check_text("a.edn", &twice, &["--model", "lock:ttl=1h"]).exits(1).prints("INVALID: Stale read");
+    check_text("a.edn", &twice, &["--model", "lock:ttl=1h"])
+        .exits(1)
+        .prints("INVALID: Two lock holders");
     check_text("a.edn", &twice.replace('9', "6"), &["--model", "lock:ttl=1ms"])
         .exits(1)
-        .prints("INVALID: Stale read");
+        .prints("INVALID: Fencing token went backwards");
     let untimed = edn(&[(0, "acquire", "nil", "nil"), (1, "acquire", "nil", "nil")], false);
     check_text("a.edn", &untimed, &["--model", "lock:ttl=1ms"])
         .exits(2)
         .prints("the history has no times");
     let again = edn(&[(0, "acquire", "nil", "nil"), (0, "acquire", "nil", "nil")], false);
     check_text("a.edn", &again, &["--model", "lock:reentrant=2"]).exits(0).prints("valid");
-    check_text("a.edn", &again, &["--model", "lock"]).exits(1).prints("INVALID: Stale read");
+    check_text("a.edn", &again, &["--model", "lock"]).exits(1).prints("INVALID: Not linearizable");
     check_text("a.edn", &again, &["--model", "semaphore:permits=2"]).exits(0).prints("valid");
-    check_text("a.edn", &again, &["--model", "semaphore"]).exits(1).prints("INVALID: Stale read");
+    check_text("a.edn", &again, &["--model", "semaphore"])
+        .exits(1)
+        .prints("INVALID: Not linearizable");
     check_text("a.edn", &again, &["--model", "lock:permits=2"]).exits(64);
 }
 
@@ -176,14 +182,14 @@ fn timestamps_must_increase_and_queues_can_be_unordered() {
     ];
     check_text("a.edn", &edn(&queue, true), &["--model", "queue"])
         .exits(1)
-        .prints("INVALID: Stale read");
+        .prints("INVALID: Wrong order");
     check_text("a.edn", &edn(&queue, true), &["--model", "unordered-queue"])
         .exits(0)
         .prints("valid");
     let twice = [&queue[..], &queue[3..]].concat();
     check_text("a.edn", &edn(&twice, true), &["--model", "unordered-queue"])
         .exits(1)
-        .prints("INVALID: Stale read");
+        .prints("INVALID: Duplicate delivery");
 }
 
 #[test]
@@ -223,7 +229,7 @@ fn equal_anomalies_are_printed_once_and_close_times_stay_distinct() {
     let ran = check_text("a.edn", aborted, &["--model", "list-append", "--explain"]);
     ran.exits(1).prints("0.000001030 s to 0.000001040 s");
     assert_eq!(ran.out.matches("read 1 in key 5 from T0, which failed").count(), 1, "{}", ran.out);
-    ran.exits(1).prints("examined 2 reads on 1 key");
+    ran.exits(1).prints("checked 2 reads on 1 key");
 }
 
 #[test]

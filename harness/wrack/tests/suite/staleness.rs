@@ -26,7 +26,7 @@ fn the_output_has_the_smallest_bound_of_puts_deletes_and_cas() {
         let check = |bound| run(&["check", &path, "--guarantee", &format!("{code}:bound={bound}")]);
         check("3s").exits(0).prints("3 s would hold");
         check("2s").exits(1).prints("3 s would hold; violated by 1 of 2 keys (ann)");
-        check("500ms").exits(1).prints("which was 1 s behind write(");
+        check("500ms").exits(1).prints("which was 1 s behind cas(");
     }
 }
 

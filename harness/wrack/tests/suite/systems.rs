@@ -177,8 +177,7 @@ fn check_result(folder: &Path) {
     let same = replay();
     assert_eq!(same.code, 0, "{}\n{}", same.out, same.err);
     assert!(
-        same.out.contains("its stored history was judged again\n")
-            && same.out.contains("\nStale read: "),
+        same.out.contains("its stored history was judged again\n") && same.out.contains("\nStale "),
         "{}",
         same.out
     );
@@ -232,7 +231,8 @@ fn check_mended(mended: &Ran, folder: &Path) {
 /// Checks that a run of the service found its bug while n2 was cut off.
 fn check_found(ran: &Ran) {
     assert_eq!(ran.code, 1, "{}\n{}", ran.out, ran.err);
-    for expected in ["Stale read: ", "n2, client-2, client-5 and client-8 from the others"] {
+    for expected in ["Violates linearizable", "n2, client-2, client-5 and client-8 from the others"]
+    {
         assert!(ran.out.contains(expected), "{}", ran.out);
     }
 }

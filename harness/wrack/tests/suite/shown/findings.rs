@@ -28,10 +28,11 @@ fn diverged_replicas_show_both_values() {
 fn reordered_effects_are_named_by_their_requests() {
     let line = headline(
         "apply_as_it_comes",
-        "design.name = 'outbox'
+        "design = { name = 'outbox', active = 3, order = 'rows' }
+         guarantee = [{ code = 'ORD' }]
          variants.apply_as_it_comes.expect = 'ORD'
          network.peer_latency = '1ms..80ms'
-         workload = { name = 'set', keys = 1, rate = '60/s' }",
+         workload = { name = 'append-set', keys = 1, rate = '60/s' }",
     );
     assert!(line.starts_with("INVALID: Out of order: consumer applied add("), "{line}");
     assert!(!line.contains("operation") && !line.contains("Proof"), "{line}");

@@ -203,7 +203,7 @@ fn a_power_failure_takes_back_what_a_volume_has_not_synced() {
     }
     let project = of_store(true);
     project.describe("image = 'oci:image'", "kind = 'power-failure'\nlucky = '0%'\ntorn = '0%'");
-    project.run(&[]).exits(1).prints("Stale read");
+    project.run(&[]).exits(1).prints("Violates linearizable");
     let log = project.stored("members/n1.log");
     assert!(log.contains("to data/key-") && log.contains("starts 2"), "{log}");
 

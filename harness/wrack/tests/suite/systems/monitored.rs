@@ -109,7 +109,8 @@ fn work_is_lost_only_after_the_bound() {
 fn the_wait_hides_no_read_that_is_not_linearizable() {
     let Some(project) = Project::new("late", "", "") else { return };
     project.change("keys = 1,", "keys = 1, mix = { add = 1, read = 0 },");
-    let all = project.change("['LOST']", "['LIN', 'LOST']").check(VERBOSE, 1, &["Stale read"]);
+    let all =
+        project.change("['LOST']", "['LIN', 'LOST']").check(VERBOSE, 1, &["Violates linearizable"]);
     let held = all.lines().find(|line| line.starts_with("  guarantees passed: "));
     assert!(held.is_some_and(|line| line.contains("no-lost-writes")), "{all}");
 }

@@ -506,7 +506,7 @@ fn redis_fails_as_the_readme_shows() {
     let words = Vec::from_iter(readme::REAL_FAILURE.split(' ').skip(2));
     let ran = check(tempfile::tempdir().unwrap().path(), &words, 0, "INVALID");
     // The rest depends on the version of Redis.
-    for shown in ["INVALID: Stale read: ", "cause: ", "deterministic: a rerun matched all"] {
+    for shown in ["Violates linearizable", "cause: ", "deterministic: a rerun matched all"] {
         assert!(ran.out.contains(shown) && readme::page("README.md").contains(shown), "{ran}");
     }
 }

@@ -114,7 +114,11 @@ fn a_wrong_description_is_refused() {
 
 #[test]
 fn a_deleted_value_that_comes_back_is_found() {
-    check(&case("revives", &[REQUESTS]).replace("keys = 1", "keys = 16"), 1, "Stale read");
+    check(
+        &case("revives", &[REQUESTS]).replace("keys = 1", "keys = 16"),
+        1,
+        "Violates linearizable",
+    );
 }
 
 #[test]

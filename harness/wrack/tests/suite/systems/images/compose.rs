@@ -85,7 +85,9 @@ fn a_kept_run_of_services_repeats_for_another_user_in_another_folder() {
     one.wrack(&["keep", RESULT, "--out", "kept", "--max-runs", "0"]).exits(0);
     other.write("kept/001-faults.toml", &one.read("kept/001-faults.toml"));
     let [first, second] = [one, other].map(|project| {
-        project.wrack(&["run", "kept/001-faults.toml", "--out", "again"]).says("Stale read");
+        project
+            .wrack(&["run", "kept/001-faults.toml", "--out", "again"])
+            .says("Violates linearizable");
         project.read("again/kept/001-faults/reference/0/history.jsonl")
     });
     assert_eq!(first, second);
