@@ -142,6 +142,9 @@ fn during_all_faults(run: &Run, extent: &Extent) -> Option<String> {
     if faults.iter().any(|(_, count)| **count == 0) || extent.marks.first()?.ns < start_ns {
         return None;
     }
+    if extent.count < faults.len() as u64 {
+        return None;
+    }
     let are_all = |kind: FaultKind| faults.iter().all(|(fault, _)| fault.kind == kind);
     let kind = [FaultKind::Partition, FaultKind::Pause].into_iter().find(|kind| are_all(*kind));
     let noun = kind.map_or("fault", FaultKind::name);

@@ -211,7 +211,7 @@ fn each_flag_has_an_effect_or_is_named() {
 #[test]
 fn availability_is_judged_in_a_short_run() {
     run("lin-kv", "--node-count 1 --rate 10 --availability total", "")
-        .ends(1, "MISSED: availability is ");
+        .ends(1, "MISSED: availability was ");
 }
 
 #[test]

@@ -10,6 +10,8 @@ use wrack_history::{NodeIndex, Run, Setting};
 use crate::text::{self, short_duration as duration};
 
 const NODES_MAX: usize = 4;
+/// A shorter queue is not worth a mention: the work probably waited upstream.
+const LONG_QUEUE: u64 = 10;
 
 /// `There was no owner for 7 s after owner-1 went down: …`, with a full stop.
 pub(super) fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
@@ -18,7 +20,7 @@ pub(super) fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
         Mechanism::NoQuorum { connected, voters, length_ns } => {
             let reason = match connected {
                 0 => format!("none of its {voters} nodes was running"),
-                1 => format!("no two of its {voters} nodes were up and connected"),
+                1 => format!("no two of its {voters} nodes could talk to each other"),
                 _ => format!("only {connected} of its {voters} nodes were up and connected"),
             };
             format!("The cluster had no quorum for {}: {reason}.", duration(*length_ns))
@@ -50,7 +52,7 @@ pub(super) fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
             )
         }
         Mechanism::LeaderChurn { role, changes, length_ns } => format!(
-            "The cluster could not keep a stable {role}: the role changed hands {changes} times in {}.",
+            "The cluster could not keep a stable {role}: there were {changes} {role} changes in {}.",
             duration(*length_ns)
         ),
         Mechanism::TwoLeaders { role, former, successor, length_ns } => format!(
@@ -139,7 +141,7 @@ pub(super) fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
             )
         }
         Mechanism::Timer { name, value, halved } => format!(
-            "The delay comes from the design's `{name}` setting ({}): with half that value, it drops to {}.",
+            "The delay is driven by the design's `{name}` setting ({}): with half that value, it drops to {}.",
             setting(value),
             duration(*halved)
         ),
@@ -181,6 +183,9 @@ fn overloaded(node: &str, Overload { total, .. }: &Overload, others: u32) -> Str
             "The queue at {node} was full: the node was {busy} and shed {shed}.{others}"
         );
     }
+    if total.queue_max < LONG_QUEUE {
+        return format!("{node} was the bottleneck: it was {busy}.{others}");
+    }
     let queued = text::counted(total.queue_max, "messages");
     format!("Work queued up at {node}: the node was {busy}, with up to {queued} waiting.{others}")
 }
@@ -197,6 +202,18 @@ fn degraded(fault: &ResolvedFault) -> Option<String> {
         }
         FaultDetail::Nodes { effect: NodeEffect::SlowWorker { delay_ns: Some(ns) }, .. } => {
             format!("Work waited for {nodes}, where each item took an extra {}.", duration(*ns))
+        }
+        FaultDetail::Nodes { effect: NodeEffect::DiskFull { .. }, .. } => {
+            format!("{nodes} ran out of disk space and could not store writes.")
+        }
+        FaultDetail::Nodes { effect: NodeEffect::DiskError { .. }, .. } => {
+            format!("Disk errors kept {nodes} from storing writes.")
+        }
+        FaultDetail::Nodes { effect: NodeEffect::BusOutage, .. } => {
+            "Events had to wait until the message bus came back.".into()
+        }
+        FaultDetail::Nodes { effect: NodeEffect::LoadSurge { .. }, .. } => {
+            "Requests arrived faster than the service could handle them.".into()
         }
         FaultDetail::Nodes { .. } => {
             format!("Work waited for {nodes}, where processing had stalled.")

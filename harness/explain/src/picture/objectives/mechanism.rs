@@ -115,7 +115,11 @@ impl<'a> Miss<'a> {
             Some(Mechanism::NoLeader { length_ns, .. }) if self.harm.median_ns() > *length_ns => {
                 self.futile_attempts()
             }
+            Some(Mechanism::Degraded { .. }) if subject == Subject::Requests => {
+                self.client_retries()
+            }
             Some(Mechanism::Degraded { .. }) => self.backlog(),
+            Some(Mechanism::Backlog { .. }) => self.overload(),
             _ => None,
         };
         main.into_iter().chain(second).collect()
@@ -136,9 +140,9 @@ impl<'a> Miss<'a> {
 
     fn of_delays(&self) -> Option<Mechanism> {
         self.updates_blocked()
-            .or_else(|| self.overload())
             .or_else(|| self.degraded())
             .or_else(|| self.backlog())
+            .or_else(|| self.overload())
             .or_else(|| self.cross_region())
             .or_else(|| self.timer())
     }
@@ -210,8 +214,18 @@ impl<'a> Miss<'a> {
     fn degraded(&self) -> Option<Mechanism> {
         let fault = self.fault?;
         let is_degrading = match &self.run.faults[fault].detail {
+            FaultDetail::Nodes { effect: NodeEffect::LoadSurge { .. }, .. } => {
+                Subject::of(self.metric) == Subject::Requests
+            }
             FaultDetail::Nodes { effect, .. } => {
-                matches!(effect, NodeEffect::SlowDisk { .. } | NodeEffect::SlowWorker { .. })
+                matches!(
+                    effect,
+                    NodeEffect::BusOutage
+                        | NodeEffect::DiskError { .. }
+                        | NodeEffect::DiskFull { .. }
+                        | NodeEffect::SlowDisk { .. }
+                        | NodeEffect::SlowWorker { .. }
+                )
             }
             FaultDetail::Links { effect, .. } => !matches!(effect, LinkEffect::Duplicate { .. }),
             _ => false,

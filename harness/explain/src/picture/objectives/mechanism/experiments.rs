@@ -58,12 +58,14 @@ impl Miss<'_> {
         })
     }
 
-    /// The parameters within a factor of three of a duration, the closest first.
+    /// The parameters that could account for a duration, the closest first.
     fn timers_near(&self, ns: u64) -> Vec<Halved> {
         if !self.case.is_cheap_to_repeat() {
             return Vec::new();
         }
         let settings = RunRequest::new(self.case, self.run.seed).cluster().settings;
+        // Without faults, results vary little by chance, and queueing can multiply a short service time.
+        let shortest_ns = if self.run.faults.is_empty() { ns / 50 } else { ns / 3 };
         let mut timers = Vec::new();
         for (name, value) in &settings.0 {
             let (longest_ns, half) = match *value {
@@ -73,7 +75,7 @@ impl Miss<'_> {
                 }
                 _ => continue,
             };
-            if ns / 3 < longest_ns && longest_ns / 3 < ns {
+            if shortest_ns < longest_ns && longest_ns / 3 < ns {
                 let mut variant = self.case.variant.clone();
                 variant.parameters.0.insert(name.clone(), half);
                 timers.push((
