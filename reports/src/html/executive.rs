@@ -9,7 +9,9 @@ use wrack_history::duration::SECOND;
 use wrack_history::extent::Extent;
 use wrack_history::gate::Unit;
 use wrack_history::run::Slo;
-use wrack_history::served::{Demand, Pacing, availability, due, time_without_service};
+use wrack_history::served::{
+    Demand, Pacing, availability, due, longest_recovery, time_without_service,
+};
 use wrack_history::setting::percent;
 use wrack_history::{FaultKind, Run, Verdict};
 use wrack_plain_text::{extent, objective};
@@ -59,6 +61,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
         impact::failed_requests(run),
         downtime(run).filter(|_| context.timed),
         impact::recovery(run)
+            .filter(|_| longest_recovery(run).is_some_and(|recovery| recovery.was_needed()))
             .map(|tile| Tile { words: "measured from the end of the disruption".into(), ..tile }),
         budget(run),
         impact::first_page(run),
@@ -92,6 +95,14 @@ fn statement(run: &Run) -> String {
             sentences.push(harm.into());
         }
     }
+    let down_ns: u64 =
+        time_without_service(run).iter().map(|outage| outage.to_ns - outage.from_ns).sum();
+    if Headline::of(run) == Headline::Missed && down_ns > 0 {
+        sentences.push(format!(
+            "Users were without service for {} of this test.",
+            text::short_duration(down_ns)
+        ));
+    }
     let count = |met| run.slos.iter().filter(|slo| slo.met == met).count();
     sentences.extend(match (count(Some(false)), run.slos.len()) {
         (_, 0) => None,
@@ -109,7 +120,7 @@ fn statement(run: &Run) -> String {
             0,
             "The test was inconclusive: it could not confirm that the data stayed correct.".into(),
         );
-    } else if run.verdict == Verdict::Valid && !run.judgements.is_empty() {
+    } else if Headline::of(run) == Headline::Valid && !run.judgements.is_empty() {
         sentences.push("The correctness checks found no problem.".into());
     }
     sentences.join(" ")
@@ -137,7 +148,7 @@ fn harm(extent: &Extent) -> &'static str {
     }
 }
 
-/// `The test sent 3,012 requests over 1 min, with 3 network partitions.`
+/// `This test covered 3,012 requests over 1 min, with 3 network partitions.`
 fn scope(context: &RunContext<'_>) -> String {
     let run = context.run;
     let mut kinds = BTreeMap::<&str, u64>::new();
@@ -154,7 +165,7 @@ fn scope(context: &RunContext<'_>) -> String {
         scope += &format!(", with {}", text::list(&kinds));
     }
     scope += ".";
-    if run.found() {
+    if run.found() && run.as_expected {
         scope += " It ran a version with a known flaw, so this result was expected.";
     }
     if !run.left_out.is_empty() {
@@ -241,7 +252,7 @@ fn downtime(run: &Run) -> Option<Tile> {
     Some(Tile { name, value: total, words, status: "bad" })
 }
 
-/// The share of a month's error budget, at the request rate of this run; `None` without an availability target.
+/// The share of the error budget of this run, and of a month at the same request rate; `None` without an availability target.
 fn budget(run: &Run) -> Option<Tile> {
     let of_slo = || run.slos.iter().find(|slo| slo.name == "availability")?.limit?.try_into().ok();
     let target: u32 =
@@ -252,15 +263,22 @@ fn budget(run: &Run) -> Option<Tile> {
     let spent_ns = (u128::from(all - served) * u128::from(load_ns)).checked_div(all.into())?;
     let period_ns = u64::from(PERIOD_DAYS) * 24 * 3_600 * SECOND;
     let allowed_ns = period_ns / 1_000_000 * u64::from(1_000_000_u32.saturating_sub(target));
-    (allowed_ns > 0).then(|| Tile {
+    let of_period = (spent_ns * 1_000_000).checked_div(allowed_ns.into())?;
+    let of_period = if served < all && of_period < 100 {
+        "less than 0.01%".into()
+    } else {
+        text::share_rounded_up(of_period)
+    };
+    let allowed = u128::from(all) * u128::from(1_000_000 - target);
+    let of_run = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed);
+    Some(Tile {
         name: "Error budget spent",
-        value: text::share_rounded_up((spent_ns * 1_000_000).div_ceil(allowed_ns.into())),
+        value: text::share_rounded_up(of_run),
         words: format!(
-            "of a {PERIOD_DAYS}-day budget: {} availability allows {} of downtime",
-            percent(target),
-            text::short_duration(allowed_ns)
+            "of the failures that {} availability allows in this test; {of_period} of a {PERIOD_DAYS}-day budget",
+            percent(target)
         ),
-        status: if served < all { "doubt" } else { "calm" },
+        status: if of_run > 1_000_000 { "bad" } else { "calm" },
     })
 }
 

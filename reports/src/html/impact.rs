@@ -181,7 +181,7 @@ pub(super) fn first_page(run: &Run) -> Option<Tile> {
 pub(super) fn recovery(run: &Run) -> Option<Tile> {
     let recovery = longest_recovery(run)?;
     let (value, status) = match recovery.ending {
-        Ending::NotNeeded => ("immediate".into(), "calm"),
+        Ending::NotNeeded => ("not needed".into(), "calm"),
         Ending::Interrupted => ("interrupted".into(), "doubt"),
         Ending::NotRecovered => ("did not recover".into(), "bad"),
         Ending::Recovered => (format!("after {}", text::short_duration(recovery.took_ns)), "doubt"),
