@@ -107,7 +107,7 @@ fn promises(baseline: &Run, run: &Run) -> Vec<Row> {
     let codes: BTreeSet<&str> = judgements.map(|one| one.code.as_str()).collect();
     let found = |run: &Run, code: &str| {
         let one = run.judgements.iter().find(|one| one.code == code)?;
-        Some((one.verdict.into(), text::label(one.observed.as_deref().unwrap_or_default())))
+        Some((one.verdict.into(), text::paragraph(&extent::observed(run, one).unwrap_or_default())))
     };
     let whole = |run: &Run| Some((Headline::of(run), String::new()));
     let promise = |code| row(&text::name_of(code), found(baseline, code), found(run, code));
