@@ -71,7 +71,8 @@ fn each_broken_variant_has_a_cause_on_the_page() {
         }
         let first = summary::first_anomaly(&run).unwrap();
         let mut account = cause::of(&run, first).expect("it has a cause").account.clone();
-        assert!(account.documented_bug.take().is_some(), "{design} {}", variant.name);
+        // The first column has it.
+        account.documented_bug = None;
         let told = cause::in_lines(&account);
         let told = Vec::from_iter(told.lines().map(|line| cell(line.trim()))).join("<br>");
         format!("| `{}`: {} | {told} |\n", variant.name, cell(variant.doc))

@@ -29,12 +29,13 @@ pub(super) fn tell(
         Some(_) => None,
     };
     let best = better.unwrap_or_default().and(rule);
+    let trigger = trigger::sentence(context, blame, &faults, &best.sentences);
     let account = CauseAccount {
         summary: best.summary.unwrap_or_else(|| not_found(context, &faults)) + ".",
         steps: in_order(best.sentences.into_iter()),
         remarks: remarks.into_iter().chain(best.remarks).map(|words| words + ".").collect(),
         documented_bug: None,
-        trigger: trigger::sentence(context, blame, &faults).map(|words| words + "."),
+        trigger: trigger.map(|words| words + "."),
         comparison: departure.comparison.map(|words| words + "."),
     };
     (account, faults.into_iter().map(|at| at as u32 + 1).collect())
@@ -46,7 +47,7 @@ fn not_found(context: &AnomalyContext<'_>, faults: &[usize]) -> String {
     let began_ns =
         |at: &usize| context.decisive(*at).map(|stop| stop.ns).or(run.faults[*at].injected_ns);
     if let Some(ns) = faults.iter().filter_map(began_ns).min() {
-        let faults = trigger::names(context, faults);
+        let faults = trigger::names(context, faults, &[]);
         return format!(
             "{NOT_FOUND}. The anomaly followed {faults}; see the timeline from {}",
             moment(ns)

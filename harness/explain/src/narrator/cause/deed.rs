@@ -44,7 +44,6 @@ impl Deed {
     fn of_fact(context: &AnomalyContext<'_>, fact: &Fact, what: &str) -> Option<Self> {
         let (verb, object) = match fact {
             Fact::Effect { .. } => (["applies", "applied"], what.into()),
-            Fact::Delivered { key, .. } => (["merges", "merged"], format!("updates of {key}")),
             Fact::Derived { key, value, .. } => (["sets", "set"], format!("{key} to {value}")),
             Fact::Durable { resource, version } => {
                 (["stores", "stored"], format!("version {version} of {resource}"))

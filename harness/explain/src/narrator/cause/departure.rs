@@ -111,7 +111,10 @@ impl<'s> Comparison<'s> {
         let is_clear = wording.is_clear(&self.first);
         let witness =
             context.witness().filter(|step| is_clear && step.ns() > self.first_ns() + SAME_STEP_NS);
-        let unusual = habit.clone().and_then(|(step, actions)| wording.plain_step(step, actions));
+        let changes = Vec::from_iter(context.changes.iter().map(|change| change.id));
+        let unusual = habit.as_ref().and_then(|(step, actions)| {
+            wording.plain_step(step, actions.iter().copied().filter(|act| act.shares(&changes)))
+        });
         let later = self
             .later_difference(&wording, &relevant, until_ns)
             .or_else(|| habit.map(|habit| wording.habit(habit)))

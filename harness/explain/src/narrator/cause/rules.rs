@@ -18,6 +18,7 @@ mod repeated;
 mod served;
 mod stall;
 mod trails;
+mod transactions;
 
 use super::context::{AnomalyContext, Sentence};
 
@@ -88,6 +89,7 @@ const RULES: &[Rule] = &[
     outage::no_leader,
     outage::overload,
     consensus::unsafe_step,
+    consensus::amnesia,
     leaders::unfenced_write,
     merges::wrong_merge,
     nodes::stale_message,
@@ -95,10 +97,13 @@ const RULES: &[Rule] = &[
     leaders::replaced_leader,
     leaders::shared_epoch,
     changes::acknowledged_before_sync,
-    changes::prepared_before_sync,
+    transactions::prepared_before_sync,
+    transactions::decided_alone,
+    transactions::overtaken_step,
     answers::unreplicated_read,
     changes::stopped_midway,
     changes::lost_message,
+    changes::lost_in_crash,
     changes::not_passed_on,
     answers::outdated_answer,
     changes::overtaken,

@@ -3,7 +3,7 @@
 use wrack_history::FaultKind;
 use wrack_plain_text::text;
 
-use super::context::AnomalyContext;
+use super::context::{AnomalyContext, Sentence};
 use super::needed::Blame;
 use super::rerun::Seen;
 
@@ -12,8 +12,9 @@ pub(super) fn sentence(
     context: &AnomalyContext<'_>,
     blame: &Blame,
     named: &[usize],
+    steps: &[Sentence],
 ) -> Option<String> {
-    let faults = names(context, named);
+    let faults = names(context, named, steps);
     Some(match blame {
         _ if context.timeline.run.faults.is_empty() => "The run had no faults".into(),
         Blame::EarlierStart => "It happened before any fault had an effect".into(),
@@ -54,15 +55,19 @@ fn other_triggers(context: &AnomalyContext<'_>, breaks_anyway: bool) -> String {
 }
 
 /// `partition F1 and the crash of n2 (F3)`
-pub(super) fn names(context: &AnomalyContext<'_>, faults: &[usize]) -> String {
-    text::list(&Vec::from_iter(faults.iter().map(|at| name(context, *at))))
+pub(super) fn names(context: &AnomalyContext<'_>, faults: &[usize], steps: &[Sentence]) -> String {
+    text::list(&Vec::from_iter(faults.iter().map(|at| name(context, *at, steps))))
 }
 
-fn name(context: &AnomalyContext<'_>, at: usize) -> String {
+fn name(context: &AnomalyContext<'_>, at: usize, steps: &[Sentence]) -> String {
     let number = at + 1;
     let kind = &context.timeline.run.faults[at].kind;
-    let stops =
-        Vec::from_iter(context.stops(0..=context.until_ns()).filter(|stop| stop.fault == at));
+    let mut stops = Vec::from_iter(context.stops(0..=u64::MAX).filter(|stop| stop.fault == at));
+    // A failpoint can fire many times. The steps say which time mattered.
+    let is_told = |ns| steps.iter().any(|step| step.fault_ns == Some(ns));
+    if stops.iter().any(|stop| stop.failpoint.is_some() && is_told(stop.ns)) {
+        stops.retain(|stop| is_told(stop.ns));
+    }
     match (FaultKind::from_name(kind), &stops[..]) {
         (
             Some(

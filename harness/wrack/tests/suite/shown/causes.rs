@@ -43,7 +43,7 @@ fn a_design_without_a_reference_gets_its_mechanism_with_anchors() {
         (
             "single-writer/store-restarts-in-a-pause",
             "token_volatile",
-            "store forgot the newest epoch",
+            "store restarted, and afterwards",
         ),
     ] {
         let cause = first_cause(name, variant, Setup::WithoutReference);

@@ -26,6 +26,13 @@ pub fn unreplicated_read(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let write = timeline.run.history.operations.iter().find(|write| {
         write.function == "write" && write.key == early.key && write.argument == early.result
     })?;
+    // Otherwise the later read may be the one that is up to date.
+    let wrote_earlier = |other: &Operation| {
+        other.key == late.key && other.argument == late.result && other.invoke < write.invoke
+    };
+    if !late.result.is_nil() && !timeline.run.history.operations.iter().any(wrote_earlier) {
+        return None;
+    }
     let (first, shown) = context.answered(early)?;
     let (second, missed) = context.answered(late)?;
     let mut sources = timeline.consulted(&second);
@@ -33,7 +40,14 @@ pub fn unreplicated_read(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let has_it =
         |node: &NodeIndex| timeline.reached(write, *node).is_some_and(|ns| ns <= second.sent_ns);
     if sources.iter().any(has_it) {
-        return None;
+        let summary = format!(
+            "{} returned the value of {} while that write was still incomplete, and a later read did not find it",
+            context.name(first.node),
+            request(write)
+        );
+        let is_incomplete = !write.is_ok() || !write.precedes(late);
+        return symptom(summary, [context.interrupted(write), Some(shown), Some(missed)])
+            .filter(|_| is_incomplete);
     }
     let (_, received) = context.took(write, first.node)?;
     let summary = format!(
@@ -219,6 +233,10 @@ impl<'a> StaleRead<'a> {
                 "{name} answered from {copy} although it had not heard from {writer} for {}, so it missed {what}",
                 short_duration(self.reader.sent_ns - ns)
             )),
+            _ if let Some(leader) = self.bypassed_leader() => Some(format!(
+                "{name} answered from {copy}, which did not yet reflect {what}, instead of asking the {} {writer}",
+                text::label(leader.name)
+            )),
             Knowledge::Received(_) => {
                 let older = self.returned()?;
                 let origins = [context.timeline.origin(older)?.node, self.writer.node];
@@ -260,14 +278,26 @@ impl<'a> StaleRead<'a> {
             );
         }
         if let Knowledge::Received(_) = knowledge {
+            let clock = if context.has_wrong_clock(self.reader.node) {
+                " while its clock was wrong"
+            } else {
+                ""
+            };
             return format!(
-                "{name} had received {what}, but answered on its own without taking it into account"
+                "{name} had received {what}, but did not take it into account in its answer{clock}"
             );
         }
         format!(
             "{name} answered from its own copy, which lacked the {what} that {} had acknowledged",
             context.name(self.writer.node)
         )
+    }
+
+    /// The exclusive role of the writer, if one of its followers answered the read alone.
+    fn bypassed_leader(&self) -> Option<Role<'a>> {
+        let role = |node| self.context.timeline.role(node, self.reader.sent_ns);
+        role(self.reader.node).filter(|own| !own.is_exclusive() && self.is_local())?;
+        role(self.writer.node).filter(Role::is_exclusive)
     }
 
     fn is_local(&self) -> bool {

@@ -33,29 +33,6 @@ pub fn acknowledged_before_sync(context: &AnomalyContext<'_>) -> Option<Explanat
     })
 }
 
-/// A node prepared its part of a transaction, and lost it in a crash before its next sync.
-pub fn prepared_before_sync(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let timeline = context.timeline;
-    context.changes.iter().find_map(|change| {
-        let mut prepared = timeline.noted(change).filter(|record| matches!(record.fact, Fact::Prepared { .. }));
-        prepared.find_map(|record| {
-            let node = record.node;
-            let crash = context.crashes(node, record.ns..=context.soon_after(record.ns)).next()?;
-            let is_synced = timeline.first(TraceKind::Synced, node, timeline.reached(change, node)?..=crash.ns).is_some();
-            if is_synced || timeline.noted(change).any(|later| later.node == node && later.ns > record.ns) {
-                return None;
-            }
-            let summary = format!(
-                "{} reported its part of {} as prepared before syncing it to disk, and lost it in a crash",
-                context.name(node),
-                request(change)
-            );
-            let (_, took) = context.took(change, node)?;
-            Some(Explanation::new(summary, [took.mistake(node, "prepares without syncing"), context.stopped(crash)]))
-        })
-    })
-}
-
 /// The event of a change used up its attempts.
 pub fn dead_letter(context: &AnomalyContext<'_>) -> Option<Explanation> {
     context.acknowledged().find_map(|one| {
@@ -150,6 +127,26 @@ pub fn lost_message(context: &AnomalyContext<'_>) -> Option<Explanation> {
                 reader.clone().map(|(_, words)| words),
             ],
         )
+    })
+}
+
+/// The last node that received a change crashed before it had done anything with it.
+pub fn lost_in_crash(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let timeline = context.timeline;
+    context.acknowledged().filter(|_| context.read.is_none()).find_map(|change| {
+        let hop = timeline.inner_path(change).next_back()?;
+        let ns = *hop.arrived_ns.last()?;
+        let crash = context.crashes(hop.to, ns..=ns + PASSED_ON_NS).next()?;
+        let is_synced = timeline.first(TraceKind::Synced, hop.to, ns..=crash.ns).is_some();
+        if is_synced || timeline.noted(change).any(|record| record.node == hop.to) {
+            return None;
+        }
+        let [from, to] = [hop.from, hop.to].map(|node| context.name(node));
+        let summary = format!(
+            "{to} crashed before it had stored {}, and {from} never sent it again",
+            request(change)
+        );
+        Some(Explanation::new(summary, [context.took(change, hop.to)?.1, context.stopped(crash)]))
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_history::{Fact, FactRecord, NodeIndex};
+use wrack_history::{Fact, FactRecord, NodeIndex, TraceKind};
 use wrack_plain_text::text::moment;
 
 use super::{Explanation, explanation, leaders};
@@ -15,6 +15,27 @@ pub fn unsafe_step(context: &AnomalyContext<'_>) -> Option<Explanation> {
     forgotten_vote(context, node)
         .or_else(|| commit_of_old_term(context, node))
         .or_else(|| lost_commit(context))
+}
+
+/// Nodes disagree after a crash of one that had stored nothing.
+pub fn amnesia(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let crash = context.stops(0..=context.at_ns).rfind(|stop| stop.is_crash())?;
+    let timeline = context.timeline;
+    if context.anomaly.code != "AGREE"
+        || timeline.first(TraceKind::Synced, crash.node, 0..=crash.ns).is_some()
+    {
+        return None;
+    }
+    let boot_ns = timeline.first(TraceKind::Boot, crash.node, crash.ns..=context.at_ns)?;
+    let name = context.name(crash.node);
+    let summary = format!(
+        "{name} had synced nothing to disk, so after its crash it rejoined without knowing what it had agreed to"
+    );
+    let restart = Sentence::at(boot_ns, format!("{name} restarted at {}", moment(boot_ns)));
+    Some(Explanation::new(
+        summary,
+        [context.stopped(crash), restart.mistake(crash.node, "restarts without its state")],
+    ))
 }
 
 fn forgotten_vote(context: &AnomalyContext<'_>, node: NodeIndex) -> Option<Explanation> {
@@ -121,7 +142,7 @@ fn lost_commit(context: &AnomalyContext<'_>) -> Option<Explanation> {
     );
     let committed = Sentence::at(commit.ns, words);
     let elected = Some(context.became(successor));
-    let (changed_ns, old_members) = members(context, old, commit.ns);
+    let (_, old_members) = members(context, old, commit.ns);
     if 2 * holders.len() <= old_members.len() {
         let share = format!("{} of {} nodes", holders.len(), old_members.len());
         let summary = format!(
@@ -137,9 +158,12 @@ fn lost_commit(context: &AnomalyContext<'_>) -> Option<Explanation> {
     {
         return None;
     }
-    let is_hasty = changed_ns >= commit.leader.since_ns
-        && lacks_own_commit(context, commit.leader, changed_ns);
-    let summary = if is_hasty {
+    let mut reign = context.facts_of(old, commit.leader.since_ns + 1..=commit.ns);
+    let first_change = reign.find(|record| record.fact.is_named("members"));
+    let hasty = first_change.filter(|change| lacks_own_commit(context, commit.leader, change.ns));
+    let (changed_ns, old_members) =
+        members(context, old, hasty.map_or(commit.ns, |change| change.ns));
+    let summary = if hasty.is_some() {
         format!(
             "{old_name} changed the cluster's membership before it had committed an entry in its own term, \
              and its new majority did not overlap with the one that elected {new_name}"

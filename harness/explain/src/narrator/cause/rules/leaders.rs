@@ -122,21 +122,23 @@ pub fn unfenced_write(context: &AnomalyContext<'_>) -> Option<Explanation> {
         })
     };
     let (late, epoch) = writes(writer).next_back()?;
-    let (last, newest) = writes(rival).max_by_key(|(_, epoch)| *epoch)?;
+    let (_, newest) = writes(rival).max_by_key(|(_, epoch)| *epoch)?;
     let (first, _) = writes(rival).find(|(_, epoch)| *epoch == newest)?;
     let [store, old, new] = [late.node, writer, rival].map(|node| context.name(node));
     let pause = context.stops(0..=first.ns).rfind(|stop| stop.node == writer && !stop.is_crash());
-    let restart = context.last_crash(late.node, last.ns..=late.ns);
-    let summary = if epoch == newest {
+    let restart = context.last_crash(late.node, first.ns..=late.ns);
+    let summary = if epoch == newest && late.node != first.node {
+        format!("{old} and {new} both acted as the owner in epoch {}", place(epoch))
+    } else if epoch == newest {
         format!(
             "{old} and {new} both held epoch {}, so {store} could not tell them apart",
             place(epoch)
         )
     } else if rival == writer {
         format!("{store} did not reject a write from an earlier epoch of {old}")
-    } else if restart.is_some() && late.node == last.node {
+    } else if restart.is_some() && late.node == first.node {
         format!(
-            "{store} forgot the newest epoch when it restarted, so it did not fence off {old} after {new} had taken over"
+            "{store} restarted, and afterwards no longer rejected the outdated epoch of {old}, which {new} had replaced"
         )
     } else if late.node == writer {
         format!("{old} kept accepting writes after {new} had taken over")

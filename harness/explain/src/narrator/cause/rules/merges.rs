@@ -116,7 +116,7 @@ impl<'a> Object<'a> {
 
     fn flaw(&self, merge: &FactRecord) -> Option<Flaw> {
         let timeline = self.context.timeline;
-        let value: Value = wrack_checkers::replica_value(
+        let value = wrack_checkers::replica_value(
             &timeline.run.history,
             timeline.facts,
             merge.node,
@@ -182,9 +182,9 @@ impl<'a> Object<'a> {
             if was_gone { ("came back", "comes back") } else { ("survived", "survives") };
         let removed = self.applied(remove.origin, remove)?;
         let summary = format!(
-            "A removed item {verb} when {clause}: {} had removed item {item} {} earlier",
-            self.context.name(remove.origin),
-            text::short_duration(merge.ns.saturating_sub(removed.ns?))
+            "A removed item {verb} when {clause}, {} after {} had removed item {item}",
+            text::short_duration(merge.ns.saturating_sub(removed.ns?)),
+            self.context.name(remove.origin)
         );
         Some(Explanation::new(
             summary,
@@ -218,7 +218,7 @@ impl<'a> Object<'a> {
             );
         }
         let summary = format!(
-            "When {clause}, its counter became {found}, although the increments that it had received add up to {expected}"
+            "A merge miscounted: when {clause}, its counter became {found}, although its increments add up to {expected}"
         );
         Explanation::new(
             summary,
@@ -237,7 +237,7 @@ impl<'a> Object<'a> {
             self.is_before(other, *early, *late) && self.is_before(one, *late, *early)
         })?;
         let summary = format!(
-            "{} applied {} and {} in opposite orders, and their merges did not arrive at the same result",
+            "{} applied {} and {} in opposite orders, and the result depends on the order",
             self.context.names([one, other]),
             request(first),
             request(second)

@@ -149,6 +149,14 @@ pub fn overload(context: &AnomalyContext<'_>) -> Option<Explanation> {
     if load.is_some() {
         summary += ", while retries multiplied the load";
     }
+    // A node that crashes in the middle of its work can leave locks or transactions behind.
+    let mut crashes = context.stops(0..=last.sent_ns).filter(|stop| stop.is_crash());
+    if let Some((node, point)) = crashes.find_map(|stop| Some((stop.node, stop.failpoint?))) {
+        summary += &format!(
+            "; the system did not recover after {} crashed at `{point}`",
+            context.name(node)
+        );
+    }
     let sent = Sentence::at(last.sent_ns, sent).hops([last]);
     symptom(summary, [Some(sent), plain(fate), load.and_then(plain)])
 }

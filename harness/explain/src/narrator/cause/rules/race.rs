@@ -1,5 +1,6 @@
 //! The rule for changes that were made side by side.
 
+use wrack_checkers::phrase::is_transaction;
 use wrack_history::{Fact, Operation};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::moment;
@@ -75,14 +76,21 @@ fn unaware(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<(Strin
     if first.node == second.node || has_seen(second, early) || has_seen(first, late) {
         return None;
     }
+    // News of the first change can also have come through a shared store, or in a message that does not name it.
+    let has_one_store = timeline.origin(early)?.node == timeline.origin(late)?.node;
+    let mut heard = timeline.heard(second.node, first.sent_ns..=second.sent_ns);
+    let has_news =
+        heard.any(|event| event.peer == first.node && timeline.sent_ns(event) >= first.sent_ns);
+    if is_transaction(late) || early.precedes(late) && (has_one_store || has_news) {
+        return None;
+    }
     let both = match pair.map(request) {
         [what, same] if what == same => format!("one {what} each"),
         both => both.join(" and "),
     };
     let names = answers.map(|by| context.name(by.node)).join(" and ");
     let times = answers.map(|by| moment(by.sent_ns)).join(" and ");
-    let summary =
-        format!("{names} accepted {both} independently: neither had seen the other's operation");
+    let summary = format!("{names} accepted {both}, and neither had seen the other's operation");
     Some((summary, format!("{names} acknowledged {both}, at {times}")))
 }
 
@@ -95,6 +103,10 @@ fn overlapped(context: &AnomalyContext<'_>, pair: [&Operation; 2]) -> Option<(St
     let nodes =
         context.names([context.timeline.answer(early)?.node, context.timeline.answer(late)?.node]);
     let (both, from) = (pair.map(request).join(" and "), moment(late.invoke.ns));
-    let summary = format!("Probably a race: {both} ran at the same time on {nodes}");
+    let summary = if is_transaction(late) {
+        format!("{both} ran concurrently, and both were allowed to commit")
+    } else {
+        format!("Probably a race: {both} ran at the same time on {nodes}")
+    };
     Some((summary, format!("Both operations were in flight from {from}")))
 }

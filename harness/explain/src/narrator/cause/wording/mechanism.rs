@@ -1,4 +1,4 @@
-//! A wrong step as one plain sentence about this run: `relay-1 sent Mark to orders before syncing its disk`.
+//! A wrong step as one plain sentence about this run: `relay-1 sent Mark to orders without first syncing its disk`.
 //!
 //! The reference only shows what the node should have waited for, or done instead. The sentence does not mention it.
 
@@ -23,7 +23,7 @@ impl Wording<'_> {
         }
         let name = self.context.name(step.node());
         let [surplus, omitted] = model.decisions();
-        let skipped = omitted.iter().find_map(|act| self.doing(act));
+
         let actions = if surplus.is_empty() {
             actions_after_sync(step, &omitted, self.own).unwrap_or_default()
         } else {
@@ -32,20 +32,21 @@ impl Wording<'_> {
                 .filter(|act| surplus.iter().any(|other| other.kind == act.kind))
                 .collect()
         };
+        let done = Vec::from_iter(actions.iter().filter_map(|act| self.doing(act)));
+        let skipped =
+            omitted.iter().filter_map(|act| self.doing(act)).find(|words| !done.contains(words));
         let Some((act, deed)) = self.main_deed(actions) else {
             let skipped = skipped?;
             let summary = format!("{name} {} without {skipped}", self.occasion(step)?);
             let words = format!("At {}, {summary}", moment(step.ns()));
             let sentence =
                 Sentence::at(step.ns(), words).message(self.context.timeline, step.trigger.event);
-            return Some(Explanation::new(
-                summary,
-                [sentence.mistake(step.node(), format!("skips {skipped}"))],
-            ));
+            let skip = sentence.mistake(step.node(), format!("skips {skipped}"));
+            return Some(Explanation { is_symptom: true, ..Explanation::new(summary, [skip]) });
         };
         let flaw = match (self.haste(model), skipped) {
             (Some(haste), _) => haste,
-            (None, Some(skipped)) if self.doing(act).as_ref() != Some(&skipped) => {
+            (None, Some(skipped)) => {
                 format!("instead of {skipped}")
             }
             _ => return self.plain_step(step, [act]),
@@ -105,7 +106,7 @@ impl Wording<'_> {
         }
         Some(match later.trigger.event.kind {
             TraceKind::Synced if step.trigger.event.kind != TraceKind::Synced => {
-                "before syncing its disk".into()
+                "without first syncing its disk".into()
             }
             TraceKind::Deliver if self.context.timeline.is_server(later.trigger.event.peer) => {
                 let sender = self.context.timeline.kin(later.trigger.event.peer);
@@ -133,9 +134,14 @@ impl Wording<'_> {
 
     /// A message of the reference: `sending Commit to store`.
     fn doing(&self, act: &Act<'_>) -> Option<String> {
+        let timeline = self.context.timeline;
         Some(match act.content.message()? {
             MessageContent::Response { is_ok: true, .. } => "answering right away".into(),
             MessageContent::Response { .. } => "rejecting the request".into(),
+            // Which peer it is can differ from step to step.
+            _ if timeline.group(act.event.peer) == timeline.group(act.event.node) => {
+                format!("sending {} to a peer", text::label(&act.kind))
+            }
             _ => format!(
                 "sending {} to {}",
                 text::label(&act.kind),
