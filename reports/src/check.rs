@@ -33,7 +33,10 @@ pub fn text(check: &Check, explain: bool) -> Document {
         let under = first.and_then(|anomaly| under::sentence(run, anomaly));
         lines.extend(under.map(|under| format!("  {under}")));
     }
-    lines.section("other anomalies", anomalies(run));
+    lines.section(
+        "more examples",
+        anomalies(run).into_iter().map(|anomaly| Line::from(anomaly).hang_at(2)),
+    );
     if explain {
         let found = summary::anomalies(run)
             .into_iter()
@@ -43,14 +46,20 @@ pub fn text(check: &Check, explain: bool) -> Document {
         }
     }
     if check.has_times() {
-        lines.section("faults", under::faults(run));
+        lines.section(
+            "faults",
+            under::faults(run).into_iter().map(|fault| Line::from(fault).hang_at(3)),
+        );
     }
     lines.section("keys", keys(check));
     let levels = check.levels.iter().map(|(name, holds)| running::level(name, *holds));
     lines.section("isolation levels", levels);
     let has_bound = run.judgements.iter().any(|judgement| judgement.bound.is_some());
     if (run.judgements.len() > 1 || has_bound) && check.levels.is_empty() {
-        lines.section("guarantees", run.judgements.iter().map(guarantee));
+        lines.section(
+            "guarantees",
+            run.judgements.iter().map(|judgement| guarantee(run, judgement)),
+        );
     }
     let assumed = assumed.iter();
     lines.section(

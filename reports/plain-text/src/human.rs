@@ -69,7 +69,7 @@ pub fn verbose(run: &Run) -> Document {
     report.append(story::sections(run));
     report.section("successful requests", running::answers(run));
     report.section("faults", sections::faults(run));
-    report.section("guarantees", run.judgements.iter().map(guarantee));
+    report.section("guarantees", run.judgements.iter().map(|judgement| guarantee(run, judgement)));
     report.section("SLOs", sections::slos(run, objective::worst_first(run)));
     if !screen::fits(&report) {
         report.section("verdict", [verdict(run)]);

@@ -111,7 +111,7 @@ impl Tally {
         if let Some((seed, observed)) =
             self.missed.first.as_ref().filter(|_| !self.is_miss_expected)
         {
-            let first = format!("seed {seed}: {name} is {observed}; the target is {objective}");
+            let first = format!("seed {seed}: {name} was {observed}; the SLO is {objective}");
             return Some((
                 Standing::NotAsExpected,
                 format!("{} missed an SLO; {first}", counted(self.missed.count, "seeds")),

@@ -50,7 +50,7 @@ fn the_example_day_is_planned_run_and_written_up() {
     let go = |what: &str, out: &str| run(&["gameday", what, example, "--out", out]);
     let (first, second) = (out("first"), out("second"));
     go("brief", &first).exits(0);
-    go("postmortem", &first).exits(74).eprints("run the day first: wrack gameday run");
+    go("postmortem", &first).exits(74).eprints("run the day first: `wrack gameday run");
     let day = go("run", &first);
     day.exits(0).prints("seen: fencing violated, in 3 of 3 seeds");
     for hidden in ["cut off", "leader-isolated", "stale_local_read", "linearizable"] {

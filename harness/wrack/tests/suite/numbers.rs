@@ -104,7 +104,7 @@ fn several_seeds_that_are_not_as_expected_come_with_the_reason() {
     for command in ["run", "sweep"] {
         let ran = |scenario: &str| on(command, scenario, &["--seeds", "3..5", "--variant", "all"]);
         ran(&base).exits(2).says("2 seeds had no verdict; seed 3: only ");
-        ran(&slow).exits(1).says("2 seeds missed an SLO; seed 3: recovery p99 is ");
+        ran(&slow).exits(1).says("2 seeds missed an SLO; seed 3: recovery p99 was ");
         ran(&missed("60%"))
             .exits(1)
             .says("found in 0 of 2 seeds, but the scenario requires it in 60%");

@@ -11,8 +11,8 @@ use crate::document::{Document, Line, Tone};
 use crate::{cause, objective, text};
 
 const COLUMNS: usize = 100;
-/// A screen has 24 rows, and the paths and commands after the report take four.
-const ROWS: usize = 20;
+/// A screen has 24 rows. The links after the report take four, and the prompt takes one.
+const ROWS: usize = 19;
 
 pub(super) fn fits(report: &Document) -> bool {
     report.rows(COLUMNS).len() <= ROWS
@@ -28,6 +28,10 @@ pub(super) fn of_failure(run: &Run) -> Document {
     screen.sections.section("SLOs", sections::slos(run, objective::unmet(run)));
     let account = cause::leading(run);
     let mut observations = sections::observations(run, false);
+    // The extent already counts the anomalies that share the first one's cause.
+    if cause::grouped(run).len() == 1 {
+        observations.retain(|(heading, _)| *heading != sections::OTHER_ANOMALIES);
+    }
     if account.as_ref().is_none_or(|account| account.steps.is_empty()) {
         observations.splice(..0, proof(run).map(|proof| ("proof", vec![proof.into()])));
     }

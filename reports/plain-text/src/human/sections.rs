@@ -10,8 +10,11 @@ use super::anomalies;
 use crate::document::Line;
 use crate::headline::Headline;
 use crate::members::{self, Summary};
-use crate::{asserted, capacity, errors, objective, running, summary, text, traffic, trail};
+use crate::{
+    asserted, capacity, errors, extent, objective, running, summary, text, traffic, trail,
+};
 
+pub(super) const OTHER_ANOMALIES: &str = "other anomalies";
 const ERRORS_MAX: usize = 5;
 const FAULTS_MAX: usize = 40;
 
@@ -28,7 +31,7 @@ pub(super) fn observations(run: &Run, is_verbose: bool) -> Vec<(&'static str, Ve
         ("isolation levels", running::levels(run)),
         ("capacity", items(capacity::lines(run))),
         ("operations", traffic::lines(run)),
-        ("other anomalies", items(anomalies(run))),
+        (OTHER_ANOMALIES, items(anomalies(run))),
         ("alerts", alerts.map(alert).collect()),
         ("overrides", items(run.overrides.clone())),
         ("left out", items(run.left_out.clone())),
@@ -96,21 +99,26 @@ fn fault(fault: &ResolvedFault) -> String {
 
 /// The guarantees with this verdict.
 pub(super) fn guarantees(run: &Run, verdict: Verdict) -> impl Iterator<Item = Line> {
-    run.judgements.iter().filter(move |judgement| judgement.verdict == verdict).map(guarantee)
+    run.judgements
+        .iter()
+        .filter(move |judgement| judgement.verdict == verdict)
+        .map(|judgement| guarantee(run, judgement))
 }
 
 /// The measurements of the staleness guarantees that passed.
 pub(super) fn staleness(run: &Run) -> impl Iterator<Item = Line> {
     let valid = run.judgements.iter().filter(|judgement| judgement.verdict == Verdict::Valid);
-    valid.filter(|one| matches!(one.code.as_str(), "STALE" | "DELTA" | "TIER")).map(guarantee)
+    valid
+        .filter(|one| matches!(one.code.as_str(), "STALE" | "DELTA" | "TIER"))
+        .map(|judgement| guarantee(run, judgement))
 }
 
 /// `valid    bounded-staleness: bound 5s; observed 112 ms at most; checked 1,480 reads`.
-pub fn guarantee(judgement: &Judgement) -> Line {
+pub fn guarantee(run: &Run, judgement: &Judgement) -> Line {
     let mut parts = Vec::new();
     parts.extend(judgement.bound.as_ref().map(|bound| format!("bound {bound}")));
     let observed = if parts.is_empty() { "" } else { "observed " };
-    parts.extend(judgement.observed.as_ref().map(|seen| format!("{observed}{seen}")));
+    parts.extend(extent::observed(run, judgement).map(|seen| format!("{observed}{seen}")));
     parts.extend(summary::violating_keys(judgement));
     if !judgement.examined.is_empty() {
         parts.push(format!("checked {}", summary::examined_counts(judgement)));

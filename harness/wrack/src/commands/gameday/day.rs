@@ -127,7 +127,7 @@ impl DayRun<'_> {
                     None => (Standing::Unknown, "not run".into()),
                 },
             };
-            let word = if check.plan.is_none() { "manual".into() } else { Line::from(standing) };
+            let word = if check.plan.is_none() { "manual:".into() } else { Line::from(standing) };
             let line = labelled("check").join(word);
             // A check usually runs the scenario of a step.
             if has_hidden_steps && standing == Standing::AsExpected {

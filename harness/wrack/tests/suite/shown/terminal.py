@@ -18,4 +18,5 @@ os.close(terminal)
 with contextlib.suppress(OSError):
     while chunk := os.read(reader, 4096):
         sys.stdout.buffer.write(chunk)
+os.close(reader)
 sys.exit(child.wait())
