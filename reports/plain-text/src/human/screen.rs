@@ -32,7 +32,11 @@ pub(super) fn of_failure(run: &Run) -> Document {
     if cause::grouped(run).len() == 1 {
         observations.retain(|(heading, _)| *heading != sections::OTHER_ANOMALIES);
     }
-    if account.as_ref().is_none_or(|account| account.steps.is_empty()) {
+    // What Wrack did not simulate cannot undo a violation.
+    if run.verdict == Verdict::Invalid {
+        observations.retain(|(heading, _)| *heading != sections::LEFT_OUT);
+    }
+    if account.as_ref().is_none_or(|account| !cause::is_found(account)) {
         observations.splice(..0, proof(run).map(|proof| ("proof", vec![proof.into()])));
     }
     screen.omitted.extend(observations.iter().map(|(heading, _)| *heading));

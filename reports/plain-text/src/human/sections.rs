@@ -15,6 +15,7 @@ use crate::{
 };
 
 pub(super) const OTHER_ANOMALIES: &str = "other anomalies";
+pub(super) const LEFT_OUT: &str = "left out";
 const ERRORS_MAX: usize = 5;
 const FAULTS_MAX: usize = 40;
 
@@ -34,7 +35,7 @@ pub(super) fn observations(run: &Run, is_verbose: bool) -> Vec<(&'static str, Ve
         (OTHER_ANOMALIES, items(anomalies(run))),
         ("alerts", alerts.map(alert).collect()),
         ("overrides", items(run.overrides.clone())),
-        ("left out", items(run.left_out.clone())),
+        (LEFT_OUT, items(run.left_out.clone())),
     ];
     sections.retain(|(_, lines)| !lines.is_empty());
     sections

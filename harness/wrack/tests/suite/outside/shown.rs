@@ -101,7 +101,7 @@ fn a_closed_pace_tells_the_time_without_service() {
     let sliced = format!("{AVAILABLE}slice = '1s'\n");
     let (_, out, _) =
         shown(&raft("pace = 'closed'", &format!("{frozen}{sliced}[client]\ntimeout = '9s'")));
-    assert!(out.contains("cannot show an outage"), "{out}");
+    assert!(out.contains("hide outages"), "{out}");
     assert!((41.0..=46.0).contains(&behind(&out, "closed pace, ")), "six of 14 seconds: {out}");
     assert!((57.0..=65.0).contains(&behind(&out, "at least 90%: ")), "{out}");
 }

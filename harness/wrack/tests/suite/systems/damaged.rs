@@ -31,7 +31,9 @@ fn damaged_data_is_an_anomaly_of_every_command() {
     project.change("'append-set'", "'counter'").change("add = ", "increment = ");
     project.change("/add/", "/increment/");
     let told = [DAMAGE, r#": "{\"value\": 1"; the last change was increment("#];
-    assert!(!project.check(&RUN, 1, &told).out.contains("does not explain"));
+    assert!(
+        !project.check(&[&RUN[..], &["-v"]].concat(), 1, &told).out.contains("does not explain")
+    );
     assert!(project.read(&format!("{RESULT}/report.html")).contains(DAMAGE));
     project.check(&["check", &format!("{RESULT}/history.jsonl"), "--model", "counter"], 1, &told);
     project.check(&["keep", RESULT, "--out", "kept", "--max-runs", "0"], 0, &[]);
@@ -50,7 +52,7 @@ fn a_message_shows_the_data_as_text_and_without_secrets() {
     let project = project("empty,zeros,secret");
     project.change("[system]\n", "[system]\nsecrets.word = { secret = 'rosebud-7f3a' }\n");
     project.change("quiet = '1s'", "quiet = '3s'");
-    project.check(&[&RUN[..], &["--time", "real"]].concat(), 1, &["examined 3 damaged reads"]);
+    project.check(&[&RUN[..], &["--time", "real", "-v"]].concat(), 1, &["checked 3 damaged reads"]);
     let result = project.read(&format!("{RESULT}/result.json"));
     for data in [r#": \"\"; the"#, r#": \"\\0\\0\\0\"; the"#, r#"\\u{7}\"; the"#] {
         assert!(result.contains(data) && !result.contains("rosebud"), "{data}: {result}");

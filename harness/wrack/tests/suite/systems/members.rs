@@ -96,7 +96,7 @@ fn a_member_that_exits_after_a_fault_is_restarted_unless_that_is_forbidden() {
     project.check(
         &RUN,
         1,
-        &["after the crash at 1.000 s, and stays down", "deterministic: a rerun matched"],
+        &["after the crash at 1.000 s, and stayed down", "deterministic: a rerun matched"],
     );
     project.check(&["keep", RESULT, "--out", "kept", "--max-runs", "0"], 0, &[]);
     project.check(
