@@ -26,8 +26,8 @@ fn during(nodes: usize, fault: &str) -> String {
     view(folder.path(), &[&write_scenario(&folder, "a.toml", &sections)])
 }
 
-fn of_variant(scenario: &str, variant: &str) -> String {
-    view(tempfile::tempdir().unwrap().path(), &[scenario, "--variant", variant])
+fn of_command(arguments: &str) -> String {
+    view(tempfile::tempdir().unwrap().path(), &Vec::from_iter(arguments.split_whitespace()))
 }
 
 fn boxes(view: &str) -> Vec<&str> {
@@ -71,7 +71,10 @@ fn a_node_shows_its_state_and_its_clock() {
 
 #[test]
 fn a_stale_leader_holds_another_value_than_the_majority() {
-    let view = of_variant("raft/leader-isolated", "stale_local_read");
+    let view = of_command(
+        "raft/leader-isolated --variant stale_local_read --set fault.0.times=1 --set fault.0.for=4s
+        --set phases.faults=10s --set phases.quiet=2s",
+    );
     let value =
         |node: &str| node.split_once(" = ").unwrap().1.split_once('<').unwrap().0.to_owned();
     let (stale, others): (Vec<&str>, Vec<&str>) =
@@ -85,7 +88,7 @@ fn a_stale_leader_holds_another_value_than_the_majority() {
 
 #[test]
 fn a_duplicate_is_counted_at_its_node_and_the_outbox_has_a_length() {
-    let view = of_variant("outbox/relays-scaled-out", "unclaimed_relays");
+    let view = of_command("outbox/relays-scaled-out --variant unclaimed_relays");
     assert!(
         boxes(&view).iter().any(|node| node.contains("marked") && node.contains("applied 2×")),
         "{view}"
