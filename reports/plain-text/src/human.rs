@@ -14,6 +14,9 @@ use crate::{cause, extent, members, objective, running, story, summary, text, tr
 pub use others::anomalies;
 pub use sections::guarantee;
 
+/// One anomaly can violate a dozen isolation levels, so only this many guarantees are named.
+const VIOLATED_MAX: usize = 4;
+
 /// What the reader can do next. Only the caller knows these paths and commands.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Links<'a> {
@@ -148,7 +151,8 @@ pub fn cause(account: &CauseAccount) -> Document {
 
 /// `121 stale reads · Violates linearizable · Triggered by …`.
 pub fn scope(run: &Run, trigger: Option<String>) -> Option<Line> {
-    let violated = names(run, Verdict::Invalid).map(|names| format!("Violates {names}"));
+    let violated =
+        names(run, Verdict::Invalid, VIOLATED_MAX).map(|names| format!("Violates {names}"));
     let parts = Vec::from_iter([extent::sentence(run), violated, trigger].into_iter().flatten());
     (!parts.is_empty()).then(|| Line::from(parts.join(" · ")).hang_at(2))
 }
@@ -164,15 +168,15 @@ fn evidence(run: &Run) -> Option<Line> {
 }
 
 fn passed(run: &Run) -> Option<Line> {
-    let names = names(run, Verdict::Valid)?;
+    let names = names(run, Verdict::Valid, usize::MAX)?;
     Some(note(Line::from("guarantees ").toned(Tone::Good, "passed").text(": ").text(names)))
 }
 
 /// The names of the guarantees with this verdict, if there are any.
-fn names(run: &Run, verdict: Verdict) -> Option<String> {
+fn names(run: &Run, verdict: Verdict, shown_max: usize) -> Option<String> {
     let judgements = run.judgements.iter().filter(|judgement| judgement.verdict == verdict);
-    let codes = Vec::from_iter(judgements.map(|judgement| &judgement.code));
-    (!codes.is_empty()).then(|| text::names_of(&codes))
+    let names = text::first_few(judgements.map(|one| text::name_of(&one.code)), shown_max);
+    (!names.is_empty()).then(|| text::list(&names))
 }
 
 /// The result again, in one line: `INVALID, as expected. A guarantee was violated: linearizable (LIN).`

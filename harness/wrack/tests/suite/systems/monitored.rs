@@ -153,7 +153,7 @@ fn a_queue_may_deliver_late() {
         .change("add = ", "publish = ")
         .change("read = { request = 'GET", "receive = { request = 'DELETE");
     project.check(RUN, 0, &["late, not lost"]);
-    project.change("py late", "py never").check(RUN, 1, &["the final reads waited 3"]);
+    project.change("py late", "py never").check(RUN, 1, &["the final reads waited 5"]);
 }
 
 #[test]

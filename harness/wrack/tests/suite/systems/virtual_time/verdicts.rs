@@ -94,7 +94,9 @@ fn an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() 
     case.sweep(2, "finding 1: a member exits with code 1, KeyError")
         .prints("| KeyError: 'half an entry'")
         .prints("stopped at a finding");
-    assert!(!case.with("exits = 'accepted'").sweep(0, "0 of 2 seeds").out.contains("finding"));
+    assert!(
+        !case.with("exits = 'accepted'").sweep(0, "valid in 2 of 2 seeds").out.contains("finding")
+    );
     case.change("accepted", "forbidden").run(1, "which its `exits` setting forbids");
 }
 
