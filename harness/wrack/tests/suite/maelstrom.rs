@@ -52,7 +52,7 @@ fn wrong_answers_are_found() {
     check("-w echo --node-count 1 -- echoes-another-text", 1, "has the text of its request");
     check("-w unique-ids --node-count 2 -- counts-alone", 1, "INVALID: Duplicate ID");
     check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "INVALID: Wrong count");
-    check("-w lin-kv --node-count 1 -- swaps-anyway", 1, "Violates linearizable");
+    check("-w lin-kv --node-count 1 -- swaps-anyway", 1, "INVALID: Stale compare-and-set");
 }
 
 /// The final state of every node counts, not that of some of them.
@@ -63,7 +63,7 @@ fn a_node_that_forgets_everything_now_and_then_is_found() {
 
 #[test]
 fn there_is_no_such_key_is_an_answer() {
-    check("-w lin-kv --node-count 1 -- forgets-keys", 1, "Violates linearizable");
+    check("-w lin-kv --node-count 1 -- forgets-keys", 1, "INVALID: Stale read");
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn a_partition_is_never_survived_by_luck() {
     check(
         "-w lin-kv --node-count 1 --nemesis crash --nemesis-interval 1",
         1,
-        "Violates linearizable",
+        "INVALID: Stale read",
     );
 }
 

@@ -237,6 +237,9 @@ impl Stream {
             let why = why.map(|why| format!(": {why}")).unwrap_or_default();
             let first = Line::default().verbatim(name).text(": ").join(Headline::from(verdict));
             show(first.text(why).hang_at(4))?;
+            if let Some(proof) = anomaly.as_ref().and_then(summary::proof) {
+                show(Line::from("  proof: ").hang().text(proof))?;
+            }
             let mut text = String::new();
             for (code, doubt) in doubts.iter().filter(|_| anomaly.is_none()) {
                 let name = name_of(code);
