@@ -166,6 +166,9 @@ fn statement(sweep: &Sweep) -> String {
         count => text::counted(count, "distinct findings"),
     };
     let changes = sweep.changes.as_deref().map(tally).unwrap_or_default();
+    if let Some(missed) = objectives::missed(sweep).filter(|_| sweep.findings.is_empty()) {
+        return format!("{missed} {found} in {runs}.{changes}");
+    }
     format!("{found} in {runs}.{changes}{}", objectives::statement(sweep))
 }
 

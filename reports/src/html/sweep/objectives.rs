@@ -1,14 +1,18 @@
 //! The objectives of a sweep, those that are not as expected first.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use askama::Template;
 use wrack_history::gameday::Standing;
 
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
-use crate::sweep::{Sweep, SweepObjective};
+use crate::sweep::{Sweep, SweepObjective, figures};
 use crate::text;
+
+/// The headline names this many missed SLOs, and counts the others.
+const NAMED_MAX: usize = 3;
 
 #[derive(Template)]
 #[template(path = "sweep-objectives.html")]
@@ -33,6 +37,19 @@ pub(super) fn panel(sweep: &Sweep) -> Option<Panel> {
     rows.sort_by_key(|row| Reverse(row.objective.standing));
     (!rows.is_empty())
         .then(|| Panel::new("sweep-objectives", "SLOs", Audience::Executive, Objectives { rows }))
+}
+
+/// `Missed the SLO for availability.`, if a miss fails the sweep.
+pub(super) fn missed(sweep: &Sweep) -> Option<String> {
+    let all = sweep.groups.iter().flat_map(|group| &group.objectives);
+    let missed = all.filter(|slo| slo.standing == Standing::NotAsExpected && !slo.is_miss_expected);
+    let names = BTreeSet::from_iter(missed.map(|slo| figures::name(&slo.name)));
+    let noun = match names.len() {
+        0 => return None,
+        1 => "SLO",
+        _ => "SLOs",
+    };
+    Some(format!("Missed the {noun} for {}.", text::list(&text::first_few(names, NAMED_MAX))))
 }
 
 /// ` SLOs: 1 missed and 2 met.`; empty without objectives.
