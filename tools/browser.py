@@ -331,6 +331,7 @@ def zooms(browser):
     check(shown_time(browser)[1] < 0.3 * whole, "the timeline does not follow a chart")
     widths = browser.each(".fold .plane", "e.clientWidth / e.parentNode.clientWidth")
     check(len(widths) == 2 and min(widths) > 5, f"the charts do not zoom together: {widths}")
+    check(browser.each("html", "e.scrollWidth <= innerWidth") == [True], "a zoomed chart widens the page")
     browser.click("[data-key=a]")
 
 

@@ -4,6 +4,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::gate::Unit;
 use wrack_history::objective_chart::Points;
 
+use crate::plot::time::tick_label;
 use crate::plot::{rate_label, round_step};
 use crate::text;
 
@@ -129,7 +130,12 @@ impl Scale {
     }
 
     pub(super) fn label(&self, tick: usize) -> String {
-        self.quantity.exact(self.ticks[tick])
+        let value = self.ticks[tick];
+        // Ticks are round in seconds, and only some of them would be round in minutes.
+        if self.quantity == Quantity::Ns && value >= signed(SECOND) {
+            return tick_label(value.unsigned_abs());
+        }
+        self.quantity.exact(value)
     }
 }
 

@@ -42,12 +42,13 @@ impl Overview {
 fn caveat(extents: &[Extent]) -> Option<String> {
     let marked: u64 = extents.iter().flat_map(|extent| &extent.marks).map(|mark| mark.count).sum();
     let known: u64 = extents.iter().map(|extent| extent.count).sum();
-    if marked < known {
-        let unmarked = text::counted(known - marked, "violations");
-        return Some(format!("Not marked: {unmarked} without a known time."));
-    }
-    if extents.iter().all(|extent| extent.is_complete) {
+    let is_complete = extents.iter().all(|extent| extent.is_complete);
+    if is_complete && marked >= known {
         return None;
     }
-    Some(format!("{} marked; there may be more.", text::counted(marked, "violations")))
+    let mut words = format!("{} marked", text::counted(marked, "violations"));
+    if marked < known {
+        words += &format!(", and {} without a known time", text::count(known - marked));
+    }
+    Some(words + if is_complete { "." } else { "; there may be more." })
 }

@@ -51,7 +51,8 @@ fn violations(extents: &[Extent], end_ns: u64) -> Vec<Segment> {
             segment.to = segment.to.max(marks[marks.len() - 1].ns);
             let count = text::counted(marks.iter().map(|mark| mark.count).sum(), "violations");
             let separator = if segment.tooltip.is_empty() { "" } else { ", " };
-            segment.tooltip += &format!("{separator}{count} ({guarantee})");
+            segment.tooltip +=
+                &format!("{separator}{count} ({guarantee}) from {}", text::moment(from));
         }
     }
     slices.into_values().collect()

@@ -29,7 +29,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
         ("fill-bad", series("failed", |bin| bin.fail)),
         ("fill-good", series("successful", |bin| bin.ok)),
     ]);
-    graph.line(0, series("requests offered", |bin| bin.due));
+    graph.line(0, Series { summary: String::new(), ..series("offered load", |bin| bin.due) });
     let caption = format!(
         "Requests per second in intervals of {}, with totals in the legend. A successful request counts when it \
          completes, and any other request when it starts. A failed request had no effect. \"Timed out\" covers \

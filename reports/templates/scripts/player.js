@@ -25,10 +25,10 @@ function show(wanted) {
   played.dataset.until = (index + 1) / (last + 1);
   slider.value = index;
   slider.setAttribute('aria-valuetext', now.textContent);
-  if (index === last) stop();
+  if (index === last) stopPlaying();
 }
 
-function stop() {
+function stopPlaying() {
   clearInterval(timer);
   timer = null;
   play.firstChild.textContent = 'Play';
@@ -42,7 +42,7 @@ function start() {
 }
 
 function move(intervals) {
-  stop();
+  stopPlaying();
   Readout.hide();
   show(slider.valueAsNumber + intervals);
 }
@@ -59,11 +59,11 @@ function onKey(event) {
   event.preventDefault();
 }
 
-play.addEventListener('click', () => timer === null ? start() : stop());
+play.addEventListener('click', () => timer === null ? start() : stopPlaying());
 for (const button of all('[data-move]')) button.addEventListener('click', () => move(Number(button.dataset.move)));
 slider.addEventListener('input', () => move(0));
 addEventListener('keydown', onKey);
-addEventListener('beforeprint', stop);
+addEventListener('beforeprint', stopPlaying);
 // After a click with the mouse, Space plays, and does not repeat that click.
 all('.toolbar')[0].addEventListener('click', event => { if (event.detail) slider.focus({ preventScroll: true }); });
 all('.player')[0].hidden = false;

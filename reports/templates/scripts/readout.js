@@ -110,8 +110,7 @@ class Readout {
     const { box, crosshair } = Readout;
     Readout.shownAtScrollY = scrollY;
     const x = this.plane.left + this.at * this.plane.width;
-    const decimals = Math.max(0, 12 - Math.floor(Math.log10(this.end)));
-    const time = this.end ? [[`at ${Number((ns / 1e9).toFixed(decimals))} s`]] : [];
+    const time = this.end ? [[this.heading(ns)]] : [];
     box.replaceChildren(...[...time, ...this.values(ns), ...this.tips(x)].map(parts => {
       const row = document.createElement('div');
       row.append(...parts);
@@ -125,6 +124,16 @@ class Readout {
     box.style.top = `${above >= 0 ? above : Math.min(bottom + 6, innerHeight - box.offsetHeight)}px`;
   }
 
+  // A value stands for a whole interval, so the heading names that interval.
+  heading(ns) {
+    const decimals = Math.max(0, 12 - Math.floor(Math.log10(this.end)));
+    const seconds = time => `${Number((time / 1e9).toFixed(decimals))} s`;
+    if (!this.series.length) return `at ${seconds(ns)}`;
+    const from = Math.max(...this.series.map(({ starts }) => starts.findLast(start => start <= ns) ?? 0));
+    const to = Math.min(...this.series.map(({ starts }) => starts.find(start => start > ns) ?? this.end));
+    return `${seconds(from)} to ${seconds(to)}`;
+  }
+
   values(ns) {
     return this.series.filter(({ element }) => !element.parentNode.hidden).map(({ element, texts, starts }) => {
       const value = document.createElement('b');
@@ -136,7 +145,8 @@ class Readout {
 
   // The tooltips of the visible marks at x. Thin marks count as a little wider.
   tips(x) {
-    const TARGET_WIDTH = 10, TIPS_MAX = 12;
+    const TARGET_WIDTH = 10;
+    const TIPS_MAX = 12;
     const marks = this.all('[data-tip]').filter(mark => {
       const { left, width } = mark.getBoundingClientRect();
       return width > 0 && Math.abs(left + width / 2 - x) <= Math.max(width, TARGET_WIDTH) / 2;
