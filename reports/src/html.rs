@@ -102,7 +102,10 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
 ///
 /// Shape and bounds: as `html`. At most 1,000 keys are listed, those with violations first.
 pub fn check_page(check: &Check) -> String {
-    let context = RunContext { timed: check.has_times(), ..RunContext::of(&check.run, "") };
+    let numbers_sessions =
+        check.assumed.iter().any(|said| said.name == "processes" && said.value == "go-on".into());
+    let context =
+        RunContext { timed: check.has_times(), numbers_sessions, ..RunContext::of(&check.run, "") };
     let open = [
         Some(banner::of_check(&context, check)),
         timeline::panel(&context),

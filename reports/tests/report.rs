@@ -621,7 +621,7 @@ fn headlines_agree_with_tables() {
     run.nodes[12] = "final-reader".into();
     let page = html(&run);
     assert!(page.contains("<dt>Violations</dt><dd><b>at least 10</b>"));
-    assert!(page.contains("Guarantees violated: linearizable, raft-safety"));
+    assert!(page.contains("Violates linearizable, raft-safety"));
     assert!(page.contains("3 of 4 guarantees violated") && page.contains("1 of 4 passed"));
     assert!(page.contains("5 nodes, 7 clients, 1 final reader"));
     assert!(page.contains("clients: 7 of 7"));

@@ -45,28 +45,49 @@ pub fn is_cause_message(run: &Run, message: &Message) -> bool {
     named.any(|other| other == message)
 }
 
-/// Adds the start of the fault with this number, from 1, and its end if that lies within the diagram.
+/// Adds the fault with this number, from 1. Call it after the other rows, which decide how much of the fault matters.
 pub fn add_fault(draft: &mut Draft, run: &Run, number: u32) {
     let Some(fault) = number.checked_sub(1).and_then(|index| run.faults.get(index as usize)) else {
         return;
     };
     let Some(injected_ns) = fault.injected_ns else { return };
-    let name = format!("{} F{number}", text::label(&fault.kind));
+    let name = format!("{} F{number}", text::label(&fault.kind).replace('-', " "));
     let row = |ns, label: String| Row::new(ns, Shape::Across, label).with_tone(Tone::Fault);
     let label = text::clip(&fault_label(&name, fault), FAULT_CHARS_MAX);
-    draft.add(Priority::High, Stage::Fault(number), row(injected_ns, label));
-    let last_ns = draft.rows().map(|row| row.ns).max().unwrap_or(0);
-    if let Some(healed_ns) = fault.healed_ns.filter(|ns| injected_ns < *ns && *ns <= last_ns) {
+    let on_lanes = draft.rows().filter(|row| row.shape != Shape::Across);
+    let times = Vec::from_iter(on_lanes.map(|row| row.ns));
+    let healed_ns =
+        fault.healed_ns.filter(|ns| injected_ns < *ns && times.iter().any(|later| ns <= later));
+    let Some(healed_ns) = healed_ns else {
+        return draft.add(Priority::High, Stage::Fault(number), row(injected_ns, label));
+    };
+    if times.iter().any(|ns| (injected_ns..healed_ns).contains(ns)) {
+        draft.add(Priority::High, Stage::Fault(number), row(injected_ns, label));
         draft.add(Priority::Medium, Stage::Fault(number), row(healed_ns, format!("{name} ends")));
+    } else {
+        let label = format!("{label} (until {})", text::moment(healed_ns));
+        draft.add(Priority::Medium, Stage::Fault(number), row(injected_ns, label));
     }
 }
 
 fn fault_label(name: &str, fault: &ResolvedFault) -> String {
-    if let FaultDetail::Partition(partition) = &fault.detail
-        && let PartitionSides::Isolated(side) = &partition.sides
-    {
+    if let FaultDetail::Partition(partition) = &fault.detail {
         let manner = Wording::Brief.manner(partition);
-        return format!("{name} isolates {}{manner}", Wording::Brief.members(side));
+        match &partition.sides {
+            PartitionSides::Isolated(side) => {
+                return format!("{name} isolates {}{manner}", Wording::Brief.members(side));
+            }
+            PartitionSides::Two { .. } => {
+                return format!("{name} separates {}", Wording::Brief.detail(&fault.detail));
+            }
+            PartitionSides::Groups(groups)
+                if groups.iter().all(|group| !group.servers.is_empty()) =>
+            {
+                let groups = Vec::from_iter(groups.iter().map(|group| group.servers.join(", ")));
+                return format!("{name} splits the nodes: {}{manner}", groups.join(" | "));
+            }
+            _ => {}
+        }
     }
     let detail = Wording::Brief.detail(&fault.detail);
     if detail.is_empty() { name.to_owned() } else { format!("{name}: {detail}") }
@@ -87,8 +108,13 @@ pub fn add_missing_violation(draft: &mut Draft, run: &Run, anomaly: &Anomaly) {
     let last_ns = draft.rows().map(|row| row.ns).max().unwrap_or(0);
     let mut ns = anomaly.at_ns.filter(|ns| *ns != u64::MAX).unwrap_or(last_ns);
     // Checkers date an absence by its acknowledgement, but only the rest of the run shows it.
-    if absence.is_some() && shown.iter().any(|operation| operation.complete.ns == ns) {
+    let is_absence = absence.is_some() || anomaly.code == "AUD";
+    if is_absence && shown.iter().any(|operation| operation.complete.ns == ns) {
         ns = last_ns.max(run.phases.end_ns);
+    }
+    for link in anomaly.counterexample.iter().flat_map(|proof| &proof.cycle) {
+        let label = format!("T{} → T{}: {}", link.from, link.to, link.text);
+        draft.add_distinct(Priority::Medium, Stage::Last, Row::new(ns, Shape::Across, label));
     }
     let shape = match anomaly.nodes[..] {
         [node] => Shape::Note(Lane::Node(node)),
@@ -96,7 +122,7 @@ pub fn add_missing_violation(draft: &mut Draft, run: &Run, anomaly: &Anomaly) {
     };
     let label = absence.or_else(|| cycle(anomaly)).unwrap_or_else(|| summary::kind(anomaly).into());
     let row = Row::new(ns, shape, label).violating(expected::of_guarantee(run, anomaly));
-    draft.add(Priority::Essential, Stage::Last, row);
+    draft.add_distinct(Priority::Essential, Stage::Last, row);
 }
 
 /// `dependency cycle: T1 → T2 → T1`

@@ -4,7 +4,7 @@ use askama::Template;
 use wrack_history::check::Check;
 use wrack_history::picture::CauseAccount;
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::{extent, objective};
+use wrack_plain_text::{human, objective};
 
 use super::context::RunContext;
 use super::mark::Mark;
@@ -15,7 +15,6 @@ use super::{about, cluster, diagram, objectives};
 use crate::headline::{self, Headline};
 use crate::{cause, summary, text, under};
 
-const GUARANTEES_MAX: usize = 4;
 const DOUBTS_MAX: usize = 20;
 /// The statement names further objectives, and their panel has the figures.
 const OBJECTIVES_MAX: usize = 2;
@@ -132,21 +131,12 @@ fn expectation(run: &Run) -> Option<Mark> {
     }
 }
 
-/// `121 stale reads, during all 3 partitions · Guarantee violated: linearizable · Triggered by partition F1`
+/// The same line as in the terminal. For a missed SLO, it also sums up the other SLOs and the guarantees.
 fn scope(run: &Run, cause: Option<&CauseAccount>) -> String {
-    let mut parts = Vec::from_iter(extent::sentence(run));
-    let violated = run.judgements.iter().filter(|judgement| judgement.verdict == Verdict::Invalid);
-    let names =
-        text::first_few(violated.map(|judgement| text::name_of(&judgement.code)), GUARANTEES_MAX);
-    if !names.is_empty() {
-        let noun = if names.len() == 1 { "Guarantee" } else { "Guarantees" };
-        parts.push(format!("{noun} violated: {}", text::list(&names)));
-    }
-    if Headline::of(run) == Headline::Missed {
-        parts.push(headline::statement(run));
-    }
-    parts.extend(cause.and_then(|cause| cause.trigger.clone()));
-    Vec::from_iter(parts.iter().map(|part| part.trim_end_matches('.'))).join(" · ")
+    let line = human::scope(run, cause.and_then(|cause| cause.trigger.clone()));
+    let mut parts = Vec::from_iter(line.map(|line| line.to_string()));
+    parts.extend((Headline::of(run) == Headline::Missed).then(|| headline::statement(run)));
+    parts.join(" ")
 }
 
 fn findings(run: &Run) -> Vec<String> {

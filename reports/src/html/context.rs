@@ -22,6 +22,8 @@ pub(crate) struct RunContext<'a> {
     pub(crate) blast: Blast,
     /// Whether times were measured. Without them, times only give the order of events.
     pub(crate) timed: bool,
+    /// Whether an imported file keeps the number of a process after a timeout, so that its numbers are sessions.
+    pub(crate) numbers_sessions: bool,
 }
 
 impl<'a> RunContext<'a> {
@@ -30,7 +32,16 @@ impl<'a> RunContext<'a> {
         let axis = TimeAxis::of(run);
         let bins = Bins::gather(&axis, run);
         let blast = Blast::measure(run, &bins);
-        Self { run, prefix: prefix.into(), axis, bands: bands(run), bins, blast, timed: true }
+        Self {
+            run,
+            prefix: prefix.into(),
+            axis,
+            bands: bands(run),
+            bins,
+            blast,
+            timed: true,
+            numbers_sessions: false,
+        }
     }
 
     pub(crate) fn id(&self, name: &str) -> String {

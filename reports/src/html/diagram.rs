@@ -4,8 +4,9 @@
 //! and a screen reader reads it row by row.
 
 use askama::Template;
+use wrack_history::Anomaly;
 use wrack_history::diagram::{Lane, Row, Shape, Tone};
-use wrack_history::{Anomaly, Run};
+use wrack_history::duration::MILLISECOND;
 
 use super::context::RunContext;
 use crate::text;
@@ -19,7 +20,7 @@ pub(super) struct Figure {
 
 struct DrawnRow {
     ns: u64,
-    /// Its time, or its number if the history has no times.
+    /// Its time, or its number if the history has no times that are long enough to show.
     at: String,
     classes: String,
     /// What the position of the row tells a sighted reader: `n1 to n2`.
@@ -33,12 +34,13 @@ struct DrawnRow {
 pub(super) fn figure(context: &RunContext<'_>, anomaly: &Anomaly) -> Figure {
     let run = context.run;
     let rows = wrack_plain_text::diagram::rows(run, anomaly);
-    let lanes = lanes(run, &rows);
+    let lanes = lanes(context, &rows);
+    let has_times = context.timed && rows.iter().any(|row| row.ns >= MILLISECOND);
     let draw = |(number, row): (usize, Row)| DrawnRow {
         ns: row.ns,
-        at: if context.timed { text::moment(row.ns) } else { format!("{number}.") },
+        at: if has_times { text::moment(row.ns) } else { format!("{number}.") },
         classes: classes(&row, &lanes),
-        place: Vec::from_iter(row.shape.lanes().into_iter().map(|lane| name(run, lane)))
+        place: Vec::from_iter(row.shape.lanes().into_iter().map(|lane| name(context, lane)))
             .join(" to "),
         is_lost: matches!(row.shape, Shape::Arrow { is_lost: true, .. }),
         is_violation: row.tone == Tone::Violation,
@@ -47,12 +49,13 @@ pub(super) fn figure(context: &RunContext<'_>, anomaly: &Anomaly) -> Figure {
     };
     Figure {
         rows: (1..).zip(rows).map(draw).collect(),
-        lanes: lanes.iter().map(|lane| name(run, *lane)).collect(),
+        lanes: lanes.iter().map(|lane| name(context, *lane)).collect(),
     }
 }
 
-/// The lanes from left to right: servers in order of appearance, and each client on the side of its server.
-fn lanes(run: &Run, rows: &[Row]) -> Vec<Lane> {
+/// The lanes from left to right: servers in order of appearance with their peers beside them, and each client on the side of its server.
+fn lanes(context: &RunContext<'_>, rows: &[Row]) -> Vec<Lane> {
+    let run = context.run;
     let is_server = |lane: &Lane| match lane {
         Lane::Node(node) => usize::from(*node) + (run.clients as usize) < run.nodes.len(),
         Lane::Process(_) => false,
@@ -64,7 +67,9 @@ fn lanes(run: &Run, rows: &[Row]) -> Vec<Lane> {
             all.push(lane);
         }
     }
-    let servers = Vec::from_iter(all.iter().copied().filter(is_server));
+    let group = |lane: &Lane| name(context, *lane).trim_end_matches(char::is_numeric).to_owned();
+    let mut servers = Vec::from_iter(all.iter().copied().filter(is_server));
+    servers.sort_by_cached_key(|lane| all.iter().position(|first| group(first) == group(lane)));
     let mut left = Vec::new();
     let mut right = Vec::new();
     for client in all.into_iter().filter(|lane| !is_server(lane)) {
@@ -72,18 +77,24 @@ fn lanes(run: &Run, rows: &[Row]) -> Vec<Lane> {
         let server = own.flatten().find_map(|end| servers.iter().position(|lane| *lane == end));
         let server = server.unwrap_or(0);
         if left.len() + server < right.len() + servers.len() - server {
-            left.insert(0, client);
+            left.push(client);
         } else {
-            right.push(client);
+            right.insert(0, client);
         }
     }
     [left, servers, right].concat()
 }
 
-fn name(run: &Run, lane: Lane) -> String {
+fn name(context: &RunContext<'_>, lane: Lane) -> String {
+    let run = context.run;
     match lane {
         Lane::Node(node) => text::node(run, node),
-        Lane::Process(process) => format!("process {process}"),
+        Lane::Process(process) => {
+            let own = run.history.operations.iter().find(|operation| operation.process == process);
+            let session =
+                own.filter(|_| context.numbers_sessions).map(|operation| operation.session);
+            format!("process {}", session.unwrap_or(process))
+        }
         Lane::System => "the system".into(),
     }
 }

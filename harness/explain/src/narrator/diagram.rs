@@ -7,20 +7,20 @@
 //! | the anchors of the cause | its steps, including the mistake |
 //! | `routes` | the way of the operations through the nodes, with retries and lost responses |
 //! | `witness` | the fact that violates the guarantee, and the earlier fact that it contradicts |
-//! | `wrack_plain_text::diagram` | requests, responses and faults |
+//! | `faults` | the faults that the cause names |
+//! | `wrack_plain_text::diagram` | requests and responses |
 
 mod arrows;
+mod faults;
 mod routes;
 mod witness;
 
 use wrack_history::diagram::{Diagram, Lane, Row, Shape, Tone};
-use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{Anchor, AnchorKind, Cause, Message};
-use wrack_history::{Anomaly, Fact, FactRecord, FaultKind, NodeIndex, Operation};
+use wrack_history::{Anomaly, FactRecord, Operation};
 use wrack_plain_text::diagram::{self, Draft, Priority, Stage, operations};
 use wrack_plain_text::text;
 
-use super::observed::NOTICED_NS;
 use super::{Timeline, time_of};
 
 /// A diagram in the making.
@@ -48,18 +48,19 @@ pub(super) fn draw(timeline: &Timeline<'_>, anomaly: &Anomaly, cause: &Cause) ->
     for anchor in &anchors {
         builder.add_anchor(anchor);
     }
-    if operations::violating(run, anomaly).is_none() {
-        builder.add_witness();
+    // A dependency cycle is about what the transactions read and wrote, whichever way they took.
+    if anomaly.counterexample.as_ref().is_none_or(|proof| proof.cycle.is_empty()) {
+        if operations::violating(run, anomaly).is_none() {
+            builder.add_witness();
+        }
+        builder.add_routes();
     }
-    builder.add_routes();
     operations::add(&mut builder.draft, run, anomaly, |operation| {
         routes::exchange(timeline, operation)
     });
     diagram::add_missing_violation(&mut builder.draft, run, anomaly);
     for number in &cause.faults {
-        if !builder.shows_stop_by(&run.faults[*number as usize - 1]) {
-            diagram::add_fault(&mut builder.draft, run, *number);
-        }
+        builder.add_fault(*number);
     }
     builder.add_takeovers();
     let rows = builder.draft.finish();
@@ -96,51 +97,8 @@ impl<'a> Builder<'a> {
                 let note = note.with_tone(Tone::Mistake);
                 self.draft.add_distinct(Priority::Essential, Stage::State, note);
             }
-            AnchorKind::Fault => self.add_fault_effect(anchor.node, note.with_tone(Tone::Fault)),
+            AnchorKind::Fault => self.add_fault_effect(anchor.ns, anchor.node, &anchor.label),
         }
-    }
-
-    /// Adds what a fault did to a node and, after a crash or a pause, how the node came back.
-    fn add_fault_effect(&mut self, node: NodeIndex, note: Row) {
-        let ns = note.ns;
-        // A partition has its own row, which says more.
-        let is_partition = |fault: &ResolvedFault| {
-            fault.kind == FaultKind::Partition && fault.injected_ns == Some(ns)
-        };
-        let own = self.facts(ns, self.at_ns.max(ns)).iter().filter(|record| record.node == node);
-        let mut then = own.clone().take_while(|record| record.ns == ns);
-        let is_stop = then.any(|record| matches!(record.fact, Fact::Crashed | Fact::Paused));
-        if !is_stop && self.timeline.run.faults.iter().any(is_partition) {
-            return;
-        }
-        let stage = if is_stop { Stage::Stop } else { Stage::Start };
-        self.draft.add_distinct(Priority::High, stage, note);
-        let mut returns = own.filter(|record| is_stop && record.ns > ns);
-        let Some(back) =
-            returns.find(|record| matches!(record.fact, Fact::Booted { .. } | Fact::Resumed))
-        else {
-            return;
-        };
-        let row = Row::note(back.ns, node, self.fact_label(back)).with_tone(Tone::Fault);
-        self.draft.add(Priority::Low, Stage::Start, row);
-    }
-
-    /// Whether the fault only stops nodes, and a row already shows such a stop.
-    fn shows_stop_by(&self, fault: &ResolvedFault) -> bool {
-        let Some(from_ns) = fault.injected_ns else { return false };
-        let to_ns = match FaultKind::from_name(&fault.kind) {
-            Some(FaultKind::Failpoint) => fault.healed_ns.unwrap_or(u64::MAX),
-            Some(FaultKind::Crash | FaultKind::Pause | FaultKind::PowerFailure)
-                if fault.nodes.len() == 1 =>
-            {
-                from_ns + NOTICED_NS
-            }
-            _ => return false,
-        };
-        let time = from_ns.saturating_sub(NOTICED_NS)..=to_ns;
-        self.draft.rows().any(|row| {
-            row.tone == Tone::Fault && matches!(row.shape, Shape::Note(_)) && time.contains(&row.ns)
-        })
     }
 
     /// Adds the last election or promotion of each node of the diagram, if it lies between the other rows.

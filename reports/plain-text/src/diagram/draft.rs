@@ -64,7 +64,9 @@ impl Draft {
         let is_same = |known: &&mut Candidate| {
             known.stage == stage && known.row.ns == row.ns && known.row.shape == row.shape
         };
-        let Some(known) = self.candidates.iter_mut().find(is_same) else {
+        let same = self.candidates.iter_mut().filter(is_same);
+        let Some(known) = same.max_by_key(|known| (known.row.label == row.label, known.row.tone))
+        else {
             return self.add_distinct(priority, stage, row);
         };
         known.priority = known.priority.min(priority);

@@ -42,7 +42,9 @@ pub(super) fn of_response(run: &Run, anomaly: &Anomaly, wrong: &Operation) -> Ex
         Value::List(_) => element(wrong, &visible, &changes),
         _ if are_all(&["write", "cas"]) => version(wrong, &visible, &changes),
         // An imported counter may start at any value.
-        Value::Integer(sum) if are_all(&["increment"]) && run.clients > 0 => {
+        Value::Integer(sum)
+            if are_all(&["increment"]) && run.nodes.len() > run.clients as usize =>
+        {
             total(*sum, &changes, |change| must_see(run, anomaly, wrong, change))
         }
         _ => None,
@@ -184,7 +186,7 @@ pub fn of_guarantee(run: &Run, anomaly: &Anomaly) -> String {
         "MW" => "the client's writes in order",
         "ORD" => "the order of the source",
         "ORPH" => "it to be cleaned up",
-        "OVER" => "no more sales than stock",
+        "OVER" => return "expected no more sales than stock".into(),
         "PHANTOM" => "a value that had been written",
         "RYW" => "the client's own write, or newer",
         "SAGA" => "all steps to be done, or all undone",

@@ -112,6 +112,8 @@ pub fn add(
     let expectation = wrong.map(|wrong| expected::of_response(run, anomaly, wrong));
     let missed = expectation.as_ref().and_then(|expectation| expectation.missed);
     let shown = shown(run, anomaly);
+    // If a node's own step is the violation, what its clients saw is only context.
+    let is_context = draft.has_violation();
     for &operation in shown.iter().rev() {
         let Exchange { request, response } = exchange(operation);
         let client = client(run, operation);
@@ -123,7 +125,9 @@ pub fn add(
             || shown.iter().any(|other| are_concurrent(operation, other));
         let priority = if Some(operation.id) == missed {
             Priority::Essential
-        } else if missed.is_some() && !is_wrong || wrong.is_none() && !anomaly.nodes.is_empty() {
+        } else if is_context {
+            Priority::Low
+        } else if missed.is_some() && !is_wrong {
             Priority::Medium
         } else {
             Priority::High
@@ -139,7 +143,11 @@ pub fn add(
             draft.add(priority, response.stage, row);
         } else if operation.complete != Moment::NEVER {
             let row = Row::new(operation.complete.ns, Shape::Note(client), label);
-            draft.add(Priority::Medium, Stage::Recorded(operation.complete.index), row);
+            draft.add(
+                priority.max(Priority::Medium),
+                Stage::Recorded(operation.complete.index),
+                row,
+            );
         }
         let is_open = operation.complete == Moment::NEVER;
         let label = if is_open { operation::whole(operation) } else { phrase::request(operation) };

@@ -6,7 +6,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::place;
 use wrack_history::term::{self, Term};
 use wrack_history::typed_trace::MessageContent;
-use wrack_history::{NodeIndex, TraceEvent, TraceKind};
+use wrack_history::{NodeIndex, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::diagram::{Priority, Stage};
 use wrack_plain_text::text;
 
@@ -15,6 +15,8 @@ use crate::narrator::Timeline;
 
 /// Arrows are horizontal, so a message that took longer than this is drawn where it arrives.
 const DELAYED_NS: u64 = 200 * MILLISECOND;
+/// How many operations the label of a message names.
+const CALLS_MAX: usize = 2;
 
 /// One delivery or loss of a message.
 #[derive(Clone, Copy)]
@@ -92,15 +94,11 @@ impl Builder<'_> {
 
     fn message_label(&self, arrow: Arrow) -> Option<String> {
         let timeline = self.timeline;
-        let followed = |event| {
-            let mut carried = timeline.carried(event);
-            carried.find(|operation| self.followed.iter().any(|other| other.id == operation.id))
-        };
         let sent = between(timeline, arrow.from, arrow.to, arrow.sent_ns);
-        let event =
-            sent.min_by_key(|event| (event.kind != TraceKind::Send, followed(*event).is_none()))?;
-        let operation = followed(event);
-        if let Some(operation) = operation.filter(|_| !timeline.is_server(arrow.from)) {
+        let event = sent
+            .min_by_key(|event| (event.kind != TraceKind::Send, self.relevant(event).is_empty()))?;
+        let operations = self.relevant(event);
+        if let Some(operation) = operations.first().filter(|_| !timeline.is_server(arrow.from)) {
             let is_retry = timeline.path(operation).any(|hop| hop.sent_ns < arrow.sent_ns);
             let retry = if is_retry { "retry: " } else { "" };
             return Some(format!("{retry}{}", phrase::request(operation)));
@@ -116,11 +114,25 @@ impl Builder<'_> {
         } else {
             text::label(&timeline.trace.message(event)?.kind)
         };
-        Some(match operation {
-            Some(operation) => format!("{kind}: {}", phrase::call(operation)),
-            None if !timeline.is_server(arrow.to) => kind,
-            None => kind + &first_number(&term).unwrap_or_default(),
-        })
+        if !operations.is_empty() {
+            let calls = Vec::from_iter(operations.into_iter().map(phrase::call));
+            return Some(format!("{kind}: {}", calls.join(", ")));
+        }
+        let number = first_number(&term).filter(|_| timeline.is_server(arrow.to));
+        Some(kind + &number.unwrap_or_default())
+    }
+
+    /// The operations in a message that its label names: the followed ones, or else a few on the affected key.
+    fn relevant(&self, event: &TraceEvent) -> Vec<&Operation> {
+        let mut carried = Vec::from_iter(self.timeline.carried(event));
+        carried.dedup_by_key(|operation| operation.id);
+        let is_followed =
+            |operation: &&Operation| self.followed.iter().any(|other| other.id == operation.id);
+        if carried.iter().any(is_followed) {
+            return carried.into_iter().filter(is_followed).take(CALLS_MAX).collect();
+        }
+        carried.retain(|operation| self.anomaly.key.as_ref() == Some(&operation.key));
+        if carried.len() > CALLS_MAX { Vec::new() } else { carried }
     }
 }
 

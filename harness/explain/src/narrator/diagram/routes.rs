@@ -81,9 +81,16 @@ impl Builder<'_> {
         }
     }
 
-    /// Adds how far an operation got: the first message of each kind that carried it.
+    /// Adds how far an operation got: its request, and the first message of each kind that carried it.
     fn add_onward(&mut self, operation: &Operation) {
         let timeline = self.timeline;
+        let asked_ns = exchange(timeline, operation).request.ns;
+        if let Some(hop) = timeline
+            .path(operation)
+            .find(|hop| hop.sent_ns == asked_ns && !hop.arrived_ns.is_empty())
+        {
+            self.add_arrow(Priority::Medium, arrow(hop, Some(hop.sent_ns)));
+        }
         let mut kinds = BTreeSet::new();
         let ended = timeline
             .inner_path(operation)

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_checkers::{EXIT, phrase, replica_value};
-use wrack_history::diagram::Row;
+use wrack_history::diagram::{Row, Tone};
 use wrack_history::fact::{Reported, UpdateName, is_exclusive, place};
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation, SmolStr};
 use wrack_plain_text::diagram::{Priority, Stage, expected, operations};
@@ -23,7 +23,8 @@ impl<'a> Builder<'a> {
             return self.add_exit();
         }
         let Some(witness) = self.witness() else { return self.add_progress() };
-        let earlier = self.contradicted(witness);
+        // Only for built-in guarantees is it known which facts conflict.
+        let earlier = self.contradicted(witness).filter(|_| !self.is_users_guarantee());
         let is_repeat = earlier.is_some_and(|earlier| {
             self.anomaly.code == "DUP" && earlier.fact.operation() == witness.fact.operation()
         });
@@ -35,14 +36,21 @@ impl<'a> Builder<'a> {
             self.add_fact(Priority::Essential, earlier);
         }
         let row = Row::note(witness.ns, witness.node, label).violating(expected);
-        if earlier.is_some_and(|earlier| earlier.ns == witness.ns) {
+        // The mistake in a merge says how it went wrong, and the violation shows the values.
+        let is_explained_merge = matches!(witness.fact, Fact::Delivered { .. })
+            && self.draft.rows().any(|row| row.tone == Tone::Mistake);
+        if is_explained_merge || earlier.is_some_and(|earlier| earlier.ns == witness.ns) {
             self.draft.add_distinct(Priority::Essential, Stage::State, row);
         } else {
             self.draft.add(Priority::Essential, Stage::State, row);
         }
-        for record in [witness].into_iter().chain(earlier) {
+        for record in [witness].into_iter().chain(earlier.filter(|_| !is_explained_merge)) {
             self.add_trigger(record);
         }
+    }
+
+    fn is_users_guarantee(&self) -> bool {
+        wrack_checkers::profile(&self.anomaly.code).name.is_empty()
     }
 
     fn add_exit(&mut self) {
@@ -82,7 +90,7 @@ impl<'a> Builder<'a> {
     fn witness(&self) -> Option<&'a FactRecord> {
         let anomaly = self.anomaly;
         let is_its_key = |key: &SmolStr| anomaly.key.as_ref().is_none_or(|own| own == key);
-        let is_users = wrack_checkers::profile(&anomaly.code).name.is_empty();
+        let is_users = self.is_users_guarantee();
         let is_read = |record: &&FactRecord| {
             let is_its_node = anomaly.nodes.contains(&record.node);
             let is_named =
@@ -152,6 +160,10 @@ impl<'a> Builder<'a> {
                 (Fact::Voted { term, candidate }, Fact::Voted { term: same, candidate: now }) => {
                     is_own && term == same && candidate != now
                 }
+                (
+                    Fact::Appended { index, term, .. },
+                    Fact::Committed { index: same, term: now },
+                ) => is_own && anomaly.nodes.len() == 1 && index == same && term < now,
                 (Fact::Role { .. }, Fact::Role { .. }) => is_rival && record.fact == witness.fact,
                 (
                     Fact::Committed { .. },
@@ -184,9 +196,11 @@ impl<'a> Builder<'a> {
             }
             Fact::Delivered { key, .. } => {
                 let other = self.timeline.name(earlier.node);
-                format!("the same as on {other}: {}", self.replica_value(earlier, key)?)
+                // Either replica may be the wrong one.
+                format!("both to agree, but {other} has {}", self.replica_value(earlier, key)?)
             }
             Fact::Durable { version, .. } => format!("version {version} or newer"),
+            Fact::Appended { .. } => "to wait for an entry of its own term".into(),
             Fact::Voted { .. } => "one vote per term".into(),
             Fact::Role { role, .. } => format!("one {} per term", text::label(role)),
             Fact::Committed { .. } => "its log to have every committed entry".into(),
@@ -207,7 +221,7 @@ impl<'a> Builder<'a> {
             Fact::Accepted { writer: sender, .. } | Fact::Voted { candidate: sender, .. } => {
                 heard.rfind(|event| event.peer == sender)
             }
-            Fact::Committed { .. } if record.ns < self.at_ns => None,
+            Fact::Appended { .. } | Fact::Committed { .. } if record.ns < self.at_ns => None,
             _ => heard.next_back().filter(|event| event.ns == record.ns),
         };
         let Some(event) = delivery else { return };
@@ -247,7 +261,7 @@ impl<'a> Builder<'a> {
                 )
             }
             Fact::Role { role, .. } => format!("becomes {}", text::label(role)),
-            Fact::Committed { index, .. } => format!("commits up to index {index}"),
+            Fact::Committed { index, .. } => format!("commits entries up to {index}"),
             Fact::Delivered { key, updates, .. } => {
                 let merged = if (1..=UPDATES_MAX).contains(&updates.len()) {
                     let merged =
