@@ -82,9 +82,9 @@ pub fn cause(run: &Run, place: usize) -> Option<String> {
 /// The mechanism by which the SLO at this place was missed, or else what is known, in full sentences.
 pub fn why(run: &Run, place: usize) -> Option<String> {
     run.slos.get(place).filter(|slo| slo.met == Some(false))?;
-    let mechanisms =
-        run.picture.objectives.get(place).into_iter().flat_map(|chart| &chart.mechanisms);
-    let sentences = Vec::from_iter(mechanisms.filter_map(|found| mechanism::sentence(run, found)));
+    let chart = run.picture.objectives.get(place);
+    let sentences =
+        chart.map(|chart| mechanism::sentences(run, &chart.mechanisms)).unwrap_or_default();
     if sentences.is_empty() {
         let needs_no_fault = run.picture.blame(place).and_then(Blame::fault).is_none();
         return capacity::bottleneck(run).filter(|_| needs_no_fault).map(|line| format!("{line}."));

@@ -13,8 +13,23 @@ const NODES_MAX: usize = 4;
 /// A shorter queue is not worth a mention: the work probably waited upstream.
 const LONG_QUEUE: u64 = 10;
 
+/// The sentences for the mechanisms of one SLO.
+pub(super) fn sentences(run: &Run, mechanisms: &[Mechanism]) -> Vec<String> {
+    if let [Mechanism::NoQuorum { length_ns, .. }, Mechanism::Unavailable { nodes, absence, .. }] =
+        mechanisms
+    {
+        return vec![format!(
+            "The cluster had no quorum for {}: {} were {} at the same time.",
+            duration(*length_ns),
+            names(run, nodes),
+            state(*absence)
+        )];
+    }
+    mechanisms.iter().filter_map(|mechanism| sentence(run, mechanism)).collect()
+}
+
 /// `There was no owner for 7 s after owner-1 went down: …`, with a full stop.
-pub(super) fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
+fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
     let name = |node: &NodeIndex| text::node(run, *node);
     Some(match mechanism {
         Mechanism::NoQuorum { connected, voters, length_ns } => {
@@ -67,7 +82,9 @@ pub(super) fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
             name(former)
         ),
         Mechanism::Overloaded { node, overload, others } => {
-            overloaded(&name(node), overload, *others)
+            let usage = run.usage.busiest().into_iter().find(|usage| usage.node == *node);
+            let all_shed = usage.map_or(overload.total.shed, |usage| usage.total.shed);
+            overloaded(&name(node), overload, all_shed, *others)
         }
         Mechanism::Retries { requests, attempts, receiver } => {
             let factor = *attempts as f64 / *requests as f64;
@@ -166,7 +183,7 @@ pub(super) fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
     })
 }
 
-fn overloaded(node: &str, Overload { total, .. }: &Overload, others: u32) -> String {
+fn overloaded(node: &str, Overload { total, .. }: &Overload, all_shed: u64, others: u32) -> String {
     let busy = format!(
         "{:.0}% busy for {}",
         f64::from(total.utilisation_per_million()) / 1e4,
@@ -179,6 +196,12 @@ fn overloaded(node: &str, Overload { total, .. }: &Overload, others: u32) -> Str
     };
     if total.shed > 0 {
         let shed = text::counted(total.shed, "messages");
+        if all_shed > total.shed {
+            return format!(
+                "The queue at {node} was full repeatedly, and the node shed {} in all. In its worst stretch, it was {busy}.{others}",
+                text::counted(all_shed, "messages")
+            );
+        }
         return format!(
             "The queue at {node} was full: the node was {busy} and shed {shed}.{others}"
         );
@@ -241,9 +264,12 @@ fn degraded(fault: &ResolvedFault) -> Option<String> {
 
 /// `n1 and n2 were down for 7 s`.
 fn absent(run: &Run, nodes: &[NodeIndex], absence: Absence, length_ns: u64) -> String {
-    let names = text::first_few(nodes.iter().map(|node| text::node(run, *node)), NODES_MAX);
     let verb = if nodes.len() == 1 { "was" } else { "were" };
-    format!("{} {verb} {} for {}", text::list(&names), state(absence), duration(length_ns))
+    format!("{} {verb} {} for {}", names(run, nodes), state(absence), duration(length_ns))
+}
+
+fn names(run: &Run, nodes: &[NodeIndex]) -> String {
+    text::list(&text::first_few(nodes.iter().map(|node| text::node(run, *node)), NODES_MAX))
 }
 
 fn state(absence: Absence) -> &'static str {

@@ -32,6 +32,8 @@ pub(super) struct Miss<'a> {
     objective: &'a Sampled,
     /// The fault that did the most damage.
     fault: Option<usize>,
+    /// Whether the SLO is missed without faults too, and that fault only made it worse.
+    is_worsened: bool,
     reach: Reach,
     harm: Harm<'a>,
 }
@@ -89,7 +91,8 @@ impl<'a> Miss<'a> {
         harm.narrow(run, blame);
         let reach = Reach::new(run, facts, &run.faults);
         let fault = blame.and_then(Blame::fault);
-        Self { run, case, facts, place, metric, objective, fault, reach, harm }
+        let is_worsened = matches!(blame, Some(Blame::Worsened(_)));
+        Self { run, case, facts, place, metric, objective, fault, is_worsened, reach, harm }
     }
 
     /// The main reason, and perhaps a second one that made it worse.
@@ -107,7 +110,15 @@ impl<'a> Miss<'a> {
             (_, "queue-length" | "utilisation") => self.overload(),
             _ => None,
         };
+        if self.is_worsened
+            && !matches!(main, Some(Mechanism::Timer { .. } | Mechanism::NoQuorum { .. }))
+            && let Some(timer) = self.timer()
+        {
+            let known = main.filter(|main| !matches!(main, Mechanism::Symptoms { .. }));
+            return [timer].into_iter().chain(known).collect();
+        }
         let second = match &main {
+            Some(Mechanism::NoQuorum { .. }) => self.stopped_voters(),
             Some(Mechanism::Overloaded { node, overload, .. }) => {
                 self.client_retries().or_else(|| self.internal_retries(*node, overload))
             }
@@ -131,7 +142,8 @@ impl<'a> Miss<'a> {
             .or_else(|| self.clients_cut_off())
             .or_else(|| self.overload())
             .or_else(|| self.churn())
-            .or_else(|| self.unavailable())
+            // Without a nearby node, a quorum may have to include a distant one.
+            .or_else(|| self.unavailable().map(|absent| self.cross_region().unwrap_or(absent)))
             .or_else(|| self.degraded())
             .or_else(|| self.cross_region())
             .or_else(|| self.timer())

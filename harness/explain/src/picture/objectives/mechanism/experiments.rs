@@ -47,14 +47,23 @@ impl Miss<'_> {
     /// The parameter that determines a duration which misses its SLO.
     pub(super) fn timer(&self) -> Option<Mechanism> {
         let measured = self.objective.slo.measured.filter(|measured| measured.unit == Unit::Ns)?;
-        self.timers_near(measured.number).into_iter().find_map(|Halved { name, value, variant }| {
-            let slo = self.measure(Case { variant: &variant, ..self.case })?;
-            let halved = slo.measured?.number;
-            (slo.met.is_some() && 3 * halved <= 2 * measured.number).then_some(Mechanism::Timer {
-                name,
-                value,
-                halved,
-            })
+        // A fault that adds to the delay would mask the timer's share of it.
+        let calm =
+            self.is_worsened.then(|| Scenario { faults: Vec::new(), ..self.case.scenario.clone() });
+        let case = Case { scenario: calm.as_ref().unwrap_or(self.case.scenario), ..self.case };
+        let duration = |case: Case<'_>| {
+            Some(self.measure(case).filter(|slo| slo.met.is_some())?.measured?.number)
+        };
+        let whole = if self.is_worsened { duration(case)? } else { measured.number };
+        self.timers_near(whole).into_iter().find_map(|Halved { name, value, variant }| {
+            let mut halved = duration(Case { variant: &variant, ..case })?;
+            if 3 * halved > 2 * whole {
+                return None;
+            }
+            if self.is_worsened {
+                halved = duration(Case { variant: &variant, ..self.case })?;
+            }
+            (halved < measured.number).then_some(Mechanism::Timer { name, value, halved })
         })
     }
 

@@ -1,7 +1,7 @@
 //! Mechanisms of quorums, elections and failovers.
 
-use wrack_history::Fact;
-use wrack_history::mechanism::Mechanism;
+use wrack_history::mechanism::{Absence, Mechanism};
+use wrack_history::{Fact, NodeIndex};
 
 use super::Miss;
 use super::harm::Span;
@@ -12,16 +12,42 @@ const CHURN_MIN: usize = 3;
 
 impl Miss<'_> {
     pub(super) fn no_quorum(&self) -> Option<Mechanism> {
-        let voters = &self.reach.voters;
-        let connected = |ns| voters.iter().map(|voter| self.reach.votes(*voter, ns)).max();
-        let spans =
-            self.reach.spans(|ns| connected(ns).is_some_and(|most| 2 * most <= voters.len()));
-        let span = self.harm.main_span(spans)?;
+        let span = self.time_without_quorum()?;
+        let groups = self.reach.changes_in(span).filter_map(|ns| self.connected_voters(ns));
         Some(Mechanism::NoQuorum {
-            connected: self.reach.changes_in(span).filter_map(connected).max()? as u32,
-            voters: voters.len() as u32,
+            connected: groups.max()? as u32,
+            voters: self.reach.voters.len() as u32,
             length_ns: span.length_ns(),
         })
+    }
+
+    /// The voters that were down for the whole time without a quorum, if they alone explain it.
+    pub(super) fn stopped_voters(&self) -> Option<Mechanism> {
+        let span = self.time_without_quorum()?;
+        let absence = Absence::Down;
+        let is_down = |voter: &NodeIndex| {
+            self.reach.changes_in(span).all(|ns| self.reach.stop(*voter, ns) == Some(absence))
+        };
+        let nodes = Vec::from_iter(self.reach.voters.iter().copied().filter(is_down));
+        if nodes.len() < 2 || 2 * nodes.len() < self.reach.voters.len() {
+            return None;
+        }
+        Some(Mechanism::Unavailable {
+            nodes,
+            absence,
+            length_ns: span.length_ns(),
+            is_total: false,
+        })
+    }
+
+    fn connected_voters(&self, ns: u64) -> Option<usize> {
+        self.reach.voters.iter().map(|voter| self.reach.votes(*voter, ns)).max()
+    }
+
+    fn time_without_quorum(&self) -> Option<Span> {
+        let is_minority = |connected| 2 * connected <= self.reach.voters.len();
+        self.harm
+            .main_span(self.reach.spans(|ns| self.connected_voters(ns).is_some_and(is_minority)))
     }
 
     pub(super) fn no_leader(&self) -> Option<Mechanism> {
