@@ -20,6 +20,11 @@ pub fn is_change(fact: &Fact) -> bool {
     }
 }
 
+/// What the design calls the number of a leadership: `term` in Raft, and otherwise `epoch`.
+pub fn epoch_noun(run: &Run) -> &'static str {
+    if run.judgements.iter().any(|judgement| judgement.code == "RAFT") { "term" } else { "epoch" }
+}
+
 /// A fact without its node: `restarts`.
 pub fn predicate(record: &FactRecord, run: &Run) -> String {
     predicate_with(record, run, |one| operation::invocation(one, run))
@@ -61,7 +66,7 @@ pub fn predicate_with(
         Fact::Paused => "is paused".into(),
         Fact::Resumed => "resumes".into(),
         Fact::Role { role, epoch } => {
-            format!("considers itself {} in epoch {epoch}", text::label(role))
+            format!("considers itself {} in {} {epoch}", text::label(role), epoch_noun(run))
         }
         Fact::Voted { term, candidate } => format!("votes for {} in term {term}", node(candidate)),
         Fact::Truncated { from } => format!("truncates its log at index {from}"),

@@ -7,7 +7,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{self, Meaning, StepKind};
 use wrack_history::typed_trace::{self, EventContent};
 use wrack_history::{Fact, FactRecord, Moment, NodeIndex, Operation, TraceEvent, TraceKind};
-use wrack_plain_text::fact::{clause, is_change};
+use wrack_plain_text::fact::{clause, epoch_noun, is_change};
 use wrack_plain_text::fault::detail;
 use wrack_plain_text::operation::{full_invocation, invocation, result};
 use wrack_plain_text::order::{self, Entry};
@@ -210,11 +210,12 @@ impl<'a> Timeline<'a> {
     }
 
     fn answered_by(&self, Responder { node, role, successor, fault }: Responder<'_>) -> String {
+        let noun = epoch_noun(self.run);
         let parts = [
             Some(format!(", answered by {}", self.name(node))),
-            role.map(|role| format!(", {} in epoch {}", role.name, role.epoch)),
+            role.map(|role| format!(", {} in {noun} {}", role.name, role.epoch)),
             successor.map(|one| {
-                format!(" while {} already had epoch {}", self.name(one.node), one.epoch)
+                format!(" while {} already had {noun} {}", self.name(one.node), one.epoch)
             }),
             fault.map(|(number, fault)| format!(", during F{number} {}", fault.kind)),
         ];

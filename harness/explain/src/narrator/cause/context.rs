@@ -117,6 +117,11 @@ impl Sentence {
     }
 }
 
+fn skews_clock_of(fault: &ResolvedFault, node: &str) -> bool {
+    let kinds = [FaultKind::ClockStep, FaultKind::ClockUncertainty, FaultKind::Drift];
+    kinds.iter().any(|kind| fault.kind == *kind) && fault.nodes.iter().any(|name| name == node)
+}
+
 impl From<String> for Sentence {
     fn from(words: String) -> Self {
         Self { words, ..Self::default() }
@@ -254,8 +259,14 @@ impl<'a> AnomalyContext<'a> {
             matches!(one.function.as_str(), "write" | "cas")
                 && self.read.is_some_and(|read| read.result == *written)
         };
-        let changes = self.changes.iter().rev().copied();
-        changes.filter(move |one| one.is_ok() && one.result != false.into() && !is_shown(one))
+        let mut changes = Vec::from_iter(self.changes.iter().rev().copied());
+        // The headline names the first of the writes that a node lost together.
+        if self.anomaly.code == "LOST" && self.read.is_none() {
+            changes.sort_by_key(|change| self.anomaly.operations.first() != Some(&change.id));
+        }
+        changes
+            .into_iter()
+            .filter(move |one| one.is_ok() && one.result != false.into() && !is_shown(one))
     }
 
     /// Whether the result of a read shows that it lacks a change that was acknowledged before it began.
@@ -294,12 +305,16 @@ impl<'a> AnomalyContext<'a> {
     /// Whether the anomaly needs a fault of this node's clock.
     pub fn has_wrong_clock(&self, node: NodeIndex) -> bool {
         let name = &self.timeline.run.nodes[usize::from(node)];
-        let kinds = [FaultKind::ClockStep, FaultKind::ClockUncertainty, FaultKind::Drift];
         self.needed().any(|(at, fault)| {
-            kinds.iter().any(|kind| fault.kind == *kind)
-                && fault.nodes.contains(name)
-                && !self.confirmed.spared.contains(&(at, node))
+            skews_clock_of(fault, name) && !self.confirmed.spared.contains(&(at, node))
         })
+    }
+
+    /// Like [`Self::has_wrong_clock`], for any fault that was active at this time.
+    pub fn has_clock_fault_at(&self, node: NodeIndex, ns: u64) -> bool {
+        let run = self.timeline.run;
+        let name = &run.nodes[usize::from(node)];
+        run.faults.iter().any(|fault| skews_clock_of(fault, name) && is_active(fault, ns))
     }
 
     /// The message with which an operation first reached a node.

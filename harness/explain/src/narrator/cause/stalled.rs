@@ -62,8 +62,10 @@ pub(super) fn find<'a>(
     let Some(needed) = stalls.and_then(|stalls| bisection::find(context, &stalls, run)) else {
         return (by_times(context, first_ns, run), None);
     };
-    let has_operations = !context.is_outage() && context.is_of_timing() && needed.last_ns.is_none();
-    let race = around(context, needed.logged).filter(|_| has_operations);
+    let has_operations = !context.is_outage() && needed.last_ns.is_none();
+    let race = around(context, needed.logged).filter(|race| {
+        has_operations && (context.is_of_timing() || race.is_over_before_the_faults(context))
+    });
     (race.map(|race| Race { without: Some(Seen::Nothing), ..race }), Some(needed))
 }
 
@@ -179,6 +181,22 @@ impl Race<'_> {
         rival.is_change && self.named_count() > 0
             || held.is_change && rival.is_named
             || is_total && is_of_key(held) && is_of_key(rival)
+    }
+
+    /// Whether two changes of one key had both been answered before any needed fault struck, and no disk lost data.
+    /// Such faults only expose the race, for example by stopping the writes that would have covered it up.
+    fn is_over_before_the_faults(&self, context: &AnomalyContext<'_>) -> bool {
+        let end_ns = self.held.by.sent_ns.max(self.rival.by.sent_ns);
+        let are_later = context.needed().all(|(at, fault)| {
+            let Some(stop) = context.stops(0..=u64::MAX).find(|stop| stop.fault == at) else {
+                return fault.injected_ns > Some(end_ns);
+            };
+            let keeps_data = context.confirmed.is_crash_enough
+                || context.timeline.taken_back(stop.node, stop.ns).is_empty();
+            stop.ns > end_ns && keeps_data
+        });
+        let are_changes = self.held.is_change && self.rival.is_change;
+        context.is_tested && are_later && are_changes && self.is_likely()
     }
 
     fn is_likely(&self) -> bool {

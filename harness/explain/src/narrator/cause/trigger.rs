@@ -38,7 +38,7 @@ pub(super) fn sentence(
 }
 
 const WITHOUT_FAULTS: &str = "The guarantee is also violated without faults";
-const OTHER_FAULTS: &str = "Other faults in this run trigger it too";
+const OTHER_FAULTS: &str = "Without it, other faults still break the guarantee";
 
 fn other_triggers(context: &AnomalyContext<'_>, breaks_anyway: bool) -> String {
     if breaks_anyway {

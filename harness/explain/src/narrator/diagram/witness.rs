@@ -1,5 +1,6 @@
 //! Violations that no client sees: the fact that breaks the guarantee, and the earlier fact that it contradicts.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_checkers::{EXIT, phrase, replica_value};
@@ -173,9 +174,12 @@ impl<'a> Builder<'a> {
             }
         };
         match witness.fact {
-            Fact::Effect { .. } | Fact::Accepted { .. } | Fact::Settled { .. } => {
-                facts.iter().find(conflicts)
-            }
+            // The headline names the highest epoch that had been accepted.
+            Fact::Accepted { .. } => facts.iter().filter(conflicts).min_by_key(|record| {
+                let Fact::Accepted { epoch, .. } = record.fact else { return Reverse(0) };
+                Reverse(epoch)
+            }),
+            Fact::Effect { .. } | Fact::Settled { .. } => facts.iter().find(conflicts),
             _ => facts.iter().filter(conflicts).max_by_key(|record| record.fact == witness.fact),
         }
     }

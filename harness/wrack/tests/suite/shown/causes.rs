@@ -7,7 +7,7 @@ use wrack_history::picture::{AnchorKind, CauseAccount};
 use wrack_runner::Case;
 use wrack_scenario::Expectation;
 
-use crate::program::root;
+use crate::program::{root, run_in};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Setup {
@@ -55,6 +55,13 @@ fn a_design_without_a_reference_gets_its_mechanism_with_anchors() {
         assert!(kinds.contains(&AnchorKind::Mistake), "{cause:?}");
         assert!(kinds.iter().any(|kind| matches!(kind, AnchorKind::Message { .. })), "{cause:?}");
     }
+}
+
+#[test]
+fn the_cause_of_diverged_sets_names_the_item_in_which_they_differ() {
+    let out = tempfile::tempdir().unwrap();
+    let ran = run_in(&out, &["run", "crdt/removed-item-returns", "--variant", "naive_set_remove"]);
+    ran.prints("(without 1)").prints("had removed item 1.");
 }
 
 #[test]

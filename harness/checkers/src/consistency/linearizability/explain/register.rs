@@ -49,7 +49,7 @@ impl<'a> Explainer<'a> {
         let failed = self.whole.iter().find(|operation| left(operation) == Some(value));
         let why = match failed {
             Some(failed) => format!("but {} had failed", call(failed)),
-            None => format!("but no client wrote {value}"),
+            None => format!("but no client wrote {value} there"),
         };
         let shown = [Some(finder), failed.copied()];
         explanation(

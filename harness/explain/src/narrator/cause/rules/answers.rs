@@ -240,10 +240,15 @@ impl<'a> StaleRead<'a> {
             Knowledge::Received(_) => {
                 let older = self.returned()?;
                 let origins = [context.timeline.origin(older)?.node, self.writer.node];
-                let skewed =
-                    context.name(origins.into_iter().find(|node| context.has_wrong_clock(*node))?);
+                let skewed = origins.into_iter().find(|node| context.has_wrong_clock(*node))?;
+                let is_skewed = |node: &_| context.has_clock_fault_at(*node, self.writer.sent_ns);
+                let clocks = if origins[0] != origins[1] && origins.iter().all(is_skewed) {
+                    format!("The clocks of {} were", context.names(origins))
+                } else {
+                    format!("The clock of {} was", context.name(skewed))
+                };
                 Some(format!(
-                    "The clock of {skewed} was wrong, and the older {} won over the newer {what}",
+                    "{clocks} wrong, and the older {} won over the newer {what}",
                     request(older)
                 ))
             }

@@ -47,7 +47,8 @@ fn forgotten_vote(context: &AnomalyContext<'_>, node: NodeIndex) -> Option<Expla
     let (second_ns, term, second) = votes.next_back().filter(|(ns, ..)| *ns == context.at_ns)?;
     let (first_ns, _, first) =
         votes.find(|(_, of, candidate)| *of == term && *candidate != second)?;
-    let crash = context.last_crash(node, first_ns..=second_ns)?;
+    // A crash at the instant of the second vote comes after that vote.
+    let crash = context.last_crash(node, first_ns..=second_ns.checked_sub(1)?)?;
     let [name, first, second] = [node, first, second].map(|node| context.name(node));
     let voted = |ns, candidate| {
         Sentence::at(ns, format!("{name} voted for {candidate} in term {term} at {}", moment(ns)))

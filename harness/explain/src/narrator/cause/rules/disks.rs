@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use wrack_history::FaultKind;
-use wrack_history::event::{DiskChange, FileAccess, LaterRead, LostChange};
+use wrack_history::event::{DiskChange, FileAccess, LaterRead, LossReason, LostChange};
 use wrack_history::fault::ResolvedFault;
 use wrack_plain_text::disk;
 use wrack_plain_text::text::{self, moment};
@@ -66,12 +66,12 @@ pub fn lost(context: &AnomalyContext<'_>, hit: &FaultHit<'_>) -> Option<Explanat
         );
         return Some(Explanation { remarks: vec![remark], ..Explanation::default() });
     }
+    let words = format!("The disk of {name} lost {}", disk::lost_change(loss.lost));
+    // The extra nanosecond puts the loss below the power failure in the diagram.
+    let anchored = Sentence::at(hit.stop.ns + 1, words)
+        .mistake(hit.stop.node, format!("loses unsynced changes to {}", loss.file_name()));
     let sentences = vec![
-        Sentence::at(
-            hit.stop.ns,
-            format!("The disk of {name} lost {}", disk::lost_change(loss.lost)),
-        )
-        .mistake(hit.stop.node, format!("loses unsynced changes to {}", loss.file_name())),
+        Sentence { ns: Some(hit.stop.ns), ..anchored },
         Sentence::at(loss.read.ns, format!("{name} {access} at {}", moment(loss.read.ns))),
     ];
     let others = other_files(loss, others)
@@ -129,6 +129,9 @@ impl Loss<'_> {
             DiskChange::Resize(_) => "undone a change of its length",
             DiskChange::Creation | DiskChange::Link => "undone its creation",
             DiskChange::Removal => "undone its removal",
+            DiskChange::Rename if self.lost.reason == LossReason::NoSync => {
+                "undone the rename that put it there: its folder was never synced"
+            }
             DiskChange::Rename => "undone the rename that put it there",
         }
     }

@@ -18,11 +18,14 @@ pub fn wrong_merge(context: &AnomalyContext<'_>) -> Option<Explanation> {
     if !matches!(context.anomaly.code.as_str(), "SEC" | "CRDT" | "CONV") {
         return None;
     }
-    let object = Object::new(context, context.anomaly.key.as_ref()?);
+    let mut object = Object::new(context, context.anomaly.key.as_ref()?);
     let readers = context.named.iter().filter_map(|read| context.timeline.origin(read));
     let mut nodes = context.anomaly.nodes.clone();
     if nodes.is_empty() {
         nodes.extend(readers.map(|answer| answer.node).take(2));
+    }
+    if let [first, second] = nodes[..] {
+        object.shared = object.shared_elements(first, second).unwrap_or_default();
     }
     let flaws = nodes.iter().filter_map(|node| object.first_flaw(*node));
     match flaws.min_by_key(|(merge, _)| merge.ns) {
@@ -41,6 +44,8 @@ struct Object<'a> {
     merges: Vec<&'a FactRecord>,
     /// When each replica first had each update, and the rank of that event among all.
     arrivals: BTreeMap<(NodeIndex, UpdateName), (u64, usize)>,
+    /// The elements that two diverged replicas both have. They may be wrong too, but do not explain the difference.
+    shared: Vec<Value>,
 }
 
 enum Flaw {
@@ -54,6 +59,14 @@ enum Flaw {
 
 fn updates(merge: &FactRecord) -> &[UpdateName] {
     if let Fact::Delivered { updates, .. } = &merge.fact { updates } else { &[] }
+}
+
+/// The parts of a counter, a set, or a cart that has both.
+fn sum_and_elements(value: &Value) -> (Option<i64>, Option<&[Value]>) {
+    match value.as_list() {
+        Some([sum, elements @ Value::List(_)]) => (sum.as_integer(), elements.as_list()),
+        elements => (value.as_integer(), elements),
+    }
 }
 
 impl<'a> Object<'a> {
@@ -70,7 +83,26 @@ impl<'a> Object<'a> {
                 arrivals.entry((merge.node, *update)).or_insert((merge.ns, rank));
             }
         }
-        Self { context, key, merges, arrivals }
+        Self { context, key, merges, arrivals, shared: Vec::new() }
+    }
+
+    fn value(&self, node: NodeIndex, ns: u64) -> Option<Value> {
+        let timeline = self.context.timeline;
+        wrack_checkers::replica_value(&timeline.run.history, timeline.facts, node, self.key, ns)
+    }
+
+    /// Compares the replicas when both had the same updates, which need not be at the same time.
+    fn shared_elements(&self, first: NodeIndex, second: NodeIndex) -> Option<Vec<Value>> {
+        let last = self.merges.iter().rfind(|merge| [first, second].contains(&merge.node))?;
+        let other = if last.node == first { second } else { first };
+        let further = self.known(other, last.ns).into_iter().map(|(update, _)| update);
+        let mut further = further.filter(|update| self.arrival_ns(last.node, *update).is_none());
+        let ahead_ns = further.next().and_then(|update| self.arrival_ns(other, update));
+        let own = self.value(last.node, last.ns)?;
+        let theirs = self.value(other, ahead_ns.map_or(last.ns, |ns| ns.saturating_sub(1)))?;
+        let theirs = sum_and_elements(&theirs).1?;
+        let elements = sum_and_elements(&own).1?;
+        Some(elements.iter().filter(|element| theirs.contains(element)).cloned().collect())
     }
 
     fn operation(&self, update: UpdateName) -> Option<&'a Operation> {
@@ -115,18 +147,8 @@ impl<'a> Object<'a> {
     }
 
     fn flaw(&self, merge: &FactRecord) -> Option<Flaw> {
-        let timeline = self.context.timeline;
-        let value = wrack_checkers::replica_value(
-            &timeline.run.history,
-            timeline.facts,
-            merge.node,
-            self.key,
-            merge.ns,
-        )?;
-        let (sum, elements) = match value.as_list() {
-            Some([sum, elements @ Value::List(_)]) => (sum.as_integer(), elements.as_list()),
-            elements => (value.as_integer(), elements),
-        };
+        let value = self.value(merge.node, merge.ns)?;
+        let (sum, elements) = sum_and_elements(&value);
         let known = self.known(merge.node, merge.ns);
         let calls = |function: &'static str| {
             known.iter().filter(move |(_, call)| call.function == function)
@@ -139,7 +161,7 @@ impl<'a> Object<'a> {
         {
             return Some(Flaw::Sum { found, expected });
         }
-        elements?.iter().find_map(|element| {
+        elements?.iter().filter(|element| !self.shared.contains(element)).find_map(|element| {
             let (remove, _) = calls("remove").rfind(|(_, call)| call.argument == *element)?;
             let mut adds = calls("add").filter(|(_, call)| call.argument == *element);
             adds.all(|(add, _)| self.is_before(remove.origin, *add, *remove))
@@ -231,11 +253,16 @@ impl<'a> Object<'a> {
         let &[one, other] = &self.context.anomaly.nodes[..] else { return None };
         let known = self.known(other, self.context.at_ns);
         let recent = known.iter().rev().take(RECENT_MAX);
-        let mut pairs =
+        let pairs =
             recent.clone().flat_map(|late| recent.clone().map(move |early| (*early, *late)));
-        let ((early, first), (late, second)) = pairs.find(|((early, _), (late, _))| {
+        let mut swapped = pairs.filter(|((early, _), (late, _))| {
             self.is_before(other, *early, *late) && self.is_before(one, *late, *early)
-        })?;
+        });
+        // Updates of one kind, or of one element, are the most likely to conflict.
+        let conflicting = swapped.clone().find(|((_, first), (_, second))| {
+            first.function == second.function || first.argument == second.argument
+        });
+        let ((early, first), (late, second)) = conflicting.or_else(|| swapped.next())?;
         let summary = format!(
             "{} applied {} and {} in opposite orders, and the result depends on the order",
             self.context.names([one, other]),

@@ -1,6 +1,7 @@
 //! The rule for any anomaly of a running system: who served its operations, and what happened between them.
 
 mod chosen;
+mod crossed;
 mod missed;
 pub mod outcome;
 
@@ -10,7 +11,7 @@ use wrack_plain_text::text::{self, moment};
 
 use self::missed::MissedChange;
 use super::members::{self, FaultHit};
-use super::{Explanation, clients, hang, trails};
+use super::{Explanation, clients, disks, hang, trails};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 
 /// A read missed a change because the leader changed between the two.
@@ -28,11 +29,18 @@ pub fn failover(context: &AnomalyContext<'_>) -> Option<Explanation> {
 pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let hits = members::hits(context);
     let told = chosen::operations(context, &hits);
+    let harm = members::harm(context, &hits);
+    if harm.summary.is_none()
+        && disks::damages(context).is_empty()
+        && let Some(crossed) = crossed::other_keys_value(context)
+    {
+        return Some(crossed.and(harm));
+    }
     let own = hang::waits(context).unwrap_or_else(|| {
         Explanation::from_steps(told.iter().map(|one| with_sync(context, one, &hits)))
     });
     let program = clients::silent_program(context).filter(|_| own.summary.is_none());
-    let mut all = own.and(program.unwrap_or_default()).and(members::harm(context, &hits));
+    let mut all = own.and(program.unwrap_or_default()).and(harm);
     let error = hits.last().and_then(|hit| hit.first_error(context)).or_else(|| outage(context));
     all.sentences
         .extend([error, takeover(context), trails::later_trace(context)].into_iter().flatten());
@@ -44,7 +52,8 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
         Some(words) if all.summary.is_none() && !has_crash => all.summary = Some(words),
         words => all.remarks.extend(words),
     }
-    if all.summary.is_none() {
+    // If a stall is needed too, the crash may only have kept later writes from hiding a race.
+    if all.summary.is_none() && context.stall.is_none() {
         all.summary = MissedChange::find(context).and_then(|missed| missed.summary(context, &hits));
     }
     Some(all)

@@ -102,6 +102,35 @@ int main(void) { return serve(get, put); }
 }
 
 #[test]
+fn a_read_with_the_value_of_another_key_names_that_key() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // Every read gets the last value that was written to any key.
+    let source = r#"#include "server.h"
+static long last = ABSENT;
+static long get(struct request *request) { return last; }
+static long put(struct request *request) { last = request->number; return 0; }
+int main(void) { return serve(get, put); }
+"#;
+    let calls = [
+        (100, "k0", "'write'\nvalue = 100"),
+        (200, "k1", "'write'\nvalue = 200"),
+        (300, "k0", "'read'"),
+    ];
+    let operations = String::from_iter(calls.map(|(ms, key, function)| {
+        format!("[[operation]]\nat = '{ms}ms'\nclient = 'client-1'\nkey = '{key}'\nfunction = {function}\n")
+    }));
+    let system = store("{here}/store").replace("GET /{key}\"", "GET /{key}\", absent = 404");
+    let folder = project(&system, "", &operations);
+    edit(&folder, "keys = 8\nrate = \"40/s\"", "");
+    fs::copy(root().join("bugs/mutations/c/server.h"), folder.path().join("server.h")).unwrap();
+    fs::write(folder.path().join("store.c"), source).unwrap();
+    build(&folder, "cc -g -pthread store.c -o store");
+    check_cause(&folder, &["n1 answered the read of k0 with the value of k1", "write(200) on k1"]);
+}
+
+#[test]
 fn a_race_needs_no_fault_and_names_the_operations_that_overlapped() {
     if lacks(&[Need::Namespaces]) {
         return;
