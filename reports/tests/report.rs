@@ -115,6 +115,8 @@ fn hostile_picture() -> Picture {
         points: vec![(0, -5_000_000), (9_000_000_000, 7_000_000)],
     };
     Picture {
+        cluster: None,
+        extents: Vec::new(),
         series: vec![
             line(series::CLOCK_OFFSET, Some(0)),
             line(series::REPLICA_LAG, Some(9_999)),
@@ -678,7 +680,7 @@ fn the_first_line_is_the_verdict() {
     let first = |run: &Run| human(run, &Links::default()).lines().next().unwrap().to_owned();
     assert_eq!(
         first(&sample::valid(3_012)),
-        "valid: 1 seed, 3,012 operations (2,844 ok, 117 failed, 51 timed out); linearizable \
+        "valid: 1 seed, 3,012 operations (2,844 ok, 117 failed, 51 with unknown outcome); linearizable \
          checked 1,506 reads on 5 keys; 3 of 3 faults had an effect"
     );
     let mut idle = sample::valid(3_012);
@@ -749,7 +751,10 @@ fn an_empty_run_has_reports() {
     let run = Run { expected: "valid".into(), as_expected: true, ..Run::default() };
     assert!(html(&run).contains("The scenario declares no guarantee"));
     let text = human(&run, &Links::default());
-    assert_eq!(text, "valid: 1 seed, 0 operations (0 ok, 0 failed, 0 timed out); no faults\n");
+    assert_eq!(
+        text,
+        "valid: 1 seed, 0 operations (0 ok, 0 failed, 0 with unknown outcome); no faults\n"
+    );
     let invalid = Run { verdict: Verdict::Invalid, ..run };
     assert!(
         html(&invalid).contains("INVALID")

@@ -95,7 +95,9 @@ impl Observer {
             note(seen, "a checker reports a violation without an anomaly");
         }
         for slo in &record.slos {
-            if let Some(text) = speaks_against(slo, tally.group().misses.contains(&slo.name)) {
+            if let Some(text) =
+                speaks_against(slo, &record.seed, tally.group().misses.contains(&slo.name))
+            {
                 note(against.entry(slo.name.clone()).or_default(), &text);
             }
         }
@@ -206,11 +208,14 @@ fn missed_value(slo: &Slo) -> String {
 }
 
 /// Why one run speaks against an objective, if it does.
-fn speaks_against(slo: &Slo, is_miss_expected: bool) -> Option<String> {
+fn speaks_against(slo: &Slo, seed: &Seed, is_miss_expected: bool) -> Option<String> {
     match (slo.met, slo.pooled, is_miss_expected) {
-        (Some(false), None, false) => {
-            Some(format!("{} {}, SLO {}", slo.name, missed_value(slo), slo.objective))
-        }
+        (Some(false), None, false) => Some(format!(
+            "{} {} in seed {seed}, SLO {}",
+            slo.name,
+            missed_value(slo),
+            slo.objective
+        )),
         // Only all seeds together give the reason for these.
         (Some(true), None, true) | (_, Some(_), true) => Some(String::new()),
         (_, Some(pooled), false) if pooled.duplicates > 0 => Some(String::new()),

@@ -38,7 +38,7 @@ mod tests {
             mut waits in prop::collection::vec((0..60u64, 0..30u64), 0..8),
         ) {
             waits.sort_by_key(|(from_ns, _)| *from_ns);
-            let mut expected = vec![0; 20];
+            let mut expected = [0; 20];
             for (from_ns, length_ns) in &waits {
                 for age_ns in 1..=*length_ns {
                     let oldest = &mut expected[((from_ns + age_ns - 1) / 5) as usize];

@@ -77,7 +77,10 @@ pub fn outcome(group: &GroupSummary, runs: &str) -> String {
     let is_broken = group.expected != "valid";
     if parts.is_empty() || group.verdicts > 0 {
         let note = if is_broken && group.as_expected { ", as expected" } else { "" };
-        let result = violations(&group.expected, group.verdicts) + note;
+        let only_missed_slos =
+            !is_broken && !group.as_expected && !parts.is_empty() && group.verdicts == group.seeds;
+        let link = if only_missed_slos { "otherwise " } else { "" };
+        let result = format!("{link}{}{note}", violations(&group.expected, group.verdicts));
         parts.insert(if group.as_expected { 0 } else { parts.len() }, result);
     }
     parts.join("; ")

@@ -4,6 +4,7 @@ mod others;
 mod screen;
 mod sections;
 
+use wrack_checkers::UNVERIFIED_WRITES;
 use wrack_history::event::Severity;
 use wrack_history::picture::CauseAccount;
 use wrack_history::{Anomaly, Run, Verdict};
@@ -168,7 +169,12 @@ fn evidence(run: &Run) -> Option<Line> {
 }
 
 fn passed(run: &Run) -> Option<Line> {
-    let names = names(run, Verdict::Valid, usize::MAX)?;
+    let mut names = names(run, Verdict::Valid, usize::MAX)?;
+    let mut valid = run.judgements.iter().filter(|judgement| judgement.verdict == Verdict::Valid);
+    let may_hide_a_loss = valid.any(|judgement| judgement.examined.contains_key(UNVERIFIED_WRITES));
+    if run.verdict == Verdict::Invalid && may_hide_a_loss {
+        names += " (later writes can hide a lost write)";
+    }
     Some(note(Line::from("guarantees ").toned(Tone::Good, "passed").text(": ").text(names)))
 }
 
@@ -218,7 +224,10 @@ fn notes(run: &Run, lowest: Severity) -> Vec<String> {
     } else if run.as_expected && run.verdict == Verdict::Invalid {
         notes.push(format!("as expected: the scenario says that {subject} violates {expected}"));
     }
-    notes.extend(traffic::pace(run).map(|(_, limitation)| limitation));
+    // The pace limits only metrics, and the brief report of a violation has none unless there are SLOs.
+    if run.verdict != Verdict::Invalid || lowest == Severity::Detail || !run.slos.is_empty() {
+        notes.extend(traffic::pace(run).map(|(_, limitation)| limitation));
+    }
     notes.extend(objective::notes(run));
     notes.extend(running::notes_from(run, lowest));
     notes

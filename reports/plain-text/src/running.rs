@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use wrack_checkers::phrase;
-use wrack_history::Run;
-use wrack_history::event::{Event, EventKind, Settling, Severity, late_recovery_ns};
+use wrack_history::event::{Event, EventKind, Note, Settling, Severity, late_recovery_ns};
+use wrack_history::{Run, Verdict};
 
 use crate::document::Line;
 use crate::{members, note, text};
@@ -31,6 +31,9 @@ pub fn notes(run: &Run) -> Vec<String> {
 /// Like [`notes`], without the notes below this severity.
 pub(crate) fn notes_from(run: &Run, lowest: Severity) -> Vec<String> {
     let notes = run.events.iter().filter_map(Event::note).filter(|note| note.severity() >= lowest);
+    // Code that was not searched limits a pass, but cannot undo a violation.
+    let is_moot = lowest > Severity::Detail && run.verdict == Verdict::Invalid;
+    let notes = notes.filter(|note| !(is_moot && matches!(note, Note::RacesNotSearched { .. })));
     let late = run.events.iter().filter_map(|event| match event.kind {
         EventKind::Settling(settling) => lateness(settling),
         _ => None,

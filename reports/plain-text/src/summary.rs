@@ -21,10 +21,10 @@ pub fn evidence(run: &Run) -> String {
     parts.join("; ")
 }
 
-/// `3,012 operations (2,941 ok, 60 failed, 11 timed out)`.
+/// `3,012 operations (2,941 ok, 60 failed, 11 with unknown outcome)`.
 fn operations(counts: &Counts) -> String {
     format!(
-        "{} ({} ok, {} failed, {} timed out)",
+        "{} ({} ok, {} failed, {} with unknown outcome)",
         text::counted(counts.total(), "operations"),
         text::count(counts.ok),
         text::count(counts.fail),

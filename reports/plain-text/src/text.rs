@@ -132,7 +132,9 @@ pub fn sentence(text: &str) -> String {
 /// As [`sentence`], with a full stop unless the text already ends with punctuation.
 pub fn full_sentence(text: &str) -> String {
     let mut text = sentence(text);
-    if text.ends_with(|last: char| last.is_alphanumeric() || matches!(last, ')' | '\'' | '"')) {
+    if text.ends_with(|last: char| {
+        last.is_alphanumeric() || matches!(last, ')' | ']' | '`' | '\'' | '"')
+    }) {
         text.push('.');
     }
     text

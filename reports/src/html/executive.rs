@@ -8,12 +8,14 @@ use askama::Template;
 use wrack_history::duration::SECOND;
 use wrack_history::extent::Extent;
 use wrack_history::gate::Unit;
+use wrack_history::mechanism::Mechanism;
+use wrack_history::objective_chart::Blame;
 use wrack_history::run::Slo;
 use wrack_history::served::{
-    Demand, Pacing, availability, due, longest_recovery, time_without_service,
+    Demand, Outage, Pacing, availability, due, longest_recovery, time_without_service,
 };
 use wrack_history::setting::percent;
-use wrack_history::{FaultKind, Run, Verdict};
+use wrack_history::{FaultKind, Operation, Run, Verdict};
 use wrack_plain_text::{extent, objective};
 use wrack_scenario::slo::PERIOD_DAYS;
 
@@ -62,6 +64,8 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
         downtime(run).filter(|_| context.timed),
         impact::recovery(run)
             .filter(|_| longest_recovery(run).is_some_and(|recovery| recovery.was_needed()))
+            // Going back to a level of service that misses the SLO is no recovery.
+            .filter(|_| !misses_without_faults(run))
             .map(|tile| Tile { words: "measured from the end of the disruption".into(), ..tile }),
         budget(run),
         impact::first_page(run),
@@ -95,8 +99,7 @@ fn statement(run: &Run) -> String {
             sentences.push(harm.into());
         }
     }
-    let down_ns: u64 =
-        time_without_service(run).iter().map(|outage| outage.to_ns - outage.from_ns).sum();
+    let down_ns: u64 = outages(run).iter().map(|outage| outage.to_ns - outage.from_ns).sum();
     if Headline::of(run) == Headline::Missed && down_ns > 0 {
         sentences.push(format!(
             "Users were without service for {} of this test.",
@@ -115,7 +118,18 @@ fn statement(run: &Run) -> String {
             "The service missed {missed} of its {all} service level objectives (SLOs)."
         )),
     });
-    if run.verdict == Verdict::Unknown {
+    let mut mechanisms = run.picture.objectives.iter().flat_map(|chart| &chart.mechanisms);
+    if mechanisms.any(|mechanism| matches!(mechanism, Mechanism::Overloaded { .. })) {
+        sentences.push("The service was short of capacity.".into());
+    }
+    if misses_without_faults(run) {
+        sentences.push("It would have missed an SLO even without the disruptions.".into());
+    }
+    if run.verdict == Verdict::Unknown && are_all_checked(run) {
+        sentences.push(
+            "The correctness checks found no problem, but the test was inconclusive because it did not cover everything that was planned.".into(),
+        );
+    } else if run.verdict == Verdict::Unknown {
         sentences.insert(
             0,
             "The test was inconclusive: it could not confirm that the data stayed correct.".into(),
@@ -126,13 +140,40 @@ fn statement(run: &Run) -> String {
     sentences.join(" ")
 }
 
+fn misses_without_faults(run: &Run) -> bool {
+    let mut blames = run.picture.objectives.iter().filter_map(|chart| chart.blame);
+    blames.any(|blame| matches!(blame, Blame::NoFault | Blame::Worsened(_)))
+}
+
+fn are_all_checked(run: &Run) -> bool {
+    let mut judgements = run.judgements.iter();
+    !run.judgements.is_empty() && judgements.all(|judgement| judgement.verdict != Verdict::Unknown)
+}
+
+/// The times without service. A single slow request that succeeds in the end is not an outage.
+fn outages(run: &Run) -> Vec<Outage> {
+    let mut outages = time_without_service(run);
+    outages.retain(|outage| {
+        let was_overtaken = |slow: &Operation| slow.invoke.ns < outage.from_ns;
+        outage.operations > 1 || !first_success(run, outage).is_some_and(was_overtaken)
+    });
+    outages
+}
+
+/// The operation whose success ended an outage.
+fn first_success<'a>(run: &'a Run, outage: &Outage) -> Option<&'a Operation> {
+    let mut operations = run.history.operations.iter();
+    operations.find(|operation| operation.is_ok() && operation.complete.ns == outage.to_ns)
+}
+
 /// What a violation means for users.
 fn harm(extent: &Extent) -> &'static str {
     match extent.code.as_str() {
         _ if extent::is_outage(extent) => "The service stalled and did not recover in time.",
         _ if 2 * extent.stale_reads > extent.count => "Users were shown outdated data.",
         "DELTA" | "KST" | "MR" | "RYW" | "STALE" => "Data was more out of date than promised.",
-        "LOST" | "LUPD" | "MISS" => "Changes were lost after the system had confirmed them.",
+        "LOST" | "LUPD" => "Changes were lost after the system had confirmed them.",
+        "MISS" => "Requests were confirmed, but never carried out in full.",
         "DUP" => "Requests were carried out more often than they should have been.",
         "AGREE" | "CONV" | "DRIFT" | "SEC" => "Copies of the same data disagreed.",
         "ATOM" | "SAGA" => "Transactions were not completed correctly.",
@@ -213,9 +254,7 @@ fn length_ns(run: &Run) -> u64 {
 fn correctness(run: &Run, damage: &[Extent]) -> Tile {
     let name = "Correctness";
     let Some(first) = damage.first() else {
-        let is_checked = |verdict| verdict != Verdict::Unknown;
-        let are_all_checked = run.judgements.iter().all(|judgement| is_checked(judgement.verdict));
-        if run.judgements.is_empty() || !are_all_checked || !is_checked(run.verdict) {
+        if !are_all_checked(run) || run.verdict == Verdict::Unknown {
             return Tile {
                 name,
                 value: "unknown".into(),
@@ -236,14 +275,14 @@ fn correctness(run: &Run, damage: &[Extent]) -> Tile {
 fn downtime(run: &Run) -> Option<Tile> {
     run.history.operations.first()?;
     let name = "Downtime";
-    let outages = time_without_service(run);
+    let outages = outages(run);
     let Some(last) = outages.last() else {
         let words = "no complete outage of more than a second".into();
         return Some(Tile { name, value: "none".into(), words, status: "calm" });
     };
     let total =
         text::short_duration(outages.iter().map(|outage| outage.to_ns - outage.from_ns).sum());
-    if last.to_ns >= length_ns(run) {
+    if last.to_ns >= length_ns(run) && first_success(run, last).is_none() {
         let words = "the service was still down when the test ended".into();
         return Some(Tile { name, value: format!("at least {total}"), words, status: "bad" });
     }
@@ -289,7 +328,7 @@ fn strip(run: &Run, damage: &[Extent]) -> Vec<&'static str> {
     for request in due(run).filter(|request| request.is_counted && !request.is_served) {
         strip[interval(request.at_ns)] = "failing";
     }
-    for outage in time_without_service(run) {
+    for outage in outages(run) {
         strip[interval(outage.from_ns)..=interval(outage.to_ns)].fill("failing");
     }
     for mark in damage.iter().flat_map(|extent| &extent.marks) {

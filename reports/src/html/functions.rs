@@ -123,7 +123,7 @@ impl Function {
 fn chart(context: &RunContext<'_>, functions: &[Function]) -> Option<Chart> {
     let width_ns = context.bins.width_ns;
     let mut lines = Vec::new();
-    for (outcome, word) in OUTCOMES.into_iter().zip(["ok", "failed", "timed out"]) {
+    for (outcome, word) in OUTCOMES.into_iter().zip(["ok", "failed", "outcome unknown"]) {
         for function in functions.iter().filter(|function| function.sum(outcome) > 0) {
             let (name, total) = (text::label(&function.name), text::count(function.sum(outcome)));
             let name = format!("{name} {word} ({total} in total)");

@@ -40,13 +40,22 @@ impl Overview {
 
 /// Without this warning, a fault with no mark would look harmless. `None` if every violation has a mark.
 fn caveat(extents: &[Extent]) -> Option<String> {
-    let marked: u64 = extents.iter().flat_map(|extent| &extent.marks).map(|mark| mark.count).sum();
+    const GUARANTEES_MAX: usize = 4;
+    let marks = |extent: &Extent| extent.marks.iter().map(|mark| mark.count).sum::<u64>();
+    let marked: u64 = extents.iter().map(marks).sum();
     let known: u64 = extents.iter().map(|extent| extent.count).sum();
     let is_complete = extents.iter().all(|extent| extent.is_complete);
-    if is_complete && marked >= known {
+    if is_complete && marked >= known && extents.len() < 2 {
         return None;
     }
     let mut words = format!("{} marked", text::counted(marked, "violations"));
+    // The verdict above counts only the violations of its own guarantee.
+    if extents.len() > 1 {
+        let shares = extents.iter().map(|extent| {
+            format!("{} of {}", text::count(marks(extent)), text::name_of(&extent.code))
+        });
+        words += &format!(" ({})", text::list(&text::first_few(shares, GUARANTEES_MAX)));
+    }
     if marked < known {
         words += &format!(", and {} without a known time", text::count(known - marked));
     }

@@ -333,7 +333,8 @@ fn coverage(sweep: &Sweep) -> Option<Panel> {
     let groups: Vec<_> = covered.map(group).collect();
     let of = sweep.groups.iter().flat_map(|group| group.coverage.values());
     let never = of.clone().filter(|seeds| **seeds == 0).count();
-    let count = format!("{never} of {} never reached", of.count());
+    let count =
+        format!("{never} of {} never reached", text::counted(of.count() as u64, "situations"));
     if groups.is_empty() {
         return None;
     }

@@ -59,7 +59,10 @@ impl Bins {
         let count = axis.end_ns / width_ns + 1;
         let mut bins = vec![Bin::default(); count as usize];
         for operation in &run.history.operations {
-            let Some(bin) = bins.get_mut((counted_ns(operation) / width_ns) as usize) else {
+            let ns = counted_ns(operation);
+            // A bin that begins at the very end would have no width.
+            let ns = if ns == axis.end_ns { ns.saturating_sub(1) } else { ns };
+            let Some(bin) = bins.get_mut((ns / width_ns) as usize) else {
                 continue;
             };
             match operation.outcome {

@@ -14,7 +14,7 @@ use crate::{alerts, text};
 /// The run is cut into this many slices, and the violations in one slice share a mark.
 const MARKS_MAX: u64 = 100;
 /// Maximum number of lanes for overlapping faults.
-const FAULT_LANES_MAX: usize = 3;
+const FAULT_LANES_MAX: usize = 5;
 
 /// The chart, of at most six lanes; `None` if it would have none.
 pub(crate) fn graph(canvas: &Canvas<'_>, run: &Run, extents: &[Extent]) -> Option<Graph> {

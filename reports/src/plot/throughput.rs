@@ -25,15 +25,15 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
     let mut graph = Graph::new("Throughput over time", canvas.time_axis(), scale);
     // Errors are at the bottom, where their height is easy to read.
     graph.stack(vec![
-        ("fill-doubt", series("timed out", |bin| bin.info)),
+        ("fill-doubt", series("outcome unknown", |bin| bin.info)),
         ("fill-bad", series("failed", |bin| bin.fail)),
         ("fill-good", series("successful", |bin| bin.ok)),
     ]);
     graph.line(0, Series { summary: String::new(), ..series("offered load", |bin| bin.due) });
     let caption = format!(
         "Requests per second in intervals of {}, with totals in the legend. A successful request counts when it \
-         completes, and any other request when it starts. A failed request had no effect. \"Timed out\" covers \
-         every request whose outcome is unknown.",
+         completes, and any other request when it starts. A failed request had no effect. The outcome is unknown \
+         if an attempt timed out and no later attempt settled it.",
         tick_label(bins.width_ns),
     );
     let title = "Requests per second".into();
@@ -55,7 +55,7 @@ fn table(bins: &Bins) -> Table {
         row
     });
     Table::new(
-        vec!["from", "offered", "successful", "failed", "timed out", "per second"],
+        vec!["from", "offered", "successful", "failed", "outcome unknown", "per second"],
         rows,
         200,
     )

@@ -290,7 +290,7 @@ fn an_exhausted_error_budget_fails_and_shows_which_alerts_fire() {
     run(&["run", text(&gated.scenario), "--out", text(&out), "-v"])
         .exits(1)
         .says("MISSED  error-budget at most 100% spent")
-        .says("page    1h/5m at 14.4: ");
+        .says("page    burn rate 14.4 over 1h/5m: ");
     let value =
         run(&["run", text(&gated.scenario), "--out", text(&out), "--format", "json"]).json();
     let alerts = value["runs"][0]["alerts"].as_array().unwrap();

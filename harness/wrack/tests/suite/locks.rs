@@ -143,7 +143,7 @@ fn long_histories_of_an_unordered_queue_with_timeouts_are_decided() {
     let stays = "9000,enqueue,-1,,ok,90000,90001\n\
                  9000,dequeue,,,ok,90002,90003\n\
                  9000,dequeue,,-1,ok,90004,90005\n";
-    says(&judge(history(u64::MAX) + stays), 1, "returned nothing at 90.003 s, but enqueue(-1)");
+    says(&judge(history(u64::MAX) + stays), 1, "returned nothing, but enqueue(-1)");
 }
 
 /// Checks consecutive operations of a bank: function, argument and result.
@@ -162,11 +162,7 @@ fn a_bank_may_read_bare_balances() {
         [["read", "nil", "[6 6]"], ["transfer", transfer, transfer], ["read", "nil", read]]
     };
     says(&bank(&moved("[0 1 2]", "[4 8]"), &["--initial", "[6 6]"]), 0, "counted from 0");
-    says(
-        &bank(&moved("[0 1 2]", "[8 4]"), &["--initial", "[6 6]"]),
-        1,
-        "INVALID: Two lock holders",
-    );
+    says(&bank(&moved("[0 1 2]", "[8 4]"), &["--initial", "[6 6]"]), 1, "INVALID: Wrong balance");
     says(&bank(&moved("[0 1 2]", "[4 6]"), &[]), 1, "a total of 10 instead of 12");
     says(&bank(&moved("[1 2 2]", "[4 8]"), &["--initial", "{1 6, 2 6}"]), 0, "counted from 1");
     says(&bank(&moved("[1 2 2]", "[4 8]"), &["--initial", "[6 6]"]), 65, "count from 0");

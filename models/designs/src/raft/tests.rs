@@ -282,7 +282,7 @@ fn a_leader_sends_the_second_command_before_the_first_is_answered() {
     let mut bench = elected("reference", &[]);
     let mut sent = Vec::new();
     for number in [1, 2] {
-        sent.extend(peers(bench.kind(&request(number, "add", Value::Nil))));
+        sent.extend(peers(bench.ask(&request(number, "add", Value::Nil))));
     }
     for follower in (1..5).map(NodeId) {
         let to_it = sent.iter().filter(|(to, _)| *to == follower);
@@ -351,7 +351,7 @@ fn a_read_waits_for_a_majority_that_still_follows() {
     let mut bench = elected("reference", &[]);
     let term = bench.node.hard.term;
     bench.stored_by_two(1);
-    let sent = peers(bench.kind(&read(1)));
+    let sent = peers(bench.ask(&read(1)));
     let Some((_, Rpc::AppendEntries(AppendEntries { round, .. }))) = sent.first() else {
         panic!("{sent:?}")
     };
@@ -369,7 +369,7 @@ fn a_read_waits_for_a_majority_that_still_follows() {
 fn a_new_leader_accepts_no_read_before_its_first_commit() {
     for (variant, waiting) in [("reference", 0), ("read_before_own_commit", 1)] {
         let mut bench = elected(variant, &[]);
-        bench.kind(&read(1));
+        bench.ask(&read(1));
         assert_eq!(bench.node.reads.waiting(), waiting, "{variant}");
     }
 }
@@ -602,7 +602,7 @@ fn a_leader_that_hands_over_has_no_lease() {
         let mut bench = under_lease(variant);
         let sent = peers(bench.fire(Timer::Transfer));
         assert!(matches!(sent[..], [(_, Rpc::TimeoutNow { .. })]), "{sent:?}");
-        bench.kind(&read(1));
+        bench.ask(&read(1));
         assert_eq!(bench.node.reads.waiting(), waiting, "{variant}");
     }
 }
@@ -621,7 +621,7 @@ fn a_lease_ends_before_another_node_can_lead() {
         let mut bench = under_lease(variant);
         bench.now_ns = at_ms * MILLISECOND;
         bench.wall_ns = Some(wall_ms * MILLISECOND);
-        bench.kind(&read(1));
+        bench.ask(&read(1));
         assert_eq!(bench.node.reads.waiting() == 0, answered, "{variant} at {at_ms} ms");
     }
 }

@@ -11,7 +11,7 @@ use super::layout::DETAILED_NODES_MAX;
 use super::track::Track;
 use super::{ActiveFault, gauges, links, values};
 use crate::plot::nodes::{Span, State, spans};
-use crate::summary;
+use crate::{fact, summary};
 
 /// How long before and after the anomaly its nodes are marked.
 const MARKED_NS: u64 = 100 * MILLISECOND;
@@ -85,7 +85,7 @@ pub(super) fn describe<'a>(
             classes
                 .push(Track::from_iter([from, (at_ns.saturating_add(MARKED_NS), String::new())]));
         }
-        let mut lines = vec![("role", status(node, states, &takeovers, is_compact))];
+        let mut lines = vec![("role", status(run, node, states, &takeovers, is_compact))];
         lines.extend(values::lines(run, node, is_compact));
         lines.push(("detail", gauges::queues(run, node)));
         let tags = Track::from_spans(&tags, |active| {
@@ -176,14 +176,21 @@ impl<'a> Takeovers<'a> {
     }
 }
 
-fn status(node: NodeIndex, states: &[Span], takeovers: &Takeovers<'_>, is_compact: bool) -> Track {
+fn status(
+    run: &Run,
+    node: NodeIndex,
+    states: &[Span],
+    takeovers: &Takeovers<'_>,
+    is_compact: bool,
+) -> Track {
     let mut changes = Vec::new();
     let mut has_crashed = false;
     for span in states {
         has_crashed |= span.state == State::Crashed;
         let words = match &span.state {
-            State::Role(role, epoch @ 1..) if !is_compact => {
-                format!("{role}, epoch {}", place(*epoch))
+            // A follower can enter a new term without reporting its role again.
+            State::Role(role, epoch @ 1..) if !is_compact && is_exclusive(role) => {
+                format!("{role}, {} {}", fact::epoch_noun(run), place(*epoch))
             }
             State::Role(role, _) => role.to_string(),
             State::Crashed => "down".into(),

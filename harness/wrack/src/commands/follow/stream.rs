@@ -248,7 +248,7 @@ impl Stream {
             let Counts { ok, fail, info } = counts;
             let codes: Vec<_> = judges.iter().map(|judge| judge.code).collect();
             text += &format!(
-                "  {events} events of {} operations ({ok} ok, {fail} failed, {info} timed out); {} checked, at \
+                "  {events} events of {} operations ({ok} ok, {fail} failed, {info} with unknown outcome); {} checked, at \
                  most {held_max} items held in memory\n",
                 counts.total(),
                 names_of(&codes),

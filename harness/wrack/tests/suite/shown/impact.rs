@@ -5,7 +5,7 @@ use wrack_checkers::{Evidence, by_code};
 use wrack_history::extent::Extent;
 use wrack_history::{History, Moment, Operation, Outcome, Settings, Value, Verdict, codec};
 
-use crate::program::{run_in, write_scenario};
+use crate::program::{run_in, write, write_scenario};
 
 const RAFT: &str = "[design]\nname = 'raft'\nnodes = 3\n";
 const REGISTER: &str = "[workload]\nname = 'register'\nrate = '30/s'\nclients = 3\n";
@@ -170,11 +170,34 @@ fn a_failover_names_the_lease_only_if_the_standby_waited_for_it() {
 #[test]
 fn a_lost_quorum_differs_from_stranded_clients_and_from_a_lagging_replica() {
     let crashes = fault("crash", "target = ['n1', 'n2']");
-    assert_explains(&[RAFT, REGISTER, AVAILABLE, &crashes], "no quorum for 5 s");
+    assert_explains(
+        &[RAFT, REGISTER, AVAILABLE, &crashes],
+        "no quorum for 5 s: n1 and n2 were down",
+    );
     let partition = fault("partition", "target = 'n1'\nclients_with_target = 1");
     assert_explains(&[RAFT, REGISTER, AVAILABLE, &partition], "could not reach the leader");
     let lag = "[[slo]]\nmetric = 'replica-lag'\nat_most = '1s'\n";
     assert_explains(&[RAFT, REGISTER, lag, &partition], "n1 was cut off for 5 s");
+}
+
+#[test]
+fn a_fault_that_only_adds_to_a_delay_does_not_hide_the_timer_behind_it() {
+    let outbox =
+        "[design]\nname = 'outbox'\npoll = '3s'\n[workload]\nname = 'append-set'\nrate = '20/s'\n";
+    let lag = "[[slo]]\nmetric = 'event-lag'\nat_most = '2s'\n";
+    let pause = "[[fault]]\nkind = 'pause'\ntarget = 'consumer'\nat = '5s'\nfor = '2s'\n";
+    assert_explains(&[outbox, lag, pause], "cause: The delay is driven by the design's `poll`");
+}
+
+#[test]
+fn one_slow_request_is_not_downtime() {
+    let folder = tempfile::tempdir().unwrap();
+    let rows = "process,f,argument,result,status,start_ms,end_ms\n\
+        1,write,1,,ok,0,100\n1,write,2,,ok,1000,5000\n2,read,,1,ok,2000,2100\n2,read,,2,ok,3000,3100\n";
+    write(&folder, "slow.csv", rows);
+    run_in(&folder, &["check", "slow.csv", "--report", "page.html"]).exits(0);
+    let page = std::fs::read_to_string(folder.path().join("page.html")).unwrap();
+    assert!(page.contains("no complete outage") && !page.contains("still down"));
 }
 
 #[test]
