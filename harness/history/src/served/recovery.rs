@@ -199,7 +199,14 @@ impl<'a> Service<'a> {
             watched_ns = first_hit.map_or(until_ns, |one| one.sent_ns);
             after.retain(|one| !one.may_be_hit_at(until_ns));
         }
-        let whole = Comparison { before, all_before: before, after: &after, until_ns, watched_ns };
+        let whole = Comparison {
+            before,
+            all_before: before,
+            others: None,
+            after: &after,
+            until_ns,
+            watched_ns,
+        };
         let mut trouble = whole.trouble(self.waited_until_ns(fault), false);
         let groupings: [fn(&Request<'_>) -> u32; 2] = [|one| one.function, |one| one.client];
         for group_of in groupings {
@@ -211,9 +218,13 @@ impl<'a> Service<'a> {
                 break;
             }
             let groups_before = grouped(before, group_of);
+            let everyone = Tally::of(rest, Grade::Stalled);
             for (group, after) in grouped(rest, group_of) {
                 let before = groups_before.get(&group).map_or(&[][..], Vec::as_slice);
-                let own = Comparison { before, after: &after, ..whole }.trouble(None, true);
+                let tally = Tally::of(&after, Grade::Stalled);
+                let others = Tally { bad: everyone.bad - tally.bad, all: everyone.all - tally.all };
+                let others = (others.bad > 0).then_some(others);
+                let own = Comparison { before, after: &after, others, ..whole }.trouble(None, true);
                 let both = trouble.into_iter().chain(own);
                 trouble = both.max_by_key(|one| (one.proven_ns.is_none(), one.until_ns));
             }
@@ -260,6 +271,9 @@ struct Comparison<'a> {
     /// All requests before the first fault. A single client may have been lucky with its few.
     all_before: &'a [Request<'a>],
     after: &'a [Request<'a>],
+    /// The requests of the other clients or functions after the fault, if some failed. When everyone sees a few errors,
+    /// some client will be unlucky, so a relapse must stand out from these too.
+    others: Option<Tally>,
     until_ns: u64,
     /// From then on, `after` lacks the requests that the next fault may have hit.
     watched_ns: u64,
@@ -334,6 +348,7 @@ impl Comparison<'_> {
                     && is_steady
                     && is_large
                     && tally.is_worse_in_bursts(baseline, burstiness)
+                    && self.others.is_none_or(|others| tally.is_worse_than(others))
                     && !self.is_only_saturated(inside)
                 {
                     end = end.max(Some(from + stretch.end));
