@@ -1,6 +1,7 @@
 //! Why a read of a running system missed an acknowledged change.
 
 use wrack_history::Operation;
+use wrack_history::fault_detail::{FaultDetail, PartitionSides};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
@@ -9,6 +10,7 @@ use super::super::{Explanation, explanation, leaders};
 use crate::narrator::Role;
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::paths::Answer;
+use crate::narrator::step::is_active;
 
 /// The two operations, and the members that served them.
 pub struct MissedChange<'a> {
@@ -67,7 +69,7 @@ impl<'a> MissedChange<'a> {
         explanation(summary, [cut, Some(promotion)])
     }
 
-    /// A crash between the two operations, or a member that answered alone.
+    /// A crash or a partition between the two operations, or a member that answered alone.
     pub fn summary(&self, context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Option<String> {
         let timeline = context.timeline;
         let [writer, reader] = [self.writer, self.reader].map(|answer| context.name(answer.node));
@@ -81,11 +83,32 @@ impl<'a> MissedChange<'a> {
                 crash.verb()
             ));
         }
+        if self.were_partitioned(context) {
+            return Some(format!(
+                "{reader} kept answering reads while a partition separated it from {writer}, which had acknowledged {what}"
+            ));
+        }
         let mut heard =
             timeline.heard(self.reader.node, self.reader.asked_ns..=self.reader.sent_ns);
         let is_alone = !timeline.trace.events.is_empty() && heard.next().is_none();
         (is_alone && writer != reader).then(|| {
             format!("{reader} answered from its own copy, which lacked the {what} that {writer} had acknowledged")
+        })
+    }
+
+    /// Whether one of the two members was isolated from the other, from the change until the read.
+    fn were_partitioned(&self, context: &AnomalyContext<'_>) -> bool {
+        let run = context.timeline.run;
+        let needed = Vec::from_iter(context.needed().map(|(at, _)| at));
+        run.faults.iter().enumerate().any(|(at, fault)| {
+            let FaultDetail::Partition(partition) = &fault.detail else { return false };
+            let PartitionSides::Isolated(side) = &partition.sides else { return false };
+            let is_inside =
+                |answer: Answer| side.servers.contains(&run.nodes[usize::from(answer.node)]);
+            (!context.is_tested || needed.contains(&at))
+                && is_inside(self.writer) != is_inside(self.reader)
+                && is_active(fault, self.writer.asked_ns)
+                && is_active(fault, self.reader.sent_ns)
         })
     }
 }
