@@ -214,7 +214,7 @@ fn measurements_have_charts_with_values() {
     let run = Run { picture: hostile_picture(), ..sample::invalid(500) };
     let page = without_scripts(&html(&run));
     for id in ["clocks", "replica-lag", "event-lag", "backlog", "budget-left", "burn"] {
-        assert!(page.contains(&format!("id=\"{id}-title\"")), "{id}");
+        assert!(page.contains(&format!("id=\"{id}-numbers\"")), "{id}");
     }
     for words in ["Sequence of events", "would have paged", "Clock offset", "3 messages omitted"] {
         assert!(page.contains(words), "{words}");
@@ -256,10 +256,10 @@ fn a_run_of_operations_with_unknown_outcome_has_a_page() {
     }
     run.counts = run.history.counts();
     let page = html(&run);
-    assert!(page.contains("200 of 200 operations did not end ok"));
+    assert!(page.contains("200 of 200 requests failed or timed out"));
     run.history.operations.clear();
     run.counts = run.history.counts();
-    assert!(!html(&run).contains("did not end ok"), "no operations have no share");
+    assert!(!html(&run).contains("failed or timed out"), "no operations have no share");
 }
 
 #[test]
@@ -304,7 +304,7 @@ fn a_sweep_has_findings_gaps_a_seed_map_and_coverage() {
     for words in [
         "FAIL",
         "<title>seed 3</title>",
-        "1 of 2 never reached",
+        "1 of 2 situations never reached",
         "2 of 1,000 seeds (0.2%)",
         "<dt>Faults without effect</dt><dd>drift</dd>",
         "href=\"./a%20%23b/reference/3/report.html\"",
@@ -336,7 +336,7 @@ fn a_page_loads_nothing_else() {
             assert!(!name.starts_with("on"), "{name}={value}");
         }
         assert!(page.contains("content=\"default-src 'none'; style-src 'sha256-"));
-        assert!(page.contains("; script-src 'sha256-") && !page.contains("unsafe"));
+        assert!(page.contains("; script-src 'sha256-") && !page.contains("'unsafe-"));
         assert!(!page.contains("url(http") && !page.contains("@import"));
     }
 }
@@ -599,8 +599,12 @@ fn an_outage_is_visible_although_every_operation_ends_ok() {
 
 #[test]
 fn a_history_without_times_has_no_charts_over_time() {
-    let measured =
-        ["id=\"latency-title\"", "Successes per second", "id=\"by-function-title\"", "visible at "];
+    let measured = [
+        "id=\"latency-numbers\"",
+        "Requests per second",
+        "id=\"by-function-numbers\"",
+        "visible at ",
+    ];
     let mut check = Check { run: sample::invalid(300), ..Check::default() };
     let page = check_html(&check);
     assert!(measured.iter().all(|words| page.contains(words)));
@@ -626,7 +630,8 @@ fn headlines_agree_with_tables() {
     assert!(page.contains("Violates linearizable, raft-safety"));
     assert!(page.contains("3 of 4 guarantees violated") && page.contains("1 of 4 passed"));
     assert!(page.contains("5 nodes, 7 clients, 1 final reader"));
-    assert!(page.contains("clients: 7 of 7"));
+    let (_, legend) = page.split_once("clients affected <b").unwrap();
+    assert!(legend.split_once("</b>").unwrap().0.ends_with(">7 of 7"));
 }
 
 #[test]

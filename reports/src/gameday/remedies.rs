@@ -94,7 +94,7 @@ fn figures(Side { run, dashboard }: Side<'_>) -> Vec<(String, Figure)> {
     let of_objective = |slo: &Slo| {
         let word = slo.met.map_or("unknown", |is_met| if is_met { "met" } else { "missed" });
         let note = format!("{}; must be {}", objective::observed(slo), slo.objective);
-        (format!("Objective {}", slo.name), Figure::new(word, note))
+        (format!("SLO {}", slo.name), Figure::new(word, note))
     };
     let all = [("Guarantees", guarantees(run))].into_iter().chain(Figures::of(run, dashboard).0);
     let all = all.map(|(name, figure)| (name.into(), figure));

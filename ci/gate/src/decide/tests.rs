@@ -285,7 +285,7 @@ fn missing_groups_are_unknown() {
 fn a_group_that_is_not_in_the_baseline_is_a_warning() {
     let another = Observed { variant: "another".into(), ..good() };
     let gate = gate(&default(), Some(&baseline(&[good()])), &[good(), another]);
-    check(&gate, Level::Warning, Class::New, "this group is not in the baseline");
+    check(&gate, Level::Warning, Class::New, "not in the baseline yet");
 }
 
 #[test]

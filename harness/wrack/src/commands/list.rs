@@ -135,8 +135,7 @@ fn engine(info: &EngineInfo) -> Row {
 fn scenarios(designs: &Catalogue) -> Result<Vec<Row>, Failure> {
     let row = |scenario: Scenario| {
         let expected = |variant: &wrack_scenario::Expectation| {
-            let verb = if variant.expected() == "valid" { "is" } else { "violates" };
-            format!("{} {verb} {}", variant.variant, text::name_of(variant.expected()))
+            format!("{} → {}", variant.variant, text::name_of(variant.expected()))
         };
         let variants: Vec<_> = scenario.variants.iter().map(expected).collect();
         Row::new(scenario.path, format!("{} ({})", scenario.title, variants.join(", ")))

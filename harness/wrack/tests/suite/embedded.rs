@@ -91,7 +91,7 @@ fn a_file_takes_precedence_over_a_built_in_scenario() {
     short_scenario(&path.join("raft"), "leader-isolated", &[]);
     prints("using raft/leader-isolated.toml instead of the built-in raft/leader-isolated");
     check(path, &["run", "raft"], 0, "using raft instead of the built-in raft");
-    let listed = check(path, &["list", "scenarios"], 0, "A short one (reference is valid)");
+    let listed = check(path, &["list", "scenarios"], 0, "A short one (reference → valid)");
     listed.prints("\nscenarios/raft/leader-isolated.toml ");
     assert!(!listed.out.contains("\nraft/leader-isolated "), "{}", listed.out);
     // A folder without scenarios does not hide the built-in family of the same name.

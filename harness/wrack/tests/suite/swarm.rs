@@ -137,7 +137,7 @@ fn a_sweep_without_a_required_situation_is_unknown() {
     sweep("0..3", "b", "reach = [\"a request met too many conflicts\"]\n")
         .exits(2)
         .prints("no seed reached \"a request met too many conflicts\"");
-    crate::program::run_in(&folder, &["gate", "b"]).exits(3).prints("no seed reached");
+    crate::program::run_in(&folder, &["gate", "b"]).exits(2).prints("no seed reached");
     sweep("0..3", "c", "reach = [\"a write meets a newer versoin\"]\n")
         .exits(65)
         .eprints("did you mean `a write meets a newer version`?");

@@ -265,7 +265,10 @@ fn proxies_cut_off_a_member_that_runs_already() {
     let _members = Started(block(&guide, "tutorial's service:").lines().map(start).collect());
     fs::write(path.join("running.toml"), block(&guide, "`running.toml`:")).unwrap();
     fs::write(path.join("cut-off.toml"), block(&page, "`cut-off.toml`:")).unwrap();
-    check_found(&run(program(path, false), &["run", "./cut-off.toml", "--system", "running.toml"]));
+    check_found(&run(
+        program(path, false),
+        &["run", "./cut-off.toml", "--system", "running.toml", "-v"],
+    ));
 }
 
 #[test]
@@ -274,7 +277,7 @@ fn without_isolated_hosts_proxies_cut_off_a_member() {
     let path = folder.path();
     assert_eq!(run(program(path, false), &["new", "shop", "--system"]).code, 0);
     fs::write(path.join("cut-off.toml"), block(&page(), "`cut-off.toml`:")).unwrap();
-    let words = ["run", "./cut-off.toml", "--system", "shop.toml", "--no-isolation"];
+    let words = ["run", "./cut-off.toml", "--system", "shop.toml", "--no-isolation", "-v"];
     let refused = run(program(path, false), &words);
     assert!(refused.err.contains("set `ports` in `[system]`"), "{}", refused.err);
     let system = fs::read_to_string(path.join("shop.toml")).unwrap();
@@ -292,7 +295,7 @@ fn cut_leader_off(system: &str, options: &[&str]) -> Ran {
     let scenario = scenario + DESIGN + MINIMUM;
     fs::write(folder.path().join("cut-off.toml"), scenario).unwrap();
     let words =
-        [&["run", "./cut-off.toml", "--system", system, "--time", "real"], options].concat();
+        [&["run", "./cut-off.toml", "--system", system, "--time", "real", "-v"], options].concat();
     retry_unknown(|| run(program(folder.path(), true), &words))
 }
 
@@ -504,7 +507,7 @@ fn members_of_a_running_system_pause_in_place_of_a_failpoint() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let words = ["run", "locks/write-after-a-pause", "--system", "redis-lock"];
+    let words = ["run", "locks/write-after-a-pause", "--system", "redis-lock", "-v"];
     let ran = run(program(folder.path(), true), &words);
     assert!(ran.err.contains("left out: the failpoint worker.before_save"), "{}", ran.err);
     assert!(ran.out.contains("3 of 3 faults had an effect"), "{}\n{}", ran.out, ran.err);

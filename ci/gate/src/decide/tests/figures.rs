@@ -94,7 +94,7 @@ fn after_an_edit_figures_are_judged_and_those_of_other_runs_also_shown_side_by_s
         "was 1 us, now 2 us",
     );
     let meaning = Meaning { runs: "89ab".into(), ..Meaning::default() };
-    let table = "\nlatency-p99  was 1 us  now 2 us  worse\nok-share     was 99%      now 99%";
+    let table = "\nlatency-p99  was 1 us  now 2 us  worse\nok-share     was 99%   now 99%";
     let other_runs = Observed { meaning: meaning.clone(), ..slower };
     assert!(against(&before, other_runs).all()[1].1.text.ends_with(table));
     assert_eq!(against(&before, Observed { meaning, ..edited(&[]) }).all().len(), 0);

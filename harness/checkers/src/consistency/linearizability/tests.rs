@@ -91,7 +91,7 @@ fn a_read_never_goes_back() {
 fn a_read_returns_a_value_that_was_written_before() {
     GUARANTEE
         .on("register", "p1 read k - 10..20 9")
-        .rejects("Unwritten value: process 1 read k = 9, but no client wrote 9");
+        .rejects("Unwritten value: process 1 read k = 9, but no client wrote 9 there");
     let history = "p1 write k 9 1..5 fail
                    p2 read k - 10..20 9";
     GUARANTEE

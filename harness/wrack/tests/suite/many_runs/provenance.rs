@@ -122,7 +122,7 @@ fn a_change_of_an_imported_module_outdates_a_sweep() {
     assert!(!project.run("gate merged").exits(0).out.contains("out of date"));
     project.run("merge first second --out older").exits(0);
     project.edit_plan("older", |provenance| *provenance = Value::Null);
-    project.run("gate older").exits(3).prints("stored no hashes");
+    project.run("gate older").exits(2).prints("stored no hashes");
 
     project.edit("store.py", "os.fsync(log)", "pass");
     project.run("gate merged").exits(65).eprints("store.py changed");

@@ -118,7 +118,7 @@ capacity = [{ target = 'owner-1', service_time = '11ms', peer_service_time = '1u
     let path = write_scenario(&folder, "scenario.toml", overloaded);
     let out = inside(&folder, "out");
     let queues = "capacity.0.queue=1,1000";
-    let ran = run(&["sweep", &path, "--seeds", "0..2", "--set", queues, "--out", &out]);
-    ran.prints("ended in an error").prints("  availability: ");
-    assert!(!ran.out.contains("  latency p50 of all: "), "{}", ran.out);
+    let ran = run(&["sweep", &path, "--seeds", "0..7", "--set", queues, "--out", &out]);
+    ran.prints("ended in an error").prints("availability: best with capacity queue 1000");
+    assert!(!ran.out.contains("with capacity queue 1\n"), "{}", ran.out);
 }

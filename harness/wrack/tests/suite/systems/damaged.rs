@@ -30,7 +30,7 @@ fn damaged_data_is_an_anomaly_of_every_command() {
     let project = project("cut");
     project.change("'append-set'", "'counter'").change("add = ", "increment = ");
     project.change("/add/", "/increment/");
-    let told = [DAMAGE, r#": "{\"value\": 1"; the last change was increment("#];
+    let told = [DAMAGE, r#": "{\"value\": 1""#, "the last change was increment("];
     assert!(
         !project.check(&[&RUN[..], &["-v"]].concat(), 1, &told).out.contains("does not explain")
     );
@@ -54,7 +54,7 @@ fn a_message_shows_the_data_as_text_and_without_secrets() {
     project.change("quiet = '1s'", "quiet = '3s'");
     project.check(&[&RUN[..], &["--time", "real", "-v"]].concat(), 1, &["checked 3 damaged reads"]);
     let result = project.read(&format!("{RESULT}/result.json"));
-    for data in [r#": \"\"; the"#, r#": \"\\0\\0\\0\"; the"#, r#"\\u{7}\"; the"#] {
+    for data in [r#": \"\". Proof"#, r#": \"\\0\\0\\0\". Proof"#, r#"\\u{7}\". Proof"#] {
         assert!(result.contains(data) && !result.contains("rosebud"), "{data}: {result}");
     }
 }

@@ -72,10 +72,11 @@ fn follow(folder: &Path, command: &str, shown: &str, seed: &mut u64) {
         missing(shown, &ran.out).map(|part| format!("no {part:?} in\n{}{}", ran.out, ran.err))
     };
     if let Some((start, given)) = command.split_once("--seed ") {
+        let (given, flags) = given.split_at(given.find(' ').unwrap_or(given.len()));
         *seed = given.parse().unwrap();
         let Some(why) = lacking(command) else { return };
         wrack_skip::retry(&format!("`{command}` differs from the page; trying other seeds"));
-        let shows_it = |seed: &u64| lacking(&format!("{start}--seed {seed}")).is_none();
+        let shows_it = |seed: &u64| lacking(&format!("{start}--seed {seed}{flags}")).is_none();
         let other = failing_seeds(folder).into_iter().find(shows_it);
         *seed = other.unwrap_or_else(|| panic!("{command}: {why}"));
     } else if command.starts_with("sweep") {

@@ -142,7 +142,11 @@ fn a_lost_disk_has_only_the_files_of_the_description() {
     let keys = "restart = 'false'\nfiles.settings = 'x'\n".to_owned();
     let project = Project::new("checks", &(keys + &fault("disk-loss", "store", "for = '200ms'")));
     project.change("keys = 8", "keys = 40");
-    project.check(&[&RUN[..], &["--time", "real"]].concat(), 1, &["store loses all its files"]);
+    project.check(
+        &[&RUN[..], &["--time", "real", "-v"]].concat(),
+        1,
+        &["store loses all its files"],
+    );
     let log = project.read(&format!("{RESULT}/members/store.log"));
     assert_eq!(log.matches("starts with ['settings']\n").count(), 2, "{log}");
 }

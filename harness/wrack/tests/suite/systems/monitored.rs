@@ -10,7 +10,7 @@ use super::{program, run};
 
 const VERBOSE: &[&str] = &["run", "./case.toml", "-v"];
 const RUN: &[&str] = &["run", "./case.toml"];
-const IN_REAL_TIME: &[&str] = &["run", "./case.toml", "--time", "real"];
+const IN_REAL_TIME: &[&str] = &["run", "./case.toml", "--time", "real", "-v"];
 const SWEEP: &[&str] =
     &["sweep", "./case.toml", "--seeds", "0..2", "--jobs", "1", "--out", "swept", "-v"];
 const RESULT: &str = "wrack-out/case/reference/0";
@@ -227,9 +227,9 @@ fn a_broken_invariant_shows_the_requests_with_its_values() {
     let Some(project) = Project::new("charges", "", &provider) else { return };
     let request = "POST /charges {\"order\": 7, \"amount\": 7}";
     let both = [format!("web ⇒ provider: {request}"), format!("web ⇒ provider, again: {request}")];
-    for words in [RUN, IN_REAL_TIME] {
+    for words in [&[RUN, &["-v"]].concat()[..], IN_REAL_TIME] {
         let cause = "cause: provider received the same request 2 times: ";
-        project.check(&[words, &["-v"]].concat(), 1, &[&both[0], &both[1], cause]);
+        project.check(words, 1, &[&both[0], &both[1], cause]);
         assert!(project.read(&format!("{RESULT}/report.html")).contains("provider, again"));
     }
     project.change("py charges", "py plain").check(RUN, 0, &["charged twice\" held in "]);

@@ -75,7 +75,7 @@ fn check(kind: &Kind<'_>) {
     assert!(crate::causes::cause_in(&ran.out).contains(kind.faults), "{said}");
     for (in_terminal, in_report, is_there) in [
         ("INVALID: ", ">Anomalies<", true),
-        ("\n  cause: ", ">Cause</h2>", true),
+        ("\n  cause: ", "<p class=\"cause\">", true),
         ("\nstory\n", "Sequence of events", true),
         (", answered by ", ", answered by ", true),
         ("\nlast messages\n", "<td>message</td>", kind.has_messages),

@@ -33,7 +33,7 @@ fn a_search_finds_an_answer_before_the_sync() {
     let answer = "self.wfile.write(body)\n";
     let late = store_with("pass").replace(answer, &format!("{answer}        os.fsync(log)\n"));
     // The first of these seeds cuts the power at places.
-    search(&of_python(&late, ""), "3..40", 1, "Violates linearizable");
+    search(&of_python(&late, ""), "3..40", 1, "linearizable violated");
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn a_crash_at_each_place_finds_a_window_of_no_duration() {
     }
     let hides = store_with("os.fsync(log)\nos.rename('log', 'old')\nos.rename('old', 'log')");
     // This seed is the first that crashes at places.
-    search(&of_python(&hides, ""), "4..5", 1, "Violates linearizable");
+    search(&of_python(&hides, ""), "4..5", 1, "linearizable violated");
 }
 
 #[test]

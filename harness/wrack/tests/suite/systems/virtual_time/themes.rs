@@ -46,7 +46,7 @@ fn a_search_reaches_an_expiry_of_half_an_hour_unless_a_bound_prevents_it() {
     let expires =
         "if time.monotonic() - used[0] > 1800: values.clear()\nused[0] = time.monotonic()";
     let with = |limits| planted("used = [time.monotonic()]", expires, limits);
-    search(&with("faults = ['idle-period']"), 1, "Violates linearizable");
+    search(&with("faults = ['idle-period']"), 1, "linearizable violated");
     let bounded = with("faults = ['idle-period']\nbounds = { idle-period = '10m' }");
     search(&bounded, 0, "narrowed: only idle-period; idle-period up to 600s");
 }
@@ -60,7 +60,7 @@ fn a_burst_and_the_last_restart_show_damage_in_a_long_log() {
     search(
         &planted("if len(lines) > 1000: values.clear()", "", limits),
         1,
-        "Violates linearizable",
+        "linearizable violated",
     );
 }
 
