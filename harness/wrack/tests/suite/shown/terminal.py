@@ -1,4 +1,4 @@
-"""Usage: COLUMNS COMMAND...: runs a command on a pseudo-terminal, and copies its standard output."""
+"""Usage: COLUMNS COMMAND...: runs a command on a pseudo-terminal, and copies its output."""
 
 import contextlib
 import fcntl

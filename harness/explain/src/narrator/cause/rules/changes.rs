@@ -21,7 +21,12 @@ pub fn acknowledged_before_sync(context: &AnomalyContext<'_>) -> Option<Explanat
         let crash_ns =
             timeline.first(TraceKind::Crash, answer.node, answer.sent_ns..=context.at_ns)?;
         let crash = context.crashes(answer.node, crash_ns..=crash_ns).next()?;
-        let sync = timeline.first(TraceKind::Synced, answer.node, answer.asked_ns..=crash_ns);
+        // A sync between the answer and the crash may have saved the write, unless the node itself reports the loss.
+        let anomaly = context.anomaly;
+        let is_reported =
+            anomaly.code == "LOST" && context.read.is_none() && anomaly.nodes == [answer.node];
+        let until_ns = if is_reported { answer.sent_ns } else { crash_ns };
+        let sync = timeline.first(TraceKind::Synced, answer.node, answer.asked_ns..=until_ns);
         (sync.is_none() && timeline.consulted(&answer).is_empty()).then_some(())?;
         let (name, what, at) = (context.name(answer.node), request(one), moment(answer.sent_ns));
         let words = format!("{name} acknowledged {what} at {at} before syncing its disk");
