@@ -30,6 +30,8 @@ const SEVERE_MARGIN: f64 = 0.5;
 const DISPERSION_MAX: f64 = 6.0;
 /// Errors come in bursts under load, so a relapse has this many times the errors of the worst earlier burst.
 const BURST_FACTOR: usize = 3;
+/// If requests were already being shed, a relapse lasts at least this many times their median latency.
+const BURST_LATENCIES: u64 = 4;
 /// Random arrivals make a service at its capacity shed at most this much more than before.
 const SATURATION_MARGIN: f64 = 0.3;
 /// After a relapse, the service must be seen to stay up for at least this long.
@@ -328,8 +330,12 @@ impl Comparison<'_> {
         } else {
             1.0
         };
+        // A full queue can refuse most arrivals for about as long as its requests wait.
+        let queue_ns = median_latency_ns(self.all_before).filter(|_| baseline.bad > 0).unwrap_or(0);
+        let burst_ns = queue_ns.saturating_mul(BURST_LATENCIES).min(SECOND);
         let mut end = None;
         for (margin, least_ns) in RELAPSES {
+            let least_ns = least_ns.max(burst_ns);
             let tolerated = (share + margin + 2.0 * deviation).min(share.midpoint(1.0));
             let bursts = stretches(self.before, Grade::Stalled, tolerated).into_iter();
             let burst = bursts.map(|one| Tally::of(&self.before[one], Grade::Stalled).bad).max();

@@ -173,6 +173,22 @@ fn a_full_queue_is_a_relapse_only_if_the_service_has_lost_capacity() {
 }
 
 #[test]
+fn a_burst_as_short_as_the_wait_in_a_full_queue_is_no_relapse() {
+    let took_ns = |seed, burst_ms: u64| {
+        let fate = |one: &Arrival| {
+            let is_down =
+                matches!(one.ms, 4_000..6_000) || (9_000..9_000 + burst_ms).contains(&one.ms);
+            if is_down || one.luck < 0.05 { REFUSED } else { (Ok, 140) }
+        };
+        service(&load(seed, 100.0, FAULT, fate)).recoveries()[0].took_ns
+    };
+    for seed in 0..20 {
+        assert!(took_ns(seed, 180) < 1_000 * MS, "seed {seed}");
+        assert!(took_ns(seed, 900) > 3_000 * MS, "seed {seed}");
+    }
+}
+
+#[test]
 fn an_outage_can_begin_before_the_first_fault() {
     let since_ms = |from_ms: u64| {
         let history = load(0, 100.0, FAULT, down(|one| one.ms >= from_ms));
