@@ -326,6 +326,16 @@ fn texts_of_a_run_cannot_control_the_terminal() {
 }
 
 #[test]
+fn the_overview_draws_every_one_of_many_overlapping_faults() {
+    let mut run = sample::invalid(300);
+    run.faults = vec![run.faults[0].clone(); 8];
+    let page = html(&run);
+    let (_, overview) = page.split_once("The whole run</h2>").unwrap();
+    let (lanes, _) = overview.split_once("class=\"area\"").unwrap();
+    assert_eq!(lanes.matches("<rect class=\"is-fault\"").count(), 8);
+}
+
+#[test]
 fn a_page_loads_nothing_else() {
     for run in [sample::crowded(500), sample::invalid(500), hostile()] {
         let page = without_scripts(&html(&run));

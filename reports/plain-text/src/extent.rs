@@ -148,7 +148,15 @@ fn during_all_faults(run: &Run, extent: &Extent) -> Option<String> {
     let are_all = |kind: FaultKind| faults.iter().all(|(fault, _)| fault.kind == kind);
     let kind = [FaultKind::Partition, FaultKind::Pause].into_iter().find(|kind| are_all(*kind));
     let noun = kind.map_or("fault", FaultKind::name);
-    let during = if extent.outside_faults > 0 { "during and after" } else { "during" };
+    // A request that was in flight during a fault can return its wrong result later.
+    let end_ns = faults.iter().map(|(fault, _)| fault.healed_ns.unwrap_or(u64::MAX)).max()?;
+    let during = if extent.marks.first()?.ns > end_ns {
+        "after"
+    } else if extent.outside_faults > 0 || extent.marks.last()?.ns > end_ns {
+        "during and after"
+    } else {
+        "during"
+    };
     Some(match faults.len() {
         1 => format!("{during} the {noun}"),
         2 => format!("{during} both {noun}s"),

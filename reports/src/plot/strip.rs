@@ -16,10 +16,10 @@ const MARKS_MAX: u64 = 100;
 /// Maximum number of lanes for overlapping faults.
 const FAULT_LANES_MAX: usize = 5;
 
-/// The chart, of at most six lanes; `None` if it would have none.
+/// The chart; `None` if it would have no lanes.
 pub(crate) fn graph(canvas: &Canvas<'_>, run: &Run, extents: &[Extent]) -> Option<Graph> {
     let mut lanes = vec![("phase", phases(canvas))];
-    lanes.extend(["faults", "", ""].into_iter().zip(faults(canvas)));
+    lanes.extend(["faults"].into_iter().chain(std::iter::repeat("")).zip(faults(canvas)));
     lanes.push(("violations", violations(extents, canvas.axis.end_ns)));
     lanes.push(("alerts", fired_alerts(canvas, run)));
     lanes.retain(|(_, segments)| !segments.is_empty());

@@ -14,11 +14,15 @@ impl<'a> Builder<'a> {
     pub(super) fn add_fault(&mut self, number: u32) {
         let run = self.timeline.run;
         let stops = self.stops_by(&run.faults[number as usize - 1]);
+        // Wrack notices the end of a real program a little after it has stopped the program.
+        let noticed_ns = if self.timeline.is_observed() { NOTICED_NS } else { 0 };
         let is_drawn = |stop: &&FactRecord| {
             let shape = Shape::Note(Lane::Node(stop.node));
-            self.draft
-                .rows()
-                .any(|row| row.tone == Tone::Fault && row.shape == shape && row.ns == stop.ns)
+            self.draft.rows().any(|row| {
+                row.tone == Tone::Fault
+                    && row.shape == shape
+                    && row.ns.abs_diff(stop.ns) <= noticed_ns
+            })
         };
         if stops.iter().any(is_drawn) {
             return;

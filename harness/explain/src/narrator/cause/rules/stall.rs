@@ -27,10 +27,19 @@ pub fn race(context: &AnomalyContext<'_>) -> Option<Explanation> {
     ));
     let (server, asked_ns) = (context.name(held.by.node), held.by.asked_ns);
     let asked = format!("{server} received {first} at {}", moment(asked_ns));
-    own.sentences.insert(0, Sentence::at(asked_ns, asked));
+    own.sentences
+        .insert(0, Sentence::at(asked_ns, asked).state(held.by.node, format!("begins {first}")));
     let pair = [rival.operation, held.operation];
     let read = context.read.filter(|read| pair.iter().all(|one| one.id != read.id));
-    own.sentences.extend(pair.into_iter().chain(read).map(|one| outcome::step(context, one)));
+    // The diagram has arrows only for the operations that the anomaly names.
+    for served in [rival, held] {
+        let mut step = outcome::step(context, served.operation);
+        if !context.anomaly.operations.contains(&served.operation.id) {
+            step = step.state(served.by.node, format!("completes {}", request(served.operation)));
+        }
+        own.sentences.push(step);
+    }
+    own.sentences.extend(read.map(|read| outcome::step(context, read)));
     Some(own.and(members::harm(context, &members::hits(context))))
 }
 
