@@ -279,5 +279,7 @@ fn explanation(case: Case<'_>, mut run: Run) -> String {
         run.replay.strip_prefix(shell::program()).unwrap_or(&run.replay).trim_start()
     );
     let links = Links { report: None, replay: Some(&replay) };
-    format!("{verdicts}\n{}", with_nil_as_released(human::text(&run, &links)))
+    // Tests that were written against earlier releases match this word in lower case.
+    let report = human::text(&run, &links).replace("\n  INVALID  ", "\n  invalid  ");
+    format!("{verdicts}\n{}", with_nil_as_released(report))
 }
