@@ -70,7 +70,7 @@ impl<'a> Traffic<'a> {
 
     fn errors(&self) -> Vec<Line> {
         let kinds =
-            [("failed", Outcome::Fail), ("timed out", Outcome::Info), ("too slow", Outcome::Ok)];
+            [("failed", Outcome::Fail), ("unknown", Outcome::Info), ("too slow", Outcome::Ok)];
         let lines = kinds.map(|(name, outcome)| {
             self.rate(name, |one| {
                 !one.is_served && one.operation.is_some_and(|it| it.outcome == outcome)
