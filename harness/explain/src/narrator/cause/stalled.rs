@@ -48,7 +48,7 @@ pub(super) enum Stalled<'a> {
 pub(super) struct Served<'a> {
     pub operation: &'a Operation,
     pub by: Answer,
-    is_named: bool,
+    pub is_named: bool,
     is_change: bool,
 }
 

@@ -34,7 +34,7 @@ pub fn race(context: &AnomalyContext<'_>) -> Option<Explanation> {
     // The diagram has arrows only for the operations that the anomaly names.
     for served in [rival, held] {
         let mut step = outcome::step(context, served.operation);
-        if !context.anomaly.operations.contains(&served.operation.id) {
+        if !served.is_named {
             step = step.state(served.by.node, format!("completes {}", request(served.operation)));
         }
         own.sentences.push(step);

@@ -45,7 +45,7 @@ struct Cut {
 }
 
 impl Reach {
-    /// The facts and faults may be those of a repetition of the run.
+    /// The facts and faults may come from a rerun.
     pub fn new(run: &Run, facts: &[FactRecord], faults: &[ResolvedFault]) -> Self {
         let cuts = Vec::from_iter(faults.iter().filter_map(|fault| Cut::new(fault, run)));
         let mut reach = Self {
