@@ -35,13 +35,18 @@ pub struct Violated<'a> {
 impl Violated<'_> {
     /// Counts all violations in the evidence. If it does not reproduce the judgement, only the anomalies count.
     pub fn count(self, evidence: &Evidence<'_>, settings: &Settings) -> Extent {
+        with_fewer_marks(self.count_each(evidence, settings))
+    }
+
+    /// Like [`Self::count`], with one mark for each violation.
+    pub fn count_each(self, evidence: &Evidence<'_>, settings: &Settings) -> Extent {
         self.recount(evidence, settings).unwrap_or_else(|| self.lower_bound())
     }
 
     /// What the judgement alone proves.
     pub fn lower_bound(self) -> Extent {
         let anomalies = Vec::from_iter(self.judgement.anomalies.iter().map(Violation::from));
-        let extent = self.locate(&anomalies);
+        let extent = with_fewer_marks(self.locate(&anomalies));
         match self.judgement.examined.get(LOST_WRITES) {
             // The anomalies have the times of the final reads, which say nothing about the faults.
             Some(&count) => Extent { count, during_faults: Vec::new(), ..extent },
@@ -125,9 +130,14 @@ impl Violated<'_> {
             extent.outside_faults += u64::from(is_outside);
         }
         extent.marks.sort_by_key(|mark| (mark.ns, mark.operation));
-        merge_nearby(&mut extent.marks);
         extent
     }
+}
+
+/// The same extent with a bounded number of marks, which a result can store.
+pub fn with_fewer_marks(mut extent: Extent) -> Extent {
+    merge_nearby(&mut extent.marks);
+    extent
 }
 
 fn end_ns(operation: &Operation) -> u64 {

@@ -15,6 +15,7 @@ use wrack_history::capacity::Capacity;
 use wrack_history::event::{Event, LogLine};
 use wrack_redaction::Redactor;
 use wrack_sim::client::ClientPlan;
+use wrack_sim::design::Reconfigurations;
 use wrack_sim::engine::EVENTS_MAX;
 use wrack_sim::{Controller, Engine, EngineConfig, Node, NodeId, Observer, TypedRecording, World};
 
@@ -42,6 +43,10 @@ pub struct Start {
     pub capacities: Vec<(NodeId, Capacity)>,
     /// When the clients of the workload stop.
     pub load_ends_ns: u64,
+    /// The settings that operators change while it runs.
+    pub reconfigurations: Reconfigurations,
+    /// Whether a simulator also collects logs, link traffic and sync times.
+    pub is_monitored: bool,
 }
 
 impl Start {
@@ -57,6 +62,8 @@ impl Start {
             operations: 0,
             capacities: Vec::new(),
             load_ends_ns: 0,
+            reconfigurations: Reconfigurations::default(),
+            is_monitored: false,
         }
     }
 
@@ -69,6 +76,9 @@ impl Start {
         }
         if let Some(windows) = &self.windows {
             engine.keep_trace_within(windows.clone());
+        }
+        if self.is_monitored {
+            engine.start_monitor();
         }
     }
 }

@@ -10,6 +10,7 @@ mod counts;
 mod extents;
 mod gauges;
 mod objectives;
+pub mod observation;
 mod series;
 mod staleness;
 mod syncs;
@@ -99,7 +100,8 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     let explained = explained(run);
     let step_ns = (run.phases.end_ns / SAMPLES).max(1);
     let windows = explained.iter().flat_map(|anomaly| excerpt::windows(run, anomaly));
-    let sampling = Sampling { windows: excerpt::joined(windows.collect()), step_ns };
+    let sampling =
+        Sampling { windows: excerpt::joined(windows.collect()), step_ns, is_monitored: false };
     let trace = if sampling.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
     let sampling = Some(&sampling);
     let request = RunRequest { trace, sampling, ..RunRequest::repeating(case, run) };

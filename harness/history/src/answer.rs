@@ -18,6 +18,9 @@ pub const CONNECT_TIMEOUT: &str = "the connection timed out";
 /// The last call to a tokio service did not return in time.
 pub const CALL_TIMEOUT: &str = "the call timed out";
 
+/// An operator's `shed-load` rejected the request before it reached a node.
+pub const SHED: &str = "shed by the operator";
+
 /// The client of a running system skipped a cas, because it had no value to expect.
 pub const NOTHING_TO_COMPARE: &str = "the client has not observed a value yet";
 

@@ -144,6 +144,13 @@ pub struct ResolvedFault {
     pub settings: Settings,
 }
 
+impl ResolvedFault {
+    /// Whether it is an operator's action that took no time, such as a repair. No incident begins with it.
+    pub fn is_instant_action(&self) -> bool {
+        crate::action::is_action(&self.kind) && self.healed_ns == self.injected_ns
+    }
+}
+
 /// The failpoints that every program has in virtual time.
 pub mod failpoints {
     /// At each entry of the function whose name follows.

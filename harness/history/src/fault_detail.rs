@@ -10,6 +10,7 @@
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::action::ActionEffect;
 use crate::event::{Damage, HttpAction};
 use crate::setting::Delay;
 use crate::stack::Hit;
@@ -163,6 +164,8 @@ pub enum NodeEffect {
     IdlePeriod {
         length_ns: u64,
     },
+    /// An operator's action that neither stops nor isolates a node.
+    Action(ActionEffect),
 }
 
 /// What a fault does to the messages of its links. Each variant has the name of its fault.

@@ -5,6 +5,7 @@
 //!
 //! The types that `wrack::history` lists are released, and get no further field or variant. All others can grow.
 
+pub mod action;
 pub mod alert;
 pub mod answer;
 pub mod capacity;
@@ -33,6 +34,7 @@ pub mod load;
 pub mod load_shape;
 pub mod mechanism;
 pub mod metric;
+pub mod monitoring;
 pub mod objective_chart;
 pub mod operation;
 pub mod picture;

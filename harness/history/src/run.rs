@@ -165,6 +165,12 @@ impl Run {
         Seed { first: self.seed, branches: self.branches.clone() }
     }
 
+    /// When the first fault began, or the first action that disturbed the system.
+    pub fn first_fault_ns(&self) -> Option<u64> {
+        let disturbances = self.faults.iter().filter(|fault| !fault.is_instant_action());
+        disturbances.filter_map(|fault| fault.injected_ns).min()
+    }
+
     /// Whether the expected anomaly was found.
     pub fn found(&self) -> bool {
         self.anomalies().any(|anomaly| anomaly.code == self.expected)

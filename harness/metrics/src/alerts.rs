@@ -98,7 +98,7 @@ pub(super) fn time_to_page(run: &Run, alerting: &Alerting) -> Observed {
     let pages = PAIRS.iter().filter(|pair| pair.severity == "page");
     let fired = pages.map(|pair| traffic.alert(pair, run)).filter(|alert| alert.fired_ns.is_some());
     let Some(first) = fired.min_by_key(|alert| alert.fired_ns) else {
-        let began_ns = run.faults.iter().filter_map(|fault| fault.injected_ns).min();
+        let began_ns = run.first_fault_ns();
         let ns = traffic.length_ns.saturating_sub(began_ns.unwrap_or(first_error_ns));
         return Observed::Unfinished {
             ns,
@@ -251,7 +251,7 @@ impl<'a> Traffic<'a> {
         let fired = (1..=self.length_ns / self.step_ns)
             .map(|step| step * self.step_ns)
             .find(|ns| fires(*ns));
-        let began = run.faults.iter().filter_map(|fault| fault.injected_ns).min();
+        let began = run.first_fault_ns();
         let over = |fired: u64| {
             let during = (fired / self.step_ns..self.length_ns / self.step_ns)
                 .map(|step| step * self.step_ns);

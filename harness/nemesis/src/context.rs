@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use wrack_history::fault_detail::{FaultDetail, MemberSet, NodeEffect};
 use wrack_history::run::FINAL_READER;
 use wrack_history::{SmolStr, Target};
+use wrack_sim::design::Reconfigurations;
 use wrack_sim::network::{FaultHandle, LinkRule, NodeSet, RuleId};
 use wrack_sim::{NodeId, Stream, World};
 
@@ -42,6 +43,8 @@ pub struct FaultContext<'a> {
     pub(crate) stays_down: &'a [SmolStr],
     /// The home server of each client; empty if clients take the servers in turn.
     pub(crate) homes: &'a [NodeId],
+    /// The settings that nodes read when they boot.
+    pub(crate) reconfigurations: &'a Reconfigurations,
 }
 
 impl FaultContext<'_> {

@@ -92,11 +92,18 @@ impl FaultBehaviour for Deploy {
         if !self.rolls_back {
             return (self.upgraded..self.nodes.len()).for_each(|_| self.turn(context));
         }
-        for &node in &self.nodes[..self.upgraded] {
+        self.roll_back(context);
+    }
+
+    fn roll_back(&mut self, context: &mut FaultContext<'_>) -> Vec<NodeId> {
+        let mut upgraded = std::mem::take(&mut self.nodes);
+        upgraded.truncate(std::mem::take(&mut self.upgraded));
+        for &node in &upgraded {
             context.world.crash(context.handle, node, TailChance::default());
             context.world.end_control(context.handle, node);
             context.world.release(context.handle, node);
         }
+        upgraded
     }
 }
 

@@ -56,6 +56,7 @@ mod slow_worker;
 mod ttl_change;
 mod watch_gap;
 
+mod action;
 mod context;
 mod controls;
 mod described;
@@ -67,6 +68,7 @@ mod testbed;
 
 use wrack_history::catalogue::FaultInfo;
 use wrack_history::{FactRecord, FaultKind, Settings};
+use wrack_sim::NodeId;
 
 pub mod profile;
 pub mod swarm;
@@ -176,6 +178,17 @@ pub trait FaultBehaviour {
     fn wants_turn_after(&mut self, record: &FactRecord) -> bool {
         let _ = record;
         false
+    }
+
+    /// How long an action takes that is not undone, such as a restart. It is asked after the injection.
+    fn length_ns(&self) -> u64 {
+        0
+    }
+
+    /// Restarts the nodes that a deploy has changed with their previous version, and returns them.
+    fn roll_back(&mut self, context: &mut FaultContext<'_>) -> Vec<NodeId> {
+        let _ = context;
+        Vec::new()
     }
 
     /// Whether the fault is never healed, as when nodes stay down.

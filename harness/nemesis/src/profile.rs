@@ -3,12 +3,13 @@
 //! Each fault's file has its `PROFILE`. There are no defaults, so a new fault has to answer every question, and a new
 //! question has to be answered for every fault.
 
+use wrack_history::action::ActionKind;
 pub use wrack_history::fault_kind::Family;
 use wrack_history::stack::Hit;
 use wrack_history::{FaultKind, Settings};
 use wrack_sim::world::ClockUse;
 
-use crate::{described, failpoint};
+use crate::{action, described, failpoint};
 
 /// How a fault affects a system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,6 +72,9 @@ pub enum Data {
 impl FaultProfile {
     /// The profile of the faults with this name, whether they are built in or defined by a system file.
     pub fn of_kind(kind: &str) -> Self {
+        if let Some(action) = ActionKind::of(kind) {
+            return action::entry(action).profile;
+        }
         crate::find(kind).map_or_else(|| described::profile(kind), |entry| entry.profile)
     }
 
@@ -79,7 +83,8 @@ impl FaultProfile {
         if kind == FaultKind::Failpoint.name() {
             return failpoint::profile(settings);
         }
-        Self::of_kind(kind)
+        ActionKind::of(kind)
+            .map_or_else(|| Self::of_kind(kind), |kind| action::profile(kind, settings))
     }
 
     /// How it stops its targets, if it does.

@@ -4,15 +4,18 @@
 //! entry leaves all draws of the others unchanged.
 
 mod agenda;
+mod mend;
 mod occurrence;
 mod trigger;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_history::action::ActionKind;
 use wrack_history::catalogue::Needs;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, Obstacle};
 use wrack_history::{Fact, FactRecord, ScheduledFault, Setting, SmolStr, Target, When};
+use wrack_sim::design::Reconfigurations;
 use wrack_sim::record::FaultEffect;
 use wrack_sim::{Controller, NodeId, Watched, World};
 
@@ -74,7 +77,13 @@ impl Nemesis {
         heal_ns: u64,
         stays_down: &[SmolStr],
     ) -> Self {
-        let terms = Terms { seed, heal_ns, stays_down: stays_down.to_vec(), homes: Vec::new() };
+        let terms = Terms {
+            seed,
+            heal_ns,
+            stays_down: stays_down.to_vec(),
+            homes: Vec::new(),
+            reconfigurations: Reconfigurations::default(),
+        };
         let entries = schedule.iter().map(|entry| (Name::first_of(entry), entry.clone()));
         let entries = entries.collect::<BTreeMap<_, _>>();
         let named = entries.values().flat_map(occurrences).collect::<BTreeMap<_, _>>();
@@ -104,6 +113,11 @@ impl Nemesis {
     pub fn with_homes(mut self, homes: Vec<NodeId>) -> Self {
         self.terms.homes = homes;
         self
+    }
+
+    /// The settings that its actions change, for the nodes to read when they boot.
+    pub fn reconfigurations(&self) -> Reconfigurations {
+        self.terms.reconfigurations.clone()
     }
 
     /// Adapts the faults to the nodes of a design, which are not processes.
@@ -155,6 +169,7 @@ impl Nemesis {
             let start_ns =
                 self.terms.jitter(name, start_ns, entry.jitter_ns).max(start.not_before_ns);
             let occurrence = self.occurrences.get_mut(&name).expect("every occurrence is kept");
+            let start_ns = start_ns.saturating_add(occurrence.takes_ns());
             if start_ns < self.terms.heal_ns {
                 occurrence.source = source;
                 self.agenda.push(start_ns, Step::Inject, name);
@@ -202,11 +217,11 @@ impl Nemesis {
         if let Some(turn_ns) = occurrence.next_turn_ns(now) {
             self.agenda.push(turn_ns, Step::Turn, name);
         }
-        if occurrence.lasts() {
-            let heal_ns = lasts_ns.map_or(u64::MAX, |ns| now.saturating_add(ns));
-            let heal_ns = heal_ns.min(self.terms.heal_ns);
+        if let Some(length_ns) = occurrence.length_ns(lasts_ns) {
+            let heal_ns = now.saturating_add(length_ns).min(self.terms.heal_ns);
             self.agenda.push(heal_ns, Step::Heal, name);
         }
+        self.mend(name, world);
     }
 }
 
@@ -272,15 +287,16 @@ impl Controller for Nemesis {
 
 fn occurrences(entry: &ScheduledFault) -> impl Iterator<Item = (Name, Occurrence)> + use<'_> {
     let is_described = entry.fault.settings.0.contains_key(crate::DESCRIBED);
-    let known = crate::find(&entry.fault.kind).filter(|_| !is_described);
-    let fault = known.unwrap_or_else(|| crate::described::entry(entry));
+    let action = ActionKind::of(&entry.fault.kind).map(crate::action::entry);
+    let known = crate::find(&entry.fault.kind).copied().or(action).filter(|_| !is_described);
+    let fault = known.unwrap_or_else(|| *crate::described::entry(entry));
     let missed = match &entry.when {
         When::At(_) => Obstacle::RunEnded,
         When::OnFact { fact, .. } => Obstacle::NoTrigger { fact: fact.clone() },
     };
     (0..entry.times).map(move |number| {
         let name = Name { id: entry.id, occurrence: entry.occurrence + number };
-        let mut occurrence = Occurrence::new(name, fault, &entry.fault.settings);
+        let mut occurrence = Occurrence::new(name, &fault, &entry.fault.settings);
         occurrence.detail = FaultDetail::NotInjected(missed.clone());
         (name, occurrence)
     })
@@ -293,6 +309,7 @@ fn is_for_a_role(entry: &ScheduledFault) -> bool {
     let needs_role = kind.is_some_and(|kind| matches!(kind.info.needs, Needs::Role(_)));
     let mut settings = entry.fault.settings.0.values();
     needs_role
+        || ActionKind::of(&entry.fault.kind) == Some(ActionKind::FailOver)
         || settings.any(|setting| match setting {
             Setting::Target(target) => is_role(target),
             Setting::Groups(groups) => groups.iter().flatten().any(is_role),

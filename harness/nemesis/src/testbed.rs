@@ -390,7 +390,8 @@ pub(crate) struct Scheduled(pub ScheduledFault);
 
 /// A fault of this kind with default parameters, from the beginning until the heal.
 pub(crate) fn fault(kind: &str) -> Scheduled {
-    let info = crate::find(kind).unwrap().info;
+    let action = wrack_history::action::ActionKind::of(kind).map(|action| action.info());
+    let info = action.unwrap_or_else(|| crate::find(kind).unwrap().info);
     Scheduled(ScheduledFault {
         id: 0,
         occurrence: 0,

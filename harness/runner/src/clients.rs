@@ -79,7 +79,8 @@ pub fn client_plans(
         }
         None => keys::planner(request).plan(planned_ns(scenario, duration_ns)),
     };
-    let surges = scenario.operations.is_none() && surplus_ns(scenario) > 0;
+    let changes_pace = surplus_ns(scenario) > 0 || scenario.highest_set_rate().is_some();
+    let surges = scenario.operations.is_none() && changes_pace;
     let hot_key = surges.then(|| keys::all(request).into_iter().next()).flatten();
     let first_reader = plans.len() as u32;
     let clients = first_reader + readers.len() as u32;
@@ -128,12 +129,14 @@ fn add_options(plans: &mut [ClientPlan], request: &RunRequest<'_>, entries: &[No
     let common = ClientOptions {
         hedge_after_ns: scenario.hedge_after_ns.filter(|_| scenario.subject.is_none()),
         rate_curve: scenario.rate_curve(),
+        rate_per_kilosecond: scenario.workload.rate_per_kilosecond,
         // Only designs send each attempt as exactly one message.
         is_never_duplicated: request.design.abilities.runs_on_any_engine && !has_duplicates,
         has_foreign_errors: scenario.system().is_some_and(|system| system.programs.is_none()),
         ..ClientOptions::default()
     };
     let mut budgets = BTreeMap::new();
+    let later_budget = scenario.changes("client").find_map(|changes| changes.per_million("budget"));
     let names = names_of(&[], plans.len(), 0);
     let mut homes = Homes::new(scenario, entries, &names);
     for (client, plan) in plans.iter_mut().enumerate() {
@@ -144,18 +147,26 @@ fn add_options(plans: &mut [ClientPlan], request: &RunRequest<'_>, entries: &[No
             plan.entries.rotate_right(plan.client as usize % entries.len());
             options.has_home = true;
         }
-        if let Some(share) = scenario.client.budget_per_million {
-            let region = homes.region_of(&names[client]);
-            options.budget =
-                Some(budgets.entry(region).or_insert_with(|| RetryBudget::new(share)).clone());
+        let region = homes.region_of(&names[client]);
+        let mut shared = |share| {
+            budgets.entry(region.clone()).or_insert_with(|| RetryBudget::new(share)).clone()
+        };
+        match scenario.client.budget_per_million {
+            Some(share) => options.budget = Some(shared(share)),
+            // It starts full, whichever share an action gives it first.
+            None => options.dormant_budget = later_budget.map(|_| shared(1)),
         }
         plan.operations = plan.operations.clone().with_options(options);
     }
 }
 
-/// How far a plan must reach to last for `duration_ns`, although load surges use it up faster.
+/// How far a plan must reach to last for `duration_ns`, although load surges and a raised rate use it up faster.
 fn planned_ns(scenario: &Scenario, duration_ns: u64) -> u64 {
     let surplus_ns = surplus_ns(scenario);
+    if let Some(rate) = scenario.highest_set_rate() {
+        let factor = rate.div_ceil(scenario.workload.rate_per_kilosecond).max(1);
+        return duration_ns.saturating_add(surplus_ns).saturating_mul(factor);
+    }
     if surplus_ns == 0 {
         return duration_ns;
     }

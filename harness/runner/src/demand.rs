@@ -9,13 +9,22 @@ use wrack_history::{Operation, Run};
 use wrack_scenario::Scenario;
 use wrack_sim::client::SURGE;
 
+use crate::timing;
+
 const MILLION: u64 = 1_000_000;
 
 /// The demand of a run of this scenario.
 pub(crate) fn from_run(scenario: &Scenario, run: &Run) -> Demand {
-    let patience = |client| match client < scenario.patience.clients {
-        true => patience(&scenario.client, scenario.patience.timeout_ns),
-        false => patience(&scenario.client, scenario.client.timeout_ns),
+    let policy = timing::most_patient(scenario);
+    let patience = |client| {
+        let is_patient = client < scenario.patience.clients;
+        let first_ns =
+            if is_patient { scenario.patience.timeout_ns } else { scenario.client.timeout_ns };
+        let timeouts =
+            || scenario.changes("client").filter_map(|changes| changes.duration("timeout"));
+        // A request counts as timed out by the shortest timeout, and as late only by the longest.
+        let longest = patience(&policy, timeouts().fold(first_ns, u64::max));
+        Patience { timeout_ns: timeouts().fold(first_ns, u64::min), ..longest }
     };
     let pacing = match scenario.workload.pace {
         Pace::Closed => Pacing::Closed,
@@ -40,7 +49,7 @@ fn started_ns(scenario: &Scenario, run: &Run) -> u64 {
     let served = load(scenario, run).filter(|one| one.is_ok()).map(|one| one.complete.ns.max(1));
     let served_ns =
         served.min().filter(|ns| *ns <= Demand::start_ns_max(run.phases.quiet_end_ns)).unwrap_or(0);
-    run.faults.iter().filter_map(|fault| fault.injected_ns).fold(served_ns, u64::min)
+    run.first_fault_ns().map_or(served_ns, |fault_ns| fault_ns.min(served_ns))
 }
 
 /// Whether a client reached its cap on sessions. A single session suffices as long as it keeps up.
@@ -66,12 +75,13 @@ fn lacked_sessions(scenario: &Scenario, run: &Run) -> bool {
 }
 
 /// The time between two operations of a client at the starting rate, in the largest surge.
-fn interval_ns(Scenario { workload, faults, .. }: &Scenario) -> u64 {
+fn interval_ns(scenario: &Scenario) -> u64 {
+    let Scenario { workload, faults, .. } = scenario;
     let surges = faults.iter().filter(|entry| entry.fault.kind == SURGE);
     let multiplier =
         surges.filter_map(|entry| entry.fault.settings.integer("multiplier")).fold(1, i64::max);
     u64::from(workload.clients) * MILLION * MILLION
-        / workload.rate_per_kilosecond
+        / workload.rate_per_kilosecond.max(scenario.highest_set_rate().unwrap_or(0))
         / multiplier.cast_unsigned()
 }
 

@@ -30,7 +30,7 @@ fn cluster(request: &RunRequest<'_>) -> Cluster {
         .settings
         .with(Cluster::HAS_QUEUES, Setting::Flag(!scenario.capacities.is_empty()))
         .with(Cluster::ROUND_TRIP, Setting::Duration(scenario.round_trip_ns()))
-        .with(Cluster::CLIENT_TIMEOUT, Setting::Duration(timing::client_timeout_ns(scenario)));
+        .with(Cluster::CLIENT_TIMEOUT, Setting::Duration(timing::first_timeout_ns(scenario)));
     Cluster { settings, ..cluster }
 }
 
@@ -39,9 +39,13 @@ fn start<D: Design>(
     mut start: Start,
 ) -> Result<Box<dyn Driver>, Refusal> {
     let (cluster, clients) = (cluster(request), std::mem::take(&mut start.clients));
+    let reconfigurations = start.reconfigurations.clone();
     let boot = move |id: NodeId, _| match id.index().checked_sub(cluster.names.len()) {
         Some(client) => Member::<D>::Client(Client::new(clients[client].clone())),
-        None => Member::Server(D::boot(&cluster, id)),
+        None => {
+            let changed = reconfigurations.apply(&cluster, id);
+            Member::Server(D::boot(changed.as_ref().unwrap_or(&cluster), id))
+        }
     };
     let is_busy = |member: &_| matches!(member, Member::Client(client) if !client.is_done());
     Ok(engines::start(request.design.engine, start, Members { boot: Box::new(boot), is_busy }))

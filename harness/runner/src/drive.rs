@@ -180,6 +180,8 @@ pub fn prepare(request: &RunRequest<'_>, ClientSet { names, clients, .. }: Clien
         events_max: scenario.budget.events,
         capacities: capacities.collect(),
         load_ends_ns: quiet_end_ns,
+        reconfigurations: nemesis.borrow().reconfigurations(),
+        is_monitored: sampling.is_some_and(|sampling| sampling.is_monitored),
         operations: (operations + scenario.workload.keys as usize).min(OPERATIONS_EXPECTED_MAX),
     };
     Prepared { start, nemesis, watch }

@@ -117,6 +117,9 @@ struct Recorded {
     /// Real programs have no simulated capacity.
     #[serde(skip)]
     usage: Vec<NodeUsage>,
+    /// Only the nodes of designs are monitored.
+    #[serde(skip)]
+    monitoring: Option<wrack_history::monitoring::Monitoring>,
 }
 
 /// A history as the text of its file.

@@ -1,5 +1,6 @@
 //! The request for a run: what to run, and what to keep of it.
 
+use wrack_history::Settings;
 use wrack_history::run::{Phases, Run};
 use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::{Cluster, TraceLevel};
@@ -49,6 +50,8 @@ pub struct Sampling {
     pub windows: Vec<(u64, u64)>,
     /// The interval between two samples of the clocks.
     pub step_ns: u64,
+    /// Whether to collect the logs, link traffic and sync times of a design.
+    pub is_monitored: bool,
 }
 
 impl<'a> RunRequest<'a> {
@@ -91,6 +94,11 @@ impl<'a> RunRequest<'a> {
     pub fn workload(&self) -> &'static wrack_workloads::Entry {
         let name = &self.scenario.workload.name;
         self.design.own.workload(name).expect("the reader knows the workload")
+    }
+
+    /// The parameters of the design that decide how long a run waits: each timer has the longest value that it ever gets.
+    pub(crate) fn timers(&self) -> Settings {
+        self.scenario.with_longest_timers(self.cluster().settings)
     }
 
     /// The cluster, as its nodes see it.

@@ -11,8 +11,10 @@ mod timers;
 
 use wrack_history::Settings;
 use wrack_history::duration::{MILLISECOND, SECOND, format};
+use wrack_history::load::RetryPolicy;
 use wrack_history::setting::Delay;
 use wrack_scenario::{Scenario, typical_ns};
+use wrack_sim::client::reconfigure;
 
 use crate::clients::keys;
 use crate::request::{RunRequest, phases};
@@ -62,9 +64,35 @@ pub(crate) fn final_reads_within_ns(scenario: &Scenario) -> u64 {
     reads_ns.saturating_add(detours_ns(scenario))
 }
 
-/// The longest time for which a client waits for an attempt.
-pub(crate) fn client_timeout_ns(Scenario { client, patience, .. }: &Scenario) -> u64 {
+/// The longest time for which a client waits for an attempt when the run begins.
+pub(crate) fn first_timeout_ns(Scenario { client, patience, .. }: &Scenario) -> u64 {
     client.timeout_ns.max(if patience.clients > 0 { patience.timeout_ns } else { 0 })
+}
+
+/// The longest time for which a client ever waits for an attempt.
+fn client_timeout_ns(scenario: &Scenario) -> u64 {
+    first_timeout_ns(scenario).max(most_patient(scenario).timeout_ns)
+}
+
+/// A retry policy that waits at least as long as every policy that the actions of a scenario set.
+pub(crate) fn most_patient(scenario: &Scenario) -> RetryPolicy {
+    let mut longest = scenario.client.clone();
+    for changes in scenario.changes("client") {
+        let mut changed = longest.clone();
+        reconfigure(&mut changed, &changes);
+        longest.timeout_ns = longest.timeout_ns.max(changed.timeout_ns);
+        longest.attempts_max = longest.attempts_max.max(changed.attempts_max);
+        longest.backoff_ns = longest.backoff_ns.max(changed.backoff_ns);
+        longest.backoff_max_ns = longest.backoff_max_ns.max(changed.backoff_max_ns);
+        longest.jitter_per_million = longest.jitter_per_million.max(changed.jitter_per_million);
+    }
+    longest
+}
+
+/// The shortest timeout that clients have at any time.
+fn shortest_timeout_ns(scenario: &Scenario) -> u64 {
+    let changed = scenario.changes("client").filter_map(|changes| changes.duration("timeout"));
+    changed.fold(scenario.client.timeout_ns, u64::min)
 }
 
 /// The time that a client can lose at nodes that stay down.
@@ -73,7 +101,8 @@ fn detours_ns(scenario: &Scenario) -> u64 {
 }
 
 /// The longest pause of a client between two attempts.
-fn backoff_ns(Scenario { client, .. }: &Scenario) -> u64 {
+fn backoff_ns(scenario: &Scenario) -> u64 {
+    let client = most_patient(scenario);
     let doublings = client.attempts_max.checked_sub(2).map(|doublings| doublings.min(32));
     let backoff_ns =
         doublings.map_or(0, |doublings| client.backoff_ns.saturating_mul(1 << doublings));
@@ -137,9 +166,10 @@ pub(crate) fn excuse(request: &RunRequest<'_>, code: &str, settings: &Settings) 
         return short_timeout.map(|why| format!("effects are missing, but {why}"));
     }
     let within_ns = settings.duration("within").filter(|_| !design.abilities.is_black_box)?;
-    let (client, operation_ns) = (&scenario.client, operation_ns(scenario));
-    let why = if code == "LIVE" && client.timeout_ns < operation_ns {
-        let (timeout, operation) = (format(client.timeout_ns), time(operation_ns));
+    let timeout_ns = shortest_timeout_ns(scenario);
+    let operation_ns = operation_ns(scenario);
+    let why = if code == "LIVE" && timeout_ns < operation_ns {
+        let (timeout, operation) = (format(timeout_ns), time(operation_ns));
         format!(
             "clients wait only {timeout}, and with these latencies an operation can take {operation}: raise `timeout`"
         )

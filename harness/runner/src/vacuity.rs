@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use wrack_checkers::guards;
+use wrack_history::action::ActionKind;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{History, ScenarioKind, ScheduledFault, SmolStr};
@@ -31,11 +32,19 @@ pub fn doubts(
     let mut doubts = too_little(scenario, minimum, history);
     for (entry, fault) in with_entries(scenario, faults) {
         let is_explained = changed_clock(scenario, entry).is_some() && is_unread(fault);
-        if !is_explained && !cannot_matter(scenario, entry, reached) {
+        if !is_explained && !was_mended(fault, faults) && !cannot_matter(scenario, entry, reached) {
             doubts.extend(too_weak((scenario, minimum), entry, fault, history));
         }
     }
     doubts
+}
+
+/// Whether an operator ended the fault after it had had an effect. A quick response must not make a run unknown.
+fn was_mended(fault: &ResolvedFault, faults: &[ResolvedFault]) -> bool {
+    let mut actions = faults.iter().filter(|other| ActionKind::of(&other.kind).is_some());
+    fault.effect > 0
+        && fault.healed_ns.is_some()
+        && actions.any(|action| action.injected_ns == fault.healed_ns)
 }
 
 /// Pairs each occurrence of a fault with its entry in the schedule.
@@ -131,6 +140,14 @@ fn too_weak(
 ) -> Option<String> {
     if entry.min_effect == 0 {
         return None;
+    }
+    if let Some(action) = ActionKind::of(&fault.kind) {
+        // An action that changes nothing is a result. One that never happened leaves the runbook untested.
+        let remedy = "set `optional = true` if that is acceptable";
+        let doubt = || {
+            format!("the action {} never took place: {}; {remedy}", action.name(), detail(fault))
+        };
+        return fault.injected_ns.is_none().then(doubt);
     }
     let Some(injected) = fault.injected_ns else {
         let (kind, number) = (&fault.kind, fault.occurrence + 1);

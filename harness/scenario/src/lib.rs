@@ -14,6 +14,7 @@
 #![doc = include_str!("../FORMAT.md")]
 
 mod abilities;
+mod actions;
 mod checks;
 #[cfg(feature = "compose")]
 mod compose;
@@ -58,6 +59,7 @@ mod value;
 mod writer;
 
 pub use abilities::{Abilities, Isolation};
+pub use actions::{settable_client_keys, settable_parameters};
 #[cfg(feature = "compose")]
 pub use compose::{Outline, outline};
 pub use delay::typical_ns;
@@ -69,8 +71,8 @@ pub use overrides::{
     ALTERNATIVE, Axis, Override, appended_overrides, axes_in, overrides_of_system, with_overrides,
 };
 pub use playlist::{
-    Check, PLAYLIST_SCHEMA, Plan, Playlist, Remedy, Role, Signal, Step, Stop, is_playlist,
-    read_playlist,
+    Change, Check, Exercise, OfferedAction, PLAYLIST_SCHEMA, Plan, Playlist, Remedy, Role, Signal,
+    Step, Stop, is_playlist, read_playlist,
 };
 pub use policy::{Allowance, Date, POLICY_SCHEMA, Policy, Tolerance, read_policy};
 pub use reader::{Given, design_of, read, read_for};
@@ -89,4 +91,4 @@ pub use template::{playlist_scenario_template, playlist_template, template};
 pub use wrack_history::load::{
     Environment, ExplicitOperation, KeyDistribution, Pace, RetryKey, RetryPolicy, Workload,
 };
-pub use writer::{Remarks, write};
+pub use writer::{Remarks, section_of, write};

@@ -173,11 +173,11 @@ pub(crate) fn applied(text: &str) -> Option<Table> {
     Table::deserialize(toml::de::Deserializer::from(document)).ok()
 }
 
-fn owned(item: &Item<'_>) -> Option<Value> {
+pub(crate) fn owned(item: &Item<'_>) -> Option<Value> {
     Value::deserialize(ValueDeserializer::from(item.clone())).ok()
 }
 
 /// Whether TOML takes this key without quotes.
-fn is_bare(name: &str) -> bool {
+pub(crate) fn is_bare(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
 }

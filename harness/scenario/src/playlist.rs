@@ -5,6 +5,7 @@
 //! scenario, and the scenarios that it names are read, too.
 //! `docs/reference/game-day-file.md` describes the format.
 
+mod exercise;
 mod remedies;
 
 use std::ops::Range;
@@ -22,6 +23,7 @@ use crate::reader::{File, read_file};
 use crate::scenario::{Expectation, Scenario};
 use crate::suggestion::position;
 use crate::{reader, value};
+pub use exercise::{Change, Exercise, OfferedAction};
 pub use remedies::Remedy;
 
 /// The JSON Schema (draft 2020-12) of a playlist.
@@ -108,6 +110,8 @@ pub struct Step {
     pub signals: Vec<Signal>,
     /// What the team can choose to do about the incident.
     pub remedies: Vec<Remedy>,
+    /// Its answer, and how `wrack play` runs it.
+    pub exercise: Exercise,
 }
 
 /// A signal that the team should see.
@@ -241,10 +245,11 @@ impl Reading<'_> {
         let scenario = plan.as_ref().map(|plan| &plan.scenario);
         let signals = signals.filter_map(|one| self.signal(one, scenario)).collect();
         let remedies = self.remedies(&mut fields, plan.as_ref()).unwrap_or_default();
+        let exercise = exercise::read(&mut fields, plan.as_ref(), self.catalogue);
         fields.finish();
         let plan = plan?;
         let title = title.unwrap_or_else(|| plan.scenario.title.clone());
-        Some(Step { title, plan, hidden, question, signals, remedies })
+        Some(Step { title, plan, hidden, question, signals, remedies, exercise })
     }
 
     fn remedies(&self, fields: &mut Fields, plan: Option<&Plan>) -> Option<Vec<Remedy>> {

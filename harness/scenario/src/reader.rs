@@ -17,11 +17,11 @@ use crate::scope::Scope;
 use crate::secret::{Redacted, Secrets, copies, redact};
 use crate::sections::fault::Draft;
 use crate::sections::{
-    alert, capacity, client, comparison, design, environment, fault, guarantee, heading, misses,
-    phases, region, regression, route, slo, swarm, system, variants, workload,
+    action, alert, capacity, client, comparison, design, environment, fault, guarantee, heading,
+    misses, phases, region, regression, route, slo, swarm, system, variants, workload,
 };
 use crate::system::{System, Time};
-use crate::{openslo, syntax};
+use crate::{actions, openslo, syntax};
 
 /// Reads the scenario file `text` at `path`, and checks it against `catalogue`.
 ///
@@ -192,9 +192,22 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     let routes = route::read(&mut root, &scope);
     let capacities = capacity::read(&mut root, &mut scope);
     let client = client::read(&mut root, &scope);
-    let drafts = fault::read(&mut root, &scope);
-    judge_faults(&drafts, &root, &scope);
+    let mut drafts = fault::read(&mut root, &scope);
     let faults: Vec<ScheduledFault> = drafts.iter().map(|draft| draft.scheduled.clone()).collect();
+    let baseline = action::settings::Baseline {
+        parameters: &design.parameters,
+        client: &client.policy,
+        faults: faults.iter().map(|entry| &entry.fault).collect(),
+        fixed_rate: load.as_ref().and_then(|load| {
+            let has_rate_changes = !load.load_shape.rate_changes.is_empty();
+            actions::fixed_rate(load.operations.is_some(), has_rate_changes, load.workload.pace)
+        }),
+    };
+    let context = action::Context { baseline, capacities: &capacities, faults: &drafts };
+    let actions = action::read(&mut root, &context, &scope);
+    let stops = Vec::from_iter(actions.iter().filter_map(|draft| action::as_fault(draft, &scope)));
+    judge_faults(&drafts, &stops, &root, &scope);
+    drafts.extend(stops);
     let topology = Topology { parameters: &design.parameters, capacities: &capacities };
     let swarm::SwarmSection { swarm, loads, vary_per_million } =
         swarm::read(&mut root, &faults, &topology, &scope);
@@ -270,7 +283,10 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         client: client.policy,
         patience: client.patience,
         hedge_after_ns: client.hedge_after_ns,
-        faults,
+        faults: faults
+            .into_iter()
+            .chain(actions.into_iter().map(|draft| draft.scheduled))
+            .collect(),
         swarm,
         loads: loads.into_iter().map(Load::from).collect(),
         vary_per_million,
@@ -290,9 +306,11 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     Some(scenario)
 }
 
-fn judge_faults(drafts: &[Draft], root: &Fields, scope: &Scope) {
+/// `of_actions` are the crashes and partitions that actions amount to. An operator may act on a node that has a fault.
+fn judge_faults(drafts: &[Draft], of_actions: &[Draft], root: &Fields, scope: &Scope) {
     let faults_ns = scope.faults_ns.unwrap_or(0);
-    let agreeing = checks::contradiction::judge(drafts, faults_ns, root.findings);
+    let mut agreeing = checks::contradiction::judge(drafts, faults_ns, root.findings);
+    agreeing.extend(of_actions);
     checks::tolerance::judge(&agreeing, scope, root.findings);
 }
 

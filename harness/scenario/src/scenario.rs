@@ -103,7 +103,7 @@ pub struct Scenario {
     pub patience: Patience,
     /// How long a first attempt may take before clients hedge it.
     pub hedge_after_ns: Option<u64>,
-    /// The faults to inject.
+    /// The faults to inject, followed by the [actions](wrack_history::action) of operators.
     pub faults: Vec<ScheduledFault>,
     /// What is additionally drawn for every seed.
     #[serde(skip)]

@@ -1,5 +1,6 @@
 //! The sections of a scenario file, each in a file of its own.
 
+pub(crate) mod action;
 pub(crate) mod alert;
 pub(crate) mod capacity;
 pub(crate) mod client;

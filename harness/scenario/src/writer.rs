@@ -2,6 +2,7 @@
 //!
 //! Defaults are omitted, so that the file contains only what matters.
 
+mod action;
 mod regression;
 mod slo;
 mod topology;
@@ -10,6 +11,7 @@ mod values;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use wrack_history::action::{ActionKind, is_action};
 use wrack_history::catalogue::{Catalogue, defaults};
 use wrack_history::duration::format as time;
 use wrack_history::load::{ExplicitOperation, RetryKey, RetryPolicy, Workload};
@@ -17,6 +19,7 @@ use wrack_history::load_shape::{Arrivals, LoadShape, RateChange};
 use wrack_history::setting::{Delay, Setting, Settings, percent};
 use wrack_history::{ScheduledFault, SmolStr, Swarm, Value, When};
 
+use crate::overrides::is_bare;
 use crate::scenario::{Budget, Expectation, Load, Patience, Scenario};
 use crate::secret::copies::SECRETS_FROM;
 use crate::secret::is_placeholder;
@@ -49,6 +52,16 @@ pub fn write(scenario: &Scenario, catalogue: &Catalogue, remarks: &Remarks) -> S
     let mut sections = Writer { scenario, catalogue, remarks }.sections();
     sections.insert(0, head.collect());
     paragraphs(sections)
+}
+
+/// A section such as `[[action]]` with these keys, to append to a [written](write) scenario.
+pub fn section_of(name: &str, keys: toml::Table) -> String {
+    let mut lines = Lines::of(&format!("\n[[{name}]]"));
+    for (key, value) in keys {
+        let key = if is_bare(&key) { key } else { quoted(&key) };
+        lines = lines.key(&key, value);
+    }
+    lines.0
 }
 
 /// The parts that are not empty, with an empty line between them.
@@ -84,7 +97,15 @@ impl Writer<'_> {
             client("client", &scenario.client, scenario.patience, scenario.hedge_after_ns),
         ]);
         let faults = scenario.faults.iter().enumerate();
-        sections.extend(faults.map(|(place, fault)| self.fault(place, fault)));
+        let (actions, faults): (Vec<_>, Vec<_>) =
+            faults.partition(|(_, entry)| is_action(&entry.fault.kind));
+        for (position, (place, fault)) in faults.into_iter().enumerate() {
+            sections.push(self.remark(place) + &self.fault(position, fault));
+        }
+        for (position, (place, entry)) in actions.into_iter().enumerate() {
+            let kind = ActionKind::of(&entry.fault.kind).expect("these are the actions");
+            sections.push(self.remark(place) + &action::section(kind, entry, position));
+        }
         sections.extend(scenario.swarm.as_ref().map(|one| swarm(one, scenario.vary_per_million)));
         sections.extend(scenario.loads.iter().map(|load| self.load(load)));
         sections.push(self.phases());
@@ -218,31 +239,23 @@ impl Writer<'_> {
         paragraphs(vec!["[[swarm.load]]\n".into(), design, workload, client])
     }
 
+    /// The comment above the fault or action with this index.
+    fn remark(&self, place: usize) -> String {
+        self.remarks.faults.get(place).map(|words| format!("# {words}\n")).unwrap_or_default()
+    }
+
     fn fault(&self, place: usize, fault: &ScheduledFault) -> String {
         let own = self.scenario.system().map(System::own_faults).unwrap_or_default();
         let info =
             self.catalogue.fault(&fault.fault.kind).filter(|_| !own.contains(&fault.fault.kind));
         let parameters = info.map_or(&[][..], |info| info.parameters);
-        let mut lines = Lines::default();
-        if let Some(words) = self.remarks.faults.get(place) {
-            lines.0 = format!("# {words}\n");
-        }
-        lines.0 += "[[fault]]\n";
         let mut settings = fault.fault.settings.clone();
         // The name of a fault that a system describes is its kind already.
         settings.0.retain(|name, _| info.is_some() || name != "described");
-        let mut lines =
-            lines.key("kind", quoted(&fault.fault.kind)).settings(&settings, &defaults(parameters));
-        lines = match &fault.when {
-            When::At(ns) => lines.key("at", quoted(&time(*ns))),
-            When::OnFact { fact, by, nth, delay_ns } => {
-                let by = by.as_ref().map(|by| format!(", by = {}", target(by)));
-                let nth = (*nth != 1).then(|| format!(", nth = {nth}"));
-                let after = (*delay_ns != 0).then(|| format!(", after = \"{}\"", time(*delay_ns)));
-                let rest: String = [by, nth, after].into_iter().flatten().collect();
-                lines.key("on", format!("{{ fact = {}{rest} }}", quoted(fact)))
-            }
-        };
+        let lines = Lines::of("[[fault]]")
+            .key("kind", quoted(&fault.fault.kind))
+            .settings(&settings, &defaults(parameters))
+            .when(&fault.when);
         // A fault's own parameter takes precedence over the general key of the same name.
         let own = |key: &str| parameters.iter().any(|info| info.name == key);
         let count = |name: &str, count: u64, usual: u64| {
@@ -308,6 +321,20 @@ impl Lines {
         match value {
             Some(value) => self.key(key, value),
             None => self,
+        }
+    }
+
+    /// Adds `at` or `on`.
+    fn when(self, when: &When) -> Self {
+        match when {
+            When::At(ns) => self.key("at", quoted(&time(*ns))),
+            When::OnFact { fact, by, nth, delay_ns } => {
+                let by = by.as_ref().map(|by| format!(", by = {}", target(by)));
+                let nth = (*nth != 1).then(|| format!(", nth = {nth}"));
+                let after = (*delay_ns != 0).then(|| format!(", after = \"{}\"", time(*delay_ns)));
+                let rest: String = [by, nth, after].into_iter().flatten().collect();
+                self.key("on", format!("{{ fact = {}{rest} }}", quoted(fact)))
+            }
         }
     }
 

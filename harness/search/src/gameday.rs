@@ -27,7 +27,7 @@ pub fn shown(sign: &Sign, within_ns: Option<u64>, run: &Run) -> Option<Option<u6
             };
             let fired = fired.filter(|alert| in_time(alert.detected_after_ns));
             // An alert that fired before the first fault has not detected it in any time.
-            let fault_ns = within_ns.and(run.faults.iter().filter_map(|it| it.injected_ns).min());
+            let fault_ns = within_ns.and(run.first_fault_ns());
             fired
                 .filter_map(|alert| alert.fired_ns)
                 .filter(|ns| Some(*ns) >= fault_ns)

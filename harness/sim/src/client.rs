@@ -27,6 +27,7 @@ mod driver;
 mod failover;
 mod hedge;
 mod home;
+mod operator;
 mod plan;
 mod sessions;
 mod surge;
@@ -40,6 +41,9 @@ pub use driver::{Action, Driver, Event};
 use hedge::Hedge;
 #[doc(hidden)]
 pub use home::Home;
+use operator::Routing;
+#[doc(hidden)]
+pub use operator::{DRAIN, RECONFIGURE, SHED, reconfigure};
 #[doc(hidden)]
 pub use plan::ClientOptions;
 use plan::Coming;
@@ -81,6 +85,7 @@ pub struct Client<P> {
     budget: Option<RetryBudget>,
     late: VecDeque<(u64, NodeId, Arc<Request>)>,
     surge: Option<Surge>,
+    routing: Option<Box<Routing>>,
     peer: std::marker::PhantomData<fn(P)>,
 }
 
@@ -110,6 +115,7 @@ impl<P> Client<P> {
             attempts: 0,
             late: VecDeque::new(),
             surge: None,
+            routing: None,
             peer: std::marker::PhantomData,
         }
     }
@@ -180,6 +186,7 @@ impl<P: Payload> Node for Client<P> {
                 self.wait_for_next(cx);
             }
         }
+        self.obey_operator(control, cx);
     }
 }
 
@@ -331,15 +338,23 @@ impl<P: Payload> Client<P> {
             details: None,
         });
         self.sessions.begin(session, Open::new(id, request, self.target));
-        self.attempt(session, cx);
-        self.plan_hedge(session, cx);
+        let is_shed = self.is_shed(number, cx);
+        if !is_shed {
+            self.attempt(session, cx);
+            self.plan_hedge(session, cx);
+        }
         if self.sessions.have_room() {
             self.wait_for_next(cx);
+        }
+        if is_shed {
+            self.sessions[session].why = SmolStr::new_static(answer::SHED);
+            self.complete(session, (Outcome::Fail, Value::Nil), cx);
         }
     }
 
     /// Sends the open request of a session to its target.
     fn attempt(&mut self, session: usize, cx: &mut Cx<'_, Self>) {
+        self.avoid_drained(session, cx);
         let open = &mut self.sessions[session];
         open.attempts += 1;
         open.is_waiting = true;

@@ -1,5 +1,10 @@
 //! A design: nodes that together provide guarantees, and the named variants that break them.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use wrack_history::action::{VARIANT, changes_in};
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::typed_trace::MessageContent;
 use wrack_history::{Settings, SmolStr, TracedMessage};
@@ -48,6 +53,28 @@ impl Cluster {
     /// If the design does not declare it, which is a bug of the design.
     pub fn integer(&self, name: &str) -> i64 {
         self.settings.integer(name).unwrap_or_else(|| panic!("no parameter {name}"))
+    }
+}
+
+/// The settings that operators have changed at each node. The nemesis writes them, and a node reads them when it boots.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct Reconfigurations(Rc<RefCell<BTreeMap<NodeId, Settings>>>);
+
+impl Reconfigurations {
+    /// Adds the settings of a `set` action.
+    pub fn add(&self, node: NodeId, settings: &Settings) {
+        self.0.borrow_mut().entry(node).or_default().0.extend(settings.0.clone());
+    }
+
+    /// The cluster as this node sees it; `None` if nothing was changed.
+    pub fn apply(&self, cluster: &Cluster, node: NodeId) -> Option<Cluster> {
+        let all = self.0.borrow();
+        let changed = all.get(&node)?;
+        let mut cluster = cluster.clone();
+        cluster.settings.0.extend(changes_in("design", changed).0);
+        cluster.variant = changed.choice(VARIANT).unwrap_or(cluster.variant);
+        Some(cluster)
     }
 }
 

@@ -157,6 +157,14 @@ impl<N: Node> Engine<N> {
         self.0.state.record.keep_within(windows);
     }
 
+    /// From now on, collects logs, link traffic and sync times. Call it after [`Engine::keep_trace_within`].
+    #[doc(hidden)]
+    pub fn start_monitor(&mut self) {
+        let servers = self.0.state.servers;
+        self.0.state.record.start_monitor(servers);
+        self.driver().nodes.effects().facts.log_lines = Some(Vec::new());
+    }
+
     /// How far a node's wall clock is currently ahead of true time, in nanoseconds.
     pub fn clock_offset_ns(&self, node: NodeId) -> i64 {
         let state = self.state();

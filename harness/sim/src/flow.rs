@@ -220,6 +220,22 @@ impl<M> FlowContext<M> {
         self.with(|cx| cx.touched(control, count));
     }
 
+    /// Writes a line to the node's log. `line` is called only if someone reads the log, and must not change anything.
+    #[inline]
+    pub fn log(&self, line: impl FnOnce() -> String) {
+        if !self.with(|cx| cx.is_logging()) {
+            return;
+        }
+        // A line that shows the time must not count as a use of a faulty clock.
+        let reads = self.with(|cx| cx.effects.take_clock_reads());
+        let line = line();
+        self.with(|cx| {
+            cx.effects.now_reads.set(reads.0);
+            cx.effects.wall_reads.set(reads.1);
+            cx.add_log_line(line);
+        });
+    }
+
     /// Sends a message.
     pub fn send(&self, to: NodeId, message: M) {
         self.with(|cx| cx.send(to, message));

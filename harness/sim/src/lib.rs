@@ -16,6 +16,7 @@ pub mod engine;
 pub mod flow;
 mod links;
 pub mod member;
+mod monitor;
 pub mod network;
 pub mod node;
 mod queue;

@@ -377,7 +377,12 @@ impl<T> Default for Parts<T> {
 pub struct Facts {
     records: Vec<FactRecord>,
     noted: usize,
+    /// The lines that callbacks have logged, if the run is monitored. The engine takes each when it executes its effect.
+    pub(crate) log_lines: Option<Vec<String>>,
 }
+
+/// The name of an [`Effect::Touch`] that stands for the log line with its number. [`Effect`] is released and cannot grow.
+pub(crate) const LOG_LINE: &str = "wrack.log";
 
 impl Facts {
     pub(crate) fn push(&mut self, node: NodeId, fact: Fact) {
@@ -411,7 +416,7 @@ impl Facts {
 
     /// Takes the facts that are not recorded yet.
     fn split_off(&mut self) -> Self {
-        Self { records: self.records.split_off(self.noted), noted: 0 }
+        Self { records: self.records.split_off(self.noted), ..Self::default() }
     }
 
     /// Takes all facts that are not recorded yet, in order.
@@ -893,6 +898,27 @@ impl<'a, M, T> Context<'a, M, T> {
     /// Records a situation that tests should reach, and that the design declares.
     pub fn sometimes(&mut self, name: &'static str) {
         self.note(Fact::Sometimes { name: SmolStr::new_static(name) });
+    }
+
+    /// Writes a line to the node's log, which the team reads in `wrack play` and on game days.
+    ///
+    /// Other runs do not call `line`, and a log line never changes a run or its trace hash.
+    #[inline]
+    pub fn log(&mut self, line: impl FnOnce() -> String) {
+        if self.is_logging() {
+            self.add_log_line(line());
+        }
+    }
+
+    pub(crate) fn is_logging(&self) -> bool {
+        self.effects.facts.log_lines.is_some()
+    }
+
+    #[cold]
+    pub(crate) fn add_log_line(&mut self, line: String) {
+        let Some(lines) = &mut self.effects.facts.log_lines else { return };
+        self.effects.list.push(Effect::Touch(LOG_LINE, lines.len() as u64));
+        lines.push(line);
     }
 
     /// Records the invocation of an operation. For clients.

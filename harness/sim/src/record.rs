@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use wrack_history::capacity::NodeUsage;
 use wrack_history::history::NemesisEvent;
+use wrack_history::monitoring::Monitoring;
 use wrack_history::typed_trace::{EventContent, Invocation, MessageContent};
 use wrack_history::{
     Fact, FactRecord, History, Moment, Operation, SmolStr, Trace, TraceEvent, TraceKind,
@@ -13,6 +14,7 @@ use wrack_history::{
 };
 
 use crate::chance::{Digest, finish};
+use crate::monitor::Monitor;
 use crate::network::FaultHandle;
 use crate::node::{Completed, NodeId};
 
@@ -74,6 +76,7 @@ pub struct TypedRecording {
     pub writes: u64,
     pub effects: Vec<FaultEffect>,
     pub usage: Vec<NodeUsage>,
+    pub monitoring: Option<Monitoring>,
 }
 
 impl TypedRecording {
@@ -119,6 +122,7 @@ pub struct Recorder {
     open_ns: u64,
     open_since: u64,
     counts_always: bool,
+    monitor: Option<Box<Monitor>>,
 }
 
 /// Creates a trace event. `peer` is the other node involved, and `detail` identifies the content.
@@ -146,6 +150,25 @@ impl Recorder {
     /// Records trace events only within these time windows. The hash still covers all events.
     pub fn keep_within(&mut self, windows: Vec<(u64, u64)>) {
         self.windows = windows;
+    }
+
+    /// Also collects what a monitoring system would see. The monitor gets its messages where the trace gets them, so a run
+    /// that keeps no trace gets a window that contains no event.
+    pub(crate) fn start_monitor(&mut self, servers: usize) {
+        self.monitor = Some(Box::new(Monitor::new(servers)));
+        if self.level == TraceLevel::Hash {
+            self.level = TraceLevel::Events;
+            self.windows = vec![(u64::MAX, u64::MAX)];
+        }
+    }
+
+    /// Tells the monitor something, if the run has one.
+    #[inline]
+    pub(crate) fn monitor(&mut self, tell: impl FnOnce(&mut Monitor)) {
+        if let Some(monitor) = &mut self.monitor {
+            cold_path();
+            tell(monitor);
+        }
     }
 
     /// Reserves memory for this many operations and facts.
@@ -226,6 +249,7 @@ impl Recorder {
         self.trace_content(traced(TraceKind::Complete, ns, (client, client), digest), || {
             EventContent::Complete(completed.outcome, completed.result.clone())
         });
+        self.monitor(|monitor| monitor.see_completion(client, completed.operation, ns));
         self.complete(completed, ns);
     }
 
@@ -254,6 +278,7 @@ impl Recorder {
             writes: self.writes,
             effects: self.faults,
             usage: Vec::new(),
+            monitoring: self.monitor.map(|monitor| monitor.finish()),
         }
     }
 
@@ -411,6 +436,7 @@ impl Recorder {
         event: TraceEvent,
         content: impl FnOnce() -> MessageContent,
     ) -> bool {
+        self.monitor(|monitor| monitor.see_message(event));
         let is_kept = self.keep_event(event);
         if is_kept && self.level == TraceLevel::Texts {
             let shared = self.contents.entry(event.detail).or_insert_with(|| Arc::new(content()));

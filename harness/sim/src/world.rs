@@ -253,6 +253,11 @@ pub trait World {
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
         self.cannot("a control");
     }
+    /// Adds workers to a node, and returns whether the node has a capacity.
+    #[doc(hidden)]
+    fn add_workers(&mut self, node: NodeId, workers: u32) -> bool {
+        false
+    }
     /// Ends the fault's control of a node.
     fn end_control(&mut self, fault: FaultHandle, node: NodeId) {}
     /// Sets a trap at a failpoint.

@@ -28,16 +28,17 @@
 //! The monitor is a single point of failure for failovers, not for data: without it, the last primary continues. Reads
 //! cost as much as writes. Read replicas for sessions are a design of their own, `replicas`.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use wrack_design_kit::declare::Parameter;
-use wrack_design_kit::{MILLISECOND, Node, SECOND, calls, crash_recovery, design};
+use wrack_design_kit::{MILLISECOND, Node, SECOND, calls, crash_recovery, design, join};
 use wrack_history::Setting;
 use wrack_history::catalogue::{NamedDoc, ParameterKind};
 use wrack_sim::NodeId;
 
 use self::log::{Entry, Place};
+use crate::promote;
 
 mod database;
 mod log;
@@ -66,6 +67,7 @@ design! {
             ("primary.committed", "a majority has the entries; no client has an answer"),
         ]),
         messages: &[NamedDoc::new("replication", "the log on its way to a replica")],
+        controls: &[promote::CONTROL],
         facts: &NamedDoc::all([
             ("effect", "a command took effect"),
             ("replicated", "a database has applied all entries up to a position"),
@@ -159,24 +161,49 @@ const CHECK_NS: u64 = 100 * MILLISECOND;
 const REPORTS_NS: u64 = 5 * SECOND;
 
 async fn monitor(node: &Node, rules: Rules) {
+    let promoted = Cell::new(None);
+    join!(
+        replace_primaries(node, rules, &promoted),
+        node.on_control(promote::CONTROL.name, async |settings| promoted
+            .set(promote::successor(&settings))),
+    );
+}
+
+/// A failover that an operator has asked for.
+#[derive(Clone, Copy)]
+struct Forced {
+    from: NodeId,
+    to: NodeId,
+}
+
+async fn replace_primaries(node: &Node, rules: Rules, promoted: &Cell<Option<NodeId>>) {
+    let mut forced = None;
     let last: u64 = node.cell(EPOCH).expect("the disk of the monitor is sound").unwrap_or(0);
     let mut report_due_ns = node.now() + REPORTS_NS;
     for epoch in last + 1.. {
         node.put(EPOCH, &epoch);
         if node.sync().await.is_ok()
-            && let Some(primary) = fence(node, epoch, rules).await
+            && let Some(primary) = fence(node, epoch, rules, forced.take()).await
         {
-            watch(node, rules, Term { primary, epoch }, &mut report_due_ns).await;
-            node.sometimes("the primary is gone");
+            let stays = || promoted.get().is_none_or(|successor| successor == primary);
+            watch(node, rules, Term { primary, epoch }, stays, &mut report_due_ns).await;
+            forced =
+                promoted.take().filter(|to| *to != primary).map(|to| Forced { from: primary, to });
+            if forced.is_none() {
+                node.sometimes("the primary is gone");
+            }
         }
     }
 }
 
 /// Makes a majority join an epoch, and returns the most advanced of them. It has every acknowledged write.
-async fn fence(node: &Node, epoch: u64, rules: Rules) -> Option<NodeId> {
+/// A forced failover leaves out the old primary, and prefers the operator's choice if no other log is longer.
+async fn fence(node: &Node, epoch: u64, rules: Rules, forced: Option<Forced>) -> Option<NodeId> {
+    let mut databases = node.all(DATABASES);
+    databases.retain(|database| forced.is_none_or(|forced| forced.from != *database));
     let ends = RefCell::new(BTreeMap::new());
     let is_minority = || ends.borrow().len() <= rules.databases / 2;
-    let fencing = node.share(node.all(DATABASES), rules.databases, async |database| {
+    let fencing = node.share(databases, rules.databases, async |database| {
         let end = node.call_within(node.timeout_ns(FENCE_NS), database, Fence { epoch }).await?;
         ends.borrow_mut().insert(database, end)
     });
@@ -186,7 +213,9 @@ async fn fence(node: &Node, epoch: u64, rules: Rules) -> Option<NodeId> {
     if let Some(FirstPrimary(first)) = rules.first_leader.filter(|_| epoch == 1) {
         return Some(first);
     }
-    ends.take().into_iter().max_by_key(|(_, end)| *end).map(|(database, _)| database)
+    let is_chosen = |database| forced.is_some_and(|forced| forced.to == database);
+    let best = ends.take().into_iter().max_by_key(|(database, end)| (*end, is_chosen(*database)));
+    best.map(|(database, _)| database)
 }
 
 struct Term {
@@ -194,14 +223,20 @@ struct Term {
     epoch: u64,
 }
 
-/// Returns once the primary has not answered for the time `patience`. Meanwhile it requests the reports.
-async fn watch(node: &Node, rules: Rules, Term { primary, epoch }: Term, report_due_ns: &mut u64) {
+/// Returns once the primary has not answered for the time `patience`, or no longer `stays`. Meanwhile it requests the reports.
+async fn watch(
+    node: &Node,
+    rules: Rules,
+    Term { primary, epoch }: Term,
+    stays: impl Fn() -> bool,
+    report_due_ns: &mut u64,
+) {
     let reader = match rules.variant {
         Variant::AnalyticsOnPrimary => primary,
         _ => NodeId((primary.0 + 1) % rules.databases as u16),
     };
     let mut answered_ns = node.now();
-    while node.now() < answered_ns + rules.patience {
+    while node.now() < answered_ns + rules.patience && stays() {
         if node.call_within(node.timeout_ns(ANSWER_NS), primary, Lead { epoch }).await.is_some() {
             answered_ns = node.now();
         }

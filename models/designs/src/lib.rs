@@ -33,6 +33,7 @@ pub mod paxos;
 pub mod payments;
 pub mod pbft;
 pub mod projection;
+mod promote;
 pub mod quorum;
 pub mod raft;
 #[cfg(all(feature = "library-designs", not(all(target_os = "macos", target_arch = "aarch64"))))]

@@ -97,6 +97,7 @@ design! {
         controls: &NamedDoc::all([
             ("bus-outage", "the broker ignores all messages"),
             ("relay-scale", "sets the number of active relays (`count`) and their `jitter`"),
+            ("set.active", "an operator can change `active` with a restart"),
         ]),
         facts: &NamedDoc::all([
             ("effect", "the consumer processed an order"),

@@ -370,6 +370,13 @@ impl Node for Raft {
             self.begin_stop(cx);
             self.finish_step(cx);
         }
+        let is_promoted = control.name == crate::promote::CONTROL.name
+            && !control.is_over
+            && crate::promote::successor(&control.settings) == Some(cx.id());
+        if is_promoted && self.membership.current().contains(&cx.id()) {
+            self.on_timeout_now(self.hard.term, cx);
+            self.finish_step(cx);
+        }
     }
 
     fn on_synced(&mut self, tag: u64, result: Result<(), DiskError>, cx: &mut Cx<'_, Self>) {

@@ -76,7 +76,7 @@ design! {
             ("owner.accepted", "the store accepted; no client is answered"),
             ("owner.acked", "the clients are answered"),
         ]),
-        controls: &[crate::graceful_stop::CONTROL],
+        controls: &[crate::graceful_stop::CONTROL, crate::promote::CONTROL],
         facts: &NamedDoc::all([
             ("accepted", "the store accepted a write of this epoch"),
             ("acknowledged", "the owner answered a command"),

@@ -1,13 +1,16 @@
 //! Faults in words.
 
+mod action;
 mod effects;
 mod wording;
 
 use wrack_history::FaultKind;
+use wrack_history::action::ActionKind;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, Partition, PartitionSides};
 
 use crate::text;
+pub use action::setting as action_setting;
 pub use wording::Wording;
 
 const DETAIL_CHARS_MAX: usize = 120;
@@ -21,6 +24,9 @@ pub fn detail(fault: &ResolvedFault) -> String {
 pub fn in_time(fault: &ResolvedFault) -> String {
     let (kind, span) = (fault.kind.as_str(), span(fault));
     let detail = text::clip(&Wording::Brief.detail(&fault.detail), DETAIL_CHARS_MAX);
+    if let Some(action) = ActionKind::of(kind).filter(|_| fault.injected_ns.is_some()) {
+        return format!("{} ({span})", action::noun(action, fault, &detail));
+    }
     match (&fault.detail, FaultKind::from_name(kind)) {
         _ if detail.is_empty() => format!("the {kind} ({span})"),
         (
@@ -71,6 +77,7 @@ pub(crate) fn span(fault: &ResolvedFault) -> String {
     match (fault.injected_ns, fault.healed_ns) {
         (None, _) => "never injected".to_owned(),
         (Some(from), None) => format!("at {}", text::moment(from)),
+        (Some(from), _) if fault.is_instant_action() => format!("at {}", text::moment(from)),
         (Some(from), Some(to)) => text::span(from, to),
     }
 }

@@ -11,6 +11,7 @@ mod gauges;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{Display, Write as _};
 
+use wrack_history::action::{FIRST_ID, is_action};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::gate::Unit;
 use wrack_history::served::{Due, due};
@@ -233,8 +234,7 @@ impl Page {
     }
 
     fn faults(&mut self, run: &Run) {
-        let numbers =
-            |fault: &ResolvedFault| (format!("F{}", fault.id + 1), fault.occurrence.to_string());
+        let numbers = |fault: &ResolvedFault| (fault_label(fault), fault.occurrence.to_string());
         self.family(&metric::FAULT);
         for fault in &run.faults {
             let Some(from) = fault.injected_ns else { continue };
@@ -413,6 +413,14 @@ fn decimal(number: u64, decimals: u32) -> String {
         "" => format!("{whole}.0"),
         fraction => format!("{whole}.{fraction}"),
     }
+}
+
+/// `F1` for the first fault of a file, and `A1` for its first action.
+fn fault_label(fault: &ResolvedFault) -> String {
+    if is_action(&fault.kind) {
+        return format!("A{}", fault.id.saturating_sub(FIRST_ID) + 1);
+    }
+    format!("F{}", fault.id + 1)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 mod progress;
 mod queues;
-mod replicas;
+pub(super) mod replicas;
 
 use wrack_history::cluster::{Cluster, Progress, Stage};
 use wrack_history::typed_trace::TypedTrace;

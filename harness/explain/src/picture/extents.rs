@@ -1,6 +1,6 @@
 //! Counts all violations of each guarantee that a run breaks.
 
-use wrack_checkers::extent::Violated;
+use wrack_checkers::extent::{Violated, with_fewer_marks};
 use wrack_checkers::{Derived, Evidence};
 use wrack_history::extent::Extent;
 use wrack_history::run::FINAL_READER;
@@ -9,6 +9,11 @@ use wrack_runner::{Case, RunRequest, judge};
 
 /// The extents of a run. `facts` must be all the facts that its checkers saw.
 pub(super) fn count(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Extent> {
+    count_each(run, case, facts).into_iter().map(with_fewer_marks).collect()
+}
+
+/// The same with one mark for each violation, however many there are.
+pub(super) fn count_each(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Extent> {
     if run.anomalies().next().is_none() {
         return Vec::new();
     }
@@ -39,7 +44,7 @@ pub(super) fn count(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<Exte
         let judgement = run.judgements.iter().find(|judgement| judgement.code == code);
         if let Some(judgement) = judgement.filter(|judgement| !judgement.anomalies.is_empty()) {
             let violated = Violated { judgement, history: &run.history, faults: &run.faults };
-            extents.push(violated.count(&evidence, &settings));
+            extents.push(violated.count_each(&evidence, &settings));
         }
     }
     extents

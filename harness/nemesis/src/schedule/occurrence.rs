@@ -1,16 +1,19 @@
 //! One occurrence of a fault, from its schedule to its heal.
 
+use wrack_history::action::{ActionKind, TAKES};
 use wrack_history::catalogue::{FaultInfo, Lasting};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, Obstacle};
 use wrack_history::{FactRecord, Moment, NemesisEvent, Setting, Settings, SmolStr, Target};
 use wrack_sim::chance::Purpose;
+use wrack_sim::design::Reconfigurations;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::record::FaultEffect;
 use wrack_sim::{NodeId, Stream, World};
 
 use super::Name;
 use crate::context::{FaultContext, NoTarget};
+use crate::profile::{FaultProfile, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
 /// Settings that apply to all faults of a run.
@@ -19,6 +22,7 @@ pub(super) struct Terms {
     pub heal_ns: u64,
     pub stays_down: Vec<SmolStr>,
     pub homes: Vec<NodeId>,
+    pub reconfigurations: Reconfigurations,
 }
 
 impl Terms {
@@ -50,11 +54,15 @@ pub(super) struct Occurrence {
     pub source: Option<NodeId>,
     handle: Option<FaultHandle>,
     /// Its parameters. After the injection, targets are replaced by the names of nodes.
-    settings: Settings,
-    nodes: Vec<SmolStr>,
+    pub settings: Settings,
+    pub nodes: Vec<SmolStr>,
+    /// The nodes that an operator has brought back before the fault ended.
+    released: Vec<SmolStr>,
+    /// What an operator does, if this is an action.
+    pub action: Option<ActionKind>,
     /// What the fault does; until the injection, the reason why it has not happened.
     pub detail: FaultDetail,
-    injected_ns: Option<u64>,
+    pub injected_ns: Option<u64>,
     delay_ns: u64,
     healed_ns: Option<u64>,
 }
@@ -70,6 +78,8 @@ impl Occurrence {
             handle: None,
             settings: settings.clone(),
             nodes: Vec::new(),
+            released: Vec::new(),
+            action: ActionKind::of(fault.info.name),
             detail: FaultDetail::NotInjected(Obstacle::RunEnded),
             injected_ns: None,
             delay_ns: 0,
@@ -95,8 +105,70 @@ impl Occurrence {
         self.state == State::Planned
     }
 
-    pub fn lasts(&self) -> bool {
-        self.info.lasts == Lasting::For
+    pub fn is_active(&self) -> bool {
+        self.state == State::Active && self.info.lasts == Lasting::For
+    }
+
+    pub fn kind(&self) -> &'static str {
+        self.info.name
+    }
+
+    /// The time from an operator's decision until the action takes effect.
+    pub fn takes_ns(&self) -> u64 {
+        self.action.and_then(|_| self.settings.duration(TAKES)).unwrap_or(0)
+    }
+
+    /// The time from its injection to its heal, given its `for`; `None` if there is nothing to heal.
+    pub fn length_ns(&self, lasts_ns: Option<u64>) -> Option<u64> {
+        match self.info.lasts {
+            Lasting::For => Some(lasts_ns.unwrap_or(u64::MAX)),
+            Lasting::Instant => self.action.map(|_| self.behaviour.length_ns()),
+        }
+    }
+
+    /// Whether the history shows it as a fault. An action that disturbs nothing must not cut short the measurement of an
+    /// outage, or excuse one.
+    fn is_disturbance(&self) -> bool {
+        self.action.is_none()
+            || self.info.lasts == Lasting::For
+            || FaultProfile::of(self.kind(), &self.settings).stops.is_some()
+    }
+
+    pub fn count_effects(&self, count: usize, world: &mut dyn World) {
+        world.touch(self.handle.expect("a fault that acts has a handle"), count as u64);
+    }
+
+    /// Whether it keeps each of its nodes down or paused, so that they can return one by one.
+    pub fn holds_nodes(&self) -> bool {
+        FaultProfile::of_kind(self.kind()).stop_time() == Some(StopTime::AtInjection)
+    }
+
+    /// Lets those of these nodes return that it holds, and returns whether there were any. It ends with its last node.
+    pub fn release(&mut self, nodes: &[SmolStr], terms: &Terms, world: &mut dyn World) -> bool {
+        let is_held = |name: &&SmolStr| self.nodes.contains(name) && !self.released.contains(name);
+        let held = Vec::from_iter(nodes.iter().filter(is_held).cloned());
+        self.released.extend(held.iter().cloned());
+        if self.released.len() == self.nodes.len() {
+            self.heal(terms, world);
+            return true;
+        }
+        for name in &held {
+            let index = world.names().iter().position(|other| other == name);
+            let node = NodeId(index.expect("a fault holds existing nodes") as u16);
+            world.release(self.handle.expect("a fault that acts has a handle"), node);
+        }
+        !held.is_empty()
+    }
+
+    /// Ends a deploy, and returns the nodes that had its version.
+    pub fn roll_back(&mut self, terms: &Terms, world: &mut dyn World) -> Vec<NodeId> {
+        if self.injected_ns.is_none() {
+            return Vec::new();
+        }
+        let nodes =
+            self.with_context(terms, world, |behaviour, context| behaviour.roll_back(context));
+        self.heal(terms, world);
+        nodes
     }
 
     /// Injects the fault; returns `false` if no node matches its target yet.
@@ -121,8 +193,10 @@ impl Occurrence {
                 self.detail = injected.detail;
                 self.state = State::Active;
                 let now = world.now_ns();
-                (self.injected_ns, self.delay_ns) = (Some(now), now - due_ns);
-                world.record(self.event(true));
+                (self.injected_ns, self.delay_ns) = (Some(now), now - due_ns + self.takes_ns());
+                if self.is_disturbance() {
+                    world.record(self.event(true));
+                }
                 true
             }
         }
@@ -143,9 +217,11 @@ impl Occurrence {
         Some(now.saturating_add(period_ns))
     }
 
-    /// Heals the fault, unless it persists to the end.
+    /// Heals the fault, unless it persists to the end or an operator has already ended it.
     pub fn heal(&mut self, terms: &Terms, world: &mut dyn World) {
-        self.state = State::Over;
+        if std::mem::replace(&mut self.state, State::Over) != State::Active {
+            return;
+        }
         let stays = |behaviour: &mut dyn FaultBehaviour, context: &mut FaultContext<'_>| {
             let stays = behaviour.stays(context);
             if !stays {
@@ -155,7 +231,9 @@ impl Occurrence {
         };
         if !self.with_context(terms, world, stays) {
             self.healed_ns = Some(world.now_ns());
-            world.record(self.event(false));
+            if self.is_disturbance() {
+                world.record(self.event(false));
+            }
         }
     }
 
@@ -224,6 +302,7 @@ impl Occurrence {
             resolved: Vec::new(),
             stays_down: if at_the_end { &terms.stays_down } else { &[] },
             homes: &terms.homes,
+            reconfigurations: &terms.reconfigurations,
             world,
         };
         act(&mut *self.behaviour, &mut context)

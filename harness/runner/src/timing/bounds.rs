@@ -55,7 +55,8 @@ pub(crate) fn adapt_age(
     else {
         return;
     };
-    let timers = timers::of_design(design, &scenario.parameters);
+    let parameters = scenario.with_longest_timers(scenario.parameters.clone());
+    let timers = timers::of_design(design, &parameters);
     let age_ns = repair_ns(scenario)
         + match FALL_BEHIND.contains(&design.name) {
             true => outage_ns(scenario) + timers::chance_ns(timers).max(SECOND),
@@ -113,7 +114,7 @@ pub(crate) fn judge(
 
 /// The time in which the design has repaired what a fault did to it.
 pub(super) fn recovery_ns(request: &RunRequest<'_>) -> u64 {
-    timers::chance_ns(timers::of_design(request.design.info, &request.cluster().settings))
+    timers::chance_ns(timers::of_design(request.design.info, &request.timers()))
         + repair_ns(request.scenario)
 }
 

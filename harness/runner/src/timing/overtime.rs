@@ -8,7 +8,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::{Judgement, Settings, SmolStr, Verdict};
 
 use super::bounds::{CLEAN_UPS, clean_up_ns, is_about_time, is_stated, recovery_ns};
-use super::{backoff_ns, client_timeout_ns, final_reads_ns, repair_ns, timers};
+use super::{backoff_ns, client_timeout_ns, final_reads_ns, most_patient, repair_ns, timers};
 use crate::judge::{JudgedRecord, add_doubts, judge, promises};
 use crate::record::Record;
 use crate::request::{RunRequest, phases};
@@ -33,7 +33,7 @@ impl Overtime {
         let scenario = request.scenario;
         let (reads_ns, idle_ns) = (final_reads_ns(scenario), recovery_ns(request).max(IDLE_NS_MIN));
         let attempt_ns = client_timeout_ns(scenario).saturating_add(backoff_ns(scenario));
-        let clients_ns = attempt_ns.saturating_mul(scenario.client.attempts_max.into());
+        let clients_ns = attempt_ns.saturating_mul(most_patient(scenario).attempts_max.into());
         let latest_ns = (reads_ns + idle_ns).saturating_mul(LENGTHS_MAX);
         let cleans_up = promises(scenario, request.design)
             .iter()
@@ -89,7 +89,7 @@ fn may_help(request: &RunRequest<'_>, record: &Record, judgements: &[Judgement])
 /// Whether all timers of the design could fire before the final reads were due.
 fn had_their_chance(request: &RunRequest<'_>) -> bool {
     let (phases, reads_ns) = (phases(request.scenario), final_reads_ns(request.scenario));
-    timers::of_design(request.design.info, &request.cluster().settings).all(|timer| {
+    timers::of_design(request.design.info, &request.timers()).all(|timer| {
         let from_ns =
             if timer.is_routine || timer.is_raised { phases.quiet_end_ns } else { phases.heal_ns };
         from_ns + timer.chance_ns + repair_ns(request.scenario) <= reads_ns

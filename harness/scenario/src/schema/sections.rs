@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
+use wrack_history::action::ActionKind;
 use wrack_history::catalogue::{
     Catalogue, DefaultSetting, DesignInfo, FaultInfo, GuaranteeInfo, Lasting, ParameterInfo,
     ParameterKind, WorkloadInfo,
@@ -57,6 +58,7 @@ impl<'a> Builder<'a> {
             ("operation", array(self.operation())),
             ("regions", regions()),
             ("fault", array(choices(faults, doc_of("fault")))),
+            ("action", array(self.actions())),
             (
                 "guarantee",
                 array(choices(promises, "A guarantee in addition to those of the design.")),
@@ -134,6 +136,45 @@ impl<'a> Builder<'a> {
         let mut fault = object.optional("at", at).optional("on", on).build();
         fault["oneOf"] = json!([{ "required": ["at"] }, { "required": ["on"] }]);
         fault
+    }
+
+    fn actions(&mut self) -> Value {
+        let mut all = Vec::from_iter(ActionKind::ALL.map(|kind| self.action(kind)));
+        let built_in = ActionKind::ALL.map(ActionKind::name);
+        all.push(json!({
+            "description": "An operator action that the system file defines.",
+            "type": "object",
+            "required": ["kind"],
+            "properties": { "kind": { "type": "string", "not": { "enum": built_in } } },
+        }));
+        json!({ "description": "What an operator does, and when.", "anyOf": all })
+    }
+
+    fn action(&mut self, kind: ActionKind) -> Value {
+        let info = kind.info();
+        let timing = sections::action::KEYS
+            .iter()
+            .filter(|key| key.name != "for" || info.lasts == Lasting::For);
+        let keys = Vec::from_iter(info.parameters.iter().chain(timing).copied());
+        let at = self.form::<forms::Duration>();
+        let on = self.form::<forms::Trigger>();
+        let mut object = self
+            .object(&keys)
+            .named("kind", kind.name(), info.doc)
+            .optional("at", at)
+            .optional("on", on);
+        if kind == ActionKind::Set {
+            let of_clients = Vec::from_iter(crate::settable_client_keys().copied());
+            let workload = Object::default().optional("rate", self.form::<forms::Load>());
+            object = object
+                .optional("client", self.object(&of_clients).all_optional().build())
+                .optional("design", json!({ "type": "object" }))
+                .optional("workload", workload.build())
+                .optional("variant", json!({ "type": "string" }));
+        }
+        let mut action = object.build();
+        action["oneOf"] = json!([{ "required": ["at"] }, { "required": ["on"] }]);
+        action
     }
 
     fn swarm(&self, object: Object) -> Object {

@@ -50,7 +50,7 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Vec<Draft> {
     drafts
 }
 
-fn draft(mut fields: Fields, position: u32, scope: &Scope) -> Option<Draft> {
+pub(super) fn draft(mut fields: Fields, position: u32, scope: &Scope) -> Option<Draft> {
     let (findings, before) = (fields.findings, fields.findings.count());
     let all = [&scope.own_faults[..], &scope.catalogue.faults].concat();
     let info = fields
@@ -95,7 +95,7 @@ fn targets(setting: &Setting) -> Vec<&Target> {
 }
 
 /// Reports the target `source` in a fault that is not triggered by a fact.
-fn judge_source(own: &Given, fields: &Fields) {
+pub(super) fn judge_source(own: &Given, fields: &Fields) {
     for (name, span) in &own.spans {
         let setting = own.settings.0.get(*name);
         let targets = setting.map(targets).unwrap_or_default();

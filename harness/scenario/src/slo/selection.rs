@@ -198,7 +198,7 @@ impl Faults {
     /// Whether the fault with this id and kind is one of them.
     pub fn include(&self, id: u32, kind: &str) -> bool {
         match self {
-            Self::All => true,
+            Self::All => !wrack_history::action::is_action(kind),
             Self::Kind(wanted) => wanted == kind,
             Self::Id(wanted) => *wanted == id,
         }

@@ -24,6 +24,14 @@ impl RetryBudget {
         Self { deposit: per_million.into(), balance: Arc::new(AtomicU64::new(balance)) }
     }
 
+    /// Changes the number of retries per million requests. A share of 0 also empties the bucket.
+    pub(super) fn set_share(&mut self, per_million: u32) {
+        self.deposit = per_million.into();
+        if per_million == 0 {
+            self.balance.store(0, Ordering::Relaxed);
+        }
+    }
+
     pub(super) fn deposit(&self) {
         self.update(|balance| Some((balance + self.deposit).min(BALANCE_MAX)));
     }

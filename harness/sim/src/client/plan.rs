@@ -53,6 +53,10 @@ pub struct ClientOptions {
     pub has_home: bool,
     /// The retry budget that it shares with other clients. If absent, a policy with a budget gets a bucket of its own.
     pub budget: Option<RetryBudget>,
+    /// The bucket that it shares with other clients once an operator sets a retry budget.
+    pub dormant_budget: Option<RetryBudget>,
+    /// The request rate of all clients that the times of the operations were planned for.
+    pub rate_per_kilosecond: u64,
     /// How long the first attempt may take before it is hedged.
     pub hedge_after_ns: Option<u64>,
     /// The curve that the times of the operations follow.

@@ -32,6 +32,9 @@ pub struct SurgePlan {
 #[derive(Clone, Debug)]
 pub(super) struct Surge {
     multiplier: u64,
+    /// The rate that an operator has set, and the rate of the plan. Their ratio applies on top of the multiplier.
+    rate: u64,
+    planned_rate: u64,
     hot_per_million: u32,
     is_on: bool,
     /// When this multiplier began to apply, and the load time at that moment.
@@ -41,7 +44,15 @@ pub(super) struct Surge {
 
 impl Default for Surge {
     fn default() -> Self {
-        Self { multiplier: 1, hot_per_million: 0, is_on: false, since_ns: 0, load_ns: 0 }
+        Self {
+            multiplier: 1,
+            rate: 1,
+            planned_rate: 1,
+            hot_per_million: 0,
+            is_on: false,
+            since_ns: 0,
+            load_ns: 0,
+        }
     }
 }
 
@@ -50,11 +61,37 @@ impl Surge {
     pub fn turned(&self, now_ns: u64, control: &Control) -> Self {
         let (since_ns, load_ns) = (now_ns, self.load_at(now_ns));
         if control.is_over {
-            return Self { since_ns, load_ns, ..Self::default() };
+            return Self {
+                multiplier: 1,
+                hot_per_million: 0,
+                is_on: false,
+                since_ns,
+                load_ns,
+                ..*self
+            };
         }
         let multiplier = control.settings.integer("multiplier").unwrap_or(1).max(1) as u64;
         let hot_per_million = control.settings.per_million("hot").unwrap_or(0);
-        Self { multiplier, hot_per_million, is_on: true, since_ns, load_ns }
+        Self { multiplier, hot_per_million, is_on: true, since_ns, load_ns, ..*self }
+    }
+
+    /// The state after an operator has changed the request rate. Both rates have the same unit.
+    pub fn with_rate(&self, now_ns: u64, rate: u64, planned_rate: u64) -> Self {
+        let load_ns = self.load_at(now_ns);
+        Self {
+            rate: rate.max(1),
+            planned_rate: planned_rate.max(1),
+            since_ns: now_ns,
+            load_ns,
+            ..*self
+        }
+    }
+
+    /// The time in which this much load time passes.
+    fn duration_ns(&self, load_ns: u64) -> u64 {
+        let scaled = u128::from(load_ns) * u128::from(self.planned_rate);
+        let speed = u128::from(self.multiplier) * u128::from(self.rate);
+        scaled.div_ceil(speed).try_into().unwrap_or(u64::MAX)
     }
 
     pub fn is_on(&self) -> bool {
@@ -63,17 +100,19 @@ impl Surge {
 
     fn load_at(&self, now_ns: u64) -> u64 {
         let passed_ns = now_ns.saturating_sub(self.since_ns);
-        self.load_ns.saturating_add(passed_ns.saturating_mul(self.multiplier))
+        let scaled = u128::from(passed_ns.saturating_mul(self.multiplier)) * u128::from(self.rate);
+        let load_ns = scaled / u128::from(self.planned_rate);
+        self.load_ns.saturating_add(load_ns.try_into().unwrap_or(u64::MAX))
     }
 
     /// Time until an operation starts that is due at the given load time.
     pub fn until_ns(&self, now_ns: u64, due_ns: u64) -> u64 {
-        due_ns.saturating_sub(self.load_at(now_ns)).div_ceil(self.multiplier)
+        self.duration_ns(due_ns.saturating_sub(self.load_at(now_ns)))
     }
 
     /// The pause of a client between operations that is `thinks_ns` without a surge.
     pub fn think_time_ns(&self, thinks_ns: u64) -> u64 {
-        thinks_ns.div_ceil(self.multiplier)
+        self.duration_ns(thinks_ns)
     }
 
     /// Whether this operation moves to the hot key.

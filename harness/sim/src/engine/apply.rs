@@ -4,13 +4,14 @@ use std::hint::cold_path;
 
 use wrack_history::TraceKind;
 use wrack_history::catalogue::SENT_UNSYNCED;
+use wrack_history::monitoring::SyncTime;
 
 use super::NodeId;
 use super::state::{Flight, State, Sync, Timed, timer_due};
 use crate::chance::{NoisePurpose, delay_of, finish, scale};
 use crate::disk::DiskError;
 use crate::network::{FaultHandle, Routed};
-use crate::node::{AnyEffects, Bytes, Effect, Place, Rest};
+use crate::node::{AnyEffects, Bytes, Effect, LOG_LINE, Place, Rest};
 use crate::queue::Due;
 use crate::record::traced;
 use crate::timers::Wanted;
@@ -136,6 +137,11 @@ impl State {
             Effect::Invoke(place) => {
                 self.record.invoke_traced(id, effects.operations.take(*place), self.now);
             }
+            Effect::Touch(LOG_LINE, number) => {
+                let lines = effects.facts.log_lines.as_mut().expect("the run is monitored");
+                let line = std::mem::take(&mut lines[*number as usize]);
+                self.record.monitor(|monitor| monitor.log(id, line, self.now));
+            }
             Effect::Touch(name, count) => {
                 let asked = member.controls.iter().filter(|(_, control)| control.name == *name);
                 for (fault, _) in asked {
@@ -218,6 +224,11 @@ impl State {
     fn sync(&mut self, id: NodeId, tag: u64) {
         let point = self.members[id.index()].disk.sync_point();
         let plan = self.plan_sync(id, point.overflowed);
+        self.record.monitor(|monitor| {
+            let took_ns = plan.done_ns - self.now;
+            let has_failed = plan.result.is_err();
+            monitor.see_sync(SyncTime { ns: plan.done_ns, node: id.0, took_ns, has_failed });
+        });
         let cause = self.cause;
         let member = &mut self.members[id.index()];
         let SyncPlan { result, lying, .. } = plan;

@@ -127,6 +127,20 @@ impl AnyDriver<'_> {
         }
     }
 
+    /// Adds workers to a node, and returns whether the node has a capacity.
+    pub fn add_workers(&mut self, node: NodeId, count: u32) -> bool {
+        let now_ns = self.state.now;
+        let member = self.state.member(node);
+        let is_paused = member.pause.is_some();
+        let Some(workers) = &mut member.workers else { return false };
+        workers.capacity.workers = workers.capacity.workers.saturating_add(count);
+        workers.meter.resize(now_ns, workers.capacity.workers);
+        if !is_paused {
+            self.assign_jobs(node);
+        }
+        true
+    }
+
     /// Starts jobs until all workers are busy or nothing waits.
     fn assign_jobs(&mut self, node: NodeId) {
         while self.state.workers(node).has_idle_worker() {

@@ -18,6 +18,13 @@ pub(super) struct Outside<'a, 'n> {
 }
 
 impl Outside<'_, '_> {
+    /// Begins or ends a control.
+    fn change_control(&mut self, node: NodeId, control: Control) {
+        let now = self.driver.state.now;
+        self.driver.state.record.monitor(|monitor| monitor.see_control(node, &control, now));
+        self.driver.tell_control(node, control);
+    }
+
     /// Counts damage to a disk. It shows later, so it needs no open operation.
     fn damage(&mut self, fault: FaultHandle, count: u64) {
         let now = self.driver.state.now;
@@ -207,7 +214,11 @@ impl World for Outside<'_, '_> {
         let controls = &mut self.driver.state.members[node.index()].controls;
         controls.retain(|(other, _)| *other != fault);
         controls.push((fault, control.clone()));
-        self.driver.tell_control(node, control);
+        self.change_control(node, control);
+    }
+
+    fn add_workers(&mut self, node: NodeId, workers: u32) -> bool {
+        self.driver.add_workers(node, workers)
     }
 
     fn end_control(&mut self, fault: FaultHandle, node: NodeId) {
@@ -216,7 +227,7 @@ impl World for Outside<'_, '_> {
             return;
         };
         let (_, control) = member.controls.remove(place);
-        self.driver.tell_control(node, Control { is_over: true, ..control });
+        self.change_control(node, Control { is_over: true, ..control });
     }
 
     fn set_trap(&mut self, fault: FaultHandle, trap: Trap) {

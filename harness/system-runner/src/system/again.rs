@@ -33,6 +33,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
             writes: stored.writes,
             effects: Vec::new(),
             usage: Vec::new(),
+            monitoring: None,
         },
         faults: stored.faults.clone(),
         events: stored.events.clone(),

@@ -11,6 +11,7 @@ use wrack_design_kit::{Durable, Node, State, calls, join};
 use wrack_sim::NodeId;
 
 use super::{Rules, Variant};
+use crate::promote;
 
 // These are notices, so that an owner can bid often and still use a grant that is slow.
 calls! {
@@ -45,13 +46,17 @@ pub(super) async fn run(node: &Node, Rules { variant, lease, first_leader, .. }:
     let grant = Durable::recover(node, reserved);
     // The last renewal is not on the disk. It may have been just before the boot.
     let renewed_ns = Cell::new(node.now());
+    // The node whose next bid wins although the lease has not expired. Only the store's fence makes that safe.
+    let promoted = Cell::new(None);
     let acquire = async |Acquire { bid, sent_ns }, bidder| {
         let turn = grant.turn().await;
         let (last, silent_ns) = (*grant.get(), node.now() - renewed_ns.get());
+        let is_promoted = promoted.get() == Some(bidder);
         let epoch = match last.holder {
             Some(holder) if holder == bidder && last.bid == bid => last.epoch,
             // A new bid of the holder means that its previous ownership is over.
             Some(holder) if holder == bidder => last.epoch + 1,
+            Some(_) if is_promoted => last.epoch + 1,
             Some(_) if variant == Variant::DualOwner && silent_ns >= lease / 2 => last.epoch.max(1),
             Some(holder) if silent_ns < lease => {
                 node.tell(bidder, &Refused { holder });
@@ -64,6 +69,9 @@ pub(super) async fn run(node: &Node, Rules { variant, lease, first_leader, .. }:
         let next = Grant { holder: Some(bidder), bid, epoch };
         if next != last {
             turn.write(next).await?;
+        }
+        if is_promoted {
+            promoted.set(None);
         }
         renewed_ns.set(node.now());
         node.failpoint("lease.granted");
@@ -78,5 +86,6 @@ pub(super) async fn run(node: &Node, Rules { variant, lease, first_leader, .. }:
         }
         Some(())
     };
-    join!(node.on(acquire), node.on(release));
+    let promote = async |settings| promoted.set(promote::successor(&settings));
+    join!(node.on(acquire), node.on(release), node.on_control(promote::CONTROL.name, promote));
 }

@@ -101,6 +101,7 @@ impl Wording {
                 format!("{class} keys cached for {} by {nodes}", time(ttl_ns))
             }
             NodeEffect::WatchGap => format!("no watch events from {nodes}"),
+            NodeEffect::Action(effect) => self.action(effect, nodes),
         }
     }
 

@@ -23,7 +23,7 @@ pub(super) fn again(case: Case<'_>, run: &Run) -> Option<TypedRecording> {
     let (end_ns, every_ns) = (run.phases.end_ns, run.phases.end_ns / WINDOWS);
     let ends = (1..=WINDOWS).map(|number| number * every_ns);
     let windows = ends.map(|ns| (ns - every_ns / SAMPLED_ONE_IN, ns)).collect();
-    let sampling = Sampling { windows, step_ns: end_ns };
+    let sampling = Sampling { windows, step_ns: end_ns, is_monitored: false };
     let sample = execute(TraceLevel::Texts, Some(&sampling)).trace;
     // All events of a message share its content.
     let sent = sample.with_contents().filter(|(event, _)| event.kind == TraceKind::Send);

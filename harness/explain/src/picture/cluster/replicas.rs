@@ -20,7 +20,7 @@ const TEXT_CHARS_MAX: usize = 40;
 type Readings = Vec<(u64, Reading)>;
 
 /// If there are too many readings, those nearest to `at_ns` remain.
-pub(super) fn follow(
+pub(in crate::picture) fn follow(
     run: &Run,
     facts: &[FactRecord],
     responses: &[Response<'_>],

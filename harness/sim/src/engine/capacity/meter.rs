@@ -12,8 +12,9 @@ pub(super) struct Meter {
     workers: u32,
     interval_ns: u64,
     ends_ns: u64,
-    /// Until [`Meter::finish`], `busy_ns` is the sum over all workers.
     intervals: Vec<Interval>,
+    /// For each interval, the busy time of all workers together, since their number last changed.
+    work_ns: Vec<u64>,
     /// When `busy` and `waiting` last changed.
     since_ns: u64,
     busy: u64,
@@ -31,6 +32,7 @@ impl Meter {
             interval_ns,
             ends_ns,
             intervals: Vec::new(),
+            work_ns: Vec::new(),
             since_ns: 0,
             busy: 0,
             waiting: 0,
@@ -45,12 +47,26 @@ impl Meter {
             let step_ns = (until_ns - since_ns).min(interval_ns - since_ns % interval_ns);
             let interval = self.interval_at(since_ns);
             interval.length_ns += step_ns;
-            interval.busy_ns += step_ns * busy;
             interval.queue_max = interval.queue_max.max(waiting);
+            self.work_ns[(since_ns / interval_ns) as usize] += step_ns * busy;
             self.since_ns += step_ns;
         }
         self.busy = busy as u64;
         self.waiting = waiting as u64;
+    }
+
+    /// Changes the number of workers from now on.
+    pub fn resize(&mut self, now_ns: u64, workers: u32) {
+        self.set(now_ns, self.busy as usize, self.waiting as usize);
+        self.average_work();
+        self.workers = workers;
+    }
+
+    /// Adds the work so far to the intervals, as the busy time of the average worker.
+    fn average_work(&mut self) {
+        for (interval, work_ns) in self.intervals.iter_mut().zip(&mut self.work_ns) {
+            interval.busy_ns += std::mem::take(work_ns) / u64::from(self.workers);
+        }
     }
 
     pub fn count_shed(&mut self, now_ns: u64) {
@@ -61,10 +77,8 @@ impl Meter {
 
     pub fn finish(mut self, node: NodeIndex, now_ns: u64) -> NodeUsage {
         self.set(now_ns, 0, 0);
-        let Self { workers, interval_ns, mut intervals, .. } = self;
-        for interval in &mut intervals {
-            interval.busy_ns /= u64::from(workers);
-        }
+        self.average_work();
+        let Self { interval_ns, intervals, .. } = self;
         let overloads = overloads(&intervals);
         NodeUsage { node, total: Interval::sum(&intervals), overloads, interval_ns, intervals }
     }
@@ -73,6 +87,7 @@ impl Meter {
         let index = (ns / self.interval_ns) as usize;
         if self.intervals.len() <= index {
             self.intervals.resize(index + 1, Interval::default());
+            self.work_ns.resize(index + 1, 0);
         }
         &mut self.intervals[index]
     }
@@ -113,5 +128,15 @@ mod tests {
         let intervals = Vec::from_iter(usage.intervals.iter().map(seen));
         assert_eq!(intervals, [(250_000, 0, 0), (750_000, 7, 1), (1_000_000, 7, 0)]);
         assert_eq!(seen(&usage.total), (600_000, 7, 1));
+    }
+
+    #[test]
+    fn utilisation_follows_the_number_of_workers_at_each_time() {
+        let mut meter = Meter::new(1, 200 * MILLISECOND);
+        meter.set(0, 1, 0);
+        meter.resize(150 * MILLISECOND, 4);
+        let usage = meter.finish(0, 200 * MILLISECOND);
+        let shares = usage.intervals.iter().map(Interval::utilisation_per_million);
+        assert_eq!(Vec::from_iter(shares), [1_000_000, 625_000]);
     }
 }

@@ -2,6 +2,7 @@
 
 use std::mem::take;
 
+use wrack_history::action::{ActionKind, as_fault};
 use wrack_history::stack::Hit;
 use wrack_history::{Fault, FaultKind, ScheduledFault, Setting, SmolStr, Target, When};
 use wrack_nemesis::DESCRIBED;
@@ -37,7 +38,8 @@ impl Fitting<'_> {
     }
 
     pub(super) fn fit_faults(&mut self) {
-        for mut entry in take(&mut self.scenario.faults) {
+        for entry in take(&mut self.scenario.faults) {
+            let Some(mut entry) = self.fit_action(entry) else { continue };
             let kind = &entry.fault.kind;
             if self.system.own_faults().contains(kind) {
                 let lasts = self.system.own_fault_lasts(kind);
@@ -58,6 +60,24 @@ impl Fitting<'_> {
             }
             self.fit_trigger(&mut entry);
             self.scenario.faults.push(entry);
+        }
+    }
+
+    /// Turns an action that stops or isolates members into the fault that does so. `None` if the action is refused.
+    fn fit_action(&mut self, entry: ScheduledFault) -> Option<ScheduledFault> {
+        match ActionKind::of(&entry.fault.kind) {
+            None | Some(ActionKind::Repair) => Some(entry),
+            Some(ActionKind::Isolate | ActionKind::Restart | ActionKind::Stop) => {
+                let fault = as_fault(&entry, |kind| Some(wrack_nemesis::entry(kind).info))?;
+                Some(ScheduledFault { min_effect: 0, ..fault })
+            }
+            Some(other) => {
+                let name = other.name();
+                self.refused.add(format!(
+                    "a running system does not support the action {name}: define its command in `[system.faults.{name}]`"
+                ));
+                None
+            }
         }
     }
 
@@ -153,6 +173,9 @@ impl Fitting<'_> {
     fn obstacle(&self, Fault { kind, settings }: &Fault) -> Option<String> {
         let kind = kind.as_str();
         let built_in = FaultKind::from_name(kind);
+        if ActionKind::of(kind) == Some(ActionKind::Repair) {
+            return None;
+        }
         if !self.system.abilities().injects(kind) {
             let needs_time = self.system.needs_virtual_time(kind);
             let unless = if needs_time { ", unless you add `--time virtual`" } else { "" };

@@ -164,7 +164,7 @@ impl Miss<'_> {
         let end_ns = self.run.phases.end_ns.max(1);
         let affordable_ns = (end_ns / self.run.messages.max(1)).saturating_mul(MESSAGES_MAX);
         let window = (span.from_ns, span.from_ns + span.length_ns().min(affordable_ns));
-        let sampling = Sampling { windows: vec![window], step_ns: end_ns };
+        let sampling = Sampling { windows: vec![window], step_ns: end_ns, is_monitored: false };
         let request = RunRequest {
             trace: TraceLevel::Events,
             sampling: Some(&sampling),

@@ -1,0 +1,72 @@
+//! Executes the [actions](wrack_history::action) of operators. The schedule ends the faults that an action mends.
+
+mod load;
+mod nodes;
+mod set;
+
+use wrack_history::action::{ActionKind, needs_restart};
+use wrack_history::stack::Hit;
+use wrack_history::{FaultKind, Settings};
+
+use crate::profile::{Data, Family, FaultProfile, FindingName, StopTime};
+use crate::{FaultBehaviour, FaultEntry};
+
+/// An action that neither stops a node nor loses a message.
+const HARMLESS: FaultProfile = FaultProfile {
+    family: Family::Disruption,
+    finding: FindingName::Phrase("an operator's action"),
+    stops: None,
+    data: Data::Intact,
+    clock: None,
+    loses_messages: false,
+    only_delays: false,
+    is_transient: false,
+    changes_load: false,
+};
+
+const fn restarting(time: StopTime) -> FaultProfile {
+    FaultProfile {
+        family: Family::Restart,
+        finding: FindingName::Family,
+        stops: Some((Hit::Crash, time)),
+        loses_messages: true,
+        ..HARMLESS
+    }
+}
+
+/// The description, profile and implementation of an action.
+pub(crate) fn entry(kind: ActionKind) -> FaultEntry {
+    let entry = |profile, build| FaultEntry { info: kind.info(), profile, build };
+    let of_load = FaultProfile { changes_load: true, ..HARMLESS };
+    match kind {
+        ActionKind::AddCapacity => entry(HARMLESS, nodes::add_capacity),
+        ActionKind::FailOver => entry(HARMLESS, nodes::fail_over),
+        ActionKind::Isolate => entry(crate::entry(FaultKind::Partition).profile, isolate),
+        ActionKind::Repair => entry(HARMLESS, nodes::repair),
+        ActionKind::Restart | ActionKind::Stop => {
+            entry(restarting(StopTime::AtInjection), nodes::kill)
+        }
+        ActionKind::RollBack => entry(restarting(StopTime::AtInjection), nodes::roll_back),
+        ActionKind::Set => entry(restarting(StopTime::Rolling), set::build),
+        ActionKind::ShedLoad => entry(of_load, load::shed),
+        ActionKind::ShiftLoad => entry(of_load, load::shift),
+    }
+}
+
+/// The profile of one action. Only some settings need a restart.
+pub(crate) fn profile(kind: ActionKind, settings: &Settings) -> FaultProfile {
+    if kind == ActionKind::Set && !needs_restart(settings) {
+        return HARMLESS;
+    }
+    entry(kind).profile
+}
+
+fn isolate(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let partition = crate::entry(FaultKind::Partition);
+    let mut all = wrack_history::catalogue::defaults(partition.info.parameters);
+    all.0.extend(settings.0.clone());
+    (partition.build)(&all)
+}
+
+#[cfg(test)]
+mod tests;

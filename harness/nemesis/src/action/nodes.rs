@@ -1,0 +1,125 @@
+//! Actions on nodes: restart, stop, fail over, repair, roll back and add capacity.
+
+use wrack_history::action::{ActionEffect, PROMOTE, Part};
+use wrack_history::fact::is_exclusive;
+use wrack_history::fault_detail::NodeEffect;
+use wrack_history::{Setting, Settings, Target};
+use wrack_sim::world::TailChance;
+use wrack_sim::{Control, NodeId};
+
+use crate::FaultBehaviour;
+use crate::context::{FaultContext, Injected, NoTarget};
+use crate::crash::Down;
+
+pub(super) fn kill(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    Box::new(Kill {
+        target: settings.target("target").expect("`target` is required"),
+        down_ns: settings.duration("down"),
+        down: Down::default(),
+    })
+}
+
+/// Kills processes, whose hosts stay up.
+struct Kill {
+    target: Target,
+    /// When a restart starts them again. A stop has no such time.
+    down_ns: Option<u64>,
+    down: Down,
+}
+
+impl FaultBehaviour for Kill {
+    fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
+        let nodes = context.resolve_servers(&self.target)?;
+        for node in &nodes {
+            // A dead host cannot refuse a connection.
+            if context.world.is_up(*node) {
+                context.world.refuse_connections(context.handle, *node);
+            }
+        }
+        Ok(self.down.crash(nodes, TailChance::default(), context))
+    }
+
+    fn length_ns(&self) -> u64 {
+        self.down_ns.unwrap_or(0)
+    }
+
+    fn stays(&self, context: &FaultContext<'_>) -> bool {
+        self.down.stays(context)
+    }
+
+    fn heal(&mut self, context: &mut FaultContext<'_>) {
+        self.down.boot(context);
+    }
+}
+
+/// An action that is over as soon as its function has returned.
+struct Once {
+    settings: Settings,
+    act: fn(&Settings, &mut FaultContext<'_>) -> Result<(ActionEffect, Vec<NodeId>), NoTarget>,
+}
+
+impl FaultBehaviour for Once {
+    fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
+        let (effect, nodes) = (self.act)(&self.settings, context)?;
+        Ok(context.injected(NodeEffect::Action(effect), &nodes))
+    }
+
+    fn heal(&mut self, _: &mut FaultContext<'_>) {}
+}
+
+pub(super) fn add_capacity(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let act = |settings: &Settings, context: &mut FaultContext<'_>| {
+        let workers = settings.integer("workers").expect("`workers` is required");
+        let target = settings.target("target").expect("`target` has a default");
+        let mut nodes = context.resolve_servers(&target)?;
+        nodes.retain(|node| context.world.add_workers(*node, workers as u32));
+        count_effects(nodes.len(), context);
+        Ok((ActionEffect::AddCapacity { workers }, nodes))
+    };
+    Box::new(Once { settings: settings.clone(), act })
+}
+
+pub(super) fn fail_over(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let act = |settings: &Settings, context: &mut FaultContext<'_>| {
+        let successor = match settings.target("to") {
+            Some(target) => context.resolve_servers(&target)?.first().copied(),
+            None => first_standby(context),
+        };
+        let successor = successor.ok_or(NoTarget { role: "standby or follower".into() })?;
+        let settings = Settings::default().with("node", Setting::Integer(successor.0.into()));
+        for server in context.servers() {
+            let control = Control { name: PROMOTE, settings: settings.clone(), is_over: false };
+            context.world.control(context.handle, server, control);
+            context.world.end_control(context.handle, server);
+        }
+        count_effects(1, context);
+        Ok((ActionEffect::FailOver, vec![successor]))
+    };
+    Box::new(Once { settings: settings.clone(), act })
+}
+
+/// The first node that is up, and has a role that several nodes can have.
+fn first_standby(context: &FaultContext<'_>) -> Option<NodeId> {
+    let mut servers = context.servers().into_iter();
+    servers.find(|node| context.world.role(*node).is_some_and(|(role, _)| !is_exclusive(&role)))
+}
+
+/// Only resolves its target. The schedule knows the faults, and ends them.
+pub(super) fn repair(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let act = |settings: &Settings, context: &mut FaultContext<'_>| {
+        let nodes = settings.target("target").map(|target| context.resolve(&target)).transpose()?;
+        let part = settings.choice("part").and_then(|name| Part::from_name(&name));
+        Ok((ActionEffect::Repair { part, ended: Vec::new() }, nodes.unwrap_or_default()))
+    };
+    Box::new(Once { settings: settings.clone(), act })
+}
+
+/// The schedule finds the deploy, and rolls it back.
+pub(super) fn roll_back(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let act = |_: &Settings, _: &mut FaultContext<'_>| Ok((ActionEffect::RollBack, Vec::new()));
+    Box::new(Once { settings: settings.clone(), act })
+}
+
+fn count_effects(count: usize, context: &mut FaultContext<'_>) {
+    context.world.touch(context.handle, count as u64);
+}

@@ -1,0 +1,33 @@
+//! Writes an action as a section `[[action]]`.
+
+use wrack_history::action::{ActionKind, FIRST_ID, RATE};
+use wrack_history::catalogue::defaults;
+use wrack_history::{ScheduledFault, Setting};
+
+use super::Lines;
+use super::values::{decimal, quoted};
+use crate::sections::action::KEYS;
+
+/// `position` is its place among the actions of the file.
+pub(super) fn section(kind: ActionKind, action: &ScheduledFault, position: usize) -> String {
+    let mut settings = action.fault.settings.clone();
+    let rate =
+        settings.integer(RATE).map(|rate| quoted(&format!("{}/s", decimal(rate.unsigned_abs()))));
+    settings.0.remove(RATE);
+    let mut timing = defaults(KEYS)
+        .with("jitter", Setting::Duration(action.jitter_ns))
+        .with("within", Setting::Duration(action.within_ns))
+        .with("optional", Setting::Flag(action.min_effect == 0));
+    if let Some(lasts_ns) = action.lasts_ns {
+        timing = timing.with("for", Setting::Duration(lasts_ns));
+    }
+    let id = action.id.saturating_sub(FIRST_ID);
+    Lines::of("[[action]]")
+        .key("kind", quoted(kind.name()))
+        .when(&action.when)
+        .settings(&settings, &defaults(kind.info().parameters))
+        .optional(RATE, rate)
+        .settings(&timing, &defaults(KEYS))
+        .optional("id", (id as usize != position).then_some(id))
+        .0
+}
