@@ -2,16 +2,21 @@
 
 mod board;
 pub(crate) mod brief;
+mod changes;
 mod dashboard;
 mod events;
 mod figures;
+mod logs;
 mod overview;
+#[cfg(feature = "play")]
+pub mod play;
 pub(crate) mod postmortem;
 mod remedies;
 pub(crate) mod report;
 mod reveal;
 pub(crate) mod step_page;
 mod symptoms;
+mod system;
 
 use wrack_history::Run;
 use wrack_history::gameday::Standing;

@@ -20,6 +20,8 @@ pub struct Observation {
     pub monitoring: Monitoring,
     /// When users noticed a wrong answer or a missing effect, in order of time.
     pub complaints: Vec<Mark>,
+    /// Whether the run exceeded its budget before the load ended.
+    pub is_cut_short: bool,
 }
 
 /// Measurements of one run. Recording them does not change the run.

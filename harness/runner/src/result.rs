@@ -137,7 +137,7 @@ pub(crate) fn describe_with_figures(
 }
 
 /// Whether the run exceeded its budget before the load ended.
-pub(crate) fn is_cut_short(record: &Record) -> bool {
+pub fn is_cut_short(record: &Record) -> bool {
     let is_over_budget = |doubt: &Doubt| matches!(doubt, Doubt::TooLong(_) | Doubt::TooLarge(_));
     record.phases.end_ns < record.phases.quiet_end_ns && record.doubts.iter().any(is_over_budget)
 }

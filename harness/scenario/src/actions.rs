@@ -55,6 +55,18 @@ impl Scenario {
         fixed_rate(self.operations.is_some(), has_rate_changes, self.workload.pace).is_none()
     }
 
+    /// Whether its clients send requests for as long as its phases last, so that longer phases make a longer run.
+    pub fn has_endless_load(&self) -> bool {
+        self.operations.is_none() && self.workload.operations_max.is_none()
+    }
+
+    /// The values at the start of a run of the client settings that an action can set.
+    pub fn settable_client_settings(&self) -> Settings {
+        let mut settings = crate::writer::client_settings(&self.client);
+        settings.0.retain(|name, _| OF_CLIENTS.contains(&name.as_str()));
+        settings
+    }
+
     /// These parameters of the design, with the longest value that any action gives to each timer.
     pub fn with_longest_timers(&self, mut parameters: Settings) -> Settings {
         let length_ns = |setting: &Setting| match setting {

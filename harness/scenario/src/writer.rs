@@ -514,6 +514,17 @@ fn client(
     patience: Patience,
     hedge_after_ns: Option<u64>,
 ) -> String {
+    let mut settings = client_settings(policy)
+        .with("patient", Setting::Integer(patience.clients.into()))
+        .with("patience", Setting::Duration(patience.timeout_ns));
+    if let Some(after_ns) = hedge_after_ns {
+        settings = settings.with("hedge", Setting::Duration(after_ns));
+    }
+    section_with(name, &settings, &defaults(keys_of("client")))
+}
+
+/// A retry policy as the keys of `[client]`.
+pub(crate) fn client_settings(policy: &RetryPolicy) -> Settings {
     let key = match policy.key {
         RetryKey::Unique => "unique",
         RetryKey::None => "none",
@@ -521,8 +532,6 @@ fn client(
     };
     let mut settings = Settings::default()
         .with("timeout", Setting::Duration(policy.timeout_ns))
-        .with("patient", Setting::Integer(patience.clients.into()))
-        .with("patience", Setting::Duration(patience.timeout_ns))
         .with("attempts", Setting::Integer(policy.attempts_max.into()))
         .with("backoff", Setting::Duration(policy.backoff_ns))
         .with("backoff_max", Setting::Duration(policy.backoff_max_ns))
@@ -533,10 +542,7 @@ fn client(
     if let Some(budget) = policy.budget_per_million {
         settings = settings.with("budget", Setting::PerMillion(budget));
     }
-    if let Some(after_ns) = hedge_after_ns {
-        settings = settings.with("hedge", Setting::Duration(after_ns));
-    }
-    section_with(name, &settings, &defaults(keys_of("client")))
+    settings
 }
 
 fn operation(operation: &ExplicitOperation, number: Option<u32>) -> String {

@@ -8,6 +8,7 @@ mod maelstrom;
 mod new_files;
 mod overrides;
 mod overview;
+mod play;
 mod results;
 mod runs;
 mod shared;
@@ -26,6 +27,7 @@ pub use histories::{
 pub use maelstrom::{Concurrency, LatencyDist, Maelstrom, MaelstromTest, Nemesis, TimeKind};
 pub use new_files::{CiSystem, Init, New};
 pub use overrides::Overrides;
+pub use play::Play;
 pub use results::{Export, ExportKind, Regression, Replay, Shrink};
 pub use runs::{Gate, Keep, Matrix, Run, Sweep, VerifyDeterminism};
 pub use shared::{Format, Jobs, On, OnAgain, PLAYLIST, Running, SCENARIO, Scenarios, TableFormat};
@@ -127,6 +129,12 @@ pub enum Command {
     /// Plan, run and document a game day: a team practises on several scenarios
     #[command(subcommand)]
     Gameday(Gameday),
+    /// Play a scenario or a game day in a browser: act during the incident, and watch the system respond
+    ///
+    /// A scenario becomes a sandbox, in which you inject faults and change settings, and which you can save as a scenario.
+    /// A game day becomes an exercise, with one URL for the team and one for the facilitator. The command serves the page
+    /// until you press Ctrl-C, and continues the session when you start it again.
+    Play(Play),
     /// Test nodes that speak Maelstrom's protocol, in any language
     #[command(subcommand)]
     Maelstrom(Maelstrom),

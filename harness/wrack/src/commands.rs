@@ -19,6 +19,8 @@ mod matrix;
 mod merge;
 mod new;
 mod parts;
+#[cfg(feature = "play")]
+mod play;
 mod reduction;
 mod references;
 mod replay;
@@ -83,6 +85,14 @@ pub fn dispatch(designs: &Catalogue) -> Result<Exit, Failure> {
         Command::References(options) => references::references(designs, &options),
         Command::Explain { name } => explain::explain(designs, &name.join(" ")),
         Command::Gameday(what) => gameday::gameday(designs, &what),
+        #[cfg(feature = "play")]
+        Command::Play(options) => play::play(designs, &options),
+        #[cfg(not(feature = "play"))]
+        Command::Play(options) => Err(Failure::usage(format!(
+            "{}\nwhere `cargo wrack` works, this builds it: cargo wrack-play play {}",
+            wrack_history::built_without!("play"),
+            shell::word(options.file.display())
+        ))),
         Command::Maelstrom(what) => maelstrom::maelstrom(designs, &what),
         Command::New(options) => new::new(designs, &options),
         Command::Init(options) => init::init(&options),

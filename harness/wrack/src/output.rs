@@ -6,7 +6,7 @@
 #[macro_use]
 pub mod terminal;
 
-mod browser;
+pub mod browser;
 mod file;
 pub mod gate;
 pub mod index;

@@ -11,12 +11,16 @@ mod traffic;
 
 use wrack_history::Run;
 use wrack_history::duration::SECOND;
+use wrack_history::monitoring::Observation;
 use wrack_history::served::{Demand, Pacing};
 use wrack_plain_text::gauge::interval_ns;
 use wrack_scenario::metric_of;
 
 use crate::graph::scale::Quantity;
 use traffic::Traffic;
+
+/// The title of the chart of wrong answers and missing effects.
+pub(super) const COMPLAINTS: &str = "Complaints";
 
 pub(super) struct Dashboard {
     pub intervals: Intervals,
@@ -37,6 +41,7 @@ pub(super) struct Intervals {
     pub count: usize,
 }
 
+#[derive(Clone)]
 pub(super) struct Chart {
     pub title: &'static str,
     /// What a value means.
@@ -47,6 +52,7 @@ pub(super) struct Chart {
     pub lines: Vec<Line>,
 }
 
+#[derive(Clone)]
 pub(super) struct Line {
     pub name: String,
     /// One for each interval; `None` where nothing was measured.
@@ -106,6 +112,40 @@ impl Dashboard {
         }
     }
 
+    /// Only the complete intervals before this time, and only the charts that have had a value by then.
+    #[cfg(feature = "play")]
+    pub fn until(&self, until_ns: u64) -> Self {
+        let intervals = self.intervals.until(until_ns);
+        let cut = |lanes: &[Lane]| {
+            let lane = |lane: &Lane| Lane {
+                name: lane.name.clone(),
+                states: lane.states[..intervals.count].to_vec(),
+            };
+            lanes.iter().map(lane).collect()
+        };
+        let mut charts = self.charts.clone();
+        for chart in &mut charts {
+            chart.lines.iter_mut().for_each(|line| line.values.truncate(intervals.count));
+            chart.lines.retain(|line| line.values.iter().any(Option::is_some));
+        }
+        charts.retain(Chart::has_values);
+        Self {
+            intervals,
+            charts,
+            alerts: cut(&self.alerts),
+            nodes: cut(&self.nodes),
+            clients: cut(&self.clients),
+            unmeasured: Vec::new(),
+            // Whether clients run out of sessions can depend on a later time.
+            pacing: self.pacing.filter(|pacing| *pacing == Pacing::Closed),
+        }
+    }
+
+    /// The names of its alerts; empty if it has none.
+    pub fn watched(&self) -> String {
+        Vec::from_iter(self.alerts.iter().map(|lane| lane.name.as_str())).join(" · ")
+    }
+
     pub fn chart(&self, title: &str) -> Option<&Chart> {
         self.charts.iter().find(|chart| chart.title == title)
     }
@@ -119,6 +159,12 @@ impl Intervals {
         let counts = fired.map(|ns| ns / length_ns + 1);
         let count = counts.fold(run.phases.quiet_end_ns / length_ns, u64::max);
         Self { length_ns, count: count.max(1) as usize }
+    }
+
+    /// Those that are complete at this time, but at least the first.
+    #[cfg(feature = "play")]
+    pub fn until(self, until_ns: u64) -> Self {
+        Self { count: self.index(until_ns).clamp(1, self.count), ..self }
     }
 
     pub fn end_ns(self) -> u64 {
@@ -135,24 +181,36 @@ impl Intervals {
     }
 
     /// The index of the interval of a time. It can be beyond the last one.
-    fn index(self, ns: u64) -> usize {
+    pub fn index(self, ns: u64) -> usize {
         (ns / self.length_ns) as usize
     }
 
     /// A number of events in one interval, as a [`Quantity::Rate`].
-    fn rate(self, count: u64) -> u64 {
+    pub fn rate(self, count: u64) -> u64 {
         (u128::from(count) * 1_000 * u128::from(SECOND) / u128::from(self.length_ns)) as u64
     }
 }
 
 impl Chart {
-    fn new(
+    pub fn new(
         title: &'static str,
         caption: &'static str,
         quantity: Quantity,
         lines: Vec<Line>,
     ) -> Self {
         Self { title, caption, quantity, limit: None, lines }
+    }
+
+    pub fn of_complaints(observation: &Observation, intervals: Intervals) -> Self {
+        let mut counts = vec![0; intervals.count];
+        for mark in &observation.complaints {
+            if let Some(count) = counts.get_mut(intervals.index(mark.ns)) {
+                *count += mark.count;
+            }
+        }
+        let values = counts.into_iter().map(|count| Some(intervals.rate(count))).collect();
+        let line = Line { name: "customers".into(), values };
+        Self::new(COMPLAINTS, "wrong or missing data", Quantity::Rate, vec![line])
     }
 
     fn has_values(&self) -> bool {

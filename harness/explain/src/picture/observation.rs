@@ -9,7 +9,7 @@ use wrack_history::extent::{Extent, Mark};
 use wrack_history::monitoring::Observation;
 use wrack_history::picture::{Budget, Picture};
 use wrack_history::{Fact, Run};
-use wrack_runner::result::describe;
+use wrack_runner::result::{describe, is_cut_short};
 use wrack_runner::{Case, RunRequest, Sampling, phases, swarm};
 use wrack_scenario::{Alerting, Scenario};
 use wrack_sim::TraceLevel;
@@ -32,11 +32,12 @@ pub fn observe(case: Case<'_>, seed: u64) -> Observation {
     let mut judged = request.execute_and_judge();
     let monitoring = judged.record.recording.monitoring.take().unwrap_or_default();
     let samples = std::mem::take(&mut judged.record.samples);
+    let is_cut_short = is_cut_short(&judged.record);
     // Only a traced result keeps all its facts.
     let mut run = describe(&RunRequest { trace: TraceLevel::Texts, ..request }, judged);
     run.trace = None;
     if run.judgements.is_empty() {
-        return Observation { run, monitoring, complaints: Vec::new() };
+        return Observation { run, monitoring, complaints: Vec::new(), is_cut_short };
     }
     let staleness = staleness::of_guarantee(&run, case, &run.facts)
         .unwrap_or_else(|| staleness::of_reads(&run, case));
@@ -47,7 +48,7 @@ pub fn observe(case: Case<'_>, seed: u64) -> Observation {
     let extents = extents::count_each(&run, case, &run.facts);
     let complaints = complaints(&run, &extents);
     run.picture = Picture { series, extents, budget: budget(scenario, &run), ..Picture::default() };
-    Observation { run, monitoring, complaints }
+    Observation { run, monitoring, complaints, is_cut_short }
 }
 
 /// The error budget of a run on a game day: the scenario's own, or else [`DEFAULT_ALERTING`].

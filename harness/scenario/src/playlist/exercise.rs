@@ -2,10 +2,10 @@
 
 use toml::Table;
 use wrack_history::SmolStr;
-use wrack_history::catalogue::Catalogue;
+use wrack_history::catalogue::{Catalogue, DesignInfo};
 use wrack_history::duration::{SECOND, format};
 
-use super::{Plan, limited};
+use super::{Plan, Step, limited};
 use crate::fields::{Fields, Item};
 use crate::overrides::owned;
 use crate::parse_error::ParseError;
@@ -54,6 +54,20 @@ pub struct Change {
     pub node: Option<SmolStr>,
     /// The entry.
     pub text: String,
+}
+
+impl Step {
+    /// The root cause in plain words. Without an `answer`, it is the scenario's story and the documented bug of its variant.
+    pub fn answer(&self, design: &DesignInfo) -> String {
+        if !self.exercise.answer.is_empty() {
+            return self.exercise.answer.clone();
+        }
+        let variant = design.variant(&self.plan.variant.variant).filter(|variant| variant.broken);
+        let bug = variant
+            .map(|variant| format!("The design has a bug, `{}`: {}", variant.name, variant.doc));
+        let parts = [Some(self.plan.scenario.story.clone()), bug].into_iter().flatten();
+        Vec::from_iter(parts.filter(|part| !part.is_empty())).join("\n\n")
+    }
 }
 
 pub(super) fn read(fields: &mut Fields, plan: Option<&Plan>, catalogue: &Catalogue) -> Exercise {

@@ -27,6 +27,7 @@ Understand a failure:
 Work as a team:
   gate       Fail a CI pipeline on new problems
   gameday    Plan, run and document a game day
+  play       Play a game day, or break a design by hand, in a browser
 
 Stored results:   report, export, diff, merge, verify-certificate
 Editor and shell: schema, completions, man

@@ -1,5 +1,6 @@
 //! Opens a page in the user's browser.
 
+use std::ffi::OsStr;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -14,6 +15,11 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 /// Opens a page with `$BROWSER`, or with the desktop's opener. A failure is only a warning, and does not change the exit code.
 pub fn open(page: &Path) {
+    open_address(std::path::absolute(page).unwrap_or_else(|_| page.into()).as_os_str());
+}
+
+/// Opens an absolute path or a URL, as [`open`] does.
+pub fn open_address(page: &OsStr) {
     let chosen = std::env::var_os("BROWSER").unwrap_or_default();
     let chosen = chosen.to_string_lossy();
     let browsers = if chosen.trim().is_empty() { OPENER } else { &chosen };
@@ -33,15 +39,14 @@ pub fn open(page: &Path) {
 
 /// `browser` is the path of a program, or a command in which `%s` may stand for the page.
 #[expect(clippy::disallowed_methods, reason = "a browser starts in real time, after all runs")]
-fn start(browser: &str, page: &Path) -> io::Result<()> {
-    let page = std::path::absolute(page)?;
+fn start(browser: &str, page: &OsStr) -> io::Result<()> {
     let is_path = Path::new(browser).is_file();
     let mut words =
         browser.split(|letter| letter == ' ' && !is_path).filter(|word| !word.is_empty());
     let mut command = Command::new(words.next().unwrap_or(OPENER));
     command.args(words.map(|word| word.replace("%s", &page.to_string_lossy())));
     if !browser.contains("%s") {
-        command.arg(&page);
+        command.arg(page);
     }
     // The browser outlives this command, so it must not hold its pipes open or receive its Ctrl-C.
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);

@@ -29,6 +29,9 @@ pub enum Kind {
     Coverage,
     Functions,
     GameDay,
+    /// The state of `wrack play`.
+    #[cfg(feature = "play")]
+    Session,
     Baseline,
     Gate,
     Junit,
@@ -80,6 +83,8 @@ impl Kind {
             Self::Coverage => starts("TN:SF:"),
             Self::Functions => has_keys(&["rule", "functions"]),
             Self::GameDay => has_keys(&["wrack_version", "playlist"]),
+            #[cfg(feature = "play")]
+            Self::Session => starts(r#"{"format":"wrack-session-"#),
             Self::Baseline => {
                 has_keys(&["format", "groups"])
                     && (has(r#""findings":{"#) || has(r#""groups":[]"#) && has("wrack_version"))
@@ -126,6 +131,8 @@ impl Kind {
             | Self::Coverage
             | Self::Functions => "part of a Wrack sweep",
             Self::GameDay => "the result of a game day",
+            #[cfg(feature = "play")]
+            Self::Session => "a session of `wrack play`",
             Self::Baseline => "a baseline",
             Self::Gate
             | Self::Junit

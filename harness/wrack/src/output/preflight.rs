@@ -35,6 +35,7 @@ pub fn verify_outputs(command: &Command) -> Result<(), Failure> {
         // These write at once, or not at all.
         Command::Gameday(_)
         | Command::New(_)
+        | Command::Play(_)
         | Command::Init(_)
         | Command::Matrix(_)
         | Command::Replay(_)

@@ -1,0 +1,126 @@
+//! Turns the scenario of a step into an incident that waits for the team.
+
+use wrack_explain::picture::observation::DEFAULT_ALERTING;
+use wrack_history::action::{Part, is_action};
+use wrack_history::catalogue::Lasting;
+use wrack_history::duration::SECOND;
+use wrack_history::{FaultKind, When};
+use wrack_reports::play::{Charts, Score, clock};
+use wrack_runner::{Case, Catalogue};
+use wrack_scenario::{Change, Exercise, Scenario, Step};
+
+use crate::stage::{Outcome, Rules, Stage};
+use crate::{Refusal, settings};
+
+/// The charts show at least this much of the healthy system.
+const CALM_NS: u64 = 10 * SECOND;
+/// Unless the step says otherwise, an exercise lasts this long, or as long as the scenario if that is longer.
+const LENGTH_NS: u64 = 90 * SECOND;
+/// Without an alert or a complaint, somebody notices a symptom after this time, and an incident without one after twice as long.
+const NOTICED_AFTER_NS: u64 = 5 * SECOND;
+
+/// How the team learns of an incident.
+pub(super) struct Call {
+    pub at_ns: u64,
+    pub words: String,
+}
+
+/// The stage of a step, and its change log in the time of the exercise.
+pub(super) fn stage(step: &Step, designs: &Catalogue) -> Result<(Stage, Vec<Change>), Refusal> {
+    let Step { plan, exercise, .. } = step;
+    if plan.scenario.subject.is_some() {
+        return Err(crate::ONLY_DESIGNS.into());
+    }
+    let case = Case {
+        scenario: &plan.scenario,
+        design: designs.of(&plan.scenario),
+        variant: &plan.variant,
+    };
+    let rules =
+        Rules::Exercise { offered: exercise.actions.clone(), concealed: exercise.conceal.clone() };
+    let mut stage = Stage::new(case, designs.names(), plan.seeds.start, rules)?;
+    let scenario = &mut stage.scenario;
+    scenario.beyond_model = true;
+    scenario.alert = scenario.alert.take().or(Some(DEFAULT_ALERTING));
+    let mut delay_ns = 0;
+    if scenario.has_endless_load() {
+        delay_ns = delay(scenario);
+        let usual_ns =
+            LENGTH_NS.max(scenario.phases.faults_ns + scenario.phases.quiet_ns + delay_ns);
+        scenario.phases.faults_ns =
+            exercise.length_ns.unwrap_or(usual_ns).max(scenario.phases.faults_ns + delay_ns);
+    }
+    prolong_faults(scenario, exercise, &stage.names);
+    stage.dials = settings::of_operators(&stage.scenario, stage.design.info);
+    stage
+        .dials
+        .retain(|dial| !exercise.conceal.iter().any(|name| dial.key == format!("design.{name}")));
+    let changes = exercise
+        .changes
+        .iter()
+        .map(|change| Change { at_ns: change.at_ns + delay_ns, ..change.clone() });
+    Ok((stage, changes.collect()))
+}
+
+/// Moves all timed events later, so that the first one follows a calm. Returns by how much.
+fn delay(scenario: &mut Scenario) -> u64 {
+    let faults = scenario.faults.iter_mut().filter_map(|entry| match &mut entry.when {
+        When::At(ns) => Some(ns),
+        When::OnFact { .. } => None,
+    });
+    let rate_changes = scenario.load_shape.rate_changes.iter_mut().map(|change| &mut change.at_ns);
+    let times = Vec::from_iter(faults.chain(rate_changes));
+    let first_ns = times.iter().map(|ns| **ns).min().unwrap_or(CALM_NS);
+    let delay_ns = CALM_NS.saturating_sub(first_ns).next_multiple_of(SECOND);
+    for ns in times {
+        *ns += delay_ns;
+    }
+    delay_ns
+}
+
+/// A fault that the team can repair lasts until it does, unless the story says that the fault heals. A fault that recurs
+/// then happens only once.
+fn prolong_faults(scenario: &mut Scenario, exercise: &Exercise, names: &wrack_history::Catalogue) {
+    for entry in scenario.faults.iter_mut().filter(|entry| !is_action(&entry.fault.kind)) {
+        let kind = &entry.fault.kind;
+        let is_lasting = names.fault(kind).is_some_and(|info| info.lasts == Lasting::For);
+        // The length of these faults is the time in which they can strike, or that of a restore.
+        let is_scripted = [FaultKind::Failpoint, FaultKind::Restore]
+            .iter()
+            .any(|scripted| kind == scripted.name());
+        if is_lasting
+            && !is_scripted
+            && Part::broken_by(kind).is_some()
+            && !exercise.heals.contains(kind)
+        {
+            entry.lasts_ns = None;
+            entry.every_ns = None;
+            entry.times = 1;
+        }
+    }
+}
+
+/// The first alert or complaint of the run without actions, or else the moment at which somebody looks.
+pub(super) fn call(idle: &Outcome, score: &Score, end_ns: u64) -> Call {
+    let paged = score.alert.as_ref().map(|(ns, name)| (*ns, format!("The alert “{name}” fired")));
+    let complaint = idle
+        .observation
+        .complaints
+        .first()
+        .map(|mark| (mark.ns + 1, "Support escalated a customer's complaint".to_owned()));
+    let noticed_ns = score
+        .first_symptom_ns
+        .map_or(score.began_ns + 2 * NOTICED_AFTER_NS, |ns| ns + NOTICED_AFTER_NS);
+    let noticed =
+        (noticed_ns, "No alert has fired, but a colleague asked you to take a look".to_owned());
+    // An alert that is about to fire is worth the wait.
+    let earliest = paged.into_iter().chain(complaint).min().filter(|(ns, _)| *ns < end_ns / 2);
+    let (ns, what) = earliest.unwrap_or(noticed);
+    let at_ns = rounded_up(ns, &idle.charts).min(end_ns);
+    Call { at_ns, words: format!("{what} at {}.", clock(at_ns)) }
+}
+
+/// The charts show complete intervals, and the clock whole tenths of a second.
+fn rounded_up(ns: u64, charts: &Charts) -> u64 {
+    ns.next_multiple_of(charts.interval_ns()).next_multiple_of(SECOND / 10)
+}

@@ -1,0 +1,224 @@
+//! A sandbox: one scenario, to which a player adds faults and actions, and whose whole run is visible.
+
+use serde::{Deserialize, Serialize};
+use wrack_history::When;
+use wrack_history::action::{ActionKind, TAKES};
+use wrack_history::catalogue::{Catalogue, Lasting};
+use wrack_history::duration::SECOND;
+use wrack_plain_text::text;
+use wrack_reports::play::{self, Head, History, HistoryRow};
+use wrack_runner::Case;
+use wrack_scenario::Scenario;
+
+use crate::clock::Clock;
+use crate::inspector::Inspector;
+use crate::moves::{Move, TimedMove};
+use crate::protocol::{Command, Download, Request, Response, TimeCommand, View};
+use crate::stage::{Outcome, Rules, Stage};
+use crate::{Refusal, settings};
+
+/// A player needs time to provoke an incident and to cure it.
+const LENGTH_NS_MIN: u64 = 30 * SECOND;
+/// The clock starts late enough for a leader to be elected and for the links to show.
+const START_MS: u64 = 2_000;
+
+/// A scenario, and what a player has done to it.
+pub struct Sandbox {
+    stage: Stage,
+    record: SandboxRecord,
+    outcome: Outcome,
+    /// The charts of the whole run, which change only with a move.
+    board: String,
+}
+
+/// What has to be stored to continue a [`Sandbox`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SandboxRecord {
+    moves: Vec<TimedMove>,
+    clock: Clock,
+}
+
+impl Sandbox {
+    /// Runs a case with this seed. `names` is the catalogue with which its scenario was read.
+    pub fn new(case: Case<'_>, names: Catalogue, seed: u64) -> Result<Self, Refusal> {
+        let mut stage = Stage::new(case, names, seed, Rules::Sandbox)?;
+        lengthen(&mut stage.scenario, &stage.names);
+        stage.dials = settings::of_sandbox(&stage.scenario, stage.design.info);
+        stage.dials.extend(settings::of_operators(&stage.scenario, stage.design.info));
+        let outcome = stage.run(&[])?;
+        let mut clock =
+            Clock::new(0, stage.scenario.phases.faults_ns + stage.scenario.phases.quiet_ns);
+        clock.apply(TimeCommand::Seek { to_ms: START_MS }, 0);
+        let board = outcome.charts.whole(&outcome.observation);
+        Ok(Self { stage, record: SandboxRecord { moves: Vec::new(), clock }, outcome, board })
+    }
+
+    /// Its moves and its time.
+    pub fn record(&self) -> SandboxRecord {
+        self.record.clone()
+    }
+
+    /// Continues where a record of the same scenario ended.
+    pub fn restore(&mut self, record: SandboxRecord) -> Result<(), Refusal> {
+        self.replay(record.moves)?;
+        self.record.clock.restore(&record.clock);
+        Ok(())
+    }
+
+    /// Carries out a request at this real time, in milliseconds.
+    pub fn answer(&mut self, request: Request, real_ms: u64) -> Response {
+        self.record.clock.advance(real_ms);
+        let is_save = matches!(request.command, Some(Command::Save));
+        let problem = request.command.and_then(|command| self.apply(command, real_ms).err());
+        Response {
+            problem,
+            download: is_save.then(|| self.download()),
+            ..self.response(&request.view)
+        }
+    }
+
+    fn apply(&mut self, command: Command, real_ms: u64) -> Result<(), Refusal> {
+        let now_ns = self.record.clock.now_ns();
+        let mut moves = self.record.moves.clone();
+        match command {
+            Command::Look | Command::Save => return Ok(()),
+            Command::Time(command) => {
+                self.record.clock.apply(command, real_ms);
+                return Ok(());
+            }
+            Command::Act(what) => {
+                // While the time stands still, a slider changes its mind, and a second click changes nothing.
+                moves.retain(|timed| timed.at_ns != now_ns || !is_replaced_by(&timed.what, &what));
+                moves.push(TimedMove::new(now_ns, what));
+            }
+            Command::ToggleLink { mut ends } => {
+                ends.sort();
+                let what = Move::CutLink { ends };
+                match moves.iter().position(|timed| timed.what == what && timed.stands_at(now_ns)) {
+                    Some(index) if moves[index].at_ns == now_ns => drop(moves.remove(index)),
+                    Some(index) => moves[index].until_ns = Some(now_ns),
+                    None => moves.push(TimedMove::new(now_ns, what)),
+                }
+            }
+            Command::End { index } => moves = self.stage.with_end(&moves, index, now_ns)?,
+            Command::Undo { index } if index < moves.len() => drop(moves.remove(index)),
+            Command::Reset => moves.clear(),
+            _ => return Err("A sandbox does not have that command.".into()),
+        }
+        self.replay(moves)
+    }
+
+    fn replay(&mut self, moves: Vec<TimedMove>) -> Result<(), Refusal> {
+        self.outcome = self.stage.run(&moves)?;
+        self.board = self.outcome.charts.whole(&self.outcome.observation);
+        self.record.moves = moves;
+        Ok(())
+    }
+
+    fn download(&self) -> Download {
+        let name = self.stage.scenario.name.rsplit('/').next().unwrap_or_default();
+        Download { name: format!("{name}-played.toml"), text: self.outcome.text.clone() }
+    }
+
+    fn response(&self, view: &View) -> Response {
+        let Stage { scenario, seed, .. } = &self.stage;
+        let clock = &self.record.clock;
+        let inspector = Inspector {
+            stage: &self.stage,
+            outcome: &self.outcome,
+            changes: &[],
+            now_ns: clock.now_ns(),
+            view,
+        };
+        let mut response = inspector.response(clock.view(self.outcome.charts.end_ns()));
+        let head = Head {
+            context: format!(
+                "Sandbox · {} · {} · seed {seed}",
+                text::label(&scenario.name),
+                scenario.variants[0].variant
+            ),
+            title: scenario.title.clone(),
+            lead: scenario.story.clone(),
+            buttons: Vec::from_iter(
+                (!self.record.moves.is_empty())
+                    .then(|| Command::Reset.button("Undo all moves", "")),
+            ),
+        };
+        response.parts.extend([
+            ("head", head.to_string()),
+            ("history", self.history().to_string()),
+            ("summary", play::verdict(&self.outcome.observation.run, &self.notes())),
+            ("board", self.board.clone()),
+        ]);
+        response
+    }
+
+    fn notes(&self) -> Vec<String> {
+        let end = text::short_duration(self.stage.scenario.phases.faults_ns);
+        let mut notes = vec![format!(
+            "The verdict is for the whole run. Faults can last until {end}; then they all end, and Wrack checks that the system recovers."
+        )];
+        if let Some(why) = &self.outcome.beyond_model {
+            notes.push(format!("Your moves go beyond what the design promises to tolerate: {why}. A violation then need not be a bug."));
+        }
+        notes
+    }
+
+    fn history(&self) -> History {
+        let now_ns = self.record.clock.now_ns();
+        let mut moves = Vec::from_iter(self.record.moves.iter().enumerate());
+        moves.sort_by_key(|(_, timed)| timed.at_ns);
+        let row = |(index, timed): (usize, &TimedMove)| {
+            let can_end = self.stage.with_end(&self.record.moves, index, now_ns).is_ok();
+            let end = can_end.then(|| Command::End { index }.button("End it now", ""));
+            HistoryRow {
+                time: play::clock(timed.at_ns),
+                text: self.stage.title(&timed.what),
+                result: timed
+                    .until_ns
+                    .map(|ns| format!("until {}", play::clock(ns)))
+                    .unwrap_or_default(),
+                buttons: end
+                    .into_iter()
+                    .chain([Command::Undo { index }.button("Undo", "")])
+                    .collect(),
+            }
+        };
+        History {
+            title: "Your moves",
+            rows: moves.into_iter().map(row).collect(),
+            empty: "None yet. Choose a time, and then break something.",
+        }
+    }
+}
+
+fn is_replaced_by(earlier: &Move, later: &Move) -> bool {
+    match (earlier, later) {
+        (Move::Set { key: one, .. }, Move::Set { key: other, .. }) => one == other,
+        (Move::AddWorkers { .. }, _) => false,
+        _ => earlier == later,
+    }
+}
+
+/// Makes the scenario's whole run the fault phase, because nothing can happen in a quiet period. The scenario's own faults
+/// end when they did.
+fn lengthen(scenario: &mut Scenario, names: &Catalogue) {
+    if !scenario.has_endless_load() {
+        return;
+    }
+    let heal_ns = scenario.phases.faults_ns;
+    for entry in &mut scenario.faults {
+        let info = ActionKind::of(&entry.fault.kind)
+            .map(ActionKind::info)
+            .or_else(|| names.fault(&entry.fault.kind));
+        let is_lasting = info.is_some_and(|info| info.lasts == Lasting::For);
+        let takes_ns = entry.fault.settings.duration(TAKES).unwrap_or(0);
+        if let When::At(at_ns) = entry.when
+            && is_lasting
+            && entry.lasts_ns.is_none()
+        {
+            entry.lasts_ns = Some(heal_ns.saturating_sub(at_ns + takes_ns).max(1));
+        }
+    }
+    scenario.phases.faults_ns = (heal_ns + scenario.phases.quiet_ns).max(LENGTH_NS_MIN);
+}

@@ -1,0 +1,189 @@
+//! A game with its tokens, stored after each change so that a restarted server continues it.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use serde::{Deserialize, Serialize};
+use wrack_play::{Day, DayRecord, Request, Role, Sandbox, SandboxRecord};
+use wrack_reports::play::Postmortem;
+
+use crate::commands::files;
+use crate::exit::Failure;
+use crate::output::{self, Kind};
+
+const FORMAT: &str = "wrack-session-1";
+
+pub enum Game {
+    Sandbox(Box<Sandbox>),
+    Day(Box<Day>),
+}
+
+pub struct Session {
+    game: Game,
+    path: PathBuf,
+    access: Access,
+    /// The content of the file.
+    stored: String,
+}
+
+/// What makes the URLs of a session.
+#[derive(Clone, Serialize, Deserialize)]
+struct Access {
+    port: u16,
+    /// Of the sandbox or the team.
+    token: String,
+    facilitator_token: String,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    format: String,
+    access: Access,
+    game: Record,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Record {
+    Sandbox(SandboxRecord),
+    Day(DayRecord),
+}
+
+impl Session {
+    /// Continues the session in a folder, or starts one.
+    pub fn open(game: Game, folder: &Path, is_fresh: bool) -> Result<Self, Failure> {
+        output::lock_folder(folder)?;
+        // The file contains the tokens. Some file systems have no permissions.
+        let _ = fs::set_permissions(folder, Permissions::from_mode(0o700));
+        let access = Access { port: 0, token: token()?, facilitator_token: token()? };
+        let mut session =
+            Self { game, path: folder.join("session.json"), access, stored: String::new() };
+        if !session.path.exists() {
+            return Ok(session);
+        }
+        if is_fresh {
+            session.set_aside()?;
+        } else {
+            session.restore()?;
+            errln!("Continuing the stored session. To start again, add --fresh.");
+        }
+        Ok(session)
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// The port of its earlier server, or 0.
+    pub fn port(&self) -> u16 {
+        self.access.port
+    }
+
+    pub fn set_port(&mut self, port: u16) -> Result<(), Failure> {
+        self.access.port = port;
+        self.store()
+    }
+
+    pub fn tokens(&self) -> Vec<(Role, String)> {
+        let Access { token, facilitator_token, .. } = self.access.clone();
+        match self.game {
+            Game::Sandbox(_) => vec![(Role::Sandbox, token)],
+            Game::Day(_) => vec![(Role::Team, token), (Role::Facilitator, facilitator_token)],
+        }
+    }
+
+    /// The response as JSON.
+    pub fn answer(&mut self, role: Role, request: Request) -> String {
+        let mut response = match &mut self.game {
+            Game::Sandbox(sandbox) => sandbox.answer(request, real_ms()),
+            Game::Day(day) => day.answer(role, request, real_ms()),
+        };
+        if let Err(failure) = self.store() {
+            files::print_once(format_args!("warning: {}", failure.message));
+            response.problem.get_or_insert("The server could not store the session, so a restart would lose it. Its terminal says why.".into());
+        }
+        serde_json::to_string(&response).expect("a response is plain data")
+    }
+
+    pub fn postmortem(&mut self) -> Result<Postmortem, String> {
+        match &mut self.game {
+            Game::Sandbox(_) => Err("A sandbox has no post-mortem.".into()),
+            Game::Day(day) => day.postmortem(),
+        }
+    }
+
+    fn store(&mut self) -> Result<(), Failure> {
+        let game = match &self.game {
+            Game::Sandbox(sandbox) => Record::Sandbox(sandbox.record()),
+            Game::Day(day) => Record::Day(day.record()),
+        };
+        let stored = Stored { format: FORMAT.into(), access: self.access.clone(), game };
+        let text = serde_json::to_string_pretty(&stored).expect("a session is plain data") + "\n";
+        if text != self.stored {
+            output::write(&self.path, Kind::Session, &text)?;
+            self.stored = text;
+        }
+        Ok(())
+    }
+
+    fn restore(&mut self) -> Result<(), Failure> {
+        let shown = self.path.display();
+        let refuse = |place: String, why: &dyn std::fmt::Display| {
+            Failure::input(format!(
+                "{shown}{place}: this session cannot be continued: {why}\nadd --fresh to start a new one; this file is then renamed"
+            ))
+        };
+        let stored: Stored = serde_json::from_str(&output::read_text(&self.path)?)
+            .map_err(|error| refuse(format!(":{}:{}", error.line(), error.column()), &error))?;
+        let is_token = |token: &String| {
+            token.len() >= 32 && token.bytes().all(|byte| byte.is_ascii_hexdigit())
+        };
+        let restored = match (&mut self.game, stored.game) {
+            _ if stored.format != FORMAT => {
+                Err(format!("its format `{}` is unknown", stored.format))
+            }
+            _ if ![&stored.access.token, &stored.access.facilitator_token]
+                .into_iter()
+                .all(is_token) =>
+            {
+                Err("a token is damaged".into())
+            }
+            (Game::Sandbox(sandbox), Record::Sandbox(record)) => {
+                sandbox.restore(record).map(|()| Vec::new())
+            }
+            (Game::Day(day), Record::Day(record)) => day.restore(record),
+            _ => Err("it belongs to another file".into()),
+        };
+        for number in restored.map_err(|why| refuse(String::new(), &why))? {
+            errln!(
+                "warning: step {number} now runs differently than when it was played, because the program has changed; its results are those of the new run"
+            );
+        }
+        self.access = stored.access;
+        Ok(())
+    }
+
+    fn set_aside(&self) -> Result<(), Failure> {
+        let mut names =
+            (1..).map(|number| self.path.with_file_name(format!("session-{number}.json")));
+        let free = names.find(|path| !path.exists()).expect("the numbers do not end");
+        fs::rename(&self.path, &free).map_err(|error| Failure::file(self.path.display(), error))?;
+        errln!("The earlier session is now {}.", free.display());
+        Ok(())
+    }
+}
+
+/// 128 random bits from the operating system.
+fn token() -> Result<String, Failure> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes)
+        .map_err(|error| Failure::file("random numbers for a token", error))?;
+    Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
+}
+
+#[expect(clippy::disallowed_methods, reason = "people play in real time; no run reads it")]
+fn real_ms() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
+}

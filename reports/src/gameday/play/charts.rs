@@ -1,0 +1,205 @@
+//! The charts of a run that is played: its dashboard, and the charts of each node.
+
+use askama::Template;
+use wrack_history::NodeIndex;
+use wrack_history::capacity::Interval;
+use wrack_history::monitoring::Observation;
+use wrack_history::picture::series::CLOCK_OFFSET;
+use wrack_plain_text::gauge::Gauge;
+
+use crate::gameday::board::Board;
+use crate::gameday::board::plot::Plot;
+use crate::gameday::dashboard::{Chart, Dashboard, Intervals, Line, State};
+use crate::gameday::logs;
+use crate::graph::axis::Axis;
+use crate::graph::scale::Quantity;
+use crate::plot::band::bands;
+use crate::text;
+
+/// More nodes than this get no line of their own on the dashboard.
+const LINES_MAX: usize = 8;
+
+/// The dashboard of a run, from which each view takes the time that it may show.
+pub struct Charts {
+    pub(super) dashboard: Dashboard,
+}
+
+#[derive(Template)]
+#[template(path = "play-plots.html")]
+pub(super) struct Plots {
+    pub plots: Vec<Plot>,
+}
+
+impl Charts {
+    /// Measures the charts of a run.
+    pub fn new(observation: &Observation) -> Self {
+        let mut dashboard = Dashboard::of(&observation.run);
+        let intervals = dashboard.intervals;
+        dashboard
+            .charts
+            .insert(dashboard.charts.len().min(2), Chart::of_complaints(observation, intervals));
+        let busiest = Vec::from_iter(
+            observation.run.usage.nodes.iter().take(LINES_MAX).map(|usage| usage.node),
+        );
+        if !busiest.is_empty() {
+            dashboard.charts.extend(of_workers(observation, &busiest, intervals));
+        }
+        Self { dashboard }
+    }
+
+    /// The length of an interval of the charts, in nanoseconds.
+    pub fn interval_ns(&self) -> u64 {
+        self.dashboard.intervals.length_ns
+    }
+
+    /// The end of the time axis of [`Self::whole`].
+    pub fn end_ns(&self) -> u64 {
+        self.dashboard.intervals.end_ns()
+    }
+
+    /// The whole run with its faults.
+    pub fn whole(&self, observation: &Observation) -> String {
+        Board::new(&self.dashboard, &bands(&observation.run)).without_changes().to_string()
+    }
+
+    /// The complete intervals before this time, without faults.
+    pub fn until(&self, until_ns: u64) -> String {
+        Board::new(&self.dashboard.until(until_ns), &[]).to_string()
+    }
+
+    /// The alerts that fired in the last complete interval before this time.
+    pub fn firing(&self, until_ns: u64) -> Vec<String> {
+        let last = self.dashboard.intervals.until(until_ns).count - 1;
+        let firing = self.dashboard.alerts.iter().filter(|lane| lane.states[last] == State::Firing);
+        firing.map(|lane| lane.name.clone()).collect()
+    }
+
+    /// What the alerts watch; empty if the run has too few requests for any.
+    pub fn watched(&self) -> String {
+        self.dashboard.watched()
+    }
+
+    /// The disk latency, clock offset, queue and messages of one node before this time.
+    pub fn of_node(&self, observation: &Observation, node: NodeIndex, until_ns: u64) -> String {
+        let intervals = self.dashboard.intervals.until(until_ns);
+        let mut charts = vec![messages(observation, node, intervals)];
+        if node < logs::clients(observation) {
+            charts
+                .extend([disk(observation, node, intervals), clock(observation, node, intervals)]);
+            if observation.run.usage.nodes.iter().any(|usage| usage.node == node) {
+                charts.extend(of_workers(observation, &[node], intervals));
+            }
+            charts.extend(queue(observation, node, intervals));
+        }
+        let axis = Axis::time(intervals.end_ns());
+        let plot = |chart: &Chart| {
+            let lines = Vec::from_iter(chart.lines.iter().map(|line| (line, intervals)));
+            Plot::with_lines(chart, &lines, &axis)
+        };
+        Plots { plots: charts.iter().map(plot).collect() }.to_string()
+    }
+}
+
+fn line(name: &str, values: Vec<Option<u64>>) -> Line {
+    Line { name: name.into(), values }
+}
+
+fn messages(observation: &Observation, node: NodeIndex, intervals: Intervals) -> Chart {
+    let mut received = vec![0; intervals.count];
+    let mut sent = vec![0; intervals.count];
+    let mut lost = vec![0; intervals.count];
+    for traffic in
+        observation.monitoring.traffic.iter().take_while(|traffic| traffic.ns <= intervals.end_ns())
+    {
+        let index = intervals.index(traffic.ns - 1);
+        if traffic.to == node {
+            received[index] += u64::from(traffic.delivered);
+        }
+        if traffic.from == node {
+            sent[index] += u64::from(traffic.delivered);
+            lost[index] += u64::from(traffic.lost);
+        }
+    }
+    let rates =
+        |counts: Vec<u64>| counts.into_iter().map(|count| Some(intervals.rate(count))).collect();
+    let lines = vec![
+        line("received", rates(received)),
+        line("sent and arrived", rates(sent)),
+        line("sent and lost", rates(lost)),
+    ];
+    Chart::new("Messages", "", Quantity::Rate, lines)
+}
+
+fn disk(observation: &Observation, node: NodeIndex, intervals: Intervals) -> Chart {
+    let mut slowest = vec![None; intervals.count];
+    for sync in observation.monitoring.syncs.iter().filter(|sync| sync.node == node) {
+        if let Some(slowest) = slowest.get_mut(intervals.index(sync.ns)) {
+            *slowest = Some(sync.took_ns).max(*slowest);
+        }
+    }
+    let caption = if slowest.iter().any(Option::is_some) { "" } else { "no fsync so far" };
+    Chart::new("Disk latency", caption, Quantity::Ns, vec![line("slowest fsync", slowest)])
+}
+
+fn clock(observation: &Observation, node: NodeIndex, intervals: Intervals) -> Chart {
+    let mut all = observation.run.picture.series.iter();
+    let series = all.find(|series| series.name == CLOCK_OFFSET && series.node == Some(node));
+    let points = series.map_or(&[][..], |series| &series.points);
+    let offsets = intervals.spans().map(|(_, to_ns)| {
+        points.iter().rfind(|(ns, _)| *ns <= to_ns).map_or(0, |(_, offset)| *offset)
+    });
+    let offsets = Vec::from_iter(offsets);
+    let side = |sign: i64| {
+        offsets.iter().map(|offset| Some((offset * sign).max(0).unsigned_abs())).collect()
+    };
+    Chart::new(
+        "Clock offset",
+        "from true time",
+        Quantity::Ns,
+        vec![line("ahead", side(1)), line("behind", side(-1))],
+    )
+}
+
+/// The durable queue that a node reports, such as an outbox; `None` if it has had none so far.
+fn queue(observation: &Observation, node: NodeIndex, intervals: Intervals) -> Option<Chart> {
+    let series = Gauge::Queued.series(&observation.run).find(|series| series.node == Some(node))?;
+    let depth = |(_, to_ns)| {
+        series.points.iter().find(|(ns, _)| *ns == to_ns).map(|(_, depth)| depth.unsigned_abs())
+    };
+    let depths = Vec::from_iter(intervals.spans().map(depth));
+    depths
+        .iter()
+        .any(|depth| *depth > Some(0))
+        .then(|| Chart::new("Queue depth", "items", Quantity::Count, vec![line("queued", depths)]))
+}
+
+/// The request queues and the utilisation of nodes with a capacity.
+fn of_workers(observation: &Observation, nodes: &[NodeIndex], intervals: Intervals) -> [Chart; 2] {
+    let run = &observation.run;
+    let lines = |value: fn(Interval) -> u64| {
+        let selected = run.usage.nodes.iter().filter(|usage| nodes.contains(&usage.node));
+        let lines = selected.map(|usage| {
+            let values = intervals.spans().map(|(from_ns, to_ns)| {
+                let first = (from_ns / usage.interval_ns) as usize;
+                let last = (to_ns.div_ceil(usage.interval_ns) as usize).min(usage.intervals.len());
+                (first < last).then(|| value(Interval::sum(&usage.intervals[first..last])))
+            });
+            line(&text::node(run, usage.node), values.collect())
+        });
+        lines.collect()
+    };
+    [
+        Chart::new(
+            "Request queue",
+            "waiting for a worker",
+            Quantity::Count,
+            lines(|interval| interval.queue_max),
+        ),
+        Chart::new(
+            "Utilisation",
+            "of the workers",
+            Quantity::PerMillion,
+            lines(|interval| interval.utilisation_per_million().into()),
+        ),
+    ]
+}

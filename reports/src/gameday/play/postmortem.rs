@@ -1,0 +1,339 @@
+//! The post-mortem of an exercise: what the team looked at and did, and what that cost beside two other responses.
+
+mod markdown;
+
+use askama::Template;
+use wrack_history::Verdict;
+use wrack_history::setting::percent;
+
+use super::charts::Plots;
+use super::score::{Impact, Mitigation, Score};
+use super::{STYLE, clock};
+use crate::gameday::board::plot::Plot;
+use crate::gameday::dashboard::{Chart, Line};
+use crate::graph::axis::Axis;
+use crate::html::frame::hash;
+use crate::text;
+
+/// The post-mortem of a day.
+#[derive(Template)]
+#[template(path = "play-postmortem.html")]
+pub struct Postmortem {
+    /// The title of the day.
+    pub title: String,
+    /// What the team wanted to learn.
+    pub objective: String,
+    /// Each step; `None` if nobody has played it.
+    pub steps: Vec<Option<PlayedStep>>,
+    /// The action items that people have written.
+    pub items: Vec<ActionItem>,
+}
+
+/// A task that follows from the day.
+#[derive(Clone)]
+pub struct ActionItem {
+    /// What to do.
+    pub text: String,
+    /// Who does it; may be empty.
+    pub owner: String,
+}
+
+/// A step that a team has played.
+#[derive(Template)]
+#[template(path = "play-step.html")]
+pub struct PlayedStep {
+    /// Its number, from 1.
+    pub number: usize,
+    /// Its title, which may give the answer away.
+    pub title: String,
+    /// The page or complaint from which the team started.
+    pub question: String,
+    /// The root cause in plain words.
+    pub answer: String,
+    /// When the team was called in.
+    pub called_ns: u64,
+    /// How far the team has played, and the end of the exercise.
+    pub reached_ns: u64,
+    /// The end of the exercise.
+    pub end_ns: u64,
+    /// When the team first acknowledged the incident, looked at something, or acted.
+    pub acknowledged: Option<Moment>,
+    /// The team's last diagnosis.
+    pub diagnosis: Option<Moment>,
+    /// Everything that the team looked at, did and noted, in order.
+    pub timeline: Vec<Moment>,
+    /// The number of times that the team went back in time.
+    pub rewinds: usize,
+    /// The actions that stand after the last rewind.
+    pub actions: Vec<ActionEffect>,
+    /// The actions of the runbook, each with its time.
+    pub runbook_actions: Vec<(u64, String)>,
+    /// The cost with the team's actions.
+    pub team: Score,
+    /// The cost without any action.
+    pub idle: Score,
+    /// The cost with the runbook's response, if the step has one.
+    pub runbook: Option<Score>,
+    /// The seed of all three runs.
+    pub seed: u64,
+    /// The scenario file that repeats the team's run.
+    pub scenario: String,
+    /// The trace hash of that run.
+    pub trace_hash: String,
+}
+
+/// An entry of the team's timeline.
+#[derive(Clone)]
+pub struct Moment {
+    /// The time of the run.
+    pub at_ns: u64,
+    /// The real time since the team began the step, in milliseconds.
+    pub real_ms: u64,
+    /// `looked`, `acted`, `noted` and so on.
+    pub kind: &'static str,
+    /// The details.
+    pub text: String,
+}
+
+/// An action of the team, with what it changed.
+pub struct ActionEffect {
+    /// When the team took it.
+    pub at_ns: u64,
+    /// What it was.
+    pub title: String,
+    /// Whether it helped.
+    pub impact: Impact,
+    /// The costs that it clearly changed.
+    pub differences: Vec<String>,
+}
+
+impl Postmortem {
+    /// The post-mortem as Markdown.
+    pub fn markdown(&self) -> String {
+        markdown::document(self)
+    }
+
+    fn played(&self) -> impl Iterator<Item = &PlayedStep> {
+        self.steps.iter().flatten()
+    }
+
+    fn summary(&self) -> String {
+        let played = self.played().count();
+        if played == 0 {
+            return "Nobody has played a step yet, so there is nothing to report.".into();
+        }
+        let mitigated = self.played().filter(|step| step.was_mitigated_by_team()).count();
+        let steps = text::counted(self.steps.len() as u64, "steps");
+        format!(
+            "The team played {played} of {steps}. Its actions mitigated {}.",
+            text::counted(mitigated as u64, "incidents")
+        )
+    }
+
+    /// The written action items, followed by those that the results suggest.
+    fn all_items(&self) -> Vec<ActionItem> {
+        let suggested = self.played().flat_map(PlayedStep::suggestions);
+        let suggested = suggested
+            .map(|text| ActionItem { text: format!("Suggested: {text}"), owner: String::new() });
+        self.items.iter().cloned().chain(suggested).collect()
+    }
+}
+
+impl Moment {
+    fn real_time(&self) -> String {
+        let seconds = self.real_ms / 1_000;
+        format!("{}:{:02}", seconds / 60, seconds % 60)
+    }
+}
+
+impl ActionEffect {
+    fn result(&self) -> String {
+        let word = match self.impact {
+            Impact::Helped => "Helped",
+            Impact::Harmed => "Made it worse",
+            Impact::Mixed => "Helped and harmed",
+            Impact::None => return "No clear effect".into(),
+        };
+        format!("{word}: {}", self.differences.join(", "))
+    }
+}
+
+impl PlayedStep {
+    /// An incident that ends by itself is not to the team's credit.
+    fn was_mitigated_by_team(&self) -> bool {
+        self.team.is_mitigated()
+            && matches!(self.team.since(&self.idle).0, Impact::Helped | Impact::Mixed)
+    }
+
+    fn columns(&self) -> Vec<(&'static str, &Score)> {
+        let runbook = self.runbook.iter().map(|score| ("Runbook", score));
+        [("Team", &self.team), ("Doing nothing", &self.idle)].into_iter().chain(runbook).collect()
+    }
+
+    /// Each metric with its value in each column. Times count from the first fault.
+    fn rows(&self) -> Vec<(String, Vec<String>)> {
+        let since_fault = |ns: u64| text::short_duration(ns.saturating_sub(self.idle.began_ns));
+        let columns = self.columns();
+        let of_scores = |value: &dyn Fn(&Score) -> String| {
+            Vec::from_iter(columns.iter().map(|(_, score)| value(score)))
+        };
+        let of_team = |moment: &Option<Moment>| {
+            let value = moment.as_ref().map_or("never".into(), |moment| {
+                format!(
+                    "{} (after {} min of real time)",
+                    since_fault(moment.at_ns),
+                    moment.real_time()
+                )
+            });
+            Vec::from_iter([value, "–".into(), "–".into()].into_iter().take(columns.len()))
+        };
+        let first_actions = [
+            self.actions.first().map(|action| action.at_ns),
+            None,
+            self.runbook_actions.first().map(|(ns, _)| *ns),
+        ];
+        let first_actions = first_actions
+            .into_iter()
+            .take(columns.len())
+            .map(|ns| ns.map_or("none".into(), since_fault));
+        let alerted = |score: &Score| {
+            score.alert.as_ref().map_or("no alert fired".into(), |(ns, name)| {
+                format!("{} ({name})", since_fault(*ns))
+            })
+        };
+        let mut rows = vec![
+            ("Time to the first alert".into(), of_scores(&alerted)),
+            ("Time to detect".into(), of_team(&self.acknowledged)),
+            ("Time to diagnose".into(), of_team(&self.diagnosis)),
+            ("Time to the first action".into(), first_actions.collect()),
+            (
+                "Time to mitigate".into(),
+                of_scores(&|score| match score.mitigation {
+                    Mitigation::NoSymptom => "no symptom".into(),
+                    Mitigation::At(ns) => since_fault(ns),
+                    Mitigation::Unclear(ns) => format!(
+                        "unknown: symptoms are rare, and the last was after {}",
+                        since_fault(ns)
+                    ),
+                    Mitigation::Never => "not mitigated".into(),
+                }),
+            ),
+            (
+                "Failed requests".into(),
+                of_scores(&|score| {
+                    format!("{} of {}", text::count(score.failed), text::count(score.requests))
+                }),
+            ),
+            ("Error budget spent".into(), of_scores(&budget)),
+            ("Complaints".into(), of_scores(&|score| text::count(score.complaints))),
+        ];
+        let codes = std::collections::BTreeSet::from_iter(
+            columns.iter().flat_map(|(_, score)| score.violations.keys()),
+        );
+        for code in &codes {
+            let words = |score: &Score| {
+                score
+                    .violations
+                    .get(*code)
+                    .map_or("no violation found".into(), |(_, words)| words.clone())
+            };
+            rows.push((format!("Guarantee {}", text::name_of(code)), of_scores(&words)));
+        }
+        if codes.is_empty() {
+            let word = |score: &Score| {
+                if score.verdict == Verdict::Valid { "passed" } else { "unknown" }.to_owned()
+            };
+            rows.push(("Guarantees".into(), of_scores(&word)));
+        }
+        rows
+    }
+
+    /// How the numbers came about.
+    fn method(&self) -> String {
+        let mut words = format!(
+            "All runs use seed {}. Times count from the first fault at {}; the team was called in at {}, and the exercise ends at {}. \
+             The time to detect ends when the team first responds. Guarantees are checked on the whole run, including its final reads.",
+            self.seed,
+            clock(self.idle.began_ns),
+            clock(self.called_ns),
+            clock(self.end_ns),
+        );
+        if self.reached_ns < self.end_ns {
+            words += &format!(
+                " The team stopped at {}, so its numbers assume no further action.",
+                clock(self.reached_ns)
+            );
+        }
+        if self.rewinds > 0 {
+            words += &format!(
+                " The team rewound {}, and its numbers are those of the last attempt.",
+                text::counted(self.rewinds as u64, "times")
+            );
+        }
+        if self.runbook.is_none() {
+            words += " This step defines no response of the runbook.";
+        }
+        words
+    }
+
+    /// The charts in which the responses differ or show a symptom.
+    fn plots(&self) -> Plots {
+        let axis = Axis::time(self.end_ns);
+        let plot = |chart: &Chart| {
+            let lines = self.columns().into_iter().filter_map(|(name, score)| {
+                let own = score.charts.iter().find(|own| own.title == chart.title)?;
+                Some((
+                    Line { name: name.into(), values: own.lines[0].values.clone() },
+                    score.intervals,
+                ))
+            });
+            let lines = Vec::from_iter(lines);
+            let is_flat =
+                lines.iter().flat_map(|(line, _)| &line.values).all(|value| *value <= Some(0));
+            (!is_flat).then(|| {
+                Plot::with_lines(
+                    chart,
+                    &Vec::from_iter(lines.iter().map(|(line, intervals)| (line, *intervals))),
+                    &axis,
+                )
+            })
+        };
+        Plots { plots: self.team.charts.iter().filter_map(plot).collect() }
+    }
+
+    fn suggestions(&self) -> Vec<String> {
+        let number = self.number;
+        let mut all = Vec::new();
+        if self.idle.alert.is_none() {
+            all.push(format!("add an alert for the incident of step {number}, which fired none."));
+        }
+        for action in self.actions.iter().filter(|action| action.impact == Impact::Harmed) {
+            all.push(format!(
+                "warn in the runbook that “{}” made step {number} worse.",
+                action.title
+            ));
+        }
+        let runbook = self.runbook.as_ref();
+        if !self.team.is_mitigated() && runbook.is_some_and(Score::is_mitigated) {
+            all.push(format!("practise step {number} again, because the runbook's response mitigates it and the team's did not."));
+        }
+        if runbook.is_some_and(|runbook| self.team.since(runbook).0 == Impact::Helped) {
+            all.push(format!(
+                "review the runbook for step {number}, because the team's response cost less."
+            ));
+        }
+        all
+    }
+}
+
+/// The failed requests as a share of those that the objective allows in the exercise.
+fn budget(score: &Score) -> String {
+    let Some(objective) = score.objective_per_million else {
+        return "unknown: too few requests".into();
+    };
+    let allowed = u128::from(score.requests) * u128::from(1_000_000 - objective);
+    let spent = (u128::from(score.failed) * 1_000_000_000_000).div_ceil(allowed.max(1));
+    let of_period =
+        (spent * u128::from(score.intervals.end_ns())).div_ceil(30 * 86_400 * 1_000_000_000);
+    format!("{} of 30 days at {}", text::share_rounded_up(of_period), percent(objective))
+}

@@ -1,0 +1,219 @@
+//! What an incident cost in one run of an exercise, and whether an action changed that.
+
+use std::collections::BTreeMap;
+
+use wrack_history::duration::SECOND;
+use wrack_history::monitoring::Observation;
+use wrack_history::served::due;
+use wrack_history::{SmolStr, Verdict};
+use wrack_plain_text::extent;
+
+use super::Charts;
+use crate::gameday::dashboard::{COMPLAINTS, Chart, Dashboard, Intervals, Line, State, alerts};
+
+/// An incident counts as mitigated only if the exercise goes on for this long without a symptom.
+const CALM_NS_MIN: u64 = 10 * SECOND;
+/// Two runs differ by chance once an action has changed anything. A smaller difference counts as none.
+const DIFFERENCE_PERCENT_MIN: u64 = 15;
+const DIFFERENCE_MIN: u64 = 5;
+/// The charts that a post-mortem compares.
+const COMPARED: [&str; 5] = ["Errors", COMPLAINTS, "Latency", "Event lag", "Staleness"];
+
+/// The cost of an incident until the end of an exercise.
+#[derive(Clone)]
+pub struct Score {
+    /// When the first fault began.
+    pub began_ns: u64,
+    /// When the first alert fired, and its name.
+    pub alert: Option<(u64, String)>,
+    /// The end of the first interval with a symptom.
+    pub first_symptom_ns: Option<u64>,
+    pub(super) mitigation: Mitigation,
+    /// The total length of the intervals with a symptom.
+    pub(super) symptoms_ns: u64,
+    pub(super) failed: u64,
+    pub(super) requests: u64,
+    pub(super) complaints: u64,
+    /// The availability objective of the error budget, in millionths.
+    pub(super) objective_per_million: Option<u32>,
+    /// For each violated guarantee: the number of violations in the whole run, and that number in words.
+    pub(super) violations: BTreeMap<SmolStr, (u64, String)>,
+    pub(super) verdict: Verdict,
+    pub(super) intervals: Intervals,
+    /// One line for each chart in [`COMPARED`] that the run has.
+    pub(super) charts: Vec<Chart>,
+}
+
+/// Whether the symptoms of an incident ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Mitigation {
+    NoSymptom,
+    /// The last symptom was over at this time.
+    At(u64),
+    /// The last symptom was at this time, but earlier symptoms had gaps of a similar length.
+    Unclear(u64),
+    Never,
+}
+
+/// What an action changed, compared with the same run without it and without all later actions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Impact {
+    /// It lowered a cost, and raised none.
+    Helped,
+    /// It raised a cost, and lowered none.
+    Harmed,
+    /// It lowered one cost, and raised another.
+    Mixed,
+    /// It made no clear difference.
+    None,
+}
+
+impl Score {
+    /// Measures a run until this time. A symptom is an interval in which requests fail more often than before the fault,
+    /// clients wait, customers complain, or a chart is above its limit.
+    pub fn new(observation: &Observation, charts: &Charts, end_ns: u64) -> Self {
+        let run = &observation.run;
+        let dashboard = charts.dashboard.until(end_ns);
+        let intervals = dashboard.intervals;
+        let faults =
+            run.faults.iter().filter(|fault| !wrack_history::action::is_action(&fault.kind));
+        let began_ns = faults.filter_map(|fault| fault.injected_ns).min().unwrap_or(0);
+        let symptoms = symptoms(&dashboard, intervals.index(began_ns));
+        let ended = Vec::from_iter(
+            due(run).filter(|request| request.is_counted && request.until_ns < end_ns),
+        );
+        let fired = dashboard.alerts.iter().filter_map(|lane| {
+            let later = lane.states.iter().enumerate().skip(intervals.index(began_ns));
+            let (index, _) = later.into_iter().find(|(_, state)| **state == State::Firing)?;
+            Some((intervals.end_of(index), lane.name.clone()))
+        });
+        let violated = extent::all(run).into_iter().map(|extent| {
+            let words = if extent::is_outage(&extent) {
+                "violated".into()
+            } else {
+                extent::amount(&extent)
+            };
+            (extent.code, (extent.count, words))
+        });
+        let combined = |chart: &Chart| Chart {
+            lines: vec![Line { name: String::new(), values: chart.combined() }],
+            ..chart.clone()
+        };
+        Self {
+            began_ns,
+            alert: fired.min(),
+            first_symptom_ns: symptoms.first().map(|index| intervals.end_of(*index)),
+            mitigation: Mitigation::of(&symptoms, intervals),
+            symptoms_ns: symptoms.len() as u64 * intervals.length_ns,
+            failed: ended.iter().filter(|request| !request.is_served).count() as u64,
+            requests: ended.len() as u64,
+            complaints: observation.complaints.iter().filter(|mark| mark.ns < end_ns).count()
+                as u64,
+            objective_per_million: run
+                .picture
+                .budget
+                .as_ref()
+                .map(|budget| budget.objective_per_million),
+            violations: violated.collect(),
+            verdict: run.verdict,
+            intervals,
+            charts: COMPARED
+                .iter()
+                .filter_map(|title| dashboard.chart(title))
+                .map(combined)
+                .collect(),
+        }
+    }
+
+    /// Whether the symptoms ended before the exercise did.
+    pub fn is_mitigated(&self) -> bool {
+        matches!(self.mitigation, Mitigation::At(_))
+    }
+
+    /// What changed from an earlier score to this one, and the clear differences in words.
+    pub fn since(&self, before: &Self) -> (Impact, Vec<String>) {
+        let violations =
+            |score: &Self| score.violations.values().map(|(count, _)| count).sum::<u64>();
+        let costs = [
+            ("failed requests", before.failed, self.failed),
+            ("complaints", before.complaints, self.complaints),
+            ("violations", violations(before), violations(self)),
+            ("seconds with symptoms", before.symptoms_ns / SECOND, self.symptoms_ns / SECOND),
+        ];
+        let is_clear = |(name, before, after): &(&str, u64, u64)| {
+            let difference = before.abs_diff(*after);
+            let is_new_violation =
+                *name == "violations" && difference > 0 && before.min(after) == &0;
+            is_new_violation
+                || (difference >= DIFFERENCE_MIN
+                    && difference * 100 >= before.max(after) * DIFFERENCE_PERCENT_MIN)
+        };
+        let clear = Vec::from_iter(costs.into_iter().filter(is_clear));
+        let has_lowered = clear.iter().any(|(_, before, after)| after < before);
+        let has_raised = clear.iter().any(|(_, before, after)| after > before);
+        let impact = match (has_lowered, has_raised) {
+            (true, false) => Impact::Helped,
+            (false, true) => Impact::Harmed,
+            (true, true) => Impact::Mixed,
+            (false, false) => Impact::None,
+        };
+        let words = |(name, before, after)| {
+            format!("{name} {} → {}", crate::text::count(before), crate::text::count(after))
+        };
+        (impact, clear.into_iter().map(words).collect())
+    }
+}
+
+/// The indices of the intervals with a symptom, from the one in which the fault began.
+fn symptoms(dashboard: &Dashboard, first: usize) -> Vec<usize> {
+    let values = |title| dashboard.chart(title).map(Chart::combined).unwrap_or_default();
+    let errors = values("Errors");
+    let complaints = values(COMPLAINTS);
+    let usual_errors = errors.iter().take(first).copied().max().flatten().unwrap_or(0);
+    let limits = Vec::from_iter(dashboard.charts.iter().filter_map(alerts::above_limit));
+    let has_symptom = |index: &usize| {
+        errors.get(*index).copied().flatten() > Some(usual_errors)
+            || complaints.get(*index).copied().flatten() > Some(0)
+            || dashboard.clients.iter().any(|lane| lane.states[*index] == State::Waiting)
+            || limits.iter().any(|lane| lane.states[*index] == State::Firing)
+    };
+    (first..dashboard.intervals.count).filter(has_symptom).collect()
+}
+
+impl Mitigation {
+    fn of(symptoms: &[usize], intervals: Intervals) -> Self {
+        let Some(last) = symptoms.last() else { return Self::NoSymptom };
+        let over_ns = intervals.end_of(*last);
+        let calm_ns = intervals.end_ns() - over_ns;
+        let gaps =
+            symptoms.windows(2).map(|pair| (pair[1] - pair[0] - 1) as u64 * intervals.length_ns);
+        let mut gaps_ns = Vec::from_iter(gaps.filter(|gap_ns| *gap_ns > 0));
+        gaps_ns.sort_unstable();
+        // One long gap is a relapse, such as a harmful restart. Several show that symptoms are rare.
+        let usual_gap_ns = gaps_ns.iter().rev().nth(1).copied().unwrap_or(0);
+        if calm_ns < CALM_NS_MIN.min(intervals.end_ns() / 4) {
+            Self::Never
+        } else if calm_ns < 2 * usual_gap_ns {
+            Self::Unclear(over_ns)
+        } else {
+            Self::At(over_ns)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Intervals, Mitigation, SECOND};
+
+    #[test]
+    fn an_incident_is_mitigated_only_if_the_calm_after_it_is_no_accident() {
+        let of = |symptoms: &[usize]| {
+            Mitigation::of(symptoms, Intervals { length_ns: SECOND, count: 90 })
+        };
+        assert_eq!(of(&[]), Mitigation::NoSymptom);
+        assert_eq!(of(&[10, 11, 12]), Mitigation::At(13 * SECOND));
+        assert_eq!(of(&[10, 11, 60]), Mitigation::At(61 * SECOND));
+        assert_eq!(of(&[10, 11, 85]), Mitigation::Never);
+        assert_eq!(of(&[10, 30, 50, 70]), Mitigation::Unclear(71 * SECOND));
+    }
+}

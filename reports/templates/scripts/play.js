@@ -1,0 +1,177 @@
+// The page of `wrack play`. It sends commands, and swaps in the parts that the server has rendered.
+// The playground defines `wrackTransport`, which answers the same requests without a server.
+/* global Readout, wrackTransport */
+
+const POLL_MS = 500;
+const byId = id => document.getElementById(id);
+const isSandbox = document.body.classList.contains('sandbox');
+const viewForm = byId('view');
+const timeSlider = byId('time');
+const shown = new Map();
+let clock = { now_ms: 0, end_ms: 0, is_running: false };
+let queue = Promise.resolve();
+let pending = 0;
+let isPointerDown = false;
+let isOffline = false;
+
+async function post(request) {
+  if (typeof wrackTransport === 'function') return wrackTransport(request);
+  const response = await fetch('api', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(request) });
+  if (!response.ok) throw new Error(await response.text());
+  return response.json();
+}
+
+function currentView() {
+  const { node = '', tab, level, search, key, before } = Object.fromEntries(new FormData(viewForm));
+  const beforeMs = before === '' ? null : Math.max(0, Math.round(Number(before) * 1000));
+  return { node, tab, level, search, key, before_ms: beforeMs };
+}
+
+// Requests go one after the other, so that an older answer never replaces a newer one.
+function send(command) {
+  pending += 1;
+  if (command) document.body.classList.add('is-busy');
+  queue = queue.then(async () => {
+    try {
+      const response = await post({ view: currentView(), command });
+      show(response, Boolean(command));
+      return !response.problem;
+    } catch (error) {
+      isOffline = true;
+      showProblem(error instanceof TypeError ? 'The server does not answer. If it has stopped, start it again; this page then continues.' : error.message);
+      return false;
+    } finally {
+      pending -= 1;
+      if (pending === 0) document.body.classList.remove('is-busy');
+    }
+  });
+  return queue;
+}
+
+function showProblem(text) {
+  byId('problem').textContent = text ?? '';
+  byId('problem').hidden = !text;
+}
+
+function show(response, wasCommand) {
+  clock = response.clock;
+  if (wasCommand || isOffline) showProblem(response.problem);
+  isOffline = false;
+  showClock();
+  showNodes(response.nodes);
+  byId('alerts').textContent = response.alerts;
+  byId('alerts').classList.toggle('is-firing', response.is_firing);
+  for (const [id, html] of Object.entries(response.parts)) swap(byId(id), html, wasCommand);
+  if (response.download) download(response.download);
+}
+
+function showClock() {
+  const seconds = ms => `${(ms / 1000).toFixed(1)} s`;
+  byId('now').textContent = `${seconds(clock.now_ms)} of ${Math.round(clock.end_ms / 1000)} s`;
+  byId('play').firstChild.textContent = clock.is_running ? 'Pause' : 'Play';
+  byId('speed').value = clock.speed;
+  timeSlider.max = clock.end_ms;
+  if (!isPointerDown) timeSlider.value = clock.now_ms;
+  timeSlider.setAttribute('aria-valuetext', seconds(clock.now_ms));
+  byId('board').style.setProperty('--now', `${100 * clock.now_ms / clock.axis_ms}%`);
+}
+
+function showNodes(names) {
+  const select = viewForm.elements.node;
+  if (shown.get(select) === names.join('\n')) return;
+  shown.set(select, names.join('\n'));
+  select.replaceChildren(new Option('all nodes', ''), ...names.map(name => new Option(name, name)));
+}
+
+// A part stays while somebody presses a button or drags a slider, because the click would be lost with it.
+function swap(part, html, wasCommand) {
+  if (shown.get(part) === html) return;
+  const focused = part.contains(document.activeElement) ? document.activeElement : null;
+  if (!wasCommand && (isPointerDown || part.querySelector('.is-edited'))) return;
+  const identity = element => element.dataset.node ?? element.closest('[data-command]')?.dataset.command;
+  const focusedIdentity = focused && identity(focused);
+  const opened = [...part.querySelectorAll('details[data-name][open]')].map(details => details.dataset.name);
+  shown.set(part, html);
+  // The server escapes every text, and the page's policy allows no other script.
+  part.innerHTML = html;
+  for (const details of part.querySelectorAll('details[data-name]')) details.open = opened.includes(details.dataset.name);
+  for (const graph of part.querySelectorAll('.graph')) new Readout(graph);
+  if (!focusedIdentity) return;
+  [...part.querySelectorAll('[data-node], button, input')].find(element => identity(element) === focusedIdentity)?.focus({ preventScroll: true });
+}
+
+function download({ name, text }) {
+  const link = document.createElement('a');
+  link.href = URL.createObjectURL(new Blob([text], { type: 'text/plain' }));
+  link.download = name;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 10000);
+}
+
+function look() {
+  for (const fields of viewForm.querySelectorAll('[data-tab]')) fields.hidden = fields.dataset.tab !== viewForm.elements.tab.value;
+  byId('inspector').scrollTop = 0;
+  send({ type: 'look' });
+}
+
+function selectNode(name) {
+  if (viewForm.elements.node.value === name) return;
+  viewForm.elements.node.value = name;
+  look();
+}
+
+function seek(ms) {
+  send({ type: 'seek', to_ms: Math.max(0, Math.round(ms)) });
+}
+
+const stopOf = slider => slider.dataset.stops.split('|')[slider.valueAsNumber];
+
+async function submit(form) {
+  const slider = form.querySelector('[data-stops]');
+  const fields = slider ? { value: stopOf(slider) } : Object.fromEntries(new FormData(form));
+  // A slider whose value was refused must go back.
+  if (slider) shown.delete(byId('controls'));
+  const isAccepted = await send({ ...JSON.parse(form.dataset.command), ...fields });
+  if (isAccepted && !slider) form.reset();
+}
+
+document.addEventListener('click', event => {
+  const { node, link, to, command, skip } = event.target.closest('[data-node], [data-link], button')?.dataset ?? {};
+  if (node && isSandbox && event.detail === 2 && node !== 'clients') send({ type: 'act', move: 'crash', node });
+  else if (node) selectNode(node);
+  else if (link && isSandbox) send({ type: 'toggle-link', ends: [link, to] });
+  else if (command) send(JSON.parse(command));
+  else if (skip) send({ type: 'skip', by_ms: Number(skip) });
+});
+document.addEventListener('keydown', event => {
+  const node = event.target.dataset?.node;
+  if (node && (event.key === 'Enter' || event.key === ' ')) {
+    event.preventDefault();
+    selectNode(node);
+  }
+});
+document.addEventListener('input', event => {
+  if (!event.target.dataset.stops) return;
+  event.target.form.querySelector('output').textContent = stopOf(event.target);
+  event.target.setAttribute('aria-valuetext', stopOf(event.target));
+  event.target.form.classList.add('is-edited');
+});
+document.addEventListener('change', event => {
+  if (event.target.form === viewForm && event.target.type !== 'search' && event.target.type !== 'number') look();
+  else if (event.target.form?.hasAttribute('data-at-once')) submit(event.target.form);
+});
+document.addEventListener('submit', event => {
+  event.preventDefault();
+  if (event.target === viewForm) look();
+  else if (event.target.dataset.command) submit(event.target);
+});
+document.addEventListener('pointerdown', () => { isPointerDown = true; });
+for (const type of ['pointerup', 'pointercancel']) document.addEventListener(type, () => { isPointerDown = false; });
+byId('play').addEventListener('click', () => send({ type: clock.is_running ? 'pause' : 'play' }));
+byId('speed').addEventListener('change', event => send({ type: 'speed', factor: Number(event.target.value) }));
+timeSlider.addEventListener('change', () => seek(timeSlider.valueAsNumber));
+if (isSandbox) byId('board').addEventListener('chart-time', event => seek(event.detail / 1e6));
+
+// Other people can act on the same exercise, so its page also asks while the time stands still.
+setInterval(() => { if (pending === 0 && (clock.is_running || !isSandbox || isOffline)) send(null); }, POLL_MS);
+send(null);
