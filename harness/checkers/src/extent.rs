@@ -134,6 +134,12 @@ impl Violated<'_> {
     }
 }
 
+/// A mark at the end of each read that returned outdated data, which linearizability forbids.
+pub fn stale_reads(evidence: &Evidence<'_>) -> Vec<Mark> {
+    let mark = |read: &Operation| Mark { ns: end_ns(read), operation: Some(read.id), count: 1 };
+    violations::stale_reads(evidence).into_iter().map(mark).collect()
+}
+
 /// The same extent with a bounded number of marks, which a result can store.
 pub fn with_fewer_marks(mut extent: Extent) -> Extent {
     merge_nearby(&mut extent.marks);

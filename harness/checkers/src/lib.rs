@@ -45,6 +45,7 @@ pub use consistency::staleness::{
 pub use consistency::tiers::over_time as tier_over_time;
 pub use consistency::timing::Timing;
 pub use effects::lost::{LOST_WRITES, UNVERIFIED_WRITES};
+pub use effects::missing::owing_an_effect;
 pub use evidence::{Derived, Evidence, STATES_MAX};
 pub use health::exits::EXIT;
 #[doc(hidden)]

@@ -55,16 +55,9 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let effects = evidence.effects();
     let took_effect: FxHashSet<u64> = effects.iter().map(|effect| effect.operation).collect();
-    let doubled = match evidence.is_set() {
-        true => added_by_several(&evidence.history.operations),
-        false => BTreeSet::new(),
-    };
     let dead_letters = LazyCell::new(|| dead_letters(evidence));
     let (mut expected, mut missing) = (0, 0);
-    for operation in &evidence.history.operations {
-        if !must_take_effect(operation) || doubled.contains(&element(operation)) {
-            continue;
-        }
+    for operation in owing_an_effect(evidence) {
         expected += 1;
         if took_effect.contains(&operation.id) || effects.is_empty() {
             continue;
@@ -80,6 +73,17 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     }
     judgement.observed = Some(format!("{missing} missing of {expected}"));
     judgement
+}
+
+/// The operations that must take effect.
+pub fn owing_an_effect<'a>(
+    evidence: &Evidence<'a>,
+) -> impl Iterator<Item = &'a Operation> + use<'a> {
+    let operations = &evidence.history.operations;
+    let doubled = if evidence.is_set() { added_by_several(operations) } else { BTreeSet::new() };
+    operations.iter().filter(move |operation| {
+        must_take_effect(operation) && !doubled.contains(&element(operation))
+    })
 }
 
 fn must_take_effect(operation: &Operation) -> bool {

@@ -17,6 +17,29 @@ pub(super) fn count_each(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec
     if run.anomalies().next().is_none() {
         return Vec::new();
     }
+    with_evidence(run, case, facts, |evidence| {
+        let promises = judge::promises(case.scenario, case.design).into_iter();
+        let extents = promises.filter_map(|(code, settings)| {
+            let judgement = run
+                .judgements
+                .iter()
+                .find(|judgement| judgement.code == code && !judgement.anomalies.is_empty())?;
+            Some(
+                Violated { judgement, history: &run.history, faults: &run.faults }
+                    .count_each(evidence, &settings),
+            )
+        });
+        extents.collect()
+    })
+}
+
+/// Calls a function with what the checkers of a run saw.
+pub(super) fn with_evidence<T>(
+    run: &Run,
+    case: Case<'_>,
+    facts: &[FactRecord],
+    examine: impl FnOnce(&Evidence<'_>) -> T,
+) -> T {
     let clients = &run.nodes[run.nodes.len() - run.clients as usize..];
     let is_reader = |name: &&SmolStr| name.starts_with(FINAL_READER);
     let first_reader = clients.iter().take_while(|name| !is_reader(name)).count() as u32;
@@ -39,13 +62,5 @@ pub(super) fn count_each(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec
             .of_black_box(case.design.abilities.is_black_box)
             .with_events(&run.events),
     };
-    let mut extents = Vec::new();
-    for (code, settings) in judge::promises(case.scenario, case.design) {
-        let judgement = run.judgements.iter().find(|judgement| judgement.code == code);
-        if let Some(judgement) = judgement.filter(|judgement| !judgement.anomalies.is_empty()) {
-            let violated = Violated { judgement, history: &run.history, faults: &run.faults };
-            extents.push(violated.count_each(&evidence, &settings));
-        }
-    }
-    extents
+    examine(&evidence)
 }

@@ -46,7 +46,7 @@ pub(super) fn earliest(
     (end, if is_same { known.clone() } else { core })
 }
 
-fn contradiction(specification: Specification<'_>, part: &[Operation]) -> Option<Core> {
+pub(super) fn contradiction(specification: Specification<'_>, part: &[Operation]) -> Option<Core> {
     let states_max = STATES_MAX.0 + STATES_MAX.1 * part.len() as u64;
     match decide(specification, &part.iter().collect::<Vec<_>>(), states_max) {
         Ok((Answer::Contradiction(core), _)) => Some(core),

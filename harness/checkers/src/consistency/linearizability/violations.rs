@@ -7,8 +7,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{Judgement, Operation, Outcome, Value, Verdict};
 use wrack_sequential::Specification;
 
-use super::call::Answer;
-use super::shrink::in_doubt;
+use super::call::{Answer, Core};
+use super::shrink::{in_doubt, prefix};
 use super::{decide, earliest};
 use crate::Evidence;
 use crate::consistency::staleness::overwritten_reads;
@@ -30,18 +30,33 @@ pub(crate) fn note_all(evidence: &Evidence<'_>, judgement: &Judgement) {
     let size: usize = keys.iter().map(|(_, operations)| operations.len()).sum();
     let rounds = (EFFORT_MAX / size.max(1)).min(ROUNDS_MAX);
     for (_, operations) in keys {
-        let stale = match evidence.model {
-            "register" | "cas-register" | "kv" => overwritten_reads(operations, evidence),
-            "set" | "g-set" => incomplete_reads(operations),
-            "counter" => low_reads(operations, &initial).unwrap_or_default(),
-            _ => Vec::new(),
-        };
+        let stale = stale_reads_of_key(operations, evidence, &initial);
         stale.iter().copied().for_each(census::note_stale_read);
         if rounds > 0 {
             let stale = FxHashSet::from_iter(stale.iter().map(|read| read.id));
             let others = operations.iter().filter(|operation| !stale.contains(&operation.id));
             note_contradictions(specification, others.copied().cloned().collect(), rounds);
         }
+    }
+}
+
+/// The stale reads of all keys. Whether a read is stale does not depend on operations that begin after it has ended.
+pub(crate) fn stale_reads<'a>(evidence: &'a Evidence<'_>) -> Vec<&'a Operation> {
+    let initial = evidence.specification().settled(&evidence.history.operations);
+    let keys = evidence.by_key().into_iter();
+    keys.flat_map(|(_, operations)| stale_reads_of_key(operations, evidence, &initial)).collect()
+}
+
+fn stale_reads_of_key<'a>(
+    operations: &[&'a Operation],
+    evidence: &Evidence<'a>,
+    initial: &Value,
+) -> Vec<&'a Operation> {
+    match evidence.model {
+        "register" | "cas-register" | "kv" => overwritten_reads(operations, evidence),
+        "set" | "g-set" => incomplete_reads(operations),
+        "counter" => low_reads(operations, initial).unwrap_or_default(),
+        _ => Vec::new(),
     }
 }
 
@@ -56,7 +71,13 @@ fn note_contradictions(
         let Ok((Answer::Contradiction(core), _)) = decide(specification, &all, states_max) else {
             return;
         };
-        let (index, _) = earliest::earliest(specification, &all, &core);
+        let (mut index, _) = earliest::earliest(specification, &all, &core);
+        // A contradiction among operations in doubt can end before the result that proves it. That would blame a correct result.
+        if earliest::contradiction(specification, &prefix(&all, index)).is_none() {
+            let answered = all.iter().filter(|operation| !operation.is_info());
+            let last = answered.map(|operation| operation.complete.index).max().unwrap_or(index);
+            (index, _) = earliest::earliest(specification, &all, &Core::Stuck(last));
+        }
         let mut answered = operations.iter_mut().filter(|operation| !operation.is_info());
         let Some(culprit) = answered.find(|operation| operation.complete.index == index) else {
             return;
