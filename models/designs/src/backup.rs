@@ -126,12 +126,14 @@ async fn boot(node: &Node, variant: Variant) -> Durable<'_, Volume> {
         _ => Durable::recover(node, Volume::default()),
     };
     let length = volume.get().length;
+    node.log(|| format!("booting with {length} records on the disk"));
     if variant == Variant::NoLogReplay && node.id() == node.all(PODS)[0]
         || variant == Variant::RepairBadCopy && is_damaged
     {
         node.insist(ARCHIVE, Rewind { length }).await;
     }
     let missing = node.insist(ARCHIVE, Archive { length, command: None }).await;
+    node.log(|| format!("replaying {} records from the archive", missing.len()));
     if !missing.is_empty() {
         node.sometimes("a pod replays the archive");
         volume.write((missing, variant != Variant::NoDedupeRestore)).await;
@@ -234,6 +236,14 @@ async fn archive(node: &Node, rules: Rules) {
     };
     join!(
         node.on(append),
-        node.on(async |Rewind { length }, _| log.write(Step::Rewind(length)).await)
+        node.on(async |Rewind { length }, _| {
+            node.log(|| {
+                format!(
+                    "WARN a pod has reset the log from {} to {length} records",
+                    log.get().commands.len()
+                )
+            });
+            log.write(Step::Rewind(length)).await
+        })
     );
 }

@@ -216,6 +216,10 @@ async fn database(node: &Node, rules: Rules) {
         if rules.announces(&change) {
             announced.borrow_mut().push(change.clone());
             let invalidation = Invalidation { number: announced.borrow().len(), change };
+            let Invalidation { number, change: Change { key, version } } = &invalidation;
+            node.log(|| {
+                format!("sent invalidation {number} to all apps: {key} has version {version}")
+            });
             node.all(APPS).into_iter().for_each(|app| node.tell(app, &invalidation));
         }
     };

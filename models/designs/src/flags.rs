@@ -80,6 +80,12 @@ async fn store(node: &Node, _: Rules) {
         loop {
             let batch = database.feed(after).await;
             for changed in batch.changes.into_iter().map(|change| Changed { change }) {
+                node.log(|| {
+                    format!(
+                        "streaming version {}: {} = {}",
+                        changed.change.row.version, changed.change.key, changed.change.row.value
+                    )
+                });
                 node.all(APPS).into_iter().for_each(|app| node.tell(app, &changed));
             }
             after = batch.version;
@@ -104,6 +110,14 @@ async fn app(node: &Node, Rules { variant, .. }: Rules) {
             Variant::NoVersion => row.version <= version.get() + 1,
         };
         if is_wanted {
+            node.log(|| {
+                format!(
+                    "applied version {} after version {}: {key} = {}",
+                    row.version,
+                    version.get(),
+                    row.value
+                )
+            });
             advance(row.version);
             flags.borrow_mut().insert(key, row);
         }
@@ -111,10 +125,18 @@ async fn app(node: &Node, Rules { variant, .. }: Rules) {
     };
     let confirm = async || {
         let asked_ns = node.now();
-        if node.insist(STORE, Head {}).await > version.get() && variant != Variant::NoResync {
+        let head = node.insist(STORE, Head {}).await;
+        node.log(|| {
+            format!(
+                "heartbeat: the store is at version {head}, and this copy at version {}",
+                version.get()
+            )
+        });
+        if head > version.get() && variant != Variant::NoResync {
             let (scanned, all) = node.insist(STORE, Scan {}).await;
             if scanned > version.get() {
                 node.sometimes("a copy is read again");
+                node.log(|| format!("reloaded all flags at version {scanned}"));
                 flags.replace(all);
                 advance(scanned);
             }

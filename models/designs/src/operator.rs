@@ -259,6 +259,8 @@ impl Controller<'_> {
             add_finalizer().await?;
         }
         let machine = self.create(&identity).await?;
+        self.node
+            .log(|| format!("the cloud returned machine {machine} for {identity}; labelling it"));
         self.node.failpoint("operator.created");
         if self.variant == Variant::LateFinalizer {
             add_finalizer().await?;
@@ -285,12 +287,11 @@ impl Controller<'_> {
             Variant::TwoOperators => self.node.id().0.into(),
             _ => 0,
         };
-        self.node
-            .call(
-                CLOUD,
-                Create { token: format!("{identity} {salt}").into(), owner: identity.clone() },
-            )
-            .await
+        let token = SmolStr::from(format!("{identity} {salt}"));
+        self.node.log(|| {
+            format!("creating a machine for {identity} with the idempotency token \"{token}\"")
+        });
+        self.node.call(CLOUD, Create { token, owner: identity.clone() }).await
     }
 
     async fn commit(&self, transaction: Transaction) -> Option<()> {
@@ -336,6 +337,14 @@ impl State for Machines {
                 let machine = self.tokens.len() as u64 + 1;
                 *self.tokens.entry(token).or_insert_with(|| {
                     self.running.insert(machine, None);
+                    let unlabelled =
+                        || self.running.values().filter(|label| label.is_none()).count();
+                    node.log(|| {
+                        format!(
+                            "started machine {machine} for {owner}; {} machines have no label",
+                            unlabelled()
+                        )
+                    });
                     self.owners.insert(machine, owner.clone());
                     node.note(
                         Reported::Created { resource: name(machine), owner, by: by.0 }.into(),

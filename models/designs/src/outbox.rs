@@ -357,8 +357,16 @@ async fn orders(node: &Node, rules: Rules) {
             node.failpoint("outbox.received");
             let place = Transaction::Place { order: request, placed_ns: node.wall() };
             if let Some(event) = store.write(place).await? {
+                node.log(|| {
+                    format!(
+                        "committed order {}{}",
+                        event.row,
+                        if has_outbox { " with its outbox row" } else { "" }
+                    )
+                });
                 node.failpoint("outbox.committed_before_publish");
                 if !has_outbox {
+                    node.log(|| format!("sent the event of order {} to the broker", event.row));
                     node.tell(BROKER, &Publish { events: vec![event] });
                 }
             }

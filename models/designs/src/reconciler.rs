@@ -118,7 +118,14 @@ async fn index(node: &Node, _: Rules) {
         }),
         node.on(async |Adjust { key, by, version }, _| {
             let turn = index.turn().await;
-            let value = (amount(&row(&key)) + by).into();
+            let value: Value = (amount(&row(&key)) + by).into();
+            node.log(|| {
+                format!(
+                    "repair of {key}: added {by} to {} (version {}), which makes {value}",
+                    row(&key).value,
+                    row(&key).version
+                )
+            });
             turn.write((key, Row { value, version })).await
         }),
     );
@@ -135,6 +142,7 @@ async fn reconciler(node: &Node, rules: Rules) {
     let workers = if rules.variant == Variant::SingleWorker { 1 } else { rules.workers };
     let repair = async |(key, row, found): Difference| {
         node.work(rules.work).await;
+        node.log(|| format!("repairing {key}: the source had {} (version {}), and the index had {} (version {})", row.value, row.version, found.value, found.version));
         match rules.variant {
             Variant::NonIdempotentRepair => {
                 node.insist(

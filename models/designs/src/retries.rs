@@ -61,6 +61,7 @@ design! {
             ("effect", "a command took effect"),
             ("recovered", "a backend that restarted found these commands in its log"),
         ]),
+        controls: &[NamedDoc::new("set.attempts", "an operator can change `attempts` with a restart")],
         situations: &NamedDoc::all([
             ("a retry is not affordable", "The budget is used up, and the client gets an answer."),
             ("there is no room for a call", "The backend rejects it at once."),
@@ -253,6 +254,7 @@ impl Gateway<'_> {
             let has_ended = || state().reply.is_some() || state().is_rejected;
             node.within(self.rules.timeout, node.until(has_ended)).await;
             if state().reply.is_none() {
+                node.log(|| format!("WARN attempt {attempt} of a call to the backend failed"));
                 self.failures.update(|failures| failures + 1);
                 node.within(self.retry_delay(attempt)?, node.until(|| state().reply.is_some()))
                     .await;

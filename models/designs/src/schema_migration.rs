@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 use wrack_design_kit::database::{self, Commit, Read, Row, Scan, Transaction};
 use wrack_design_kit::{DONE, MILLISECOND, Node, calls, crash_recovery, design, is_read, join};
-use wrack_history::catalogue::NamedDoc;
+use wrack_history::catalogue::{NamedDoc, ParameterKind};
 use wrack_history::fact::Incident;
 use wrack_history::{SmolStr, Value};
 use wrack_sim::{Reply, Request};
@@ -87,6 +87,8 @@ design! {
         errors: u32 = share(0),
         /// share of requests that must succeed
         objective: u32 = share(990_000),
+        /// how often the migrator looks for rows in the old column after it has dropped it, and copies them; by default, never
+        recheck: Option<u64> = optional(ParameterKind::Duration),
     }
     nodes {
         ROUTER = "router" => router,
@@ -113,6 +115,8 @@ const SAMPLE: u64 = 10;
 /// The burn rate that stops a release, in tenths.
 const BURN_MAX: u64 = 144;
 const BATCH: usize = 5;
+/// The router logs one of this many checks.
+const CHECKS_PER_LINE: u64 = 10;
 
 fn columns(key: &str) -> [SmolStr; 2] {
     ["euros", "cents"].map(|column| format!("{column}/{key}").into())
@@ -125,6 +129,7 @@ fn scaled(value: &Value, (times, by): (i64, i64)) -> Value {
 async fn router(node: &Node, rules: Rules) {
     let (apps, is_rolled_back, is_healthy) = (node.all(APPS), Cell::new(false), Cell::new(false));
     let (mut requests, mut errors, mut since_ns) = (0, 0, node.now());
+    let mut checks = 0_u64;
     let watch = async || {
         let (mut is_everywhere, mut has_data) = (true, true);
         for app in &apps {
@@ -139,6 +144,12 @@ async fn router(node: &Node, rules: Rules) {
         let is_trusted = !has_data && rules.variant == Variant::NoDataIsGood;
         if (burns || !has_data && !is_trusted) && !is_rolled_back.replace(true) {
             node.sometimes("a release is rolled back");
+            node.log(|| "WARN canary analysis failed: rolling the release back".into());
+        }
+        checks += 1;
+        if checks % CHECKS_PER_LINE == 0 && (requests > 0 || !has_data) {
+            let decision = if is_rolled_back.get() { "rolled back" } else { "passed" };
+            node.log(|| format!("canary analysis of version 2: {errors} errors in {requests} samples: {decision}"));
         }
         if !is_everywhere {
             since_ns = node.now();
@@ -168,10 +179,19 @@ async fn app(node: &Node, rules: Rules) {
         let is_new = !is_rolled_back && node.fault("deploy").is_some() || refuses_rollback;
         if was_new.replace(Some(is_new)) != Some(is_new) {
             node.role(if is_new { "version-2" } else { "version-1" }, 0);
+            if refuses_rollback && node.control("deploy").is_none() {
+                node.log(|| "WARN refusing to start version 1, because the migration has begun; running version 2".into());
+            }
         }
         let fails = is_new && rules.errors > 0 && node.random(|stream| stream.chance(rules.errors));
         counts.update(|(requests, errors)| (requests + 1, errors + u64::from(fails)));
         if fails {
+            node.log(|| {
+                format!(
+                    "ERROR version 2: internal error in a {} of {}",
+                    request.function, request.key
+                )
+            });
             return Some(Reply::Unknown("internal error".into()));
         }
         let reply = execute(node, request, (is_new, &stage), rules.variant).await?;
@@ -181,6 +201,9 @@ async fn app(node: &Node, rules: Rules) {
         node.on(handle),
         node.on(async |Scrape {}, _| {
             let has_metrics = node.fault("metric-dropout").is_none();
+            if !has_metrics && counts.get().0 > 1 {
+                node.log(|| "WARN the metrics exporter dropped its samples: unknown label".into());
+            }
             Some((node.control("deploy").is_some(), Some(counts.take()).filter(|_| has_metrics)))
         }),
     );
@@ -201,11 +224,22 @@ async fn execute(
         (true, _) if stage.value == CONTRACTED => (cents, 100, None),
         (true, _) => (euros, 1, Some(cents)),
     };
+    let version = if is_new { 2 } else { 1 };
     if is_read(&request.function) {
-        let rows = node.call(DATABASE, Read { keys: vec![STAGE.into(), column] }).await?;
-        return Some((rows[0] == *stage).then(|| Reply::Ok(scaled(&rows[1].value, (1, factor)))));
+        let rows = node.call(DATABASE, Read { keys: vec![STAGE.into(), column.clone()] }).await?;
+        let price = scaled(&rows[1].value, (1, factor));
+        node.log(|| {
+            format!(
+                "version {version} read {column} = {} and showed the price {price}",
+                rows[1].value
+            )
+        });
+        return Some((rows[0] == *stage).then_some(Reply::Ok(price)));
     }
     let [value, in_cents] = [factor, 100].map(|factor| scaled(&request.argument, (factor, 1)));
+    node.log(|| {
+        format!("version {version} stored the price {} as {column} = {value}", request.argument)
+    });
     let mut transaction =
         Transaction::answering(request, DONE).when(STAGE, stage.version).write(column, value);
     match other {
@@ -223,8 +257,38 @@ async fn execute(
     node.call(DATABASE, Commit { transaction }).await
 }
 
-/// The rows themselves are the checkpoint: each round copies what is still missing.
 async fn migrator(node: &Node, rules: Rules) {
+    match rules.recheck {
+        None => migrate(node, rules).await,
+        Some(period_ns) => {
+            join!(
+                migrate(node, rules),
+                node.every(period_ns.max(MILLISECOND), async || copy_strays(node).await)
+            );
+        }
+    }
+}
+
+/// Copies what version 1 has written after its column was dropped.
+async fn copy_strays(node: &Node) -> Option<()> {
+    let (_, rows) = node.call(DATABASE, Scan {}).await?;
+    rows.get(STAGE).filter(|stage| stage.value == CONTRACTED)?;
+    for (column, row) in rows.iter().filter(|(_, row)| !row.value.is_nil()) {
+        let Some([_, cents]) = column.strip_prefix("euros/").map(columns) else { continue };
+        let version = rows.get(&cents).map_or(0, |new| new.version);
+        if version < row.version {
+            node.log(|| format!("copying {column} = {} to {cents}", row.value));
+            let transaction = Transaction::default()
+                .when(cents.clone(), version)
+                .write(cents, scaled(&row.value, (100, 1)));
+            node.call(DATABASE, Commit { transaction }).await?;
+        }
+    }
+    Some(())
+}
+
+/// The rows themselves are the checkpoint: each round copies what is still missing.
+async fn migrate(node: &Node, rules: Rules) {
     let commit = async |transaction| node.call(DATABASE, Commit { transaction }).await?;
     node.every(100 * MILLISECOND, async || {
         let stage = node.call(DATABASE, Read { keys: vec![STAGE.into()] }).await?.pop()?;
@@ -234,6 +298,10 @@ async fn migrator(node: &Node, rules: Rules) {
         }
         if stage.value.is_nil() {
             node.call(ROUTER, IsHealthy {}).await?.then_some(())?;
+            node.log(|| {
+                "WARN the canary analysis has passed: starting the backfill from euros to cents"
+                    .into()
+            });
             return commit(next.write(STAGE, BACKFILL)).await;
         }
         let (_, rows) = node.call(DATABASE, Scan {}).await?;
@@ -255,9 +323,10 @@ async fn migrator(node: &Node, rules: Rules) {
         }
         let contract =
             old.iter().fold(next, |all, ([euros, _], _)| all.write(euros.clone(), Value::Nil));
-        commit(contract.write(STAGE, CONTRACTED))
-            .await
-            .inspect(|_| node.sometimes("the old column is dropped"))
+        commit(contract.write(STAGE, CONTRACTED)).await.inspect(|_| {
+            node.sometimes("the old column is dropped");
+            node.log(|| "WARN the backfill is complete: dropped the column euros".into());
+        })
     })
     .await;
 }

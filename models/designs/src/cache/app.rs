@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use wrack_design_kit::database::Row;
 use wrack_design_kit::{DONE, Node, is_read, join};
+use wrack_history::duration::short;
 use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{Reply, Request};
 
@@ -59,6 +60,13 @@ impl App<'_> {
         let hit = self.entries.get(&key).filter(|entry| self.may_serve(&key, entry));
         node.note(Fact::CacheRead { operation: request.tag.operation(), hit: hit.is_some() });
         if let Some(entry) = hit {
+            node.log(|| {
+                format!(
+                    "cache hit for {key}: version {}, cached {} ago",
+                    entry.row.version,
+                    short(asked_ns - entry.asked_ns)
+                )
+            });
             return Some(Reply::Ok(entry.row.value));
         }
         let Fetched { row, as_of } =
@@ -116,6 +124,9 @@ impl App<'_> {
     }
 
     fn invalidate(&self, Invalidation { number, change }: Invalidation) -> Option<()> {
+        self.node.log(|| {
+            format!("received invalidation {number}: {} has version {}", change.key, change.version)
+        });
         self.learn(change);
         let next = self.upto.get()? + 1;
         if number == next {

@@ -58,6 +58,13 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
             .filter_map(|(offset, one)| Some((*offset, one.take(node, rules.redelivery)?)));
         let events = BTreeMap::from_iter(due);
         if !events.is_empty() {
+            node.log(|| {
+                format!(
+                    "sent {} events to the consumer; {} wait for an acknowledgement",
+                    events.len(),
+                    waiting.len()
+                )
+            });
             node.tell(CONSUMER, &Deliver { events });
         }
     };
@@ -168,7 +175,8 @@ pub(super) async fn consumer(node: &Node, Rules { variant, order, .. }: Rules) {
         }
         node.failpoint("outbox.delivered");
         if !new.is_empty() {
-            for Event { order, placed_ns, .. } in inbox.write(new).await? {
+            for Event { row, order, placed_ns } in inbox.write(new).await? {
+                node.log(|| format!("shipped order {row}"));
                 // A dashboard shows the difference between two wall clocks.
                 let lag_ns = node.wall().wrapping_sub(placed_ns).cast_signed();
                 node.note(Fact::Processed { operation: order.tag.operation(), lag_ns });

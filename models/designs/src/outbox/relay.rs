@@ -89,6 +89,7 @@ async fn publish(node: &Node, events: Vec<Event>, rules: Rules) -> Option<Task<'
         mark(node, rows);
         return None;
     };
+    node.log(|| format!("WARN the broker has not confirmed {} events in time", rows.len()));
     if rules.attempts > 0 || rules.backoff.is_some() {
         node.tell(ORDERS, &Fail { rows: rows.clone() });
     }
@@ -99,6 +100,7 @@ async fn publish(node: &Node, events: Vec<Event>, rules: Rules) -> Option<Task<'
 }
 
 fn mark(node: &Node, rows: Vec<u64>) {
+    node.log(|| format!("published {} events", rows.len()));
     node.failpoint("outbox.published_before_mark");
     node.tell(ORDERS, &Mark { rows });
 }

@@ -34,6 +34,7 @@ impl Raft {
         let term = self.hard.term + 1;
         self.set_hard_state(HardState { term, vote: Some(self.id) }, cx);
         cx.note(Fact::Role { role: SmolStr::new_static("candidate"), epoch: term });
+        cx.log(|| format!("WARN starting an election for term {term}"));
         self.vote_durably(self.id, cx);
         self.ask_votes(kind, term, cx);
     }

@@ -33,7 +33,11 @@ pub(super) const INFO: DesignInfo = DesignInfo {
         ("raft.read_confirmed", "a read is confirmed; not yet answered"),
     ]),
     messages: &[NamedDoc::new("snapshot", "a snapshot on its way to a follower")],
-    controls: &[crate::graceful_stop::CONTROL, crate::promote::CONTROL],
+    controls: &[
+        crate::graceful_stop::CONTROL,
+        crate::promote::CONTROL,
+        NamedDoc::new("set.pre_vote", "an operator can change `pre_vote` with a restart"),
+    ],
     facts: &NamedDoc::all([
         ("voted", "the node granted its vote"),
         ("appended", "the node appended an entry"),

@@ -102,6 +102,7 @@ impl Raft {
     pub(super) fn read(&mut self, reader: Reader, cx: &mut Cx<'_, Self>) {
         let mut index = self.commit;
         if self.rules.variant == Variant::StaleLocalRead {
+            cx.log(|| format!("served a read as leader of term {} from local state at index {index}, with no heartbeat round", self.hard.term));
             self.answer_reader(reader, index, cx);
             return;
         }

@@ -8,6 +8,7 @@ use std::cell::Cell;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::{Durable, Node, State, calls, join};
+use wrack_history::duration::short;
 use wrack_sim::NodeId;
 
 use super::{Rules, Variant};
@@ -59,6 +60,14 @@ pub(super) async fn run(node: &Node, Rules { variant, lease, first_leader, .. }:
             Some(_) if is_promoted => last.epoch + 1,
             Some(_) if variant == Variant::DualOwner && silent_ns >= lease / 2 => last.epoch.max(1),
             Some(holder) if silent_ns < lease => {
+                node.log(|| {
+                    format!(
+                        "refused a bid: epoch {} was renewed {} ago, and is valid for another {}",
+                        last.epoch,
+                        short(silent_ns),
+                        short(lease - silent_ns)
+                    )
+                });
                 node.tell(bidder, &Refused { holder });
                 return None;
             }
@@ -69,6 +78,7 @@ pub(super) async fn run(node: &Node, Rules { variant, lease, first_leader, .. }:
         let next = Grant { holder: Some(bidder), bid, epoch };
         if next != last {
             turn.write(next).await?;
+            node.log(|| format!("WARN granted the lease with the new epoch {epoch}; the last renewal was {} ago", short(silent_ns)));
         }
         if is_promoted {
             promoted.set(None);

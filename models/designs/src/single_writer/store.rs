@@ -99,8 +99,22 @@ pub(super) async fn run(node: &Node, Rules { variant, .. }: Rules) {
         node.on(async |Write { epoch, commands }, writer| {
             if is_over(epoch) && variant != Variant::UncheckedToken {
                 node.sometimes("a late write is fenced");
+                node.log(|| {
+                    format!(
+                        "WARN rejected a write with epoch {epoch}; the highest epoch is {}",
+                        fence.get()
+                    )
+                });
                 return Some(Err(Fenced));
             }
+            node.log(|| {
+                let keys = Vec::from_iter(commands.iter().map(|command| command.key.as_str()));
+                format!(
+                    "accepted a write of {} with epoch {epoch}; the highest epoch is {}",
+                    keys.join(", "),
+                    fence.get()
+                )
+            });
             node.failpoint("store.checked");
             store.write(Record::Commands(commands)).await?;
             node.failpoint("store.written");
