@@ -5,6 +5,7 @@ pub(crate) mod brief;
 mod changes;
 mod dashboard;
 mod events;
+mod evidence;
 mod figures;
 mod logs;
 mod overview;
@@ -20,10 +21,13 @@ mod system;
 
 use wrack_history::Run;
 use wrack_history::gameday::Standing;
+use wrack_scenario::Playlist;
 
-use crate::html::frame::Group;
+use crate::html::frame::{Group, hash};
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
+use dashboard::Dashboard;
+pub use evidence::Evidence;
 
 /// The number of steps that a page lists when it opens.
 const LISTED_MAX: usize = 20;
@@ -36,6 +40,33 @@ pub struct StepRuns {
     pub run: Run,
     /// Its remedies, with the seed of the example.
     pub remedies: Vec<RemedyRun>,
+    /// The root cause in plain words.
+    pub answer: String,
+    /// The diagram and the logs of a design on the simulator.
+    pub evidence: Option<Evidence>,
+}
+
+impl StepRuns {
+    /// Its dashboard, with the complaints of customers if they are known.
+    fn dashboard(&self) -> Dashboard {
+        let mut dashboard = Dashboard::of(&self.run);
+        if let Some(evidence) = &self.evidence {
+            dashboard.add_complaints(&evidence.complaints);
+        }
+        dashboard
+    }
+}
+
+/// What all pages of a day have in common, and those of no other day. It contains nothing that the team must not know.
+fn identity(path: &str, title: &str) -> String {
+    let name = std::path::Path::new(path).file_stem().unwrap_or_default();
+    hash(&format!("{} {title}", name.display()))
+}
+
+/// Whether this is the briefing, the report or the post-mortem of another day.
+pub fn is_of_another_day(html: &str, playlist: &Playlist) -> bool {
+    html.contains("<body class=\"of-gameday\">")
+        && !html.contains(&format!("data-day=\"{}\"", identity(&playlist.path, &playlist.title)))
 }
 
 /// A remedy of a step.

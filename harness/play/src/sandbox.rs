@@ -156,7 +156,7 @@ impl Sandbox {
     fn notes(&self) -> Vec<String> {
         let end = text::short_duration(self.stage.scenario.phases.faults_ns);
         let mut notes = vec![format!(
-            "The verdict is for the whole run. Faults can last until {end}; then they all end, and Wrack checks that the system recovers."
+            "The verdict covers the whole run. You can act until {end}; then all faults end, and Wrack checks that the system recovers."
         )];
         if let Some(why) = &self.outcome.beyond_model {
             notes.push(format!("Your moves go beyond what the design promises to tolerate: {why}. A violation then need not be a bug."));

@@ -33,6 +33,7 @@ pub(super) struct Player {
     count: usize,
     times: Frames,
     firing: Frames,
+    has_alerts: bool,
 }
 
 impl Board {
@@ -88,6 +89,7 @@ impl Player {
             count: intervals.count,
             times: Frames(intervals.spans().map(|(_, ns)| instant(ns)).collect()),
             firing: Frames((0..intervals.count).map(firing).collect()),
+            has_alerts: !alerts.is_empty(),
         }
     }
 }

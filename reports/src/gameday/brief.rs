@@ -1,11 +1,11 @@
 //! The pages before a game day: the briefing of the team, which gives symptoms only, and the facilitator's.
 
 use askama::Template;
-use wrack_history::gameday::Sign;
+use wrack_history::gameday::{GameDay, Sign};
 use wrack_history::shell;
 use wrack_scenario::{Check, Plan, Playlist, Role, Signal, Step, Stop};
 
-use super::Reader;
+use super::{Reader, identity};
 use crate::html::frame::{self, Group};
 use crate::html::notes;
 use crate::html::panel::{Audience, Panel};
@@ -17,6 +17,8 @@ const OPEN_MAX: usize = 3;
 #[derive(Template)]
 #[template(path = "gameday-head.html")]
 struct Head<'a> {
+    /// The browser stores the notes of a day under it.
+    identity: String,
     eyebrow: &'static str,
     title: &'a str,
     objective: &'a str,
@@ -105,7 +107,8 @@ fn head(playlist: &Playlist, has_answers: bool, flags: &str) -> Panel {
         true => ("For the facilitator only: with answers", commands),
         false => ("Before the game day", Vec::new()),
     };
-    let head = Head { eyebrow, title, objective, commands };
+    let head =
+        Head { identity: identity(&playlist.path, title), eyebrow, title, objective, commands };
     Panel::new("head", "", Audience::OnCall, head)
 }
 
@@ -158,6 +161,7 @@ fn answer(step: &Step, signals: Vec<&Signal>) -> Answer {
     let mut faults: Vec<&str> = scenario.faults.iter().map(|one| &*one.fault.kind).collect();
     faults.dedup();
     let about = [
+        ("Hints", step.exercise.hints.join("\n")),
         ("Hypothesis", text::paragraph(&scenario.hypothesis)),
         ("Scenario", scenario.path.clone()),
         ("Design", text::case(&scenario.design, &variant.variant)),
@@ -167,7 +171,7 @@ fn answer(step: &Step, signals: Vec<&Signal>) -> Answer {
     ];
     Answer {
         title: text::clip(&step.title, 120),
-        story: text::paragraph(&scenario.story),
+        story: step.exercise.answer.clone(),
         about: about.into_iter().filter(|(_, words)| !words.is_empty()).collect(),
         signals: signals.into_iter().map(signal).collect(),
     }
@@ -194,9 +198,9 @@ fn stops(stops: &[Stop], has_answers: bool) -> Panel {
 /// The head of a page, also for report and post-mortem.
 pub(super) fn head_of(
     eyebrow: &'static str,
-    title: &str,
-    objective: &str,
+    GameDay { playlist, title, objective, .. }: &GameDay,
     commands: Vec<(&'static str, String)>,
 ) -> Panel {
-    Panel::new("head", "", Audience::Executive, Head { eyebrow, title, objective, commands })
+    let head = Head { identity: identity(playlist, title), eyebrow, title, objective, commands };
+    Panel::new("head", "", Audience::Executive, head)
 }

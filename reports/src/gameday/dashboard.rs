@@ -11,7 +11,7 @@ mod traffic;
 
 use wrack_history::Run;
 use wrack_history::duration::SECOND;
-use wrack_history::monitoring::Observation;
+use wrack_history::extent::Mark;
 use wrack_history::served::{Demand, Pacing};
 use wrack_plain_text::gauge::interval_ns;
 use wrack_scenario::metric_of;
@@ -112,6 +112,20 @@ impl Dashboard {
         }
     }
 
+    /// Adds the chart of complaints, after those of requests and errors.
+    pub fn add_complaints(&mut self, complaints: &[Mark]) {
+        let mut counts = vec![0; self.intervals.count];
+        for mark in complaints {
+            if let Some(count) = counts.get_mut(self.intervals.index(mark.ns)) {
+                *count += mark.count;
+            }
+        }
+        let values = counts.into_iter().map(|count| Some(self.intervals.rate(count))).collect();
+        let line = Line { name: "customers".into(), values };
+        let chart = Chart::new(COMPLAINTS, "wrong or missing data", Quantity::Rate, vec![line]);
+        self.charts.insert(self.charts.len().min(2), chart);
+    }
+
     /// Only the complete intervals before this time, and only the charts that have had a value by then.
     #[cfg(feature = "play")]
     pub fn until(&self, until_ns: u64) -> Self {
@@ -142,6 +156,7 @@ impl Dashboard {
     }
 
     /// The names of its alerts; empty if it has none.
+    #[cfg(feature = "play")]
     pub fn watched(&self) -> String {
         Vec::from_iter(self.alerts.iter().map(|lane| lane.name.as_str())).join(" · ")
     }
@@ -199,18 +214,6 @@ impl Chart {
         lines: Vec<Line>,
     ) -> Self {
         Self { title, caption, quantity, limit: None, lines }
-    }
-
-    pub fn of_complaints(observation: &Observation, intervals: Intervals) -> Self {
-        let mut counts = vec![0; intervals.count];
-        for mark in &observation.complaints {
-            if let Some(count) = counts.get_mut(intervals.index(mark.ns)) {
-                *count += mark.count;
-            }
-        }
-        let values = counts.into_iter().map(|count| Some(intervals.rate(count))).collect();
-        let line = Line { name: "customers".into(), values };
-        Self::new(COMPLAINTS, "wrong or missing data", Quantity::Rate, vec![line])
     }
 
     fn has_values(&self) -> bool {

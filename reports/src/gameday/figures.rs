@@ -5,6 +5,7 @@
 
 use askama::Template;
 use wrack_history::duration::SECOND;
+use wrack_history::picture::Budget;
 use wrack_history::served::{
     Demand, Ending, Pacing, availability, due, longest_recovery, time_without_service,
 };
@@ -53,21 +54,17 @@ impl Figure {
     }
 }
 
-fn first_fault_ns(run: &Run) -> Option<u64> {
-    run.faults.iter().filter_map(|fault| fault.injected_ns).min()
-}
-
 /// When the incident began: with the first fault that did not pass without a symptom.
 fn start_ns(run: &Run, all: &[Symptom]) -> Option<u64> {
     let Some(shown_ns) = all.iter().map(|one| one.from_ns).min() else {
-        return first_fault_ns(run);
+        return run.first_fault_ns();
     };
     let recent = run.faults.iter().filter(|fault| {
         let healed_ns = fault.healed_ns.filter(|ns| Some(*ns) > fault.injected_ns);
         healed_ns.is_none_or(|ns| ns + HARMLESS_AFTER_NS > shown_ns)
     });
     let start_ns = recent.filter_map(|fault| fault.injected_ns).filter(|ns| *ns <= shown_ns).min();
-    start_ns.or_else(|| first_fault_ns(run))
+    start_ns.or_else(|| run.first_fault_ns())
 }
 
 /// Without a page or a ticket, a chart that passes its limit detects the incident.
@@ -94,10 +91,8 @@ fn first_alert(run: &Run, start_ns: Option<u64>) -> Figure {
         let why = budget.map(|slo| format!("alerts cannot be judged: {}", slo.observed));
         return Figure::new("unknown", why.unwrap_or_else(|| no_budget(run).into()));
     }
-    let source = match run.alerts.is_empty() {
-        true => format!("; {NO_ALERT}, so its availability SLO applies"),
-        false => String::new(),
-    };
+    let derived = run.picture.budget.as_ref().filter(|budget| !budget.declared);
+    let source = derived.map(|budget| format!("; {}", assumed(budget))).unwrap_or_default();
     let fired = all.iter().filter_map(|alert| Some((alert.fired_ns?, alert)));
     let Some((ns, alert)) = fired.min_by_key(|(ns, alert)| (alert.severity != "page", *ns)) else {
         let word = if start_ns.is_some() { "never detected" } else { "no alert" };
@@ -119,7 +114,7 @@ fn first_alert(run: &Run, start_ns: Option<u64>) -> Figure {
 
 fn recovery(run: &Run) -> Figure {
     let Some(recovery) = longest_recovery(run) else {
-        return match first_fault_ns(run) {
+        return match run.first_fault_ns() {
             Some(_) => Figure::new("unknown", "no fault ended during the load"),
             None => Figure::new("does not apply", "no fault was injected"),
         };
@@ -150,13 +145,19 @@ fn budget(run: &Run) -> Figure {
         return Figure::new("unknown", no_budget(run));
     }
     let (served, all) = availability(due(run));
-    let note = format!("{} of {all} failed; {NO_ALERT}", all - served);
-    let Some(budget) = &run.picture.budget else { return Figure::new("unknown", note) };
+    let failed = format!("{} of {all} failed", all - served);
+    let Some(budget) = &run.picture.budget else {
+        return Figure::new("unknown", format!("{failed}; {NO_ALERT}"));
+    };
     let objective = budget.objective_per_million;
     let allowed = u128::from(all) * u128::from(1_000_000u32.saturating_sub(objective));
     let spent = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed.max(1));
-    let note = format!("{note}, so its {} availability SLO applies", percent(objective));
-    Figure::new(text::share_rounded_up(spent), note)
+    Figure::new(text::share_rounded_up(spent), format!("{failed}; {}", assumed(budget)))
+}
+
+/// The objective of a budget that the scenario does not declare: its availability SLO, or the default of game days.
+fn assumed(budget: &Budget) -> String {
+    format!("{NO_ALERT}, so an objective of {} is assumed", percent(budget.objective_per_million))
 }
 
 /// Why a run has no objective for its budget.

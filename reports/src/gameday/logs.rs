@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use wrack_history::answer::is_served;
 use wrack_history::duration::SECOND;
 use wrack_history::event::LogLine;
+use wrack_history::extent::Mark;
 use wrack_history::monitoring::Observation;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
 use wrack_plain_text::operation;
@@ -90,6 +91,21 @@ pub(super) fn request_line(request: &Operation, observation: &Observation) -> St
         operation::result(request),
         responder.unwrap_or_default(),
         text::short_duration(request.complete.ns - request.invoke.ns),
+    )
+}
+
+/// What somebody complains about: `about the request that ended at 12.1 s: …`.
+pub(super) fn complaint(mark: &Mark, observation: &Observation) -> String {
+    let request = mark.operation.and_then(|id| observation.run.history.operation(id));
+    let Some(request) = request.filter(|request| request.complete.ns <= mark.ns) else {
+        return "from an audit, which found a discrepancy but names no request".into();
+    };
+    let problem =
+        if request.complete.ns < mark.ns { "about the outcome of" } else { "about the answer to" };
+    format!(
+        "{problem} the request that ended at {}: {}",
+        text::moment(request.complete.ns),
+        request_line(request, observation)
     )
 }
 

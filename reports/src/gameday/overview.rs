@@ -2,6 +2,7 @@
 
 use askama::Template;
 use wrack_history::gameday::{GameDay, SignalSeen, Standing, StepDone};
+use wrack_history::shell;
 
 use super::{StepRuns, folded, mark};
 use crate::html::mark::Mark;
@@ -23,15 +24,39 @@ struct Checks<'a> {
 }
 
 pub(super) fn summary(day: &GameDay) -> Panel {
+    banner(day, mark(day.standing), statement(day))
+}
+
+/// The summary of a post-mortem. The runs say nothing about the team, so it is never green.
+pub(super) fn without_response(day: &GameDay) -> Panel {
+    let headline = if day.standing == Standing::AsExpected {
+        Mark { kind: "none", word: "DRAFT" }
+    } else {
+        mark(day.standing)
+    };
+    let command = format!("{} play {}", shell::program(), shell::word(&day.playlist));
+    let statement = format!(
+        "These are the incidents without any response. Add what the team did below, or let `{command}` record it. {}",
+        statement(day)
+    );
+    banner(day, headline, statement)
+}
+
+/// The mark of a step in a post-mortem.
+pub(super) fn ran(standing: Standing) -> Mark {
+    if standing == Standing::AsExpected {
+        Mark { kind: "none", word: "ran" }
+    } else {
+        mark(standing)
+    }
+}
+
+fn banner(day: &GameDay, headline: Mark, statement: String) -> Panel {
     let stopped = day.stopped.as_ref().map(|stopped| match stopped.after_step {
         0 => format!("No step ran: {}.", stopped.because),
         step => format!("Stopped after step {step}: {}.", stopped.because),
     });
-    let body = Summary {
-        headline: mark(day.standing),
-        statement: statement(day),
-        stopped: stopped.unwrap_or_default(),
-    };
+    let body = Summary { headline, statement, stopped: stopped.unwrap_or_default() };
     Panel::new("overview", "", Audience::Executive, body)
 }
 
@@ -50,6 +75,7 @@ pub(super) fn checks(day: &GameDay) -> Option<Panel> {
 pub(super) fn steps(
     day: &GameDay,
     runs: &[StepRuns],
+    mark: fn(Standing) -> Mark,
     panel_of: impl Fn(&StepDone, usize, Option<&StepRuns>) -> Panel,
 ) -> Vec<Panel> {
     let panel = |(place, step): (usize, &StepDone)| {

@@ -5,7 +5,6 @@ use wrack_history::Run;
 use wrack_history::gameday::{GameDay, StepDone};
 
 use super::board::Board;
-use super::dashboard::Dashboard;
 use super::events::{self, Event};
 use super::figures::Figures;
 use super::remedies::Remedies;
@@ -48,9 +47,9 @@ struct Blanks;
 /// Bounds: at most 400 events of a step are listed; the others are counted.
 pub fn page(day: &GameDay, runs: &[StepRuns]) -> String {
     let commands = vec![("Repeat", day.replay.clone())];
-    let head = brief::head_of("Game day post-mortem", &day.title, &day.objective, commands);
-    let mut panels = vec![head, overview::summary(day)];
-    panels.extend(overview::steps(day, runs, |step, number, run| match run {
+    let head = brief::head_of("Game day post-mortem", day, commands);
+    let mut panels = vec![head, overview::without_response(day)];
+    panels.extend(overview::steps(day, runs, overview::ran, |step, number, run| match run {
         Some(run) => after(step, number, run),
         None => report::answer(step, number, None),
     }));
@@ -62,13 +61,14 @@ pub fn page(day: &GameDay, runs: &[StepRuns]) -> String {
 }
 
 fn after(step: &StepDone, number: usize, runs: &StepRuns) -> Panel {
-    let (run, dashboard) = (&runs.run, Dashboard::of(&runs.run));
+    let run = &runs.run;
+    let dashboard = runs.dashboard();
     let context = RunContext::of(run, "");
     let (moments, left_out) = events::events(&context);
     let body = After {
         number,
         question: &step.question,
-        summary: described(step, run),
+        summary: described(step, runs),
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
         figures: Figures::of(run, &dashboard),
         faults: Faults::of(run),
@@ -85,8 +85,11 @@ fn after(step: &StepDone, number: usize, runs: &StepRuns) -> Panel {
 }
 
 /// The key facts of a step: result, cause, times of faults and anomalies.
-fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
-    let first_fault = run.faults.iter().filter_map(|fault| fault.injected_ns).min();
+fn described(
+    step: &StepDone,
+    StepRuns { run, answer, .. }: &StepRuns,
+) -> Vec<(&'static str, String)> {
+    let first_fault = run.first_fault_ns();
     let healed = run.faults.iter().filter_map(|fault| fault.healed_ns).max();
     let after = |ns: u64| {
         let since = first_fault.and_then(|first| ns.checked_sub(first));
@@ -95,10 +98,14 @@ fn described(step: &StepDone, run: &Run) -> Vec<(&'static str, String)> {
     };
     let unknown = || "not determined automatically: see the report of this run".into();
     vec![
+        ("Root cause", answer.clone()),
         ("Scenario", html::name(run)),
         ("Result", headline::statement(run)),
         ("All seeds", overview::found(step)),
-        ("Cause", cause::leading(run).as_ref().map_or_else(unknown, cause::in_lines)),
+        (
+            "Evidence in this run",
+            cause::leading(run).as_ref().map_or_else(unknown, cause::in_lines),
+        ),
         ("First fault", first_fault.map_or("none was injected".into(), text::moment)),
         ("First anomaly", diverged(run, after)),
         ("Last fault ended", healed.map_or("–".into(), after)),

@@ -18,6 +18,8 @@ struct Answer<'a> {
     /// Absent if it is the title of the run.
     title: Option<&'a str>,
     found: String,
+    /// Empty if it is the story of the run.
+    answer: &'a str,
     signals: Vec<(Mark, String)>,
     number: usize,
     remedies: Option<Remedies<'a>>,
@@ -35,9 +37,9 @@ pub fn page(day: &GameDay, runs: &[StepRuns]) -> String {
         ("Repeat", day.replay.clone()),
         ("Post-mortem", format!("{program} gameday postmortem {playlist}{folder}")),
     ];
-    let head = brief::head_of("Game day", &day.title, &day.objective, commands);
+    let head = brief::head_of("Game day", day, commands);
     let mut panels = vec![head, overview::summary(day)];
-    panels.extend(overview::steps(day, runs, answer));
+    panels.extend(overview::steps(day, runs, super::mark, answer));
     panels.extend(overview::checks(day));
     let title = format!("Game day: {}", text::label(&day.title));
     frame::page(&title, "gameday", vec![Group::apart(panels)])
@@ -51,6 +53,7 @@ pub(super) fn answer(step: &StepDone, number: usize, runs: Option<&StepRuns>) ->
     let body = Answer {
         title: run.is_none_or(|run| run.title != step.title).then_some(&step.title),
         found: overview::found(step),
+        answer: runs.filter(|runs| runs.answer != runs.run.story).map_or("", |runs| &runs.answer),
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
         number,
         remedies: runs.map(|runs| Remedies::of(runs, &Dashboard::of(&runs.run))),

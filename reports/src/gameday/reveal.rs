@@ -9,7 +9,7 @@ use super::dashboard::Dashboard;
 use super::figures::Figures;
 use super::remedies::Remedies;
 use crate::plot::band::{Band, bands};
-use crate::{cause, headline, html, text};
+use crate::{cause, headline, html};
 
 #[derive(Template)]
 #[template(path = "gameday-reveal.html")]
@@ -32,11 +32,13 @@ impl<'a> Reveal<'a> {
     pub fn new(done: &'a StepDone, runs: &'a StepRuns, dashboard: &Dashboard) -> Self {
         let run = &runs.run;
         let mut about = vec![
-            ("Story", text::paragraph(&run.story)),
+            ("Root cause", runs.answer.clone()),
             ("Scenario", html::name(run)),
             ("Result", format!("{} Step result: {}.", headline::statement(run), done.standing)),
         ];
-        about.extend(cause::leading(run).map(|cause| ("Cause", cause::in_lines(&cause))));
+        about.extend(
+            cause::leading(run).map(|cause| ("Evidence in this run", cause::in_lines(&cause))),
+        );
         Self {
             number: runs.index + 1,
             title: &done.title,

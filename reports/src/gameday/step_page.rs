@@ -10,7 +10,7 @@ use super::board::{Board, Player};
 use super::brief::Runbook;
 use super::dashboard::Dashboard;
 use super::reveal::Reveal;
-use super::{Reader, StepRuns};
+use super::{Evidence, Reader, StepRuns};
 use crate::html::frame::hash;
 use crate::plot::band::bands;
 
@@ -19,6 +19,7 @@ const STYLE: &str = concat!(
     include_str!("../../templates/gameday-page.css"),
     include_str!("../../templates/graph.css"),
     include_str!("../../templates/gameday-board.css"),
+    include_str!("../../templates/gameday-system.css"),
 );
 const STYLE_OF_ANSWERS: &str = concat!(
     include_str!("../../templates/graph-faults.css"),
@@ -48,17 +49,23 @@ struct Page<'a> {
     task: Task<'a>,
     /// Absent if the step did not run.
     board: Option<(Player, Board)>,
+    evidence: Option<&'a Evidence>,
     reveal: Option<Reveal<'a>>,
 }
 
 /// The team's page of the step with this index. It has no fault, variant, scenario, seed, verdict or cause.
 pub fn of_team(playlist: &Playlist, index: usize, runs: Option<&StepRuns>) -> String {
-    without_answers(Task::of(playlist, index), runs.map(|runs| Dashboard::of(&runs.run)))
+    let evidence = runs.and_then(|runs| runs.evidence.as_ref());
+    without_answers(Task::of(playlist, index), runs.map(StepRuns::dashboard), evidence)
 }
 
-fn without_answers(task: Task<'_>, dashboard: Option<Dashboard>) -> String {
+fn without_answers(
+    task: Task<'_>,
+    dashboard: Option<Dashboard>,
+    evidence: Option<&Evidence>,
+) -> String {
     let board = dashboard.map(|it| (Player::new(&it), Board::new(&it, &[])));
-    Page { reader: Reader::Team, style: STYLE, task, board, reveal: None }.to_string()
+    Page { reader: Reader::Team, style: STYLE, task, board, evidence, reveal: None }.to_string()
 }
 
 /// The facilitator's page of that step. It shows no more than the team's until the answer is revealed.
@@ -69,13 +76,14 @@ pub fn of_facilitator(
     runs: Option<&StepRuns>,
 ) -> String {
     let played = runs.map(|runs| {
-        let dashboard = Dashboard::of(&runs.run);
+        let dashboard = runs.dashboard();
         let board = Board::new(&dashboard, &bands(&runs.run));
         ((Player::new(&dashboard), board), Reveal::new(done, runs, &dashboard))
     });
     let (board, reveal) = played.unzip();
     let (style, task) = (&[STYLE, STYLE_OF_ANSWERS].concat(), Task::of(playlist, index));
-    Page { reader: Reader::Facilitator, style, task, board, reveal }.to_string()
+    let evidence = runs.and_then(|runs| runs.evidence.as_ref());
+    Page { reader: Reader::Facilitator, style, task, board, evidence, reveal }.to_string()
 }
 
 impl<'a> Task<'a> {

@@ -1,9 +1,12 @@
 //! The error budget: how much remained, how fast it burned, and which alerts would have fired.
 
 use askama::Template;
+use wrack_history::Run;
 use wrack_history::gate::Unit;
 use wrack_history::picture::{Budget, Burn};
+use wrack_history::run::Slo;
 use wrack_history::setting::percent;
+use wrack_scenario::metric_of;
 
 use super::charts::Charts;
 use super::context::RunContext;
@@ -37,16 +40,23 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
     let charts = Charts { lead: "", charts: charts.into_iter().flatten().collect() };
     let rows: Vec<Row> = budget.burns.iter().map(row).collect();
     let fired = budget.burns.iter().filter(|burn| burn.fired_ns.is_some()).count();
-    let body = Body { lead: lead(budget), rows, charts };
+    let body = Body { lead: lead(budget, context.run), rows, charts };
     let panel = context.panel("budget", "Error budget and alerts", Audience::OnCall, body);
     Some(panel.counted(format!("{fired} of {} alerts would have fired", budget.burns.len())))
 }
 
-fn lead(budget: &Budget) -> String {
+fn lead(budget: &Budget, run: &Run) -> String {
     let objective = percent(budget.objective_per_million);
-    let source = match budget.declared {
-        true => "the scenario's [alert]",
-        false => "the scenario's availability SLO",
+    let is_implied = |slo: &Slo| {
+        metric_of(&slo.name) == "availability"
+            && slo.limit == Some(budget.objective_per_million.into())
+    };
+    let source = if budget.declared {
+        "the scenario's [alert]"
+    } else if run.slos.iter().any(is_implied) {
+        "the scenario's availability SLO"
+    } else {
+        "the default of game days"
     };
     let quiet = match is_seen(budget) {
         true => "",

@@ -1,9 +1,9 @@
-// Keeps what people type in the storage of this browser, and in the page itself for saving and printing. All
-// pages of a game day share their notes, because they are in one folder.
+// Keeps what people type in the storage of this browser, and in the page itself for saving and printing. The
+// pages of a game day in one folder share their notes.
 function keepNotes() {
   const fields = $$('textarea, .actions input, td input[type=checkbox]');
-  const isDay = document.body.classList.contains('of-gameday');
-  const key = 'wrack notes ' + (isDay ? location.pathname.replace(/[^/]*$/, '') : location.pathname);
+  const day = document.querySelector('[data-day]')?.dataset.day;
+  const key = 'wrack notes ' + (day ? location.pathname.replace(/[^/]*$/, day) : location.pathname);
   const read = () => { try { return JSON.parse(localStorage.getItem(key)) || {}; } catch { return {}; } };
   const write = notes => { try { localStorage.setItem(key, JSON.stringify(notes)); } catch { /* not allowed: the page still keeps them until it is closed */ } };
   const notes = read();

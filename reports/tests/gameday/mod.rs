@@ -14,8 +14,20 @@ fn day(words: &str) -> (GameDay, Vec<StepRuns>) {
     let remedies = [Ok(sample::valid(200)), Ok(Run::default()), Err(words.into())];
     let remedies = remedies.map(|run| RemedyRun { title: words.into(), run }).into();
     let runs = vec![
-        StepRuns { index: 0, run: sample::invalid(300), remedies },
-        StepRuns { index: 1, run: sample::valid(300), remedies: Vec::new() },
+        StepRuns {
+            index: 0,
+            run: sample::invalid(300),
+            remedies,
+            answer: words.into(),
+            evidence: None,
+        },
+        StepRuns {
+            index: 1,
+            run: sample::valid(300),
+            remedies: Vec::new(),
+            answer: words.into(),
+            evidence: None,
+        },
     ];
     let signal = |sign, standing, at_ns| SignalSeen {
         sign,

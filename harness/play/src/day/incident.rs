@@ -18,6 +18,8 @@ const CALM_NS: u64 = 10 * SECOND;
 const LENGTH_NS: u64 = 90 * SECOND;
 /// Without an alert or a complaint, somebody notices a symptom after this time, and an incident without one after twice as long.
 const NOTICED_AFTER_NS: u64 = 5 * SECOND;
+/// If an alert fires this soon after the first symptom, the exercise starts with it.
+const ALERT_AWAITED_NS: u64 = 20 * SECOND;
 
 /// How the team learns of an incident.
 pub(super) struct Call {
@@ -78,7 +80,7 @@ fn delay(scenario: &mut Scenario) -> u64 {
     delay_ns
 }
 
-/// A fault that the team can repair lasts until it does, unless the story says that the fault heals. A fault that recurs
+/// A surge, and a fault that the team can repair, last for the whole exercise unless the story says that the fault heals. A fault that recurs
 /// then happens only once.
 fn prolong_faults(scenario: &mut Scenario, exercise: &Exercise, names: &wrack_history::Catalogue) {
     for entry in scenario.faults.iter_mut().filter(|entry| !is_action(&entry.fault.kind)) {
@@ -88,11 +90,9 @@ fn prolong_faults(scenario: &mut Scenario, exercise: &Exercise, names: &wrack_hi
         let is_scripted = [FaultKind::Failpoint, FaultKind::Restore]
             .iter()
             .any(|scripted| kind == scripted.name());
-        if is_lasting
-            && !is_scripted
-            && Part::broken_by(kind).is_some()
-            && !exercise.heals.contains(kind)
-        {
+        let can_be_mitigated =
+            Part::broken_by(kind).is_some() || kind == FaultKind::LoadSurge.name();
+        if is_lasting && !is_scripted && can_be_mitigated && !exercise.heals.contains(kind) {
             entry.lasts_ns = None;
             entry.every_ns = None;
             entry.times = 1;
@@ -100,22 +100,20 @@ fn prolong_faults(scenario: &mut Scenario, exercise: &Exercise, names: &wrack_hi
     }
 }
 
-/// The first alert or complaint of the run without actions, or else the moment at which somebody looks.
+/// The first alert or complaint of the run without actions, or else the moment at which somebody notices a symptom.
 pub(super) fn call(idle: &Outcome, score: &Score, end_ns: u64) -> Call {
-    let paged = score.alert.as_ref().map(|(ns, name)| (*ns, format!("The alert “{name}” fired")));
-    let complaint = idle
-        .observation
-        .complaints
-        .first()
-        .map(|mark| (mark.ns + 1, "Support escalated a customer's complaint".to_owned()));
-    let noticed_ns = score
-        .first_symptom_ns
-        .map_or(score.began_ns + 2 * NOTICED_AFTER_NS, |ns| ns + NOTICED_AFTER_NS);
-    let noticed =
-        (noticed_ns, "No alert has fired, but a colleague asked you to take a look".to_owned());
-    // An alert that is about to fire is worth the wait.
-    let earliest = paged.into_iter().chain(complaint).min().filter(|(ns, _)| *ns < end_ns / 2);
-    let (ns, what) = earliest.unwrap_or(noticed);
+    let symptom_ns = score.first_symptom_ns.unwrap_or(score.began_ns + NOTICED_AFTER_NS);
+    let alert = score.alert.as_ref().filter(|(ns, _)| *ns <= symptom_ns + ALERT_AWAITED_NS);
+    let first = match alert {
+        Some((ns, name)) => (*ns, format!("The alert “{name}” fired")),
+        None => (
+            symptom_ns + NOTICED_AFTER_NS,
+            "No alert had fired, but a colleague asked you to take a look".into(),
+        ),
+    };
+    let complaint = idle.observation.complaints.first().filter(|mark| mark.ns < first.0);
+    let (ns, what) =
+        complaint.map_or(first, |mark| (mark.ns + 1, "Support escalated a complaint".into()));
     let at_ns = rounded_up(ns, &idle.charts).min(end_ns);
     Call { at_ns, words: format!("{what} at {}.", clock(at_ns)) }
 }

@@ -45,7 +45,7 @@ pub(super) fn played(
         number: index + 1,
         title: step.title.clone(),
         question: question(step),
-        answer: step.answer(live.stage.design.info),
+        answer: step.exercise.answer.clone(),
         called_ns: live.call.at_ns,
         reached_ns: live.now_ns(),
         end_ns: live.end_ns(),

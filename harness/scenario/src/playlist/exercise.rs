@@ -2,10 +2,10 @@
 
 use toml::Table;
 use wrack_history::SmolStr;
-use wrack_history::catalogue::{Catalogue, DesignInfo};
+use wrack_history::catalogue::Catalogue;
 use wrack_history::duration::{SECOND, format};
 
-use super::{Plan, Step, limited};
+use super::{Plan, limited};
 use crate::fields::{Fields, Item};
 use crate::overrides::owned;
 use crate::parse_error::ParseError;
@@ -18,7 +18,7 @@ const LENGTH_NS_MAX: u64 = 3_600 * SECOND;
 /// How a step is played.
 #[derive(Clone, Debug, Default)]
 pub struct Exercise {
-    /// The root cause in plain words; empty if the file does not give it.
+    /// The root cause in plain words. By default, it is the scenario's story and the documented bug of its variant.
     pub answer: String,
     /// What the facilitator can tell a team that is stuck, in order.
     pub hints: Vec<String>,
@@ -56,20 +56,6 @@ pub struct Change {
     pub text: String,
 }
 
-impl Step {
-    /// The root cause in plain words. Without an `answer`, it is the scenario's story and the documented bug of its variant.
-    pub fn answer(&self, design: &DesignInfo) -> String {
-        if !self.exercise.answer.is_empty() {
-            return self.exercise.answer.clone();
-        }
-        let variant = design.variant(&self.plan.variant.variant).filter(|variant| variant.broken);
-        let bug = variant
-            .map(|variant| format!("The design has a bug, `{}`: {}", variant.name, variant.doc));
-        let parts = [Some(self.plan.scenario.story.clone()), bug].into_iter().flatten();
-        Vec::from_iter(parts.filter(|part| !part.is_empty())).join("\n\n")
-    }
-}
-
 pub(super) fn read(fields: &mut Fields, plan: Option<&Plan>, catalogue: &Catalogue) -> Exercise {
     let scenario = plan.map(|plan| &plan.scenario);
     let actions =
@@ -77,7 +63,10 @@ pub(super) fn read(fields: &mut Fields, plan: Option<&Plan>, catalogue: &Catalog
     Exercise {
         actions: actions.collect(),
         changes: limited(fields.list("change")).filter_map(|one| change(one, scenario)).collect(),
-        answer: fields.read("answer", value::words).unwrap_or_default(),
+        answer: fields
+            .read("answer", value::words)
+            .or_else(|| Some(documented_answer(plan?, catalogue)))
+            .unwrap_or_default(),
         hints: fields
             .read("hints", |item| value::list(item, "a list of texts", value::words))
             .unwrap_or_default(),
@@ -164,4 +153,19 @@ fn offered(
         }
     }
     Some(OfferedAction { title: title?, keys, after_ns })
+}
+
+/// The answer of a step that gives none: the scenario's story, and the documented bug of its variant.
+fn documented_answer(plan: &Plan, catalogue: &Catalogue) -> String {
+    let story = plan.scenario.story.trim();
+    let design = catalogue.design(&plan.scenario.design);
+    match design
+        .and_then(|design| design.variant(&plan.variant.variant))
+        .filter(|variant| variant.broken)
+    {
+        Some(variant) => {
+            format!("{story} The bug is that of the variant `{}`. {}", variant.name, variant.doc)
+        }
+        None => story.into(),
+    }
 }

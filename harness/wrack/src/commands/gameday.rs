@@ -97,13 +97,20 @@ fn postmortem(designs: &Catalogue, page: &GamedayPage) -> Result<Exit, Failure> 
     for (index, step) in day.steps.iter().enumerate() {
         if let Some(folder) = &step.result {
             let run = results::read(&page.out.join(folder))?;
-            runs.push(StepRuns { index, run, remedies: remedies.read(index, &page.out)? });
+            let remedies = remedies.read(index, &page.out)?;
+            runs.push(StepRuns { index, run, remedies, answer: String::new(), evidence: None });
         }
     }
-    if day.playlist_hash != read_as_run(designs, &source, &runs)?.hash {
+    let playlist = read_as_run(designs, &source, &runs)?;
+    if day.playlist_hash != playlist.hash {
         let message = "the playlist or one of its scenarios has changed since the day was run";
         let playlist = page.playlist.display();
         return Err(Failure::input(format!("{playlist}: {message}: run it again: {command}")));
+    }
+    for runs in &mut runs {
+        let Some(step) = playlist.steps.get(runs.index) else { continue };
+        runs.answer.clone_from(&step.exercise.answer);
+        runs.evidence = plan::evidence(designs, step, &runs.run);
     }
     write_page(page, "postmortem.html", wrack_reports::gameday_postmortem(&day, &runs))?;
     Ok(Exit::AsExpected)
@@ -124,7 +131,7 @@ fn read_as_run(
 }
 
 /// Writes both pages of each step, also of one that did not run: no page of an earlier day may stand for it. They do not
-/// reload with `--watch`, which would reset their time.
+/// reload with `--watch`, which would reset their time. The other pages of an earlier day are deleted.
 fn write_step_pages(
     out: &Path,
     playlist: &Playlist,
@@ -143,6 +150,13 @@ fn write_step_pages(
     for reader in [GamedayReader::Team, GamedayReader::Facilitator] {
         let further = (day.steps.len() + 1..).map(|number| out.join(reader.file(number)));
         for path in further.take_while(|path| path.is_file()) {
+            output::remove(&path, Kind::Page)?;
+        }
+    }
+    for path in ["brief.html", "facilitator.html", "postmortem.html"].map(|name| out.join(name)) {
+        if path.is_file()
+            && read_text(&path).is_ok_and(|html| wrack_reports::is_of_another_day(&html, playlist))
+        {
             output::remove(&path, Kind::Page)?;
         }
     }

@@ -35,9 +35,7 @@ impl Charts {
     pub fn new(observation: &Observation) -> Self {
         let mut dashboard = Dashboard::of(&observation.run);
         let intervals = dashboard.intervals;
-        dashboard
-            .charts
-            .insert(dashboard.charts.len().min(2), Chart::of_complaints(observation, intervals));
+        dashboard.add_complaints(&observation.complaints);
         let busiest = Vec::from_iter(
             observation.run.usage.nodes.iter().take(LINES_MAX).map(|usage| usage.node),
         );

@@ -11,6 +11,7 @@ use wrack_plain_text::headline::{self, Headline};
 use wrack_plain_text::{extent, objective};
 
 use crate::gameday::brief::Runbook;
+use crate::gameday::logs;
 use crate::gameday::reveal::Faults;
 use crate::{summary, text};
 
@@ -111,21 +112,8 @@ impl<'a> Notes<'a> {
     ) -> Self {
         const COMPLAINTS_MAX: usize = 3;
         let earlier = observation.complaints.iter().rev().filter(|mark| mark.ns < until_ns);
-        let described = earlier.filter_map(|mark| {
-            let request = observation
-                .run
-                .history
-                .operation(mark.operation?)
-                .filter(|request| request.complete.ns < until_ns)?;
-            let line = crate::gameday::logs::request_line(request, observation);
-            Some((
-                super::clock(mark.ns),
-                format!(
-                    "about the request that ended at {}: {line}",
-                    text::moment(request.complete.ns)
-                ),
-            ))
-        });
+        let described =
+            earlier.map(|mark| (super::clock(mark.ns), logs::complaint(mark, observation)));
         Self {
             complaints: described.take(COMPLAINTS_MAX).collect(),
             hints,

@@ -179,11 +179,7 @@ impl PlayedStep {
         };
         let of_team = |moment: &Option<Moment>| {
             let value = moment.as_ref().map_or("never".into(), |moment| {
-                format!(
-                    "{} (after {} min of real time)",
-                    since_fault(moment.at_ns),
-                    moment.real_time()
-                )
+                format!("{} (real time {})", since_fault(moment.at_ns), moment.real_time())
             });
             Vec::from_iter([value, "–".into(), "–".into()].into_iter().take(columns.len()))
         };
@@ -232,10 +228,7 @@ impl PlayedStep {
         );
         for code in &codes {
             let words = |score: &Score| {
-                score
-                    .violations
-                    .get(*code)
-                    .map_or("no violation found".into(), |(_, words)| words.clone())
+                score.violations.get(*code).map_or("no violation found".into(), String::clone)
             };
             rows.push((format!("Guarantee {}", text::name_of(code)), of_scores(&words)));
         }

@@ -36,8 +36,8 @@ pub struct Score {
     pub(super) complaints: u64,
     /// The availability objective of the error budget, in millionths.
     pub(super) objective_per_million: Option<u32>,
-    /// For each violated guarantee: the number of violations in the whole run, and that number in words.
-    pub(super) violations: BTreeMap<SmolStr, (u64, String)>,
+    /// For each violated guarantee: the number of violations in the whole run, in words.
+    pub(super) violations: BTreeMap<SmolStr, String>,
     pub(super) verdict: Verdict,
     pub(super) intervals: Intervals,
     /// One line for each chart in [`COMPARED`] that the run has.
@@ -93,7 +93,7 @@ impl Score {
             } else {
                 extent::amount(&extent)
             };
-            (extent.code, (extent.count, words))
+            (extent.code, words)
         });
         let combined = |chart: &Chart| Chart {
             lines: vec![Line { name: String::new(), values: chart.combined() }],
@@ -132,23 +132,25 @@ impl Score {
 
     /// What changed from an earlier score to this one, and the clear differences in words.
     pub fn since(&self, before: &Self) -> (Impact, Vec<String>) {
-        let violations =
-            |score: &Self| score.violations.values().map(|(count, _)| count).sum::<u64>();
         let costs = [
             ("failed requests", before.failed, self.failed),
             ("complaints", before.complaints, self.complaints),
-            ("violations", violations(before), violations(self)),
             ("seconds with symptoms", before.symptoms_ns / SECOND, self.symptoms_ns / SECOND),
         ];
-        let is_clear = |(name, before, after): &(&str, u64, u64)| {
+        let is_clear = |(_, before, after): &(&str, u64, u64)| {
             let difference = before.abs_diff(*after);
-            let is_new_violation =
-                *name == "violations" && difference > 0 && before.min(after) == &0;
-            is_new_violation
-                || (difference >= DIFFERENCE_MIN
-                    && difference * 100 >= before.max(after) * DIFFERENCE_PERCENT_MIN)
+            difference >= DIFFERENCE_MIN
+                && difference * 100 >= before.max(after) * DIFFERENCE_PERCENT_MIN
         };
-        let clear = Vec::from_iter(costs.into_iter().filter(is_clear));
+        let mut clear = Vec::from_iter(costs.into_iter().filter(is_clear));
+        // Most numbers of violations are lower bounds, which cannot be compared. Whether there are any can.
+        if before.violations.is_empty() != self.violations.is_empty() {
+            clear.push((
+                "violated guarantees",
+                before.violations.len() as u64,
+                self.violations.len() as u64,
+            ));
+        }
         let has_lowered = clear.iter().any(|(_, before, after)| after < before);
         let has_raised = clear.iter().any(|(_, before, after)| after > before);
         let impact = match (has_lowered, has_raised) {

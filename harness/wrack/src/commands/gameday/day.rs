@@ -199,7 +199,9 @@ impl DayRun<'_> {
             self.print_step(index + 1, &done, &group)?;
             self.day.steps.push(done);
             let stop = stopped(&playlist.stops, standing, &runs);
-            let runs = StepRuns { index, run: example_run, remedies: Vec::new() };
+            let evidence = plan::evidence(self.designs, step, &example_run);
+            let answer = step.exercise.answer.clone();
+            let runs = StepRuns { index, run: example_run, remedies: Vec::new(), answer, evidence };
             self.run_remedies(step, runs, stop.is_some())?;
             if let Some(because) = stop {
                 self.stop(index + 1, because)?;

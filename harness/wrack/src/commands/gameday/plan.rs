@@ -2,11 +2,13 @@
 
 use std::ops::Range;
 
+use wrack_explain::picture::observation;
 use wrack_history::Run;
 use wrack_history::gameday::Standing;
 use wrack_history::run::Slo;
+use wrack_reports::Evidence;
 use wrack_runner::{Case, Catalogue, Purpose};
-use wrack_scenario::{Plan, Signal};
+use wrack_scenario::{Plan, Signal, Step};
 use wrack_search::gameday::shown;
 use wrack_search::group::Group;
 use wrack_search::pipeline::{self, Executed, PlannedGroup};
@@ -65,8 +67,30 @@ pub fn run(
         runs.push(reduced);
     }
     let (_, example, mut example_run) = best.expect("a range of seeds is never empty");
-    work::draw(case, &mut example_run);
+    draw(case, &mut example_run);
     Ok(PlanRuns { group: tally.conclusion(), runs, example, example_run })
+}
+
+/// Adds its picture to a run. A game day evaluates alerts even if the scenario has none.
+pub fn draw(case: Case<'_>, run: &mut Run) {
+    work::draw(case, run);
+    if run.picture.budget.is_none() {
+        run.picture.budget = observation::budget(case.scenario, run);
+    }
+}
+
+/// The diagram and the logs of a step's example, if running its design again gives the same run.
+pub fn evidence(designs: &Catalogue, step: &Step, example: &Run) -> Option<Evidence> {
+    let Plan { scenario, variant, .. } = &step.plan;
+    let design = designs.get(&scenario.design).filter(|_| scenario.subject.is_none())?;
+    let case = Case { scenario, design, variant };
+    if !case.is_cheap_to_repeat() {
+        return None;
+    }
+    let observed = observation::repeat(case, example);
+    let is_same =
+        observed.run.trace_hash == example.trace_hash && !observed.monitoring.traffic.is_empty();
+    is_same.then(|| Evidence::new(&observed, &step.exercise.changes))
 }
 
 /// A game day shows the SLOs and alerts of broken variants, too.

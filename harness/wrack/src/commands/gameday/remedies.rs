@@ -10,7 +10,7 @@ use wrack_reports::{RemedyRun, StepRuns};
 use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{Plan, Remedy, Step};
 
-use crate::commands::work::{self, Work};
+use crate::commands::work::Work;
 use crate::exit::Failure;
 use crate::results;
 
@@ -50,7 +50,7 @@ pub fn run(
     let executed = work.execute(&super::plan::observing(case, seed..seed + 1)).next();
     let mut run =
         executed.ok_or("the command was interrupted")?.map_err(|failure| failure.message)?.run;
-    work::draw(case, &mut run);
+    super::plan::draw(case, &mut run);
     Ok(run)
 }
 
