@@ -52,3 +52,5 @@ awk '/^\[\[step]]/ && seen++ { exit } 1' scenarios/gamedays/on-call.toml >"$fold
 XDG_CONFIG_HOME=$folder/config XDG_DATA_HOME=$folder/data python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
     "$folder"/{stale-local-read,missed,check,sweep,curves,heat-maps,gameday-brief,gameday-report,gameday-postmortem}.html \
     "$folder"/on-call/{dashboard,facilitator}-1.html "$folder/gate/index.html"
+XDG_CONFIG_HOME=$folder/config XDG_DATA_HOME=$folder/data python3 -B tools/play_browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
+    "$wrack" "$folder/play"

@@ -18,8 +18,7 @@ cp "$tools/../docs/start/failover.toml" .
 WRACK_PROGRAM=wrack "$wrack" run failover.toml --out . >/dev/null || [ $? = 1 ]
 python3 "$tools/browser.py" --pictures chromium failover/reference/0/report.html "$pictures/missed.png"
 
-WRACK_PROGRAM=wrack "$wrack" gameday run on-call --out day >/dev/null
-python3 "$tools/browser.py" --pictures chromium day/dashboard-1.html "$pictures/game-day.png"
+python3 -B "$tools/play_browser.py" --pictures chromium "$pictures" "$wrack" play
 
 for study in designs lease retries outbox; do
     WRACK_PROGRAM=wrack "$wrack" sweep "studies/$study" --out "$study" >/dev/null

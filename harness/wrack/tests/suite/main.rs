@@ -1,5 +1,6 @@
 //! Tests of the whole program: the command line, results, determinism, the layers and the README.
 
+mod actions;
 mod causes;
 mod check;
 mod cli;
@@ -25,6 +26,7 @@ mod numbers;
 mod one_answer;
 mod output;
 mod outside;
+mod play;
 mod program;
 mod reading;
 mod readme;

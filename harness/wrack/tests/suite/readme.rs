@@ -7,7 +7,11 @@ use std::process::Command;
 use crate::program::{Ran, root, wrack};
 
 /// Commands in `sh` blocks that this module does not run, and why.
-const ELSEWHERE: [(&str, &str); 2] = [
+const ELSEWHERE: [(&str, &str); 3] = [
+    (
+        "cargo wrack-play play on-call",
+        "it serves a page until it is stopped, which `tools/play_browser.py` plays",
+    ),
     ("bash ci/test.sh", "it runs this test"),
     (REAL_FAILURE, "it is among the tests of virtual time"),
 ];
@@ -104,6 +108,7 @@ fn the_commands_for_comparisons_histories_and_game_days_print_what_their_pages_s
     follow(&page("docs/guides/comparisons.md"), 3);
     follow(&page("docs/start/history.md"), 3);
     follow(&page("docs/guides/game-days.md"), 3);
+    follow(&page("docs/guides/runbooks.md"), 2);
 }
 
 #[test]

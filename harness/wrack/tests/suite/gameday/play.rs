@@ -133,8 +133,10 @@ fn a_fault_without_a_symptom_does_not_begin_the_incident() {
 fn lag_grows_with_time_on_the_dashboard_and_in_the_export() {
     let (folder, path) = hidden(LAG, LAG_SIGNAL);
     let page = postmortem(&path);
-    assert_eq!(figure(&page, "Error budget spent"), "unknown");
-    assert!(page.contains("event lag above 2 s; the scenario has no [alert]"));
+    assert_eq!(figure(&page, "Error budget spent"), "0%");
+    assert!(
+        page.contains("event lag above 2 s; no page or ticket fired; the scenario has no [alert]")
+    );
     is_near(figure(&page, "Time to detect"), 2.0, 0.5);
     is_near(figure(&page, "First symptom"), 6.0, 0.5);
     is_near(figure(&page, "Time to recover"), 6.5, 0.5);
@@ -202,6 +204,17 @@ fn no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
             let (page, result) = (read(&format!("dashboard-{number}.html")), read_json(result));
             assert!(page.contains("Latency over time"));
             let page = page.to_lowercase().replace("default", "");
+            // The logs and the change log are evidence, so they may name a deploy or a restore.
+            let evidence = between(&page, "<div class=\"evidence\">", "<details");
+            let kinds = result["faults"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|fault| fault["kind"].as_str().unwrap());
+            // A chart has the name of the fault `latency`.
+            for word in kinds.filter(|kind| *kind != "latency").chain(["heal", "crash", "pause"]) {
+                assert!(!page.replace(evidence, "").contains(word), "{path:?}, {number}: {word}");
+            }
             for answer in answers(step, &result) {
                 assert!(!page.contains(&answer.to_lowercase()), "{path:?}, {number}: {answer}");
             }
@@ -211,9 +224,53 @@ fn no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
 
 fn answers<'a>(step: &'a Value, result: &'a Value) -> impl Iterator<Item = &'a str> {
     let keys = ["scenario", "variant", "title", "story", "hypothesis", "trace_hash", "verdict"];
-    let kinds = result["faults"].as_array().unwrap().iter().map(|fault| &fault["kind"]);
-    let values = kinds.chain(keys.map(|key| &result[key])).chain([&step["title"]]);
-    let words = ["fault", "variant", "seed", "cause", "anomal", "heal", "quiet", "crash", "pause"];
-    // A chart has the name of this fault.
-    values.map(|value| value.as_str().unwrap()).chain(words).filter(|word| *word != "latency")
+    let values = keys.map(|key| &result[key]).into_iter().chain([&step["title"]]);
+    let words = ["fault", "variant", "seed", "cause", "anomal", "quiet"];
+    values.map(|value| value.as_str().unwrap()).chain(words)
+}
+
+#[test]
+fn a_step_without_an_answer_or_an_alert_gets_the_documented_bug_the_logs_and_the_default_alert() {
+    let prices = "design = { name = 'schema-migration' }\nworkload = { name = 'register', mix = { read = 1, write = 1 } }\n\
+                  variants.in_place = { expect = 'PHANTOM', follows = [{ code = 'LIN', because = 'b' }, { code = 'LOST', because = 'b' }] }\n\
+                  fault = [{ kind = 'deploy', target = 'app-1', at = '2s' }]\nphases = { faults = '6s', quiet = '2s' }\nminimum = { overlapping_pairs = 0 }";
+    let (_folder, path) = hidden(prices, "variant = 'in_place'");
+    let after = postmortem(&path);
+    assert!(after.contains("DRAFT") && !after.contains("banner good"));
+    for page in [after, left(&path, "facilitator-1.html"), left(&path, "report.html")] {
+        assert!(page.contains("Version 2 stores cents in the old column"));
+    }
+    let dashboard = left(&path, "dashboard-1.html");
+    for evidence in [
+        "version 2 stored the price",
+        "version 1 read euros/",
+        "Version 2 deployed",
+        "Diagram of the system",
+    ] {
+        assert!(dashboard.contains(evidence), "{evidence}");
+    }
+    let (_folder, path) = hidden(&OUTAGE.replace("alert = ", "# "), "");
+    let page = postmortem(&path);
+    is_near(figure(&page, "Time to detect"), 5.184 + 0.1, 0.15);
+    assert!(page.contains("an objective of 99.99% is assumed"));
+    assert!(
+        between(&left(&path, "dashboard-1.html"), "role=\"status\" data-texts=\"", "\"")
+            .contains("Page")
+    );
+}
+
+#[test]
+fn a_day_has_its_own_notes_and_deletes_the_pages_of_another() {
+    let (folder, first) = hidden(LAG, LAG_SIGNAL);
+    let identity = |name: &str| between(&left(&first, name), "data-day=\"", "\"").to_owned();
+    go("brief", &first, &[]).exits(0);
+    postmortem(&first);
+    let of_first = identity("brief.html");
+    assert_eq!(identity("postmortem.html"), of_first);
+    let second = write(&folder, "second.toml", std::fs::read_to_string(&first).unwrap());
+    go("run", Path::new(&second), &[]).exits(0);
+    assert_ne!(identity("report.html"), of_first);
+    for name in ["brief.html", "facilitator.html", "postmortem.html"] {
+        assert!(!folder.path().join("out").join(name).exists(), "{name}");
+    }
 }

@@ -1,0 +1,112 @@
+//! A sandbox: its controls work, and its saved scenario repeats the session.
+
+use serde_json::{Value, json};
+use wrack_play::Sandbox;
+use wrack_runner::{Case, Catalogue};
+use wrack_scenario::Scenario;
+
+use super::{commands, has_all_cases, part, request};
+use crate::manual::scenarios;
+use crate::program::{inside, run, write};
+
+fn open(designs: &Catalogue, scenario: &Scenario, seed: u64) -> Result<Sandbox, String> {
+    let variant = scenario.variants.last().unwrap();
+    Sandbox::new(Case { scenario, design: designs.of(scenario), variant }, designs.names(), seed)
+}
+
+fn send(sandbox: &mut Sandbox, command: Value) -> Value {
+    serde_json::to_value(sandbox.answer(request(command), 0)).unwrap()
+}
+
+/// Asserts that `wrack run` gives the saved scenario the trace hash that the page shows.
+fn is_repeated(sandbox: &mut Sandbox) {
+    let saved = send(sandbox, json!({ "type": "save" }));
+    let folder = tempfile::tempdir().unwrap();
+    let text = saved["download"]["text"].as_str().unwrap();
+    let path = write(&folder, saved["download"]["name"].as_str().unwrap(), text);
+    let again = run(&["run", &path, "--format", "json", "--out", &inside(&folder, "out")]).json();
+    let hash = again["runs"][0]["trace_hash"].as_str().unwrap();
+    assert!(part(&saved, "summary").contains(hash), "{text}");
+}
+
+fn small(designs: &Catalogue, sections: &str) -> Sandbox {
+    let text = format!(
+        "title = '<b>t'\nstory = 's'\nhypothesis = 'h'\nphases = {{ faults = '5s', quiet = '3s' }}\n{sections}"
+    );
+    open(designs, &wrack_scenario::read("a/b.toml", &text, &designs.names()).unwrap(), 3).unwrap()
+}
+
+#[test]
+fn a_retry_storm_is_provoked_cured_and_saved() {
+    let designs = Catalogue::builtin();
+    let mut sandbox = small(
+        &designs,
+        "design = { name = 'single-writer' }\ncapacity = [{ target = 'owner-1', service_time = '12ms', peer_service_time = '10us' }]\n\
+         workload = { name = 'register', rate = '50/s' }\nclient = { attempts = 5, timeout = '200ms' }",
+    );
+    let mut act = |at_ms: u64, command: Value| {
+        send(&mut sandbox, json!({ "type": "seek", "to_ms": at_ms }));
+        let response = send(&mut sandbox, command);
+        assert_eq!(response["problem"], Value::Null);
+        assert!(!part(&response, "head").contains("<b>t"));
+        part(&response, "summary").to_owned()
+    };
+    assert!(act(0, json!({ "type": "look" })).contains("liveness: passed"));
+    act(4_000, json!({ "type": "act", "move": "surge", "multiplier": 3 }));
+    assert!(act(6_000, json!({ "type": "end", "index": 0 })).contains("liveness: violated"));
+    act(10_000, json!({ "type": "act", "move": "set", "key": "client.attempts", "value": "1" }));
+    assert!(
+        act(11_000, json!({ "type": "act", "move": "restart", "node": "owner-1" }))
+            .contains("liveness: passed")
+    );
+    is_repeated(&mut sandbox);
+}
+
+#[test]
+fn a_move_that_no_control_offers_or_that_is_too_costly_is_refused_and_changes_nothing() {
+    let designs = Catalogue::builtin();
+    let mut sandbox = small(
+        &designs,
+        "design = { name = 'outbox' }\nworkload = { name = 'append-set', rate = '400/s' }",
+    );
+    let before = send(&mut sandbox, Value::Null);
+    for (what, problem) in [
+        (json!({ "move": "crash", "node": "\"\n[system]" }), "not available"),
+        (json!({ "move": "surge", "multiplier": 1_000 }), "not available"),
+        (json!({ "move": "set", "key": "client.attempts", "value": "1000" }), "not available"),
+        (json!({ "move": "set", "key": "design.relays", "value": "1" }), "not available"),
+        (json!({ "move": "set", "key": "workload.rate", "value": "8000/s" }), "too long to play"),
+    ] {
+        let mut command = what;
+        command["type"] = "act".into();
+        let response = send(&mut sandbox, command);
+        assert!(response["problem"].as_str().unwrap().contains(problem), "{}", response["problem"]);
+        assert_eq!(response["parts"], before["parts"]);
+    }
+}
+
+/// Uses a few controls of a sample of the built-in scenarios, or of all of them with `WRACK_ALL_CASES`.
+#[test]
+fn the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files() {
+    let designs = Catalogue::builtin();
+    let all = scenarios(&designs.names()).into_iter().filter(|scenario| scenario.subject.is_none());
+    for (number, scenario) in all.enumerate().step_by(if has_all_cases() { 1 } else { 47 }) {
+        let mut sandbox = match open(&designs, &scenario, number as u64 % 2) {
+            Err(why) if why.contains("too long to play") => continue,
+            opened => opened.unwrap_or_else(|why| panic!("{}: {why}", scenario.name)),
+        };
+        let node = &scenario.nodes[number % scenario.nodes.len()];
+        let view = serde_json::from_value(json!({ "view": { "node": node } })).unwrap();
+        let page = serde_json::to_value(sandbox.answer(view, 0)).unwrap();
+        let offered = commands(part(&page, "controls"));
+        for command in offered.into_iter().skip(number % 9).step_by(9) {
+            let problem = &send(&mut sandbox, command.clone())["problem"];
+            assert!(
+                problem.as_str().is_none_or(|why| !why.contains("not available")),
+                "{}: {command}",
+                scenario.name
+            );
+        }
+        is_repeated(&mut sandbox);
+    }
+}

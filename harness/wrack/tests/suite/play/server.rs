@@ -1,0 +1,143 @@
+//! The server: who gets what, its limits, and a restart.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Child, Stdio};
+
+use crate::program::{inside, run, wrack, write, write_scenario};
+
+struct Server {
+    process: Child,
+    host: String,
+    /// The team's token, and the facilitator's.
+    tokens: Vec<String>,
+}
+
+impl Server {
+    fn start(day: &str, out: &str, more: &[&str]) -> Self {
+        let mut command = wrack();
+        command
+            .args(["play", day, "--out", out])
+            .args(more)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null());
+        let mut server =
+            Self { process: command.spawn().unwrap(), host: String::new(), tokens: Vec::new() };
+        for line in BufReader::new(server.process.stdout.take().unwrap()).lines().take(2) {
+            let line = line.unwrap();
+            let (host, token) = line.split_once("http://").unwrap().1.split_once('/').unwrap();
+            server.host = host.into();
+            server.tokens.push(token.trim_end_matches('/').into());
+        }
+        server
+    }
+
+    /// The whole response. An empty body makes a GET request.
+    fn ask(&self, path: &str, headers: &str, body: &str) -> String {
+        let method = if body.is_empty() { "GET" } else { "POST" };
+        let mut stream = TcpStream::connect(&self.host).unwrap();
+        let request = format!(
+            "{method} /{path} HTTP/1.1\r\n{headers}Connection: close\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        stream.write_all(request.as_bytes()).unwrap();
+        let mut response = Vec::new();
+        // The server may close the connection before it has read a long request.
+        let _ = stream.read_to_end(&mut response);
+        String::from_utf8(response).unwrap()
+    }
+
+    fn headers(&self) -> String {
+        format!("Host: {}\r\nContent-Type: application/json\r\n", self.host)
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        self.process.kill().unwrap();
+        self.process.wait().unwrap();
+    }
+}
+
+fn day(folder: &Path) -> String {
+    write_scenario(
+        folder,
+        "s.toml",
+        "design = { name = 'outbox' }\nworkload = { name = 'append-set', rate = '10/s' }\nfault = [{ kind = 'crash', target = 'orders', at = '12s' }]\nphases = { faults = '20s' }",
+    );
+    write(
+        folder,
+        "day.toml",
+        "title = 'A day'\nobjective = 'o'\n[[step]]\nscenario = 's.toml'\nlength = '40s'\nanswer = 'Secret'",
+    )
+}
+
+#[test]
+fn the_server_answers_only_its_own_page_and_gives_the_team_no_answer() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(&day(folder.path()), &inside(&folder, "out"), &[]);
+    let [team, facilitator] = &server.tokens[..] else { panic!("a day has two URLs") };
+    assert!(server.host.starts_with("127.0.0.1:") && team.len() == 32 && team != facilitator);
+    let own = server.headers();
+    let api = format!("{team}/api");
+    for (path, headers, body, status) in [
+        (&format!("{team}/"), &own, "", 200),
+        (team, &own, "", 307),
+        (&api, &own, r#"{"command":{"type":"acknowledge"}}"#, 200),
+        (&String::new(), &own, "", 403),
+        (&format!("{}/", "0".repeat(32)), &own, "", 403),
+        (&api, &own.replace(&server.host, "other.example"), "{}", 403),
+        (&api, &format!("{own}Origin: http://other.example\r\n"), "{}", 403),
+        (&api, &own.replace("application/json", "text/plain"), "{}", 415),
+        (&api, &own, r#"{"command":{"type":"run"}}"#, 400),
+        (&api, &own, &" ".repeat(33_000), 413),
+        (&format!("{team}/postmortem.md"), &own, "", 404),
+        (&format!("{team}/../day.toml"), &own, "", 404),
+    ] {
+        let response = server.ask(path, headers, body);
+        assert!(
+            response.starts_with(&format!("HTTP/1.1 {status}")) && !response.contains("Secret"),
+            "{path}, {headers}: {response}"
+        );
+    }
+    assert!(server.ask(&format!("{facilitator}/postmortem.md"), &own, "").contains("Secret"));
+}
+
+#[test]
+fn a_killed_server_continues_its_session_under_the_same_tokens() {
+    let folder = tempfile::tempdir().unwrap();
+    let day = day(folder.path());
+    let out = inside(&folder, "out");
+    let postmortem = |server: &Server| {
+        let response =
+            server.ask(&format!("{}/postmortem.md", server.tokens[1]), &server.headers(), "");
+        response.split_once("\r\n\r\n").unwrap().1.to_owned()
+    };
+    let first = Server::start(&day, &out, &[]);
+    for command in [
+        r#"{"type":"act","move":"stop","node":"broker"}"#,
+        r#"{"type":"skip","by_ms":3000}"#,
+        r#"{"type":"diagnose","text":"The host"}"#,
+    ] {
+        first.ask(
+            &format!("{}/api", first.tokens[0]),
+            &first.headers(),
+            &format!(r#"{{"command":{command}}}"#),
+        );
+    }
+    let written = postmortem(&first);
+    let tokens = first.tokens.clone();
+    assert!(written.contains("Stop broker") && written.contains("The host"), "{written}");
+    run(&["play", &day, "--out", &out]).exits(74);
+    drop(first);
+    let second = Server::start(&day, &out, &[]);
+    assert_eq!((postmortem(&second), &second.tokens), (written, &tokens));
+    drop(second);
+    let session = std::fs::read_dir(&out).unwrap().next().unwrap().unwrap().path();
+    write(&session, "session.json", "{\n\"format\": 1");
+    run(&["play", &day, "--out", &out]).exits(65).eprints("session.json:2:").eprints("--fresh");
+    let fresh = Server::start(&day, &out, &["--fresh"]);
+    assert!(fresh.tokens != tokens && postmortem(&fresh).contains("Nobody has played"));
+    assert!(session.join("session-1.json").exists());
+}
