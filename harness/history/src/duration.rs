@@ -1,5 +1,7 @@
 //! Parses and formats durations. Internally, time is `u64` virtual nanoseconds.
 
+use std::ops::Range;
+
 /// Nanoseconds in a microsecond.
 pub const MICROSECOND: u64 = 1_000;
 /// Nanoseconds in a millisecond.
@@ -20,6 +22,17 @@ const UNITS: [(&str, u64); 6] = [
     ("m", MINUTE),
     ("h", 3_600 * SECOND),
 ];
+
+/// The start of a range of times, and every time in it that is a whole number of steps later.
+///
+/// Use it instead of `step_by`, whose `usize` holds only 4.29 s on a 32-bit target such as WebAssembly.
+///
+/// # Panics
+/// If the step is 0.
+pub fn every(step_ns: u64, times: Range<u64>) -> impl Iterator<Item = u64> + Clone {
+    let count = times.end.saturating_sub(times.start).div_ceil(step_ns);
+    (0..count).map(move |step| times.start + step * step_ns)
+}
 
 /// Reads `10s`, `1.5ms` or `250us` as nanoseconds.
 ///
@@ -139,7 +152,16 @@ pub fn seconds(ns: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{SECOND, beside, format, parse, parse_signed, seconds, short};
+    use super::{SECOND, beside, every, format, parse, parse_signed, seconds, short};
+
+    #[test]
+    fn steps_start_with_the_range_and_stay_in_it() {
+        let times = |start, end| Vec::from_iter(every(5 * SECOND, start..end));
+        assert_eq!(times(1, 10 * SECOND + 1), [1, 5 * SECOND + 1]);
+        assert_eq!(times(0, 10 * SECOND + 1), [0, 5 * SECOND, 10 * SECOND]);
+        assert!(times(SECOND, SECOND).is_empty());
+        assert!(times(SECOND, 0).is_empty());
+    }
 
     #[test]
     fn a_duration_is_rounded_for_people() {

@@ -11,7 +11,7 @@ use std::ops::Range;
 
 use wrack_history::Run;
 use wrack_history::alert::Alert;
-use wrack_history::duration::SECOND;
+use wrack_history::duration::{SECOND, every};
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::picture::{Budget, Burn};
 use wrack_history::run::Slo;
@@ -146,7 +146,7 @@ pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> O
 /// The share of the budget that was spent so far.
 pub fn spent(alerting: &Alerting, run: &Run) -> Samples {
     let traffic = Traffic::from_run(run, alerting);
-    let times = (0..=traffic.length_ns).step_by(traffic.step_ns as usize);
+    let times = every(traffic.step_ns, 0..traffic.length_ns + 1);
     Samples::new(
         Fold::Total,
         times.map(|ns| (ns, traffic.remaining_per_million(ns).abs_diff(1_000_000))),

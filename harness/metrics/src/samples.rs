@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use wrack_history::duration::SECOND;
+use wrack_history::duration::{SECOND, every};
 use wrack_history::objective_chart::{Curve, Points, Shape};
 
 use super::ages::oldest_ages;
@@ -227,7 +227,7 @@ impl Samples {
                 Vec::from_iter(spans.0.iter().flat_map(|span| self.in_span(span, width_ns)))
             }
             None => Vec::from_iter(
-                (0..=end_ns).step_by(width_ns as usize).map(|ns| self.point(ns..ns + width_ns)),
+                every(width_ns, 0..end_ns + 1).map(|ns| self.point(ns..ns + width_ns)),
             ),
         };
         points.dedup_by(|next, one| next.1.is_none() && one.1.is_none());

@@ -1,6 +1,7 @@
 //! Where the samples of each metric come from. Charts and SLOs with a time span use them.
 
 use wrack_history::capacity::{QUEUE_LENGTH, UTILISATION};
+use wrack_history::duration::every;
 use wrack_history::served::{Due, due};
 use wrack_scenario::Objective;
 use wrack_scenario::slo::{BUDGET_SPENT, DRAIN_TIME, THROUGHPUT};
@@ -97,7 +98,7 @@ impl MetricSources<'_> {
     fn time_in(&self, spans: &[(u64, u64)]) -> Samples {
         let step_ns = self.run.phases.end_ns / 100_000 + 1;
         Samples::total(spans.iter().flat_map(|&(from_ns, to_ns)| {
-            (from_ns..to_ns).step_by(step_ns as usize).map(move |ns| (ns, step_ns.min(to_ns - ns)))
+            every(step_ns, from_ns..to_ns).map(move |ns| (ns, step_ns.min(to_ns - ns)))
         }))
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use wrack_checkers::StalenessSeries;
+use wrack_history::duration::every;
 use wrack_history::picture::Series;
 use wrack_history::{Fact, FactRecord, NodeIndex, Run};
 use wrack_metrics::{Delay, Fold, MetricSources, Samples, oldest_ages};
@@ -109,7 +110,7 @@ impl Gauges {
             let to_ns = from_ns + self.interval_ns;
             Some((to_ns, i64::try_from(value(from_ns, to_ns)?).ok()?))
         };
-        let starts = (0..=self.end_ns).step_by(self.interval_ns as usize);
+        let starts = every(self.interval_ns, 0..self.end_ns + 1);
         let points = Vec::from_iter(starts.filter_map(point));
         if !points.is_empty() {
             self.all.push(Series { name: gauge.name().into(), unit: gauge.unit(), node, points });

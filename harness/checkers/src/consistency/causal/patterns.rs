@@ -3,7 +3,7 @@
 use super::graph::{Clocks, Cycle, Further, Graph, Kind, NONE};
 
 /// Upper bound for the computed clock entries in a check of causal memory.
-const WORK_MAX: usize = 1 << 32;
+const WORK_MAX: u64 = 1 << 32;
 
 /// A bad pattern and the accesses that form it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -130,7 +130,7 @@ fn of_sessions(graph: &Graph) -> Result<Vec<Pattern>, String> {
     for reads in sessions.iter().filter(|reads| !reads.is_empty()) {
         let mut further = Further::default();
         loop {
-            work += graph.nodes.len() * graph.lines;
+            work += graph.nodes.len() as u64 * graph.lines as u64;
             if work > WORK_MAX {
                 return Err("there are too many operations for a check of causal memory".into());
             }

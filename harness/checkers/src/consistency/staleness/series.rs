@@ -1,5 +1,7 @@
 //! Staleness over time, for plots.
 
+use wrack_history::duration::every;
+
 use std::collections::BTreeMap;
 
 /// How far reads and a consumer were behind during a run.
@@ -19,7 +21,7 @@ impl StalenessSeries {
         let (mut ages, mut arrived_ns) = (Vec::new(), 0);
         for (since_ns, lacked_ns) in self.consumer.iter().copied() {
             let (from_ns, until_ns) = (since_ns.max(arrived_ns), since_ns + lacked_ns);
-            let steps = (from_ns..until_ns).step_by(step_ns as usize).chain([until_ns]);
+            let steps = every(step_ns, from_ns..until_ns).chain([until_ns]);
             ages.extend(steps.map(|ns| (ns, ns - since_ns)));
             arrived_ns = arrived_ns.max(until_ns);
         }
