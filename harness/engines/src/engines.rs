@@ -5,10 +5,21 @@ use wrack_history::catalogue::EngineInfo;
 use wrack_sim::Node;
 use wrack_sim::engine::Boot;
 
-use crate::carried::OnCarrier;
 use crate::simulated::OnSimulator;
-use crate::turmoil::NODES_MAX;
-use crate::{sockets, turmoil};
+#[cfg(not(target_family = "wasm"))]
+use crate::{carried::OnCarrier, sockets, turmoil};
+
+/// Why the engines that need threads or sockets are missing from this build, if they are.
+const MISSING_IN_BROWSER: Option<&str> = if cfg!(target_family = "wasm") {
+    Some("a browser can run only the built-in simulator")
+} else {
+    None
+};
+
+/// With more hosts, runs become too slow.
+const TURMOIL_HOSTS_MAX: usize = 25;
+/// One host is reserved for the clients.
+pub(crate) const TURMOIL_NODES_MAX: usize = TURMOIL_HOSTS_MAX - 1;
 
 /// Wrack's own event loop.
 pub const SIM: EngineInfo = EngineInfo {
@@ -29,9 +40,9 @@ turmoil in virtual time. Every node is a host with its own tokio runtime, and al
 message is a UDP datagram. A crash stops the software of a host, and a boot starts it again with the same disk. Time \
 advances in ticks of 1 to 5 ms, half of the typical latency of a message.",
     deterministic: true,
-    nodes_max: Some(NODES_MAX as u32),
+    nodes_max: Some(TURMOIL_NODES_MAX as u32),
     faults_refused: &[],
-    missing: None,
+    missing: MISSING_IN_BROWSER,
 };
 
 /// Nodes of madsim.
@@ -61,7 +72,7 @@ scenario specifies, and no two runs are the same.",
     deterministic: false,
     nodes_max: None,
     faults_refused: &[],
-    missing: None,
+    missing: MISSING_IN_BROWSER,
 };
 
 /// All engines.
@@ -98,13 +109,14 @@ pub fn start<N: Node + 'static>(
     start: Start,
     members: Members<N>,
 ) -> Box<dyn Driver> {
-    let runtime = match engine.name {
-        "sim" => return Box::new(OnSimulator::start(start, members)),
-        "turmoil" => turmoil::start,
-        "tokio" => sockets::start,
+    match engine.name {
+        "sim" => Box::new(OnSimulator::start(start, members)),
+        #[cfg(not(target_family = "wasm"))]
+        "turmoil" => Box::new(OnCarrier::start(start, members, turmoil::start)),
+        #[cfg(not(target_family = "wasm"))]
+        "tokio" => Box::new(OnCarrier::start(start, members, sockets::start)),
         #[cfg(madsim)]
-        "madsim" => crate::madsim::start,
+        "madsim" => Box::new(OnCarrier::start(start, members, crate::madsim::start)),
         name => unreachable!("{name} has no carrier"),
-    };
-    Box::new(OnCarrier::start(start, members, runtime))
+    }
 }

@@ -18,16 +18,22 @@
 //!
 //! Sources of nondeterminism and their countermeasures: see [`thread`] and `docs/concepts/engines.md`.
 
+#[cfg(not(target_family = "wasm"))]
 mod carried;
+#[cfg(not(target_family = "wasm"))]
 mod carrier;
+#[cfg(not(target_family = "wasm"))]
 mod cluster;
 pub mod engines;
 #[cfg(madsim)]
 mod madsim;
 mod simulated;
+#[cfg(not(target_family = "wasm"))]
 mod sockets;
 pub mod thread;
+#[cfg(not(target_family = "wasm"))]
 mod tick;
+#[cfg(not(target_family = "wasm"))]
 mod turmoil;
 
 #[cfg(test)]

@@ -20,12 +20,9 @@ use wrack_sim::clock::WALL_EPOCH_NS;
 use crate::carried::Runtime;
 use crate::carrier::{self, Carrier};
 use crate::cluster::SharedCluster;
+use crate::engines::TURMOIL_NODES_MAX as NODES_MAX;
 use crate::tick;
 
-/// With more hosts, runs become too slow.
-const HOSTS_MAX: usize = 25;
-/// One host is reserved for the clients.
-pub(crate) const NODES_MAX: usize = HOSTS_MAX - 1;
 /// The host of all clients, which never crash.
 const CLIENTS: &str = "clients";
 /// The port of nodes and of the first client. The other clients use the following ports.
