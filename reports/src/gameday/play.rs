@@ -53,12 +53,29 @@ pub enum Role {
 struct Page<'a> {
     role: Role,
     style: &'a str,
+    script: &'a str,
+    /// The HTML that the playground adds above the sandbox.
+    playground: Option<&'a str>,
 }
 
 /// The page for a role. Its script posts its requests to the relative URL `api`.
 pub fn page(role: Role) -> String {
     let of_faults = if role == Role::Team { "" } else { STYLE_OF_FAULTS };
-    Page { role, style: &[STYLE, of_faults].concat() }.to_string()
+    Page { role, style: &[STYLE, of_faults].concat(), script: SCRIPT, playground: None }.to_string()
+}
+
+/// The sandbox's page with the playground's additions, which are trusted and not escaped.
+///
+/// The script runs before the page's own script, and must define `wrackTransport`. The page may compile WebAssembly and
+/// start a worker from a blob, but it cannot connect to any server.
+pub fn playground_page(html: &str, style: &str, script: &str) -> String {
+    Page {
+        role: Role::Sandbox,
+        style: &[STYLE, STYLE_OF_FAULTS, style].concat(),
+        script: &["'use strict';\n", script, SCRIPT].concat(),
+        playground: Some(html),
+    }
+    .to_string()
 }
 
 /// A time on the clock of a run: `12.3 s`.
