@@ -28,6 +28,11 @@ if ! has cargo-deny "$target/cargo-deny/bin/cargo-deny"; then
     fi || echo "cargo-deny could not be installed"
 fi
 
+# The playground is built for WebAssembly.
+if [[ " $* " == *" --all "* && ${WRACK_INSTALL:-} = true ]] && has rustup; then
+    rustup target add wasm32-unknown-unknown || echo "Rust's WebAssembly target could not be installed"
+fi
+
 # Sets `portable` to the missing packages that work in any folder, and `fixed` to the other missing ones. A path is given
 # for programs that also run as another user, who may be unable to read other folders of PATH.
 find_missing() {

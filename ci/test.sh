@@ -186,6 +186,8 @@ step "packages, installed in an empty folder" packages
 step "templates for CI systems" bash tools/templates.sh "$wrack" "$scratch/templates"
 step "each feature of the library alone" bash tools/features.sh
 step "installation from a Git repository" installs_from_git
+step "playground: the same results in WebAssembly, and its page in a browser" \
+    bash tools/playground-test.sh "$wrack" "$scratch" "$artifacts/playground"
 step "quick benchmarks" cargo_test --bench engine --bench runs -- "gossip/5 nodes|leader isolated"
 step "madsim: engines, command line, and 13 scenarios with one seed" on_madsim
 step "import of exported metrics into Prometheus" bash tools/exports.sh "$wrack" "$scratch"

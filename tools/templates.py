@@ -53,7 +53,7 @@ def accepts(what, words, template, break_it):
 def lint():
     schema = ["check-jsonschema", "--builtin-schema"]
     accepts("check-jsonschema", [*schema, "vendor.github-actions"], "github/gate/action.yml", ("using: composite", "using: magic"))
-    for template in ["github/sweep.yml", "github/nightly.yml", "github/release.yml", "github/compose.yml"]:
+    for template in [f"github/{name}.yml" for name in ["sweep", "nightly", "release", "compose", "playground"]]:
         accepts("check-jsonschema", [*schema, "vendor.github-workflows"], template, ("runs-on:", "runs-of:"))
     gitlab = [*schema, "vendor.gitlab-ci", "--data-transform", "gitlab-ci"]
     accepts("check-jsonschema", gitlab, "gitlab.yml", ("parallel: 4", "parallel: many"))
