@@ -46,7 +46,8 @@ const PROFILE: FaultProfile = FaultProfile {
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let spare_bytes = settings.integer("spare").expect("`spare` has a default") as usize;
+    let spare = settings.integer("spare").expect("`spare` has a default");
+    let spare_bytes = usize::try_from(spare).unwrap_or(usize::MAX);
     let effect = NodeEffect::DiskFull { spare_bytes };
     Box::new(OnDisks::new(settings, DiskTrouble::Full { spare_bytes }, effect))
 }

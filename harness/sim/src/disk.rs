@@ -134,7 +134,7 @@ impl Disk {
 
     /// Limits the disk to its current content plus `spare` bytes; `None` removes the limit.
     pub(crate) fn limit(&mut self, spare: Option<usize>) {
-        self.capacity = spare.map(|spare| self.bytes.len() + spare);
+        self.capacity = spare.map(|spare| self.bytes.len().saturating_add(spare));
     }
 
     fn start_of(&self, index: usize) -> usize {
