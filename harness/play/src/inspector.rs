@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use wrack_explain::picture::observation::replicas;
+use wrack_history::NodeIndex;
 use wrack_history::action::{RATE, VARIANT};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::{FaultKind, NodeIndex};
 use wrack_plain_text::fault::action_setting;
 use wrack_plain_text::text;
 use wrack_reports::play::{self, LogQuery, SettingRow};
@@ -39,14 +39,9 @@ impl Inspector<'_> {
         } else {
             format!("No alert is firing. Evaluated: {watched}")
         };
-        let current = settings::at(&self.stage.scenario, &observation.run, None, self.now_ns);
-        let mut deploys =
-            observation.run.faults.iter().filter(|fault| fault.kind == FaultKind::Deploy);
-        let has_deploy =
-            deploys.any(|deploy| deploy.injected_ns.is_some_and(|ns| ns < self.now_ns));
         let parts = BTreeMap::from([
             ("map", play::map(observation, self.now_ns, self.node())),
-            ("controls", self.stage.controls(&self.view.node, &current, has_deploy)),
+            ("controls", self.stage.controls(&self.view.node, observation, self.now_ns)),
             ("inspector", self.looked_up()),
         ]);
         let nodes =

@@ -143,12 +143,7 @@ impl Stage {
             (Some((Kind::Fault(_), _)), _) => true,
             (Some((Kind::Action(kind), _)), _) => is_undone(kind),
             (None, offered) => offered.is_some_and(|offered| {
-                let kind = offered
-                    .keys
-                    .get("kind")
-                    .and_then(Value::as_str)
-                    .and_then(ActionKind::from_name);
-                kind.is_some_and(is_undone) && !offered.keys.contains_key("for")
+                offered.kind().is_some_and(is_undone) && !offered.keys.contains_key("for")
             }),
         }
     }

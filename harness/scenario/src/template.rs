@@ -41,6 +41,8 @@ pub fn playlist_scenario_template(name: &str) -> String {
 }
 
 const PLAYLIST: &str = r#"# A game day: several scenarios that a team runs together.
+# Play it:        wrack play THIS_FILE                   (serves a page for the team and one for the facilitator)
+# Or use offline pages:
 # Before the day: wrack gameday brief THIS_FILE          (writes pages for the team and for the facilitator)
 # On the day:     wrack gameday run THIS_FILE            (runs everything; writes the dashboards and a report)
 # After the day:  wrack gameday postmortem THIS_FILE     (writes a page that the team completes)
@@ -77,6 +79,16 @@ seeds = "0..2"
 hidden = true                        # only the facilitator has the answer; else a click reveals it
 question = "Some users see values that were overwritten. What would you look at first?"
 remedies = ["step-down", "confirm-reads"]   # alternatives of the scenario; the team sees their titles
+answer = "A partition cut the leader off. It kept serving reads from its own copy, while a new leader accepted writes."
+hints = ["Which node answered the reads that customers complain about?"]
+
+# An action that `wrack play` offers besides restarts, repairs and so on. With `after`, it is the runbook's response.
+[[step.action]]
+title = "Have the network team check every switch"
+kind = "repair"
+part = "network"
+takes = "15s"
+after = "10s"
 
 # What the team should see: anomaly, slo, alert (with within = "30s"), or people.
 [[step.signal]]

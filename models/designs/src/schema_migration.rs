@@ -132,9 +132,11 @@ async fn router(node: &Node, rules: Rules) {
     let mut checks = 0_u64;
     let watch = async || {
         let (mut is_everywhere, mut has_data) = (true, true);
+        let mut is_anywhere = false;
         for app in &apps {
             let (is_new, counts) = node.call(*app, Scrape {}).await.unwrap_or((false, None));
             is_everywhere &= is_new;
+            is_anywhere |= is_new;
             has_data &= counts.is_some() || !is_new;
             let counts = counts.filter(|_| is_new).unwrap_or_default();
             (requests, errors) = (requests + counts.0, errors + counts.1);
@@ -147,7 +149,7 @@ async fn router(node: &Node, rules: Rules) {
             node.log(|| "WARN canary analysis failed: rolling the release back".into());
         }
         checks += 1;
-        if checks % CHECKS_PER_LINE == 0 && (requests > 0 || !has_data) {
+        if checks.is_multiple_of(CHECKS_PER_LINE) && is_anywhere {
             let decision = if is_rolled_back.get() { "rolled back" } else { "passed" };
             node.log(|| format!("canary analysis of version 2: {errors} errors in {requests} samples: {decision}"));
         }
@@ -201,7 +203,7 @@ async fn app(node: &Node, rules: Rules) {
         node.on(handle),
         node.on(async |Scrape {}, _| {
             let has_metrics = node.fault("metric-dropout").is_none();
-            if !has_metrics && counts.get().0 > 1 {
+            if !has_metrics && was_new.get() == Some(true) && counts.get().0 > 1 {
                 node.log(|| "WARN the metrics exporter dropped its samples: unknown label".into());
             }
             Some((node.control("deploy").is_some(), Some(counts.take()).filter(|_| has_metrics)))

@@ -30,8 +30,8 @@
 
 use wrack_design_kit::declare::Parameter;
 use wrack_design_kit::{MILLISECOND, SECOND, crash_recovery, design};
-use wrack_history::Setting;
-use wrack_history::catalogue::{NamedDoc, ParameterKind};
+use wrack_history::catalogue::{Contradiction, NamedDoc, ParameterKind};
+use wrack_history::{Setting, Settings};
 use wrack_sim::NodeId;
 
 use crate::first_leader;
@@ -140,7 +140,9 @@ design! {
         first_leader: Option<FirstOwner> = optional(ParameterKind::Target)
             .contradicted_by(first_leader::check_single_writer),
         /// length of a lease
-        lease: u64 = duration(10 * SECOND).drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
+        lease: u64 = duration(10 * SECOND)
+            .drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64)
+            .contradicted_by(check_lease),
         /// time before the end of its lease at which an owner stops, at most half of the lease
         guard: u64 = duration(SECOND).drawn_from(50 * MILLISECOND as i64, 200 * MILLISECOND as i64),
         /// how long an owner waits for the store before it repeats a call; the default grows with slow links
@@ -165,6 +167,12 @@ impl Parameter for FirstOwner {
         let Setting::Target(target) = setting else { return None };
         Some(Self(first_leader::candidates(&target, "owner-").next().unwrap_or_default()))
     }
+}
+
+/// Owners bid 25 times in the length of a lease, so without one they would do nothing else.
+fn check_lease(settings: &Settings) -> Option<Contradiction> {
+    let reason = "`lease` must be longer than zero, or no node can ever own the data";
+    (settings.duration("lease")? == 0).then_some(Contradiction { parameter: "lease", reason })
 }
 
 #[cfg(test)]

@@ -100,8 +100,11 @@ pub(super) fn complaint(mark: &Mark, observation: &Observation) -> String {
     let Some(request) = request.filter(|request| request.complete.ns <= mark.ns) else {
         return "from an audit, which found a discrepancy but names no request".into();
     };
-    let problem =
-        if request.complete.ns < mark.ns { "about the outcome of" } else { "about the answer to" };
+    let problem = if request.complete.ns < mark.ns {
+        "that nothing came of"
+    } else {
+        "about a wrong answer to"
+    };
     format!(
         "{problem} the request that ended at {}: {}",
         text::moment(request.complete.ns),

@@ -151,7 +151,9 @@ impl<'a> Service<'a> {
         let active = Vec::from_iter(active.filter(|other| other.injected_ns < until_ns));
         let change_ns = active.iter().map(|other| other.healed_ns).fold(until_ns, u64::min);
         let mut trouble = self.trouble(fault, change_ns, before);
-        if !active.is_empty() && trouble.is_some_and(|one| one.proven_ns.is_none()) {
+        // A request that succeeds only after another fault has ended proves nothing about this fault.
+        let outlasts_others = |one: Trouble| one.proven_ns.is_none_or(|ns| ns >= change_ns);
+        if !active.is_empty() && trouble.is_some_and(outlasts_others) {
             if !self.began_outage(fault, &active) {
                 return None;
             }

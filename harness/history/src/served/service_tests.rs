@@ -262,3 +262,17 @@ fn a_collapse_is_measured_against_the_service_before_the_fault() {
         assert_eq!([longest_s(4_000, 0.7), longest_s(0, 0.2)], [0, 0]);
     }
 }
+
+#[test]
+fn a_short_fault_inside_an_outage_has_no_recovery_even_if_the_last_requests_wait_for_its_end() {
+    for seed in 0..20 {
+        let fate = |one: &Arrival| match one.ms {
+            4_000..11_700 => (Info, 400),
+            11_700..12_000 => (Ok, 12_050 - one.ms),
+            _ => SERVED,
+        };
+        let history = load(seed, 100.0, &[(4_000, 12_000), (6_000, 7_000)], fate);
+        let recovery = service(&history).longest_recovery().unwrap();
+        assert!(recovery.healed_ns == 12_000 * MS && recovery.took_ns < 200 * MS, "{recovery}");
+    }
+}

@@ -73,7 +73,6 @@ pub(super) fn add_capacity(settings: &Settings) -> Box<dyn FaultBehaviour> {
         let target = settings.target("target").expect("`target` has a default");
         let mut nodes = context.resolve_servers(&target)?;
         nodes.retain(|node| context.world.add_workers(*node, workers as u32));
-        count_effects(nodes.len(), context);
         Ok((ActionEffect::AddCapacity { workers }, nodes))
     };
     Box::new(Once { settings: settings.clone(), act })
@@ -82,7 +81,10 @@ pub(super) fn add_capacity(settings: &Settings) -> Box<dyn FaultBehaviour> {
 pub(super) fn fail_over(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let act = |settings: &Settings, context: &mut FaultContext<'_>| {
         let successor = match settings.target("to") {
-            Some(target) => context.resolve_servers(&target)?.first().copied(),
+            Some(target) => context
+                .resolve_servers(&target)?
+                .into_iter()
+                .find(|node| can_take_over(*node, context)),
             None => first_standby(context),
         };
         let successor = successor.ok_or(NoTarget { role: "standby or follower".into() })?;
@@ -92,10 +94,15 @@ pub(super) fn fail_over(settings: &Settings) -> Box<dyn FaultBehaviour> {
             context.world.control(context.handle, server, control);
             context.world.end_control(context.handle, server);
         }
-        count_effects(1, context);
         Ok((ActionEffect::FailOver, vec![successor]))
     };
     Box::new(Once { settings: settings.clone(), act })
+}
+
+/// Whether a node is up, and has a role if standbys report one. A database or a proxy beside them has none.
+fn can_take_over(node: NodeId, context: &FaultContext<'_>) -> bool {
+    context.world.is_up(node)
+        && (context.world.role(node).is_some() || first_standby(context).is_none())
 }
 
 /// The first node that is up, and has a role that several nodes can have.
@@ -118,8 +125,4 @@ pub(super) fn repair(settings: &Settings) -> Box<dyn FaultBehaviour> {
 pub(super) fn roll_back(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let act = |_: &Settings, _: &mut FaultContext<'_>| Ok((ActionEffect::RollBack, Vec::new()));
     Box::new(Once { settings: settings.clone(), act })
-}
-
-fn count_effects(count: usize, context: &mut FaultContext<'_>) {
-    context.world.touch(context.handle, count as u64);
 }

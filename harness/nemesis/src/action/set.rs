@@ -53,7 +53,6 @@ impl FaultBehaviour for Set {
             self.nodes = context.resolve_servers(&target)?;
         }
         self.reconfigure_clients(context);
-        context.world.touch(context.handle, 1);
         self.turn(context);
         let mut changes = self.settings.0.clone();
         changes.retain(|key, _| key.contains('.') || key == VARIANT);

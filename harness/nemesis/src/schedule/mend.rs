@@ -30,7 +30,6 @@ impl Nemesis {
         };
         let kinds = self.end_faults(is_broken, nodes, world);
         let action = self.occurrences.get_mut(&name).expect("every occurrence is kept");
-        action.count_effects(kinds.len(), world);
         if let FaultDetail::Nodes { effect, .. } = &mut action.detail
             && let NodeEffect::Action(ActionEffect::Repair { ended, .. }) = effect
         {
@@ -77,7 +76,6 @@ impl Nemesis {
         let nodes = restarted.find(|nodes| !nodes.is_empty()).unwrap_or_default();
         let names = Vec::from_iter(nodes.iter().map(|node| world.names()[node.index()].clone()));
         let action = self.occurrences.get_mut(&name).expect("every occurrence is kept");
-        action.count_effects(names.len(), world);
         action.nodes.clone_from(&names);
         let members = MemberSet { servers: names, ..MemberSet::default() };
         action.detail =

@@ -1,9 +1,9 @@
 //! One occurrence of a fault, from its schedule to its heal.
 
-use wrack_history::action::{ActionKind, TAKES};
+use wrack_history::action::{ActionEffect, ActionKind, TAKES};
 use wrack_history::catalogue::{FaultInfo, Lasting};
 use wrack_history::fault::ResolvedFault;
-use wrack_history::fault_detail::{FaultDetail, Obstacle};
+use wrack_history::fault_detail::{FaultDetail, NodeEffect, Obstacle};
 use wrack_history::{FactRecord, Moment, NemesisEvent, Setting, Settings, SmolStr, Target};
 use wrack_sim::chance::Purpose;
 use wrack_sim::design::Reconfigurations;
@@ -134,10 +134,6 @@ impl Occurrence {
             || FaultProfile::of(self.kind(), &self.settings).stops.is_some()
     }
 
-    pub fn count_effects(&self, count: usize, world: &mut dyn World) {
-        world.touch(self.handle.expect("a fault that acts has a handle"), count as u64);
-    }
-
     /// Whether it keeps each of its nodes down or paused, so that they can return one by one.
     pub fn holds_nodes(&self) -> bool {
         FaultProfile::of_kind(self.kind()).stop_time() == Some(StopTime::AtInjection)
@@ -254,6 +250,7 @@ impl Occurrence {
     /// The final state of the occurrence.
     pub fn resolved(self, effects: &[FaultEffect]) -> ResolvedFault {
         let effect = self.handle.map(|handle| effects[handle]).unwrap_or_default();
+        let count = self.changes_of_action().unwrap_or(effect.count);
         ResolvedFault {
             id: self.name.id,
             occurrence: self.name.occurrence,
@@ -263,12 +260,29 @@ impl Occurrence {
             injected_ns: self.injected_ns,
             delay_ns: self.delay_ns,
             healed_ns: self.healed_ns,
-            effect: effect.count,
+            effect: count,
             unit: self.info.effect.into(),
             operations_open: 0,
             effect_span_ns: effect.span_ns,
             settings: self.settings,
         }
+    }
+
+    /// How many things an action changed, if it is over at once. Unlike the effect of a fault, that does not depend on whether
+    /// an operation was open at that moment.
+    fn changes_of_action(&self) -> Option<u64> {
+        let FaultDetail::Nodes { effect: NodeEffect::Action(effect), .. } = &self.detail else {
+            return None;
+        };
+        let count = match effect {
+            ActionEffect::Repair { ended, .. } => ended.len(),
+            ActionEffect::AddCapacity { .. } | ActionEffect::FailOver | ActionEffect::RollBack => {
+                self.nodes.len()
+            }
+            ActionEffect::Set { changes } => changes.len(),
+            ActionEffect::ShedLoad { .. } | ActionEffect::ShiftLoad => return None,
+        };
+        Some(count as u64)
     }
 
     fn event(&self, injected: bool) -> NemesisEvent {

@@ -102,7 +102,8 @@ fn prolong_faults(scenario: &mut Scenario, exercise: &Exercise, names: &wrack_hi
 
 /// The first alert or complaint of the run without actions, or else the moment at which somebody notices a symptom.
 pub(super) fn call(idle: &Outcome, score: &Score, end_ns: u64) -> Call {
-    let symptom_ns = score.first_symptom_ns.unwrap_or(score.began_ns + NOTICED_AFTER_NS);
+    let symptom_ns =
+        score.first_symptom_ns.unwrap_or(score.began_ns.unwrap_or(0) + NOTICED_AFTER_NS);
     let alert = score.alert.as_ref().filter(|(ns, _)| *ns <= symptom_ns + ALERT_AWAITED_NS);
     let first = match alert {
         Some((ns, name)) => (*ns, format!("The alert “{name}” fired")),

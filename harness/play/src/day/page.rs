@@ -80,7 +80,11 @@ fn history(live: &LiveStep) -> History {
         (timed.at_ns, row)
     };
     let mut rows = Vec::from_iter(moves.iter().enumerate().map(action));
-    for (kind, label) in [(EntryKind::Diagnosed, "Diagnosis: "), (EntryKind::Noted, "")] {
+    for (kind, label) in [
+        (EntryKind::Diagnosed, "Diagnosis: "),
+        (EntryKind::Noted, ""),
+        (EntryKind::Rewound, "Rewound "),
+    ] {
         rows.extend(live.record.journal.of(kind).map(|entry| {
             let row = HistoryRow {
                 time: clock(entry.at_ns),

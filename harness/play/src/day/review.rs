@@ -61,6 +61,13 @@ pub(super) fn played(
             .iter()
             .map(|timed| (timed.at_ns, live.stage.title(&timed.what)))
             .collect(),
+        late_runbook_actions: step
+            .exercise
+            .actions
+            .iter()
+            .filter(|action| action.after_ns.is_some())
+            .count()
+            - runbook.len(),
         team,
         idle,
         runbook: runbook_score,

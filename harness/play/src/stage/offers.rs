@@ -2,9 +2,12 @@
 //!
 //! The offers of an exercise depend on the system and not on its faults, so they give no answer away.
 
-use wrack_history::action::{PROMOTE, Part};
+use std::collections::BTreeMap;
+
+use wrack_history::action::{ActionKind, PROMOTE, Part};
 use wrack_history::load::Pace;
-use wrack_history::{FaultKind, Settings};
+use wrack_history::monitoring::Observation;
+use wrack_history::{Fact, FaultKind, NodeIndex, Settings};
 use wrack_plain_text::fault::action_setting;
 use wrack_plain_text::text;
 use wrack_reports::play::{Button, Controls, Slider};
@@ -12,6 +15,7 @@ use wrack_reports::play::{Button, Controls, Slider};
 use super::{Rules, Stage};
 use crate::moves::{CLIENTS, Kind, Move};
 use crate::protocol::Command;
+use crate::settings;
 
 const SHED_PERCENTS: [u32; 3] = [25, 50, 90];
 const SURGE_MULTIPLIERS: [u32; 3] = [2, 3, 5];
@@ -32,10 +36,13 @@ impl Stage {
         }
     }
 
-    /// The controls for the selected node, and for the whole system. `current` has the settings that the sliders show, and
-    /// `has_deploy` says whether a deploy has begun.
-    pub fn controls(&self, node: &str, current: &Settings, has_deploy: bool) -> String {
-        let buttons = |moves: Vec<Move>| moves.into_iter().map(|what| self.button(what)).collect();
+    /// The controls for the selected node and for the whole system, at this time of a run.
+    pub fn controls(&self, node: &str, observation: &Observation, now_ns: u64) -> String {
+        let run = &observation.run;
+        let is_sensible = |what: &Move| self.is_sensible(what, observation, now_ns);
+        let buttons = |moves: Vec<Move>| {
+            moves.into_iter().filter(is_sensible).map(|what| self.button(what)).collect()
+        };
         let of_node = if self.scenario.nodes.iter().any(|name| name == node) {
             Controls {
                 title: format!("Act on {}", text::label(node)),
@@ -49,21 +56,61 @@ impl Stage {
                 ..Controls::default()
             }
         };
-        let mut moves = self.of_system();
-        moves.retain(|what| *what != Move::RollBack || has_deploy);
         let of_system = Controls {
             title: "Act on the system".into(),
-            buttons: buttons(moves),
+            buttons: buttons(self.of_system()),
             ..Controls::default()
         };
         let settings = Controls {
             title: "Change a setting".into(),
             note: "A change applies from the current time. A setting of the design restarts the nodes, one after the other.".into(),
-            sliders: self.sliders(current),
+            sliders: self.sliders(&settings::at(&self.scenario, run, None, now_ns)),
             needs_confirmation: !self.is_sandbox(),
             ..Controls::default()
         };
         format!("{of_node}{of_system}{settings}")
+    }
+
+    /// Whether a move could have an effect, judging by what anybody can see at this time.
+    fn is_sensible(
+        &self,
+        what: &Move,
+        Observation { run, monitoring, .. }: &Observation,
+        now_ns: u64,
+    ) -> bool {
+        let is_named = |index: NodeIndex, name: &String| {
+            run.nodes.get(usize::from(index)).is_some_and(|own| own == name)
+        };
+        match what {
+            Move::RollBack => {
+                let earlier = monitoring.controls.iter().take_while(|(ns, ..)| *ns < now_ns);
+                let deploys = earlier.filter(|(.., control)| control.name == FaultKind::Deploy);
+                let is_new =
+                    BTreeMap::from_iter(deploys.map(|(_, node, control)| (node, !control.is_over)));
+                is_new.values().any(|is_new| *is_new) && !self.offers(ActionKind::RollBack)
+            }
+            Move::Promote { node } => {
+                let earlier = run.facts.iter().take_while(|record| record.ns < now_ns);
+                let mut roles =
+                    earlier.filter(|record| matches!(record.fact, Fact::Role { .. })).peekable();
+                roles.peek().is_none() || roles.any(|record| is_named(record.node, node))
+            }
+            Move::Drain { node } => {
+                let mut earlier =
+                    monitoring.traffic.iter().take_while(|traffic| traffic.ns <= now_ns);
+                earlier.any(|traffic| {
+                    usize::from(traffic.from) == self.scenario.nodes.len()
+                        && is_named(traffic.to, node)
+                })
+            }
+            _ => true,
+        }
+    }
+
+    /// Whether the step has an action of this kind.
+    fn offers(&self, kind: ActionKind) -> bool {
+        let Rules::Exercise { offered, .. } = &self.rules else { return false };
+        offered.iter().any(|action| action.kind() == Some(kind))
     }
 
     fn is_sandbox(&self) -> bool {

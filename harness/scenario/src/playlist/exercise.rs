@@ -2,6 +2,7 @@
 
 use toml::Table;
 use wrack_history::SmolStr;
+use wrack_history::action::ActionKind;
 use wrack_history::catalogue::Catalogue;
 use wrack_history::duration::{SECOND, format};
 
@@ -43,6 +44,13 @@ pub struct OfferedAction {
     pub keys: Table,
     /// If it is part of the runbook's response: the time from the page or complaint until the runbook takes it.
     pub after_ns: Option<u64>,
+}
+
+impl OfferedAction {
+    /// Its kind, unless it runs a command of a system file.
+    pub fn kind(&self) -> Option<ActionKind> {
+        ActionKind::from_name(self.keys.get("kind")?.as_str()?)
+    }
 }
 
 /// A deploy or another change that belongs to the story.

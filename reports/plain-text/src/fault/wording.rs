@@ -34,6 +34,11 @@ impl Wording {
     pub fn detail(self, detail: &FaultDetail) -> String {
         match detail {
             FaultDetail::NotInjected(obstacle) => self.obstacle(obstacle),
+            FaultDetail::Nodes { effect: NodeEffect::Action(effect), members }
+                if *members == MemberSet::default() =>
+            {
+                self.action(effect, "")
+            }
             FaultDetail::Nodes { effect, members } => self.on_nodes(effect, &self.members(members)),
             FaultDetail::Links { effect, messages, links } => {
                 let effect = self.on_links(effect, &self.messages(messages));

@@ -1,5 +1,6 @@
 //! The mechanism behind a missed SLO, in words.
 
+use wrack_history::answer::SHED;
 use wrack_history::capacity::Overload;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, LinkEffect, NodeEffect};
@@ -163,6 +164,7 @@ fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
             duration(*halved)
         ),
         Mechanism::Symptoms { from_ns, to_ns, timed_out, failed, slow, error } => {
+            let is_shed = error.as_deref() == Some(SHED) && failed > &(timed_out + slow);
             let error = error.as_ref().map(|error| format!(" (mostly \"{}\")", text::label(error)));
             let failure = format!("failed{}", error.unwrap_or_default());
             let mut seen = Vec::new();
@@ -173,8 +175,13 @@ fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
                     seen.push(format!("{} {verb}", text::counted(*count, "requests")));
                 }
             }
+            let mechanism = if is_shed {
+                "An operator shed load."
+            } else {
+                "Wrack could not identify the mechanism."
+            };
             format!(
-                "Wrack could not identify the mechanism. Between {} and {}, {}.",
+                "{mechanism} Between {} and {}, {}.",
                 duration(*from_ns),
                 duration(*to_ns),
                 text::list(&seen)

@@ -11,6 +11,7 @@ use super::score::{Impact, Mitigation, Score};
 use super::{STYLE, clock};
 use crate::gameday::board::plot::Plot;
 use crate::gameday::dashboard::{Chart, Line};
+use crate::gameday::figures::share_of_30_days;
 use crate::graph::axis::Axis;
 use crate::html::frame::hash;
 use crate::text;
@@ -68,6 +69,8 @@ pub struct PlayedStep {
     pub actions: Vec<ActionEffect>,
     /// The actions of the runbook, each with its time.
     pub runbook_actions: Vec<(u64, String)>,
+    /// The number of its further actions, which would take effect after the end.
+    pub late_runbook_actions: usize,
     /// The cost with the team's actions.
     pub team: Score,
     /// The cost without any action.
@@ -170,9 +173,9 @@ impl PlayedStep {
         [("Team", &self.team), ("Doing nothing", &self.idle)].into_iter().chain(runbook).collect()
     }
 
-    /// Each metric with its value in each column. Times count from the first fault.
+    /// Each metric with its value in each column. Times count from [`Self::origin_ns`].
     fn rows(&self) -> Vec<(String, Vec<String>)> {
-        let since_fault = |ns: u64| text::short_duration(ns.saturating_sub(self.idle.began_ns));
+        let since_fault = |ns: u64| text::short_duration(ns.saturating_sub(self.origin_ns()));
         let columns = self.columns();
         let of_scores = |value: &dyn Fn(&Score) -> String| {
             Vec::from_iter(columns.iter().map(|(_, score)| value(score)))
@@ -207,10 +210,9 @@ impl PlayedStep {
                 of_scores(&|score| match score.mitigation {
                     Mitigation::NoSymptom => "no symptom".into(),
                     Mitigation::At(ns) => since_fault(ns),
-                    Mitigation::Unclear(ns) => format!(
-                        "unknown: symptoms are rare, and the last was after {}",
-                        since_fault(ns)
-                    ),
+                    Mitigation::Unclear(ns) => {
+                        format!("unknown: the calm after {} is too short to tell", since_fault(ns))
+                    }
                     Mitigation::Never => "not mitigated".into(),
                 }),
             ),
@@ -241,13 +243,24 @@ impl PlayedStep {
         rows
     }
 
+    /// The start of the incident. Without a fault, it is the first symptom, or else the call.
+    fn origin_ns(&self) -> u64 {
+        let symptom_ns = self.idle.first_symptom_ns.map(|ns| ns - self.idle.intervals.length_ns);
+        self.idle.onset_ns.or(symptom_ns).unwrap_or(self.called_ns)
+    }
+
     /// How the numbers came about.
     fn method(&self) -> String {
+        let origin = if self.idle.began_ns.is_some() {
+            "Times count from the start of the incident at"
+        } else {
+            "The step has no fault, so times count from"
+        };
         let mut words = format!(
-            "All runs use seed {}. Times count from the first fault at {}; the team was called in at {}, and the exercise ends at {}. \
+            "All runs use seed {}. {origin} {}; the team was called in at {}, and the exercise ends at {}. \
              The time to detect ends when the team first responds. Guarantees are checked on the whole run, including its final reads.",
             self.seed,
-            clock(self.idle.began_ns),
+            clock(self.origin_ns()),
             clock(self.called_ns),
             clock(self.end_ns),
         );
@@ -259,11 +272,16 @@ impl PlayedStep {
         }
         if self.rewinds > 0 {
             words += &format!(
-                " The team rewound {}, and its numbers are those of the last attempt.",
+                " The team rewound {}. Its actions and their results are those of the last attempt, but a rewind does not change when it detected and diagnosed the incident.",
                 text::counted(self.rewinds as u64, "times")
             );
         }
-        if self.runbook.is_none() {
+        if self.late_runbook_actions > 0 {
+            words += &format!(
+                " The exercise ends before {} of the runbook can take effect.",
+                text::counted(self.late_runbook_actions as u64, "actions")
+            );
+        } else if self.runbook.is_none() {
             words += " This step defines no response of the runbook.";
         }
         words
@@ -297,7 +315,8 @@ impl PlayedStep {
     fn suggestions(&self) -> Vec<String> {
         let number = self.number;
         let mut all = Vec::new();
-        if self.idle.alert.is_none() {
+        let is_incident = self.idle.first_symptom_ns.is_some() || !self.idle.violations.is_empty();
+        if is_incident && self.idle.alert.is_none() {
             all.push(format!("add an alert for the incident of step {number}, which fired none."));
         }
         for action in self.actions.iter().filter(|action| action.impact == Impact::Harmed) {
@@ -310,7 +329,17 @@ impl PlayedStep {
         if !self.team.is_mitigated() && runbook.is_some_and(Score::is_mitigated) {
             all.push(format!("practise step {number} again, because the runbook's response mitigates it and the team's did not."));
         }
-        if runbook.is_some_and(|runbook| self.team.since(runbook).0 == Impact::Helped) {
+        // A team that can pause the time is always faster than the runbook.
+        let is_in_runbook = |action: &ActionEffect| {
+            self.runbook_actions.iter().any(|(_, title)| *title == action.title)
+        };
+        let has_other_idea = self
+            .actions
+            .iter()
+            .any(|action| action.impact == Impact::Helped && !is_in_runbook(action));
+        if has_other_idea
+            && runbook.is_some_and(|runbook| self.team.since(runbook).0 == Impact::Helped)
+        {
             all.push(format!(
                 "review the runbook for step {number}, because the team's response cost less."
             ));
@@ -326,7 +355,9 @@ fn budget(score: &Score) -> String {
     };
     let allowed = u128::from(score.requests) * u128::from(1_000_000 - objective);
     let spent = (u128::from(score.failed) * 1_000_000_000_000).div_ceil(allowed.max(1));
-    let of_period =
-        (spent * u128::from(score.intervals.end_ns())).div_ceil(30 * 86_400 * 1_000_000_000);
-    format!("{} of 30 days at {}", text::share_rounded_up(of_period), percent(objective))
+    format!(
+        "{} of 30 days at {}",
+        share_of_30_days(spent, score.intervals.end_ns()),
+        percent(objective)
+    )
 }

@@ -13,6 +13,8 @@ use crate::gameday::dashboard::{COMPLAINTS, Chart, Dashboard, Intervals, Line, S
 
 /// An incident counts as mitigated only if the exercise goes on for this long without a symptom.
 const CALM_NS_MIN: u64 = 10 * SECOND;
+/// A fault that passes this long without a symptom has not begun the incident, if a later one can have.
+const ONSET_NS_MAX: u64 = 5 * SECOND;
 /// Two runs differ by chance once an action has changed anything. A smaller difference counts as none.
 const DIFFERENCE_PERCENT_MIN: u64 = 15;
 const DIFFERENCE_MIN: u64 = 5;
@@ -22,8 +24,10 @@ const COMPARED: [&str; 5] = ["Errors", COMPLAINTS, "Latency", "Event lag", "Stal
 /// The cost of an incident until the end of an exercise.
 #[derive(Clone)]
 pub struct Score {
-    /// When the first fault began.
-    pub began_ns: u64,
+    /// When the first fault began, if there is one.
+    pub began_ns: Option<u64>,
+    /// When the incident began: with the change of a fault that shortly precedes the first symptom.
+    pub(super) onset_ns: Option<u64>,
     /// When the first alert fired, and its name.
     pub alert: Option<(u64, String)>,
     /// The end of the first interval with a symptom.
@@ -50,7 +54,7 @@ pub(super) enum Mitigation {
     NoSymptom,
     /// The last symptom was over at this time.
     At(u64),
-    /// The last symptom was at this time, but earlier symptoms had gaps of a similar length.
+    /// The last symptom was at this time, but it is too recent, or earlier symptoms had gaps of a similar length.
     Unclear(u64),
     Never,
 }
@@ -77,13 +81,15 @@ impl Score {
         let intervals = dashboard.intervals;
         let faults =
             run.faults.iter().filter(|fault| !wrack_history::action::is_action(&fault.kind));
-        let began_ns = faults.filter_map(|fault| fault.injected_ns).min().unwrap_or(0);
-        let symptoms = symptoms(&dashboard, intervals.index(began_ns));
+        let faults = Vec::from_iter(faults);
+        let began_ns = faults.iter().filter_map(|fault| fault.injected_ns).min();
+        let first = intervals.index(began_ns.unwrap_or(0));
+        let symptoms = symptoms(&dashboard, first);
         let ended = Vec::from_iter(
             due(run).filter(|request| request.is_counted && request.until_ns < end_ns),
         );
         let fired = dashboard.alerts.iter().filter_map(|lane| {
-            let later = lane.states.iter().enumerate().skip(intervals.index(began_ns));
+            let later = lane.states.iter().enumerate().skip(first);
             let (index, _) = later.into_iter().find(|(_, state)| **state == State::Firing)?;
             Some((intervals.end_of(index), lane.name.clone()))
         });
@@ -99,10 +105,14 @@ impl Score {
             lines: vec![Line { name: String::new(), values: chart.combined() }],
             ..chart.clone()
         };
+        let first_symptom_ns = symptoms.first().map(|index| intervals.end_of(*index));
+        let changes_ns =
+            faults.iter().flat_map(|fault| [fault.injected_ns, fault.healed_ns]).flatten();
         Self {
             began_ns,
+            onset_ns: first_symptom_ns.and_then(|ns| onset(changes_ns, ns)).or(began_ns),
             alert: fired.min(),
-            first_symptom_ns: symptoms.first().map(|index| intervals.end_of(*index)),
+            first_symptom_ns,
             mitigation: Mitigation::of(&symptoms, intervals),
             symptoms_ns: symptoms.len() as u64 * intervals.length_ns,
             failed: ended.iter().filter(|request| !request.is_served).count() as u64,
@@ -166,6 +176,14 @@ impl Score {
     }
 }
 
+/// Of the times at which faults began or ended: the first one shortly before a symptom, or else the last one before it. A
+/// harmless deploy thus does not begin the incident that its rollback causes.
+fn onset(changes_ns: impl Iterator<Item = u64>, symptom_ns: u64) -> Option<u64> {
+    let earlier = Vec::from_iter(changes_ns.filter(|ns| *ns < symptom_ns));
+    let recent = earlier.iter().filter(|ns| *ns + ONSET_NS_MAX >= symptom_ns).min();
+    recent.or(earlier.iter().max()).copied()
+}
+
 /// The indices of the intervals with a symptom, from the one in which the fault began.
 fn symptoms(dashboard: &Dashboard, first: usize) -> Vec<usize> {
     let values = |title| dashboard.chart(title).map(Chart::combined).unwrap_or_default();
@@ -193,9 +211,10 @@ impl Mitigation {
         gaps_ns.sort_unstable();
         // One long gap is a relapse, such as a harmful restart. Several show that symptoms are rare.
         let usual_gap_ns = gaps_ns.iter().rev().nth(1).copied().unwrap_or(0);
-        if calm_ns < CALM_NS_MIN.min(intervals.end_ns() / 4) {
+        let is_brief = calm_ns < CALM_NS_MIN.min(intervals.end_ns() / 4);
+        if is_brief && calm_ns <= 2 * usual_gap_ns.max(intervals.length_ns) {
             Self::Never
-        } else if calm_ns < 2 * usual_gap_ns {
+        } else if is_brief || calm_ns < 2 * usual_gap_ns {
             Self::Unclear(over_ns)
         } else {
             Self::At(over_ns)
@@ -215,7 +234,9 @@ mod tests {
         assert_eq!(of(&[]), Mitigation::NoSymptom);
         assert_eq!(of(&[10, 11, 12]), Mitigation::At(13 * SECOND));
         assert_eq!(of(&[10, 11, 60]), Mitigation::At(61 * SECOND));
-        assert_eq!(of(&[10, 11, 85]), Mitigation::Never);
+        assert_eq!(of(&[10, 11, 88]), Mitigation::Never);
+        assert_eq!(of(&[10, 30, 50, 85]), Mitigation::Never);
+        assert_eq!(of(&[79, 80, 81]), Mitigation::Unclear(82 * SECOND));
         assert_eq!(of(&[10, 30, 50, 70]), Mitigation::Unclear(71 * SECOND));
     }
 }

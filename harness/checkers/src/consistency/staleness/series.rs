@@ -1,8 +1,8 @@
 //! Staleness over time, for plots.
 
-use wrack_history::duration::every;
-
 use std::collections::BTreeMap;
+
+use wrack_history::duration::every;
 
 /// How far reads and a consumer were behind during a run.
 #[derive(Default)]

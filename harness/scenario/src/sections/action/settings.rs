@@ -123,7 +123,12 @@ fn of_design(mut fields: Fields, baseline: &Baseline<'_>, scope: &Scope) -> Sett
         } else if let Some(found) =
             design.parameters.iter().find_map(|info| info.contradiction?(&changed))
         {
-            found.reason.to_owned()
+            fields.report(ParseError::new(
+                fields.place_of(info.name),
+                found.reason,
+                "with this value",
+            ));
+            continue;
         } else {
             continue;
         };

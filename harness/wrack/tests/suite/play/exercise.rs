@@ -112,6 +112,8 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
         Role::Team,
         json!({ "type": "item", "text": "Add <b>a standby</b>", "owner": "" }),
     );
+    // No request is open at the moment of the repair.
+    assert!(part(&seek(&mut day, 35_000), "history").contains("found a defect and fixed it"));
     let failed = Vec::from_iter(
         row(&mut day, "Failed requests")
             .iter()
