@@ -52,14 +52,25 @@ def await_text(browser: Browser, selector: str, words: str) -> None:
     )
 
 
+def click(browser: Browser, selector: str) -> None:
+    """Clicks once the page has its answers, which can move the element."""
+    browser.evaluate("queue")
+    browser.click(selector)
+
+
 def press(browser: Browser, label: str) -> None:
     """Clicks the button whose text begins with these words."""
+    browser.evaluate("queue")
     buttons = "[...document.querySelectorAll('button')]"
-    browser.evaluate("document.getElementById('pressed')?.removeAttribute('id')")
-    browser.evaluate(
-        f"{buttons}.find(e => e.textContent.startsWith({json.dumps(label)})).id = 'pressed'"
-    )
-    browser.click("#pressed")
+    button = f"{buttons}.find(e => e.textContent.startsWith({json.dumps(label)}))"
+    # A poll can replace the button, so the selector must also find its successor.
+    command = browser.evaluate(f"{button}.closest('[data-command], [data-skip]').dataset.command")
+    skip = browser.evaluate(f"{button}.dataset.skip")
+    if skip:
+        click(browser, f'[data-skip="{skip}"]')
+        return
+    holder = f"[data-command='{command}']"
+    click(browser, f"button{holder}, {holder} button")
 
 
 def look(
@@ -85,7 +96,7 @@ def look(
 def plays_a_sandbox(browser: Browser, url: str, axe: str, artifacts: pathlib.Path) -> None:
     look(browser, url, "sandbox", axe, artifacts, "None yet")
     before = browser.text("#summary")
-    browser.click('[data-node="store"]')
+    click(browser, '[data-node="store"]')
     await_text(browser, "#controls", "Act on store")
     press(browser, "Crash store")
     await_text(browser, "#history", "Crash store")
@@ -95,7 +106,7 @@ def plays_a_sandbox(browser: Browser, url: str, axe: str, artifacts: pathlib.Pat
     press(browser, "End it now")
     await_text(browser, "#history", "until 7.0 s")
     # The middle of this link's box is on the link, and on no other.
-    browser.click('[data-link="owner-2"][data-to="clients"]')
+    click(browser, '[data-link="owner-2"][data-to="clients"]')
     await_text(browser, "#history", "Cut the link")
     browser.evaluate("document.querySelector('[data-stops]').focus()")
     browser.key("ArrowRight")
@@ -106,20 +117,20 @@ def plays_a_sandbox(browser: Browser, url: str, axe: str, artifacts: pathlib.Pat
 def plays_a_day(browser: Browser, urls: list[str], axe: str, artifacts: pathlib.Path) -> None:
     team, facilitator = urls
     look(browser, team, "exercise", axe, artifacts, "Firing: Page")
-    browser.click('[data-node="lease"]')
+    click(browser, '[data-node="lease"]')
     await_text(browser, "#inspector", "refused a bid")
-    browser.click('[data-node="owner-2"]')
+    click(browser, '[data-node="owner-2"]')
     await_text(browser, "#controls", "Act on owner-2")
     press(browser, "Fail over to owner-2")
     await_text(browser, "#history", "takes effect at")
-    browser.click("textarea")
+    click(browser, "textarea")
     browser.send("Input.insertText", text=MARKUP)
     press(browser, "Record the diagnosis")
     await_text(browser, "#history", MARKUP)
     press(browser, "Forward 1 s")
-    browser.click("#play")
+    click(browser, "#play")
     await_text(browser, "#history", "done")
-    browser.click("#play")
+    click(browser, "#play")
     await_text(browser, "#play", "Play")
     browser.open(Address(team))
     await_text(browser, "#history", MARKUP)
@@ -146,16 +157,17 @@ def online(chromium: str) -> Iterator[Browser]:
 def take_pictures(chromium: str, pictures: str, wrack: str, folder: str) -> None:
     """Takes the pictures of the manual."""
     with online(chromium) as browser:
-        for name, picture, node, steps in [
-            ("on-call", "game-day", "lease", 1),
-            ("studies/overload", "sandbox", "owner-1", 2),
+        for name, picture, node in [
+            ("on-call", "game-day", "lease"),
+            ("studies/overload", "sandbox", "owner-1"),
         ]:
             with serving(wrack, name, pathlib.Path(folder), 1) as urls:
                 browser.open(Address(urls[0]), size=(1400, 900))
                 await_text(browser, "#map", node)
-                for _ in range(steps):
-                    press(browser, "Forward 5 s")
-                browser.click(f'[data-node="{node}"]')
+                if picture == "sandbox":
+                    press(browser, "Multiply the load by 2")
+                press(browser, "Forward 5 s")
+                click(browser, f'[data-node="{node}"]')
                 await_text(browser, "#controls", f"Act on {node}")
                 browser.evaluate("scrollTo(0, 0)")
                 browser.picture(pathlib.Path(pictures) / f"{picture}.png", whole=False)

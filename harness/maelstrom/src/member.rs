@@ -10,6 +10,7 @@ use crate::program::Program;
 use crate::service::Service;
 
 /// A program, a client that sends it requests, or a service that it uses.
+#[expect(clippy::large_enum_variant, reason = "a cluster has few members, and they never move")]
 pub enum Member {
     /// A program under test.
     Program(Program),

@@ -114,7 +114,24 @@ pub(super) fn time_to_page(run: &Run, alerting: &Alerting) -> Observed {
 
 /// The budget over time, sampled every `step_ns`, for a report.
 pub fn budget(alerting: &Alerting, declared: bool, run: &Run, step_ns: u64) -> Option<Budget> {
-    let traffic = Traffic::from_run(run, alerting);
+    budget_of(&Traffic::from_run(run, alerting), declared, run, step_ns)
+}
+
+/// Like [`budget`], but with this many requests per 1,000 seconds before the run, instead of the run's mean rate. No later
+/// change of the load then moves an alert.
+pub fn budget_after(
+    rate_per_kilosecond: u64,
+    alerting: &Alerting,
+    run: &Run,
+    step_ns: u64,
+) -> Option<Budget> {
+    let traffic =
+        Traffic { outside_rate: Some(rate_per_kilosecond), ..Traffic::from_run(run, alerting) };
+    budget_of(&traffic, false, run, step_ns)
+}
+
+fn budget_of(traffic: &Traffic<'_>, declared: bool, run: &Run, step_ns: u64) -> Option<Budget> {
+    let alerting = traffic.alerting;
     if traffic.total() < alerting.events_min || clients::is_unknown(NAME, run) {
         return None;
     }
@@ -166,6 +183,8 @@ struct Traffic<'a> {
     /// The number of those that were not served.
     errors: Vec<u64>,
     first_error_ns: Option<u64>,
+    /// The requests per 1,000 seconds before and after the run; by default, the mean rate of the run.
+    outside_rate: Option<u64>,
 }
 
 impl<'a> Traffic<'a> {
@@ -189,7 +208,16 @@ impl<'a> Traffic<'a> {
             events[step] += events[step - 1];
             errors[step] += errors[step - 1];
         }
-        Self { alerting, load_ns, length_ns, step_ns, events, errors, first_error_ns }
+        Self {
+            alerting,
+            load_ns,
+            length_ns,
+            step_ns,
+            events,
+            errors,
+            first_error_ns,
+            outside_rate: None,
+        }
     }
 
     fn load_length_ns(&self) -> u128 {
@@ -302,7 +330,11 @@ impl<'a> Traffic<'a> {
         let (first, last) = (step(end_ns.saturating_sub(window_ns)), step(end_ns));
         let loaded = |ns: u64| (ns - ns % self.step_ns).clamp(self.load_ns.start, self.load_ns.end);
         let inside_ns = loaded(end_ns) - loaded(end_ns.saturating_sub(window_ns));
-        let outside = u128::from(window_ns.saturating_sub(inside_ns)) * u128::from(self.total());
+        let outside_ns = u128::from(window_ns.saturating_sub(inside_ns));
+        let outside = match self.outside_rate {
+            Some(rate) => outside_ns * u128::from(rate) / u128::from(1_000 * SECOND) * length,
+            None => outside_ns * u128::from(self.total()),
+        };
         let baseline = u128::from(self.alerting.baseline_errors_per_million);
         let events = u128::from(self.events[last] - self.events[first]) * length + outside;
         let errors = u128::from(self.errors[last] - self.errors[first]) * length * 1_000_000

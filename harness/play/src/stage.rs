@@ -23,6 +23,8 @@ use crate::settings::Dial;
 const MOVES_MAX: usize = 200;
 /// A page waits for each run, and a server keeps several runs in memory.
 const REQUESTS_MAX: u64 = 200_000;
+/// The cost of some designs grows faster than their load, so moves can only triple the requests, or raise them to this number.
+const RAISED_REQUESTS_MAX: u64 = 30_000;
 const EVENTS_MAX: u64 = 10_000_000;
 
 pub(crate) struct Stage {
@@ -97,8 +99,10 @@ impl Stage {
                 "The run would have more than {amount}, which is too long to play. Lower the load, or shorten `phases.faults`."
             )
         };
-        if self.requests_expected(moves) > REQUESTS_MAX {
-            return Err(too_long(text::counted(REQUESTS_MAX, "requests")));
+        let requests_max =
+            self.requests_expected(&[]).saturating_mul(3).clamp(RAISED_REQUESTS_MAX, REQUESTS_MAX);
+        if self.requests_expected(moves) > requests_max {
+            return Err(too_long(text::counted(requests_max, "requests")));
         }
         let observation = observe(case, self.seed);
         if observation.is_cut_short {

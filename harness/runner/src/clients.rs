@@ -148,9 +148,8 @@ fn add_options(plans: &mut [ClientPlan], request: &RunRequest<'_>, entries: &[No
             options.has_home = true;
         }
         let region = homes.region_of(&names[client]);
-        let mut shared = |share| {
-            budgets.entry(region.clone()).or_insert_with(|| RetryBudget::new(share)).clone()
-        };
+        let mut shared =
+            |share| budgets.entry(region).or_insert_with(|| RetryBudget::new(share)).clone();
         match scenario.client.budget_per_million {
             Some(share) => options.budget = Some(shared(share)),
             // It starts full, whichever share an action gives it first.

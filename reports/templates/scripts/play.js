@@ -3,6 +3,7 @@
 /* global Readout, wrackTransport */
 
 const POLL_MS = 500;
+const CLICK_MS = 400;
 const byId = id => document.getElementById(id);
 const isSandbox = document.body.classList.contains('sandbox');
 const viewForm = byId('view');
@@ -34,6 +35,7 @@ function send(command) {
   queue = queue.then(async () => {
     try {
       const response = await post({ view: currentView(), command });
+      await endOfClick();
       show(response, Boolean(command));
       return !response.problem;
     } catch (error) {
@@ -46,6 +48,11 @@ function send(command) {
     }
   });
   return queue;
+}
+
+// Replacing the element under a pressed button would lose the click. A long press does not hold up the page.
+async function endOfClick() {
+  for (let waited = 0; isPointerDown && waited < CLICK_MS; waited += 20) await new Promise(resolve => setTimeout(resolve, 20));
 }
 
 function showProblem(text) {

@@ -57,7 +57,8 @@ fn monitored(case: Case<'_>, seed: u64, has_overtime: bool) -> Observation {
     let complaints = extents::with_evidence(&run, case, &run.facts, |evidence| {
         complaints::find(&run, evidence, &extents)
     });
-    run.picture = Picture { series, extents, budget: budget(scenario, &run), ..Picture::default() };
+    run.picture =
+        Picture { series, extents, budget: live_budget(scenario, &run), ..Picture::default() };
     Observation { run, monitoring, complaints, is_cut_short }
 }
 
@@ -65,6 +66,20 @@ fn monitored(case: Case<'_>, seed: u64, has_overtime: bool) -> Observation {
 pub fn budget(scenario: &Scenario, run: &Run) -> Option<Budget> {
     let (alerting, declared) = alerting(scenario).unwrap_or((DEFAULT_ALERTING, false));
     wrack_metrics::alerts::budget(&alerting, declared, run, (run.phases.end_ns / SAMPLES).max(1))
+}
+
+/// The same with alerts that do not depend on the future, if the scenario says how many requests there were before the run.
+fn live_budget(scenario: &Scenario, run: &Run) -> Option<Budget> {
+    if !scenario.has_endless_load() || scenario.sessions_max() == 1 {
+        return budget(scenario, run);
+    }
+    let (alerting, _) = alerting(scenario).unwrap_or((DEFAULT_ALERTING, false));
+    wrack_metrics::alerts::budget_after(
+        scenario.workload.rate_per_kilosecond,
+        &alerting,
+        run,
+        (run.phases.end_ns / SAMPLES).max(1),
+    )
 }
 
 /// What each node holds under a key just before this time, as far as its reports and its responses show.

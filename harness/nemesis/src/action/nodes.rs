@@ -55,8 +55,11 @@ impl FaultBehaviour for Kill {
 /// An action that is over as soon as its function has returned.
 struct Once {
     settings: Settings,
-    act: fn(&Settings, &mut FaultContext<'_>) -> Result<(ActionEffect, Vec<NodeId>), NoTarget>,
+    act: fn(&Settings, &mut FaultContext<'_>) -> Acted,
 }
+
+/// What an action did, and to which nodes.
+type Acted = Result<(ActionEffect, Vec<NodeId>), NoTarget>;
 
 impl FaultBehaviour for Once {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {

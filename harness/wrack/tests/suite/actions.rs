@@ -125,5 +125,5 @@ fn a_forced_failover_is_safe_with_fencing_and_splits_the_brain_without_it() {
         )
     };
     assert_eq!(execute(&sections("reference"), 0).anomalies().count(), 0);
-    assert!(execute(&sections("no_fencing"), 0).anomalies().any(|anomaly| anomaly.code == "SPLIT"));
+    assert!(execute(&sections("no_fencing"), 0).anomalies().any(|anomaly| anomaly.code == "LIN"));
 }

@@ -16,14 +16,14 @@ fn part<'a>(response: &'a Value, id: &str) -> &'a str {
     response["parts"][id].as_str().unwrap()
 }
 
-/// The commands of the buttons and sliders in some HTML. A slider's command has its last value.
+/// The commands of the buttons and sliders in some HTML. A slider's command has the second of its values.
 fn commands(html: &str) -> Vec<Value> {
     let attribute = |rest: &str| rest.split('"').next().unwrap().replace("&#34;", "\"");
     let one = |rest: &str| {
         let mut command: Value = serde_json::from_str(&attribute(rest)).unwrap();
         if let Some((_, stops)) = rest.split_once("data-stops=\"") {
             let stops = attribute(stops);
-            command["value"] = stops.split('|').rfind(|stop| *stop != "not set").into();
+            command["value"] = stops.split('|').nth(1).into();
         }
         command
     };

@@ -62,7 +62,7 @@ pub(super) async fn run(node: &Node, Rules { variant, lease, first_leader, .. }:
             Some(holder) if silent_ns < lease => {
                 node.log(|| {
                     format!(
-                        "refused a bid: epoch {} was renewed {} ago, and is valid for another {}",
+                        "refused a bid: epoch {} was renewed {} ago, and lasts for another {}",
                         last.epoch,
                         short(silent_ns),
                         short(lease - silent_ns)

@@ -43,7 +43,7 @@ pub(crate) fn note_all(evidence: &Evidence<'_>, judgement: &Judgement) {
 /// The stale reads of all keys. Whether a read is stale does not depend on operations that begin after it has ended.
 pub(crate) fn stale_reads<'a>(evidence: &'a Evidence<'_>) -> Vec<&'a Operation> {
     let initial = evidence.specification().settled(&evidence.history.operations);
-    let keys = evidence.by_key().into_iter();
+    let keys = evidence.by_key().iter();
     keys.flat_map(|(_, operations)| stale_reads_of_key(operations, evidence, &initial)).collect()
 }
 

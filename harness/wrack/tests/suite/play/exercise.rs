@@ -123,7 +123,8 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
     for (found, seconds) in failed.into_iter().zip([34 - 12, 60 - 12, 25 - 12]) {
         assert!(found.abs_diff(20 * seconds) <= 4, "{found} in {seconds} s");
     }
-    assert_eq!(row(&mut day, "Time to mitigate"), ["22.5 s", "not mitigated", "13.5 s"]);
+    // The last requests time out in the interval after the repair.
+    assert_eq!(row(&mut day, "Time to mitigate"), ["23 s", "not mitigated", "14 s"]);
     assert!(row(&mut day, "Time to detect")[0].starts_with("8 s"));
     let postmortem = day.postmortem().unwrap();
     let impacts =
@@ -144,7 +145,7 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
 fn an_incident_heals_only_if_the_step_says_so_and_that_is_not_to_the_credit_of_the_team() {
     let mut day = open(&format!("{STEP}heals = ['crash']"), OUTAGE);
     send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
-    assert_eq!(row(&mut day, "Time to mitigate"), ["2.5 s", "2.5 s"]);
+    assert_eq!(row(&mut day, "Time to mitigate"), ["2 s", "2 s"]);
     assert!(day.postmortem().unwrap().markdown().contains("mitigated 0 incidents"));
 }
 

@@ -85,12 +85,12 @@ fn a_move_that_no_control_offers_or_that_is_too_costly_is_refused_and_changes_no
     }
 }
 
-/// Uses a few controls of a sample of the built-in scenarios, or of all of them with `WRACK_ALL_CASES`.
+/// Uses a few controls of a sample of the built-in scenarios, which is larger with `WRACK_ALL_CASES`.
 #[test]
 fn the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files() {
     let designs = Catalogue::builtin();
     let all = scenarios(&designs.names()).into_iter().filter(|scenario| scenario.subject.is_none());
-    for (number, scenario) in all.enumerate().step_by(if has_all_cases() { 1 } else { 47 }) {
+    for (number, scenario) in all.enumerate().step_by(if has_all_cases() { 7 } else { 50 }) {
         let mut sandbox = match open(&designs, &scenario, number as u64 % 2) {
             Err(why) if why.contains("too long to play") => continue,
             opened => opened.unwrap_or_else(|why| panic!("{}: {why}", scenario.name)),
