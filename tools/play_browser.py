@@ -165,7 +165,7 @@ def take_pictures(chromium: str, pictures: str, wrack: str, folder: str) -> None
                 browser.open(Address(urls[0]), size=(1400, 900))
                 await_text(browser, "#map", node)
                 if picture == "sandbox":
-                    press(browser, "Multiply the load by 2")
+                    press(browser, "Multiply the load by 5")
                 press(browser, "Forward 5 s")
                 click(browser, f'[data-node="{node}"]')
                 await_text(browser, "#controls", f"Act on {node}")

@@ -12,7 +12,7 @@ use wrack_scenario::Scenario;
 
 use crate::clock::Clock;
 use crate::inspector::Inspector;
-use crate::moves::{Move, TimedMove};
+use crate::moves::{Kind, Move, TimedMove};
 use crate::protocol::{Command, Download, Request, Response, TimeCommand, View};
 use crate::stage::{Outcome, Rules, Stage};
 use crate::{Refusal, settings};
@@ -89,7 +89,7 @@ impl Sandbox {
             Command::Act(what) => {
                 // While the time stands still, a slider changes its mind, and a second click changes nothing.
                 moves.retain(|timed| timed.at_ns != now_ns || !is_replaced_by(&timed.what, &what));
-                moves.push(TimedMove::new(now_ns, what));
+                return self.add(moves, TimedMove::new(now_ns, what));
             }
             Command::ToggleLink { mut ends } => {
                 ends.sort();
@@ -97,7 +97,7 @@ impl Sandbox {
                 match moves.iter().position(|timed| timed.what == what && timed.stands_at(now_ns)) {
                     Some(index) if moves[index].at_ns == now_ns => drop(moves.remove(index)),
                     Some(index) => moves[index].until_ns = Some(now_ns),
-                    None => moves.push(TimedMove::new(now_ns, what)),
+                    None => return self.add(moves, TimedMove::new(now_ns, what)),
                 }
             }
             Command::End { index } => moves = self.stage.with_end(&moves, index, now_ns)?,
@@ -106,6 +106,25 @@ impl Sandbox {
             _ => return Err("A sandbox does not have that command.".into()),
         }
         self.replay(moves)
+    }
+
+    /// Two faults of one kind cannot overlap at one place. A fault that would last into a later one ends when that begins.
+    fn add(&mut self, earlier: Vec<TimedMove>, timed: TimedMove) -> Result<(), Refusal> {
+        let with_end =
+            |until_ns| [&earlier[..], &[TimedMove { until_ns, ..timed.clone() }]].concat();
+        let Err(refusal) = self.replay(with_end(None)) else { return Ok(()) };
+        let Some((Kind::Fault(kind), _)) = timed.what.section() else { return Err(refusal) };
+        let alike = self.stage.scenario.faults.iter().filter(|entry| entry.fault.kind == kind);
+        let of_scenario = alike.filter_map(|entry| match entry.when {
+            When::At(ns) => Some(ns.saturating_sub(entry.jitter_ns)),
+            When::OnFact { .. } => None,
+        });
+        let of_moves =
+            earlier.iter().filter(|other| other.what == timed.what).map(|other| other.at_ns);
+        match of_scenario.chain(of_moves).filter(|ns| *ns > timed.at_ns).min() {
+            Some(next_ns) => self.replay(with_end(Some(next_ns))),
+            None => Err(refusal),
+        }
     }
 
     fn replay(&mut self, moves: Vec<TimedMove>) -> Result<(), Refusal> {

@@ -284,6 +284,9 @@ pub(crate) fn members_folder(request: &RunRequest<'_>) -> Option<PathBuf> {
 
 /// Failed syncs, clock reads and lost records of a process cannot be counted.
 fn name_effect(fault: &mut ResolvedFault, system: &System, targets: u64) {
+    if fault.is_instant_action() {
+        return;
+    }
     if targets == 0 && !fault.nodes.is_empty() {
         fault.effect = 0;
     }

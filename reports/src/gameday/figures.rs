@@ -179,12 +179,18 @@ fn no_budget(run: &Run) -> &'static str {
     if run.demand.is_some() { NO_ALERT } else { "the run has no load metrics" }
 }
 
-fn no_symptom() -> Figure {
+fn no_symptom(run: &Run) -> Figure {
+    if run.verdict == Verdict::Invalid {
+        return Figure::new(
+            "unknown",
+            "a guarantee was violated, but without an error, an outage or a chart above a limit",
+        );
+    }
     Figure::new("no symptom", "no error, no outage, and no chart above a limit")
 }
 
 fn first_symptom(run: &Run, all: &[Symptom]) -> Figure {
-    let Some(first) = all.iter().min_by_key(|one| one.from_ns) else { return no_symptom() };
+    let Some(first) = all.iter().min_by_key(|one| one.from_ns) else { return no_symptom(run) };
     let distance = start_ns(run, all).map(|ns| {
         let side = if first.from_ns > ns { "after" } else { "before" };
         format!(", {} {side} the fault", text::short_duration(first.from_ns.abs_diff(ns)))
@@ -195,7 +201,7 @@ fn first_symptom(run: &Run, all: &[Symptom]) -> Figure {
 
 fn time_to_recover(run: &Run, all: &[Symptom]) -> Figure {
     let last = all.iter().max_by_key(|one| (one.lasts, one.to_ns));
-    let Some(Symptom { from_ns, to_ns, lasts, words }) = last else { return no_symptom() };
+    let Some(Symptom { from_ns, to_ns, lasts, words }) = last else { return no_symptom(run) };
     let end = format!("the last symptom at {}: {words}", text::short_duration(*to_ns));
     let damage = if run.verdict == Verdict::Invalid { "; a guarantee was violated" } else { "" };
     match start_ns(run, all).filter(|ns| ns <= to_ns) {

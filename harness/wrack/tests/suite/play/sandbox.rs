@@ -85,6 +85,14 @@ fn a_move_that_no_control_offers_or_that_is_too_costly_is_refused_and_changes_no
     }
 }
 
+#[test]
+fn a_fault_ends_when_the_same_fault_of_the_scenario_begins() {
+    let sections = "design = { name = 'outbox' }\nworkload = { name = 'append-set' }\nfault = [{ kind = 'crash', target = 'broker', at = '4s' }]";
+    let mut sandbox = small(&Catalogue::builtin(), sections);
+    let response = send(&mut sandbox, json!({ "type": "act", "move": "crash", "node": "broker" }));
+    assert!(part(&response, "history").contains("until 4.0 s"), "{}", response["problem"]);
+}
+
 /// Uses a few controls of a sample of the built-in scenarios, which is larger with `WRACK_ALL_CASES`.
 #[test]
 fn the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files() {
