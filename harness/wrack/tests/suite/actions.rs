@@ -20,8 +20,9 @@ fn execute(sections: &str, seed: u64) -> Run {
     let text = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}");
     let scenario = wrack_scenario::read("a.toml", &text, &designs.names())
         .unwrap_or_else(|mistakes| panic!("{mistakes}"));
-    Case { scenario: &scenario, design: designs.of(&scenario), variant: &scenario.variants[0] }
-        .run(seed)
+    let chosen = scenario.variant_for("reference");
+    let variant = scenario.variants.iter().find(|one| one.variant == chosen).unwrap();
+    Case { scenario: &scenario, design: designs.of(&scenario), variant }.run(seed)
 }
 
 fn ended_before(run: &Run, ns: u64) -> Vec<&Operation> {

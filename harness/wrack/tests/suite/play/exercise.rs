@@ -78,7 +78,7 @@ fn the_team_sees_the_same_whatever_the_future_holds_and_never_the_answer() {
         seek(&mut stormy, to_ms);
         let seen = everything(&mut calm);
         assert_eq!(seen == everything(&mut stormy), is_same, "{to_ms}");
-        assert!(!seen.contains("Secret") && !seen.contains("crash"), "{to_ms}");
+        assert!(!seen.contains("Secret") && !seen.contains("F1"), "{to_ms}");
     }
     for kind in ["hint", "reveal", "save", "reset"] {
         assert_ne!(send(&mut calm, Role::Team, json!({ "type": kind }))["problem"], Value::Null);
