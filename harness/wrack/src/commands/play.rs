@@ -45,7 +45,7 @@ pub fn play(designs: &Catalogue, options: &Play) -> Result<Exit, Failure> {
     }
     errln!("Press Ctrl-C to stop. The session is stored in {}.", session.path().display());
     if options.open {
-        browser::open_address(urls[0].1.as_ref());
+        browser::open_address(urls[0].1.as_ref(), "the page");
     }
     server::serve(listener, guard, session).map_err(|error| Failure::file("the socket", error))?;
     Ok(Exit::AsExpected)

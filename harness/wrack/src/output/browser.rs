@@ -15,11 +15,12 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 /// Opens a page with `$BROWSER`, or with the desktop's opener. A failure is only a warning, and does not change the exit code.
 pub fn open(page: &Path) {
-    open_address(std::path::absolute(page).unwrap_or_else(|_| page.into()).as_os_str());
+    let absolute = std::path::absolute(page).unwrap_or_else(|_| page.into());
+    open_address(absolute.as_os_str(), page.display());
 }
 
-/// Opens an absolute path or a URL, as [`open`] does.
-pub fn open_address(page: &OsStr) {
+/// Opens an absolute path or a URL, as [`open`] does. A warning calls it by this name.
+pub fn open_address(page: &OsStr, name: impl std::fmt::Display) {
     let chosen = std::env::var_os("BROWSER").unwrap_or_default();
     let chosen = chosen.to_string_lossy();
     let browsers = if chosen.trim().is_empty() { OPENER } else { &chosen };
@@ -31,8 +32,7 @@ pub fn open_address(page: &OsStr) {
         }
     }
     errln!(
-        "warning: could not open {} ({}): set BROWSER to your browser's command",
-        page.display(),
+        "warning: could not open {name} ({}): set BROWSER to your browser's command",
         errors.join("; ")
     );
 }

@@ -160,8 +160,7 @@ pub fn query(observation: &Observation, key: &str, replicas: &[Replica], until_n
     let values = Table {
         title: format!("{} at each node", text::label(key)),
         rows: replicas.iter().filter_map(held).collect(),
-        note: "The other nodes have neither reported nor returned a whole value of this key."
-            .into(),
+        note: "A node is listed once it has reported or returned a whole value of this key.".into(),
     };
     requests.sort_by_key(|request| std::cmp::Reverse(request.complete.index));
     let (reads, writes): (Vec<_>, Vec<_>) =
