@@ -497,7 +497,7 @@ def plays(browser, page):
         for media in ("print", "screen"):
             browser.send("Emulation.setEmulatedMedia", media=media)
             signs = ["down" in browser.text(".changes li, .states b"), "Page" in browser.text("#firing"),
-                     " s" in browser.text(".plots figure:nth-child(3) .value-axis")]
+                     " s" in browser.text(".plots figure:nth-child(4) .value-axis")]
             check(signs == [has_begun] * 3, f"{media}, at {now}: node, page and scale show {signs}")
         drawn = max(browser.each("path.values", "e.getBBox().x + e.getBBox().width"))
         check(abs(drawn / 1000 * 60 - float(now[:-2])) < 0.1, f"at {now} the lines end at {drawn}")
