@@ -87,7 +87,7 @@ impl Sandbox {
                 return Ok(());
             }
             Command::Act(what) => {
-                // While the time stands still, a slider changes its mind, and a second click changes nothing.
+                // While the time stands still, a slider's new value replaces its last one, and a second click changes nothing.
                 moves.retain(|timed| timed.at_ns != now_ns || !is_replaced_by(&timed.what, &what));
                 return self.add(moves, TimedMove::new(now_ns, what));
             }

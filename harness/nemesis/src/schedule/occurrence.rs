@@ -139,7 +139,7 @@ impl Occurrence {
         FaultProfile::of_kind(self.kind()).stop_time() == Some(StopTime::AtInjection)
     }
 
-    /// Lets those of these nodes return that it holds, and returns whether there were any. It ends with its last node.
+    /// Brings back the given nodes if this fault holds them, and returns whether it held any. The fault ends with its last node.
     pub fn release(&mut self, nodes: &[SmolStr], terms: &Terms, world: &mut dyn World) -> bool {
         let is_held = |name: &&SmolStr| self.nodes.contains(name) && !self.released.contains(name);
         let held = Vec::from_iter(nodes.iter().filter(is_held).cloned());
