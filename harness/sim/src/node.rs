@@ -383,6 +383,9 @@ pub struct Facts {
 
 /// The name of an [`Effect::Touch`] that stands for the log line with its number. [`Effect`] is released and cannot grow.
 pub(crate) const LOG_LINE: &str = "wrack.log";
+/// The name of an [`Effect::Touch`] that credits one effect to a single control, among those that shed or shift a client's load.
+/// Its number is the position of that control, in the order in which they began.
+pub(crate) const ROUTED_BY: &str = "wrack.routed-by";
 
 impl Facts {
     pub(crate) fn push(&mut self, node: NodeId, fact: Fact) {

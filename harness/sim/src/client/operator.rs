@@ -5,7 +5,7 @@ use wrack_history::{Setting, Settings, Value};
 
 use super::{Client, RetryBudget};
 use crate::chance::{Purpose, Stream};
-use crate::node::{Control, Cx, NodeId, Payload};
+use crate::node::{Control, Cx, NodeId, Payload, ROUTED_BY};
 
 /// The control that changes keys of `[client]`, and the request rate (`rate`, per 1,000 seconds).
 pub const RECONFIGURE: &str = "reconfigure";
@@ -45,16 +45,19 @@ impl Routing {
         }
     }
 
-    /// The largest share that an active control sheds.
-    fn shed_per_million(&self) -> u32 {
-        let shares =
-            self.controls.iter().filter_map(|control| control.settings.per_million("share"));
-        shares.max().unwrap_or(0)
+    /// The position and share of the control that sheds the most. Of equal shares, the first one counts.
+    fn largest_shed(&self) -> Option<(usize, u32)> {
+        let controls = self.controls.iter().enumerate();
+        let shares = controls.filter_map(|(position, control)| {
+            Some((position, control.settings.per_million("share")?))
+        });
+        shares.rev().max_by_key(|(_, share)| *share)
     }
 
-    fn is_drained(&self, server: NodeId) -> bool {
+    /// The position of the first control that drains this server.
+    fn drained_by(&self, server: NodeId) -> Option<usize> {
         let index = Value::Integer(server.0.into());
-        self.controls.iter().any(|control| match control.settings.0.get("nodes") {
+        self.controls.iter().position(|control| match control.settings.0.get("nodes") {
             Some(Setting::Value(Value::List(nodes))) => nodes.contains(&index),
             _ => false,
         })
@@ -93,11 +96,14 @@ impl<P: Payload> Client<P> {
     /// Whether the operation with this number is rejected before it reaches a server.
     pub(super) fn is_shed(&self, number: u64, cx: &mut Cx<'_, Self>) -> bool {
         let Some(routing) = &self.routing else { return false };
+        let Some((position, share)) = routing.largest_shed() else { return false };
         let client = u64::from(self.plan.client);
         let mut stream =
             Stream::new(cx.seed(), Purpose::Operation, client, number << 16 | SHED_ATTEMPT);
-        let is_shed = stream.chance(routing.shed_per_million());
-        cx.touched(SHED, is_shed.into());
+        let is_shed = stream.chance(share);
+        if is_shed {
+            cx.touched(ROUTED_BY, position as u64);
+        }
         is_shed
     }
 
@@ -106,16 +112,15 @@ impl<P: Payload> Client<P> {
         let Some(routing) = &self.routing else { return };
         let entries = &self.plan.entries;
         let open = &mut self.sessions[session];
-        if !routing.is_drained(entries[open.target]) {
-            return;
-        }
-        let others =
-            Vec::from_iter((0..entries.len()).filter(|entry| !routing.is_drained(entries[*entry])));
+        let Some(position) = routing.drained_by(entries[open.target]) else { return };
+        let others = Vec::from_iter(
+            (0..entries.len()).filter(|entry| routing.drained_by(entries[*entry]).is_none()),
+        );
         if others.is_empty() {
             return;
         }
         let turn = self.plan.client as usize + open.attempts as usize + open.refused_by.len();
         open.target = others[turn % others.len()];
-        cx.touched(DRAIN, 1);
+        cx.touched(ROUTED_BY, position as u64);
     }
 }

@@ -9,9 +9,10 @@ use wrack_history::monitoring::SyncTime;
 use super::NodeId;
 use super::state::{Flight, State, Sync, Timed, timer_due};
 use crate::chance::{NoisePurpose, delay_of, finish, scale};
+use crate::client::{DRAIN, SHED};
 use crate::disk::DiskError;
 use crate::network::{FaultHandle, Routed};
-use crate::node::{AnyEffects, Bytes, Effect, LOG_LINE, Place, Rest};
+use crate::node::{AnyEffects, Bytes, Effect, LOG_LINE, Place, ROUTED_BY, Rest};
 use crate::queue::Due;
 use crate::record::traced;
 use crate::timers::Wanted;
@@ -141,6 +142,15 @@ impl State {
                 let lines = effects.facts.log_lines.as_mut().expect("the run is monitored");
                 let line = std::mem::take(&mut lines[*number as usize]);
                 self.record.monitor(|monitor| monitor.log(id, line, self.now));
+            }
+            Effect::Touch(ROUTED_BY, position) => {
+                let mut routing = member
+                    .controls
+                    .iter()
+                    .filter(|(_, control)| [SHED, DRAIN].contains(&control.name));
+                if let Some((fault, _)) = routing.nth(*position as usize) {
+                    self.record.touch(*fault, 1, self.now);
+                }
             }
             Effect::Touch(name, count) => {
                 let asked = member.controls.iter().filter(|(_, control)| control.name == *name);

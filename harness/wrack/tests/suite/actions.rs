@@ -16,9 +16,12 @@ slo = [{ metric = 'availability', at_least = '80%' }]
 ";
 
 fn execute(sections: &str, seed: u64) -> Run {
+    execute_file(&format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}"), seed)
+}
+
+pub(crate) fn execute_file(text: &str, seed: u64) -> Run {
     let designs = Catalogue::builtin();
-    let text = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}");
-    let scenario = wrack_scenario::read("a.toml", &text, &designs.names())
+    let scenario = wrack_scenario::read("a.toml", text, &designs.names())
         .unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let chosen = scenario.variant_for("reference");
     let variant = scenario.variants.iter().find(|one| one.variant == chosen).unwrap();
@@ -127,4 +130,19 @@ fn a_forced_failover_is_safe_with_fencing_and_splits_the_brain_without_it() {
     };
     assert_eq!(execute(&sections("reference"), 0).anomalies().count(), 0);
     assert!(execute(&sections("no_fencing"), 0).anomalies().any(|anomaly| anomaly.code == "LIN"));
+}
+
+#[test]
+fn of_overlapping_sheds_only_the_one_that_rejects_requests_has_an_effect() {
+    let run = execute(
+        "design = { name = 'raft' }\nworkload = { name = 'register', rate = '100/s' }\nphases = { faults = '4s', quiet = '1s' }\n\
+         action = [{ kind = 'shed-load', share = '50%', at = '1s' }, { kind = 'shed-load', share = '10%', at = '2s', for = '1s' }]",
+        0,
+    );
+    let operations =
+        run.history.operations.iter().filter(|operation| operation.invoke.ns >= SECOND);
+    let failed =
+        operations.filter(|operation| !wrack_history::answer::is_served(operation)).count();
+    assert!(failed > 100, "{failed}");
+    assert_eq!(Vec::from_iter(run.faults.iter().map(|action| action.effect)), [failed as u64, 0]);
 }
