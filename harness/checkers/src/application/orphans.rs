@@ -12,7 +12,7 @@
 //! machine 2       ████████ destroyed
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{self, seconds};
@@ -70,7 +70,8 @@ pub struct Orphan {
     pub from_ns: u64,
     /// When it ended; `u64::MAX` if it never did.
     pub until_ns: u64,
-    resource: SmolStr,
+    /// The name of the resource. It can be an orphan twice: as a duplicate, and after its owner was deleted.
+    pub resource: SmolStr,
     /// The older resource of the same object, if that is the reason.
     beside: Option<SmolStr>,
 }
@@ -129,11 +130,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let (resources, _) = read(evidence.facts);
     judgement.examine("resources", resources.len() as u64);
     let mut longest_ns = 0;
+    let mut counted = BTreeSet::new();
     for orphan in orphans(evidence.facts) {
         let since_ns = orphan.from_ns.max(heal_ns);
         let lasted_ns = orphan.until_ns.min(end_ns).saturating_sub(since_ns);
         longest_ns = longest_ns.max(lasted_ns);
-        if lasted_ns > within_ns {
+        if lasted_ns > within_ns && counted.insert(orphan.resource.clone()) {
             judgement.examine(ORPHANS, 1);
             let resource = &resources[&orphan.resource];
             judgement.keep_first(anomaly(orphan, resource, since_ns + within_ns));
@@ -208,6 +210,14 @@ mod tests {
             "Duplicate resource: m2 was created for web, which already had m1. Proof: it was \
              created at 0.020 s, and both still existed at 4.000 s",
         );
+    }
+
+    #[test]
+    fn a_duplicate_that_outlives_its_owner_counts_once() {
+        let reports =
+            [(10, created("m1")), (20, created("m2")), (5_000, Reported::Released("web".into()))];
+        let judgement = case(reports.into()).judge();
+        assert_eq!(judgement.examined[ORPHANS], 2);
     }
 
     #[test]

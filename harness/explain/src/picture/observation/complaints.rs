@@ -38,9 +38,11 @@ pub(super) fn find(run: &Run, evidence: &Evidence<'_>, extents: &[Extent]) -> Ve
         marks.extend(overdue_effects(evidence));
     }
     if is_promised("ORPH") {
+        let mut noticed = BTreeSet::new();
         let leaked = orphans(evidence.facts)
             .into_iter()
-            .filter(|orphan| orphan.until_ns - orphan.from_ns > PATIENCE_NS);
+            .filter(|orphan| orphan.until_ns - orphan.from_ns > PATIENCE_NS)
+            .filter(|orphan| noticed.insert(orphan.resource.clone()));
         marks.extend(leaked.map(|orphan| Mark {
             ns: orphan.from_ns + PATIENCE_NS,
             operation: None,
