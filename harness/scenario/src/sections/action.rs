@@ -100,8 +100,7 @@ fn draft(mut fields: Fields, id: u32, context: &Context<'_>, scope: &Scope) -> O
     let findings = fields.findings;
     let before = findings.count();
     let Some(kind) = read_kind(&mut fields, scope)? else {
-        // The operator actions of a system file are faults that run its commands.
-        return fault::draft(fields, id, scope);
+        return own_action(fields, id, scope);
     };
     let info = kind.info();
     let mut own = read_parameters(&mut fields, kind, scope);
@@ -140,6 +139,15 @@ fn draft(mut fields: Fields, id: u32, context: &Context<'_>, scope: &Scope) -> O
         fault: Fault { kind: info.name.into(), settings: own.settings },
     };
     (findings.count() == before).then_some(Draft { scheduled, info, kind: place, spans: own.spans })
+}
+
+/// The operator actions of a system file are faults that run its commands.
+fn own_action(mut fields: Fields, id: u32, scope: &Scope) -> Option<Draft> {
+    let takes_ns = parameters::read(&mut fields, &KEYS[..1], scope).duration(TAKES);
+    let mut draft = fault::draft(fields, id, scope)?;
+    let (When::At(ns) | When::OnFact { delay_ns: ns, .. }) = &mut draft.scheduled.when;
+    *ns = ns.saturating_add(takes_ns);
+    Some(draft)
 }
 
 /// `Some(None)` for an action that the system file defines.

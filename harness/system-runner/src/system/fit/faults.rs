@@ -68,8 +68,7 @@ impl Fitting<'_> {
         match ActionKind::of(&entry.fault.kind) {
             None | Some(ActionKind::Repair) => Some(entry),
             Some(ActionKind::Isolate | ActionKind::Restart | ActionKind::Stop) => {
-                let fault = as_fault(&entry, |kind| Some(wrack_nemesis::entry(kind).info))?;
-                Some(ScheduledFault { min_effect: 0, ..fault })
+                as_fault(&entry, |kind| Some(wrack_nemesis::entry(kind).info))
             }
             Some(other) => {
                 let name = other.name();

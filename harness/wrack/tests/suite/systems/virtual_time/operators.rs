@@ -129,3 +129,26 @@ fn a_command_that_never_succeeds_has_no_effect_and_gives_no_verdict() {
         ran.out
     );
 }
+
+#[test]
+fn a_runbook_acts_on_a_real_program_and_an_action_that_never_happens_gives_no_verdict() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let system = store(COMMAND).replace("nodes = 1", "nodes = 1\npromises = ['liveness']")
+        + "[system.faults.flush]\ninject = 'true flushed {host}'\n";
+    let with = |actions: &str| project(&system, &store_in_python(), actions);
+    let folder = with(
+        "[[action]]\nkind = 'restart'\ntarget = 'n1'\nat = '500ms'\ntakes = '500ms'\n\
+         [[action]]\nkind = 'flush'\ntarget = 'n1'\nat = '2s'\ntakes = '700ms'\n",
+    );
+    check(folder.path(), &RUN, 0, "valid");
+    let result = fs::read_to_string(folder.path().join(RESULT).join("result.json")).unwrap();
+    let result: serde_json::Value = serde_json::from_str(&result).unwrap();
+    let started_ms =
+        |index: usize| result["faults"][index]["injected_ns"].as_u64().unwrap() / 1_000_000;
+    assert_eq!([started_ms(0), started_ms(1)], [1_000, 2_700]);
+    let never = "[[action]]\nkind = 'restart'\ntarget = 'n1'\non = { fact = 'paused' }\n";
+    check(with(never).path(), &RUN, 2, "never took place");
+    check(with(&format!("{never}optional = true")).path(), &RUN, 0, "valid");
+}
