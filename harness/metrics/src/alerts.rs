@@ -18,10 +18,9 @@ use wrack_history::run::Slo;
 use wrack_history::served::due;
 use wrack_history::setting::percent;
 use wrack_plain_text::text::share_rounded_up;
-use wrack_scenario::slo::PERIOD_DAYS;
 use wrack_scenario::{Alerting, Scenario};
 
-use super::{Fold, Observed, Samples, budget, clients};
+use super::{Fold, Observed, Samples, clients};
 
 const NAME: &str = "error-budget";
 /// The interval at which the windows are evaluated, unless a run would have more than [`STEPS_MAX`].
@@ -243,8 +242,8 @@ impl<'a> Traffic<'a> {
         let spent = (u128::from(failed) * 1_000_000_000_000)
             .div_ceil(u128::from(total.max(1)) * u128::from(allowed.max(1)));
         let of_period =
-            budget::share(self.alerting, failed, total, self.load_ns.end - self.load_ns.start);
-        let days = self.alerting.period_days.unwrap_or(PERIOD_DAYS);
+            self.alerting.share_spent(failed, total, self.load_ns.end - self.load_ns.start);
+        let days = self.alerting.days();
         let [of_run, of_period] = [spent, of_period.into()].map(share_rounded_up);
         let spent = u64::try_from(spent).unwrap_or(u64::MAX);
         let enough = total >= self.alerting.events_min;

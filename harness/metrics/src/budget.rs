@@ -1,15 +1,11 @@
 //! The share of a period's error budget that a run spent, assuming the run's average request rate for the whole period.
 
 use wrack_history::Run;
-use wrack_history::duration::SECOND;
 use wrack_history::served::due;
 use wrack_history::setting::percent;
-use wrack_scenario::slo::PERIOD_DAYS;
 use wrack_scenario::{Alerting, Objective};
 
 use super::{Fold, Observed, Samples, Spans};
-
-const DAY: u64 = 24 * 3_600 * SECOND;
 
 pub(super) const NO_TARGET: Observed = Observed::Nothing("there is no availability target");
 
@@ -35,12 +31,12 @@ impl Spending {
 
     /// The share of the budget, in millionths.
     pub fn per_million(&self) -> u64 {
-        share(&self.budget, self.failed_ns.len() as u64, self.requests, self.load_ns)
+        self.budget.share_spent(self.failed_ns.len() as u64, self.requests, self.load_ns)
     }
 
     pub fn samples(&self) -> Samples {
         let so_far = |(ns, failed): (&u64, u64)| {
-            (*ns, share(&self.budget, failed, self.requests, self.load_ns))
+            (*ns, self.budget.share_spent(failed, self.requests, self.load_ns))
         };
         Samples::new(Fold::Total, self.failed_ns.iter().zip(1..).map(so_far))
     }
@@ -64,23 +60,16 @@ pub(super) fn observe(run: &Run, objective: &Objective) -> Observed {
     }
 }
 
-/// The share of the budget that `failed` of the `requests` in `load_ns` spend, in millionths, rounded up.
-pub(super) fn share(budget: &Alerting, failed: u64, requests: u64, load_ns: u64) -> u64 {
-    let period_ns = u64::from(budget.period_days.unwrap_or(PERIOD_DAYS)) * DAY;
-    let allowed_ns = period_ns / 1_000_000 * u64::from(1_000_000 - budget.objective_per_million);
-    let spent = u128::from(failed) * u128::from(load_ns) * 1_000_000;
-    let allowed = u128::from(requests) * u128::from(allowed_ns);
-    u64::try_from(spent.div_ceil(allowed.max(1))).unwrap_or(u64::MAX)
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{Alerting, SECOND, share};
+    use wrack_history::duration::SECOND;
+
+    use super::Alerting;
 
     /// Three nines allow 604.8 s of downtime in a week.
     #[test]
     fn a_minute_of_downtime_spends_a_tenth_of_a_week_at_three_nines() {
         let week = Alerting { period_days: Some(7), ..Alerting::new(999_000) };
-        assert_eq!(share(&week, 6_048, 10_000, 100 * SECOND), 100_000);
+        assert_eq!(week.share_spent(6_048, 10_000, 100 * SECOND), 100_000);
     }
 }

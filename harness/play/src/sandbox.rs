@@ -1,14 +1,13 @@
 //! A sandbox: one scenario, to which a player adds faults and actions, and whose whole run is visible.
 
 use serde::{Deserialize, Serialize};
-use wrack_history::When;
 use wrack_history::action::{ActionKind, TAKES};
 use wrack_history::catalogue::{Catalogue, Lasting};
 use wrack_history::duration::SECOND;
+use wrack_history::{ScheduledFault, When};
 use wrack_plain_text::text;
 use wrack_reports::play::{self, Head, History, HistoryRow};
 use wrack_runner::Case;
-use wrack_scenario::Scenario;
 
 use crate::clock::Clock;
 use crate::inspector::Inspector;
@@ -42,7 +41,7 @@ impl Sandbox {
     /// Runs a case with this seed. `names` is the catalogue with which its scenario was read.
     pub fn new(case: Case<'_>, names: Catalogue, seed: u64) -> Result<Self, Refusal> {
         let mut stage = Stage::new(case, names, seed, Rules::Sandbox)?;
-        lengthen(&mut stage.scenario, &stage.names);
+        lengthen(&mut stage)?;
         stage.dials = settings::of_sandbox(&stage.scenario, stage.design.info);
         stage.dials.extend(settings::of_operators(&stage.scenario, stage.design.info));
         let outcome = stage.run(&[])?;
@@ -112,7 +111,9 @@ impl Sandbox {
     fn add(&mut self, earlier: Vec<TimedMove>, timed: TimedMove) -> Result<(), Refusal> {
         let with_end =
             |until_ns| [&earlier[..], &[TimedMove { until_ns, ..timed.clone() }]].concat();
-        let Err(refusal) = self.replay(with_end(None)) else { return Ok(()) };
+        let Err(refusal) = self.stage.compose(&with_end(None)) else {
+            return self.replay(with_end(None));
+        };
         let Some((Kind::Fault(kind), _)) = timed.what.section() else { return Err(refusal) };
         let alike = self.stage.scenario.faults.iter().filter(|entry| entry.fault.kind == kind);
         let of_scenario = alike.filter_map(|entry| match entry.when {
@@ -221,23 +222,35 @@ fn is_replaced_by(earlier: &Move, later: &Move) -> bool {
 
 /// Makes the scenario's whole run the fault phase, because nothing can happen in a quiet period. The scenario's own faults
 /// end when they did.
-fn lengthen(scenario: &mut Scenario, names: &Catalogue) {
-    if !scenario.has_endless_load() {
-        return;
+fn lengthen(stage: &mut Stage) -> Result<(), Refusal> {
+    if !stage.scenario.has_endless_load() {
+        return Ok(());
     }
-    let heal_ns = scenario.phases.faults_ns;
-    for entry in &mut scenario.faults {
+    let heal_ns = stage.scenario.phases.faults_ns;
+    let waits = |entry: &ScheduledFault| matches!(entry.when, When::OnFact { .. });
+    // Only a run shows when a fault begins that waits for an event.
+    let mut injected = Vec::new();
+    if stage.scenario.faults.iter().any(waits) {
+        injected = stage.run(&[])?.observation.run.faults;
+    }
+    for entry in &mut stage.scenario.faults {
         let info = ActionKind::of(&entry.fault.kind)
             .map(ActionKind::info)
-            .or_else(|| names.fault(&entry.fault.kind));
-        let is_lasting = info.is_some_and(|info| info.lasts == Lasting::For);
-        let takes_ns = entry.fault.settings.duration(TAKES).unwrap_or(0);
-        if let When::At(at_ns) = entry.when
-            && is_lasting
-            && entry.lasts_ns.is_none()
-        {
-            entry.lasts_ns = Some(heal_ns.saturating_sub(at_ns + takes_ns).max(1));
+            .or_else(|| stage.names.fault(&entry.fault.kind));
+        if info.is_none_or(|info| info.lasts != Lasting::For) {
+            continue;
         }
+        let start_ns = match entry.when {
+            When::At(at_ns) => Some(at_ns + entry.fault.settings.duration(TAKES).unwrap_or(0)),
+            When::OnFact { .. } => injected
+                .iter()
+                .filter(|fault| fault.id == entry.id)
+                .find_map(|fault| fault.injected_ns),
+        };
+        let room_ns = heal_ns.saturating_sub(start_ns.unwrap_or(0)).max(1);
+        entry.lasts_ns = Some(entry.lasts_ns.map_or(room_ns, |ns| ns.min(room_ns)));
     }
-    scenario.phases.faults_ns = (heal_ns + scenario.phases.quiet_ns).max(LENGTH_NS_MIN);
+    let phases = &mut stage.scenario.phases;
+    phases.faults_ns = (heal_ns + phases.quiet_ns).max(LENGTH_NS_MIN);
+    Ok(())
 }

@@ -48,6 +48,13 @@ pub(crate) enum Rules {
     },
 }
 
+/// The scenario with some moves.
+pub(crate) struct Composed {
+    text: String,
+    scenario: Scenario,
+    beyond_model: Option<String>,
+}
+
 /// The run with some moves.
 pub(crate) struct Outcome {
     /// The scenario file that repeats it.
@@ -75,23 +82,27 @@ impl Stage {
         Ok(Self { scenario, design: case.design.clone(), names, seed, dials: Vec::new(), rules })
     }
 
-    /// Runs the scenario with these moves. The reader of scenarios checks them.
-    pub fn run(&self, moves: &[TimedMove]) -> Result<Outcome, Refusal> {
+    /// Adds moves to the scenario's file. The reader of scenarios checks them.
+    pub fn compose(&self, moves: &[TimedMove]) -> Result<Composed, Refusal> {
         if moves.len() > MOVES_MAX {
             return Err(format!("A run can have at most {MOVES_MAX} moves."));
         }
         let sections = moves.iter().enumerate().map(|(index, timed)| self.section(index, timed));
         let sections = sections.collect::<Result<String, _>>()?;
-        let (text, scenario, beyond_model) = match self.read(&self.scenario, &sections) {
-            Ok((text, scenario)) => (text, scenario, None),
-            Err(why) => {
-                let lenient = Scenario { beyond_model: true, ..self.scenario.clone() };
-                let (text, scenario) = self
-                    .read(&lenient, &sections)
-                    .map_err(|why| format!("That is not possible: {why}."))?;
-                (text, scenario, Some(why))
-            }
+        let why = match self.read(&self.scenario, &sections) {
+            Ok((text, scenario)) => return Ok(Composed { text, scenario, beyond_model: None }),
+            Err(why) => why,
         };
+        let lenient = Scenario { beyond_model: true, ..self.scenario.clone() };
+        let (text, scenario) = self
+            .read(&lenient, &sections)
+            .map_err(|why| format!("That is not possible: {why}."))?;
+        Ok(Composed { text, scenario, beyond_model: Some(why) })
+    }
+
+    /// Runs the scenario with these moves.
+    pub fn run(&self, moves: &[TimedMove]) -> Result<Outcome, Refusal> {
+        let Composed { text, scenario, beyond_model } = self.compose(moves)?;
         let case =
             Case { scenario: &scenario, design: &self.design, variant: &scenario.variants[0] };
         let too_long = |amount: String| {

@@ -116,6 +116,20 @@ impl Alerting {
             period_days: None,
         }
     }
+
+    /// The period of the error budget.
+    pub fn days(&self) -> u32 {
+        self.period_days.unwrap_or(PERIOD_DAYS)
+    }
+
+    /// The share of the period's budget that `failed` of the `requests` in `load_ns` spend, in millionths, rounded up.
+    pub fn share_spent(&self, failed: u64, requests: u64, load_ns: u64) -> u64 {
+        let period_ns = u64::from(self.days()) * 86_400 * wrack_history::duration::SECOND;
+        let allowed_ns = period_ns / 1_000_000 * u64::from(1_000_000 - self.objective_per_million);
+        let spent = u128::from(failed) * u128::from(load_ns) * 1_000_000;
+        let allowed = u128::from(requests) * u128::from(allowed_ns);
+        u64::try_from(spent.div_ceil(allowed.max(1))).unwrap_or(u64::MAX)
+    }
 }
 
 /// The limit of an objective.

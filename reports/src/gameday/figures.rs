@@ -11,6 +11,7 @@ use wrack_history::served::{
 };
 use wrack_history::setting::percent;
 use wrack_history::{Run, Verdict};
+use wrack_scenario::Alerting;
 
 use super::dashboard::{Dashboard, alerts};
 use super::symptoms::{self, Symptom};
@@ -152,20 +153,16 @@ fn budget(run: &Run) -> Figure {
     let objective = budget.objective_per_million;
     let allowed = u128::from(all) * u128::from(1_000_000u32.saturating_sub(objective));
     let spent = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed.max(1));
-    let of_period = share_of_30_days(spent, run.phases.quiet_end_ns);
+    let alerting = Alerting::new(objective);
+    let of_period = alerting.share_spent(all - served, all, run.phases.quiet_end_ns);
+    let of_period = text::share_rounded_up(of_period.into());
     Figure::new(
         text::share_rounded_up(spent),
         format!(
-            "of this run's budget: {failed}; {of_period} of the budget of 30 days; {}",
+            "of this run's budget: {failed}; {of_period} of the budget of {} days; {}",
+            alerting.days(),
             assumed(budget)
         ),
-    )
-}
-
-/// What a run of this length takes from the budget of 30 days, if it spends so many millionths of its own.
-pub(super) fn share_of_30_days(spent_per_million: u128, length_ns: u64) -> String {
-    text::share_rounded_up(
-        (spent_per_million * u128::from(length_ns)).div_ceil(u128::from(30 * 86_400 * SECOND)),
     )
 }
 

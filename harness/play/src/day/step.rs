@@ -43,7 +43,7 @@ impl LiveStep {
         let (stage, changes) = incident::stage(step, designs)?;
         let end_ns = stage.scenario.phases.faults_ns;
         let outcome = stage.run(&[])?;
-        let score = Score::new(&outcome.observation, &outcome.charts, end_ns);
+        let score = Score::new(&stage.scenario, &outcome.observation, &outcome.charts, end_ns);
         let call = incident::call(&outcome, &score, end_ns);
         let record = StepRecord {
             moves: Vec::new(),
@@ -90,7 +90,8 @@ impl LiveStep {
         }
         let outcome =
             if moves == self.record.moves { &self.outcome } else { &self.stage.run(moves)? };
-        let score = Score::new(&outcome.observation, &outcome.charts, self.end_ns());
+        let score =
+            Score::new(&self.stage.scenario, &outcome.observation, &outcome.charts, self.end_ns());
         if self.scores.len() == SCORES_MAX {
             self.scores.remove(1);
         }

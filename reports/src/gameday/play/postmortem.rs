@@ -11,7 +11,6 @@ use super::score::{Impact, Mitigation, Score};
 use super::{STYLE, clock};
 use crate::gameday::board::plot::Plot;
 use crate::gameday::dashboard::{Chart, Line};
-use crate::gameday::figures::share_of_30_days;
 use crate::graph::axis::Axis;
 use crate::html::frame::hash;
 use crate::text;
@@ -350,14 +349,8 @@ impl PlayedStep {
 
 /// The failed requests as a share of those that the objective allows in the exercise.
 fn budget(score: &Score) -> String {
-    let Some(objective) = score.objective_per_million else {
-        return "unknown: too few requests".into();
-    };
-    let allowed = u128::from(score.requests) * u128::from(1_000_000 - objective);
-    let spent = (u128::from(score.failed) * 1_000_000_000_000).div_ceil(allowed.max(1));
-    format!(
-        "{} of 30 days at {}",
-        share_of_30_days(spent, score.intervals.end_ns()),
-        percent(objective)
-    )
+    let Some(budget) = score.budget else { return "unknown: too few requests".into() };
+    let spent = budget.share_spent(score.failed, score.requests, score.intervals.end_ns());
+    let share = text::share_rounded_up(spent.into());
+    format!("{share} of {} days at {}", budget.days(), percent(budget.objective_per_million))
 }

@@ -1,12 +1,13 @@
 //! What an incident cost in one run of an exercise, and whether an action changed that.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::duration::SECOND;
 use wrack_history::monitoring::Observation;
 use wrack_history::served::due;
 use wrack_history::{SmolStr, Verdict};
 use wrack_plain_text::extent;
+use wrack_scenario::{Alerting, Scenario};
 
 use super::Charts;
 use crate::gameday::dashboard::{COMPLAINTS, Chart, Dashboard, Intervals, Line, State, alerts};
@@ -38,10 +39,12 @@ pub struct Score {
     pub(super) failed: u64,
     pub(super) requests: u64,
     pub(super) complaints: u64,
-    /// The availability objective of the error budget, in millionths.
-    pub(super) objective_per_million: Option<u32>,
+    /// The target and period of the error budget.
+    pub(super) budget: Option<Alerting>,
     /// For each violated guarantee: the number of violations in the whole run, in words.
     pub(super) violations: BTreeMap<SmolStr, String>,
+    /// The guarantees that were checked and passed.
+    passed: BTreeSet<SmolStr>,
     pub(super) verdict: Verdict,
     pub(super) intervals: Intervals,
     /// One line for each chart in [`COMPARED`] that the run has.
@@ -75,7 +78,12 @@ pub enum Impact {
 impl Score {
     /// Measures a run until this time. A symptom is an interval in which requests fail more often than before the fault,
     /// clients wait, customers complain, or a chart is above its limit.
-    pub fn new(observation: &Observation, charts: &Charts, end_ns: u64) -> Self {
+    pub fn new(
+        scenario: &Scenario,
+        observation: &Observation,
+        charts: &Charts,
+        end_ns: u64,
+    ) -> Self {
         let run = &observation.run;
         let dashboard = charts.dashboard.until(end_ns);
         let intervals = dashboard.intervals;
@@ -101,6 +109,7 @@ impl Score {
             };
             (extent.code, words)
         });
+        let passed = run.judgements.iter().filter(|judgement| judgement.verdict == Verdict::Valid);
         let combined = |chart: &Chart| Chart {
             lines: vec![Line { name: String::new(), values: chart.combined() }],
             ..chart.clone()
@@ -119,12 +128,12 @@ impl Score {
             requests: ended.len() as u64,
             complaints: observation.complaints.iter().filter(|mark| mark.ns < end_ns).count()
                 as u64,
-            objective_per_million: run
-                .picture
-                .budget
-                .as_ref()
-                .map(|budget| budget.objective_per_million),
+            budget: run.picture.budget.as_ref().map(|budget| Alerting {
+                period_days: scenario.alert.and_then(|alert| alert.period_days),
+                ..Alerting::new(budget.objective_per_million)
+            }),
             violations: violated.collect(),
+            passed: passed.map(|judgement| judgement.code.clone()).collect(),
             verdict: run.verdict,
             intervals,
             charts: COMPARED
@@ -138,6 +147,13 @@ impl Score {
     /// Whether the symptoms ended before the exercise did.
     pub fn is_mitigated(&self) -> bool {
         matches!(self.mitigation, Mitigation::At(_))
+    }
+
+    /// Whether only the other run has violations. A guarantee that could not be checked in this run may still be violated.
+    fn passes_where_violated(&self, other: &Self) -> bool {
+        self.violations.is_empty()
+            && !other.violations.is_empty()
+            && other.violations.keys().all(|code| self.passed.contains(code))
     }
 
     /// What changed from an earlier score to this one, and the clear differences in words.
@@ -154,7 +170,7 @@ impl Score {
         };
         let mut clear = Vec::from_iter(costs.into_iter().filter(is_clear));
         // Most numbers of violations are lower bounds, which cannot be compared. Whether there are any can.
-        if before.violations.is_empty() != self.violations.is_empty() {
+        if self.passes_where_violated(before) || before.passes_where_violated(self) {
             clear.push((
                 "violated guarantees",
                 before.violations.len() as u64,

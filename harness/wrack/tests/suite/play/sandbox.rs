@@ -93,6 +93,17 @@ fn a_fault_ends_when_the_same_fault_of_the_scenario_begins() {
     assert!(part(&response, "history").contains("until 4.0 s"), "{}", response["problem"]);
 }
 
+#[test]
+fn a_fault_that_waits_for_an_event_ends_when_it_does_in_its_scenario() {
+    let sections = "design = { name = 'raft' }\nworkload = { name = 'register' }\n\
+                    fault = [{ kind = 'partition', target = 'n1', on = { fact = 'role.leader' }, min_effect = 0 }]";
+    let saved = send(&mut small(&Catalogue::builtin(), sections), json!({ "type": "save" }));
+    let text = saved["download"]["text"].as_str().unwrap();
+    let run = crate::actions::execute_file(text, 3);
+    assert!(run.phases.heal_ns > 5_000_000_000);
+    assert_eq!(run.faults[0].healed_ns, Some(5_000_000_000), "{text}");
+}
+
 /// Uses a few controls of a sample of the built-in scenarios, which is larger with `WRACK_ALL_CASES`.
 #[test]
 fn the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files() {
