@@ -36,6 +36,7 @@
 //! makes a liveness property a safety property, which a finite run can contradict).
 
 mod collapse;
+mod functions;
 mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,7 +64,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
               and for each client, until the end of the run.\n\n\
               In each period without faults, some operation completes with ok at most `within` \
               after the first invocation, and each key and each client gets a definite response, \
-              ok or fail. The service must also stay up: its success rate may not fall below a third \
+              ok or fail. No function may hang for the last `within` of the load, as writes can while reads work. The service must also stay up: its success rate may not fall below a third \
               of the rate before the first fault for as long as `within`. If the load of a design ends \
               two seconds or more into such a collapse, but before the bound, the result is unknown. \
               A design may refuse service while faults last: that reduces \
@@ -166,6 +167,10 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
             judgement.doubt("the run ended before the time limit was up");
         }
         judge_last(judgement, &fault_free, after, within_ns);
+        // Wrack repeats the failing functions of a running system after the load, which `waits` judges.
+        if fault_free.has_phases && !evidence.derived.is_black_box {
+            functions::judge(judgement, &fault_free.quiet, after, within_ns);
+        }
     }
     if judgement.verdict > by_other_rules.verdict {
         judgement.algorithm = Some(COLLAPSE_RULE.into());

@@ -179,3 +179,21 @@ fn runs_without_operations_or_with_too_little_time_are_unknown() {
         .phases(1_000, 1_100, 1_150)
         .doubts("the run ended before the time limit was up");
 }
+
+#[test]
+fn writes_that_hang_are_an_anomaly_although_reads_of_the_same_key_and_client_work() {
+    let writes_hang_from = |from_ms: u64| {
+        let pair = |ms: u64| {
+            let end = if ms < from_ms { (ms + 5).to_string() } else { "?".into() };
+            format!("p{ms}@1 write k 1 {ms}..{end}\np1 read k - {}..{} 1\n", ms + 6, ms + 9)
+        };
+        String::from_iter((1_000..2_000).step_by(20).map(pair))
+    };
+    let judgement = case(&writes_hang_from(1_700)).judge();
+    assert!(
+        judgement.anomalies[0].explanation.contains("no request to write sent from 1.700 s on")
+    );
+    case(&writes_hang_from(1_900)).accepts();
+    let long_bound = Settings::default().with("within", Setting::Duration(5_000_000_000));
+    assert_eq!(case(&writes_hang_from(0)).settings(long_bound).judge().verdict, Verdict::Unknown);
+}

@@ -1,0 +1,47 @@
+//! Finds a function that hangs until the load ends while others are served, such as writes while reads work.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use wrack_history::{Judgement, Operation};
+
+use super::{ResponseCheck, STREAK_MIN, contradict, invoked_from, is_definite, is_stuck};
+
+/// `after` has the operations that were invoked after the faults, in order.
+pub(super) fn judge(
+    judgement: &mut Judgement,
+    quiet: &Range<u64>,
+    after: &[&Operation],
+    within_ns: u64,
+) {
+    let load = &after[..after.partition_point(|one| one.invoke.ns < quiet.end)];
+    let mut functions = BTreeMap::<_, Vec<_>>::new();
+    for operation in load {
+        functions.entry(&operation.function).or_default().push(*operation);
+    }
+    for (function, own) in functions {
+        let hanging =
+            &own[own.iter().rposition(|one| is_definite(one)).map_or(0, |last| last + 1)..];
+        if hanging.len() < STREAK_MIN || !judgement.anomalies.is_empty() {
+            continue;
+        }
+        let since_ns = hanging[0].invoke.ns;
+        if !is_stuck(hanging, invoked_from(load, since_ns)) {
+            continue;
+        }
+        let until_ns =
+            hanging.iter().map(|one| one.complete.ns).fold(since_ns, u64::max).min(quiet.end);
+        if until_ns - since_ns >= within_ns {
+            let check = ResponseCheck {
+                period: quiet.clone(),
+                within_ns,
+                has_phases: true,
+                is_strict: true,
+                has_faults: false,
+            };
+            contradict(judgement, &check, hanging, &format!(" to {function}"));
+        } else if hanging.len() == own.len() {
+            judgement.doubt(format!("no request to {function} was answered after the faults, and the run ended before the time limit was up"));
+        }
+    }
+}
