@@ -71,7 +71,8 @@ pub fn find_all(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Vec<Ca
         return untested(&Timeline::from_run(run));
     };
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
-    let own = steps::from_timeline(&timeline);
+    // The bytes of a service do not show its steps.
+    let own = if timeline.is_observed() { Vec::new() } else { steps::from_timeline(&timeline) };
     let references = if own.is_empty() { Vec::new() } else { runs::references(case, run.seed) };
     let theirs =
         Vec::from_iter(references.iter().map(|run| steps::from_timeline(&Timeline::from_run(run))));

@@ -145,6 +145,11 @@ impl<'a> Timeline<'a> {
         self.paths.sent_ns.get(&delivery.detail).copied().unwrap_or(delivery.ns)
     }
 
+    /// Whether the trace records messages. Without them, as on madsim, silence proves nothing.
+    pub(super) fn has_messages(&self) -> bool {
+        self.trace.events.iter().any(|one| matches!(one.kind, TraceKind::Send | TraceKind::Deliver))
+    }
+
     /// The messages that a node received from other nodes of the design.
     pub(super) fn heard(
         &self,

@@ -42,8 +42,7 @@ impl<'a> MissedChange<'a> {
         let role = text::label(new.name);
         let what = request(self.change);
         let mut heard = timeline.heard(new.node, self.writer.asked_ns..=new.since_ns);
-        let is_unreplicated =
-            !timeline.trace.events.is_empty() && !heard.any(|event| event.peer == old.node);
+        let is_unreplicated = timeline.has_messages() && !heard.any(|event| event.peer == old.node);
         let summary = if new.node == writer.node {
             format!(
                 "{old_name} kept answering reads after {new_name} had been promoted to {role}, so it missed {what}"
@@ -90,7 +89,7 @@ impl<'a> MissedChange<'a> {
         }
         let mut heard =
             timeline.heard(self.reader.node, self.reader.asked_ns..=self.reader.sent_ns);
-        let is_alone = !timeline.trace.events.is_empty() && heard.next().is_none();
+        let is_alone = timeline.has_messages() && heard.next().is_none();
         (is_alone && writer != reader).then(|| {
             format!("{reader} answered from its own copy, which lacked the {what} that {writer} had acknowledged")
         })

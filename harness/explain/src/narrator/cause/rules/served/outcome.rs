@@ -2,7 +2,7 @@
 
 use wrack_checkers::phrase;
 
-use wrack_history::event::{LossReason, LostChange};
+use wrack_history::event::{LossReason, LostChange, SyncOutcome};
 use wrack_history::{Operation, TraceKind};
 use wrack_plain_text::operation::{answer, result, whole};
 use wrack_plain_text::text::moment;
@@ -20,7 +20,7 @@ pub fn step(context: &AnomalyContext<'_>, one: &Operation) -> Sentence {
 fn describe(context: &AnomalyContext<'_>, one: &Operation) -> String {
     let (what, invoked) = (whole(one), moment(one.invoke.ns));
     let Some(by) = context.timeline.served(one) else {
-        let is_unsent = !one.is_ok() && !context.timeline.trace.events.is_empty();
+        let is_unsent = !one.is_ok() && context.timeline.has_messages();
         let unsent = if is_unsent { ", and no message of it reached a member" } else { "" };
         return format!("A client invoked {what} at {invoked}{unsent}: {}", result(one));
     };
@@ -56,7 +56,7 @@ fn messages(context: &AnomalyContext<'_>, by: Answer) -> String {
         return format!(", after exchanging messages with {}", context.names(consulted));
     }
     let is_alone = timeline.kin(by.node) == context.name(by.node) || timeline.servers() == 1;
-    let is_silent = !timeline.trace.events.is_empty()
+    let is_silent = timeline.has_messages()
         && timeline.heard(by.node, by.asked_ns..=by.sent_ns).next().is_none();
     if is_silent && !is_alone {
         ", without hearing from another member".into()
@@ -71,9 +71,10 @@ pub fn sync(
     Answer { node, asked_ns, sent_ns, .. }: Answer,
     lost: &LostChange,
 ) -> String {
+    let is_unfinished = lost.reason == LossReason::Sync(SyncOutcome::Honest);
     let mut during = context.timeline.events(asked_ns..=sent_ns).iter();
     match during.rfind(|one| (one.kind, one.node) == (TraceKind::Synced, node)) {
-        Some(sync) if lost.ns <= sync.ns && lost.reason == LossReason::NoSync => {
+        Some(sync) if is_unfinished || lost.ns <= sync.ns && lost.reason == LossReason::NoSync => {
             format!(", after a sync at {} that did not cover the lost change", moment(sync.ns))
         }
         Some(sync) => format!(", after a sync that completed at {}", moment(sync.ns)),
