@@ -6,12 +6,16 @@ use wrack_sim::Node;
 use wrack_sim::engine::Boot;
 
 use crate::simulated::OnSimulator;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(not(any(target_family = "wasm", wrack_light)))]
 use crate::{carried::OnCarrier, sockets, turmoil};
 
 /// Why the engines that need threads or sockets are missing from this build, if they are.
-const MISSING_IN_BROWSER: Option<&str> = if cfg!(target_family = "wasm") {
+const MISSING_CARRIERS: Option<&str> = if cfg!(target_family = "wasm") {
     Some("a browser can run only the built-in simulator")
+} else if cfg!(wrack_light) {
+    Some(
+        "this program was built with `--cfg wrack_light`, which leaves out the other engines: remove that from .cargo/config.toml",
+    )
 } else {
     None
 };
@@ -42,8 +46,12 @@ advances in ticks of 1 to 5 ms, half of the typical latency of a message.",
     deterministic: true,
     nodes_max: Some(TURMOIL_NODES_MAX as u32),
     faults_refused: &[],
-    missing: MISSING_IN_BROWSER,
+    missing: MISSING_CARRIERS,
 };
+
+/// What to do if a program needs madsim, and was built without it.
+pub const HOW_TO_GET_MADSIM: &str = "this program was built without madsim. In your own project, build it with \
+                                     `RUSTFLAGS=\"--cfg madsim\"`; in a clone of Wrack, use `cargo mad run --release -p wrack -- run …`";
 
 /// Nodes of madsim.
 pub const MADSIM: EngineInfo = EngineInfo {
@@ -54,13 +62,7 @@ node, and a boot restarts it with the same disk. A message takes at least 2 ms."
     deterministic: true,
     nodes_max: None,
     faults_refused: &[],
-    missing: if cfg!(madsim) {
-        None
-    } else {
-        Some(
-            "this program was built without madsim: `cargo mad run --release -p wrack -- run …` builds one with it",
-        )
-    },
+    missing: if cfg!(madsim) { MISSING_CARRIERS } else { Some(HOW_TO_GET_MADSIM) },
 };
 
 /// Real sockets.
@@ -72,7 +74,7 @@ scenario specifies, and no two runs are the same.",
     deterministic: false,
     nodes_max: None,
     faults_refused: &[],
-    missing: MISSING_IN_BROWSER,
+    missing: MISSING_CARRIERS,
 };
 
 /// All engines.
@@ -111,11 +113,11 @@ pub fn start<N: Node + 'static>(
 ) -> Box<dyn Driver> {
     match engine.name {
         "sim" => Box::new(OnSimulator::start(start, members)),
-        #[cfg(not(target_family = "wasm"))]
+        #[cfg(not(any(target_family = "wasm", wrack_light)))]
         "turmoil" => Box::new(OnCarrier::start(start, members, turmoil::start)),
-        #[cfg(not(target_family = "wasm"))]
+        #[cfg(not(any(target_family = "wasm", wrack_light)))]
         "tokio" => Box::new(OnCarrier::start(start, members, sockets::start)),
-        #[cfg(madsim)]
+        #[cfg(all(madsim, not(wrack_light)))]
         "madsim" => Box::new(OnCarrier::start(start, members, crate::madsim::start)),
         name => unreachable!("{name} has no carrier"),
     }

@@ -18,22 +18,22 @@
 //!
 //! Sources of nondeterminism and their countermeasures: see [`thread`] and `docs/concepts/engines.md`.
 
-#[cfg(not(target_family = "wasm"))]
+#[cfg(not(any(target_family = "wasm", wrack_light)))]
 mod carried;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(not(any(target_family = "wasm", wrack_light)))]
 mod carrier;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(not(any(target_family = "wasm", wrack_light)))]
 mod cluster;
 pub mod engines;
-#[cfg(madsim)]
+#[cfg(all(madsim, not(wrack_light)))]
 mod madsim;
 mod simulated;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(not(any(target_family = "wasm", wrack_light)))]
 mod sockets;
 pub mod thread;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(not(any(target_family = "wasm", wrack_light)))]
 mod tick;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(not(any(target_family = "wasm", wrack_light)))]
 mod turmoil;
 
 #[cfg(test)]

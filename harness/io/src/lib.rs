@@ -1,4 +1,4 @@
-//! Sockets and files of tokio or of turmoil. Simulated services import them from here.
+//! Sockets and files that are tokio's in production, and simulated under Wrack.
 //!
 //! ```
 //! use wrack_io::net::TcpListener;
@@ -12,7 +12,7 @@
 //! }
 //! ```
 //! Without the feature `turmoil`, these are the types of tokio, and nothing else is compiled. With
-//! it, they are the types of turmoil, and the program runs only in a simulation. So only the crate
+//! it, sockets are turmoil's and files are simulated, and the program runs only in a simulation. So only the crate
 //! that contains the tests enables the feature (it depends on `wrack` with the feature `service`),
 //! and a production build of the service must not include that crate.
 
@@ -28,13 +28,23 @@ pub mod net {
 /// [`File::sync_all`](fs::File::sync_all), names by [`sync_dir`](fs::sync_dir).
 pub mod fs {
     #[cfg(not(feature = "turmoil"))]
+    pub use std::fs::{FileType, Metadata};
+
+    #[cfg(not(feature = "turmoil"))]
     pub use tokio::fs::{
-        File, OpenOptions, create_dir_all, metadata, read, remove_file, rename, try_exists, write,
-    };
-    #[cfg(feature = "turmoil")]
-    pub use turmoil::fs::shim::tokio::fs::{
-        File, OpenOptions, create_dir_all, metadata, read, remove_file, rename, sync_dir,
+        DirEntry, File, OpenOptions, ReadDir, copy, create_dir, create_dir_all, hard_link,
+        metadata, read, read_dir, read_to_string, remove_dir, remove_dir_all, remove_file, rename,
         try_exists, write,
+    };
+
+    #[cfg(feature = "turmoil")]
+    pub use crate::simulated::{
+        file::{File, OpenOptions},
+        paths::{
+            DirEntry, FileType, Metadata, ReadDir, copy, create_dir, create_dir_all, hard_link,
+            metadata, read, read_dir, read_to_string, remove_dir, remove_dir_all, remove_file,
+            rename, sync_dir, try_exists, write,
+        },
     };
 
     /// Makes the names of created, renamed and removed files in a folder durable.
@@ -43,3 +53,7 @@ pub mod fs {
         File::open(path).await?.sync_all().await
     }
 }
+
+#[cfg(feature = "turmoil")]
+#[doc(hidden)]
+pub mod simulated;

@@ -151,7 +151,18 @@ impl Catalogue {
         let nodes_max = Some(wrack_tokio_service::HOSTS_MAX as u32);
         let engine =
             Box::leak(Box::new(EngineInfo { nodes_max, ..*engine_of(&Abilities::SERVICE) }));
-        self.enter(S::INFO, &Abilities::SERVICE, engine, crate::service::execute::<S>);
+        self.enter(S::INFO, &Abilities::SERVICE, engine, crate::service::on_turmoil::<S>);
+        self.with(|own| own.has_designs = true)
+    }
+
+    /// Adds a service that is written against madsim. It runs only in a program that was built with `--cfg madsim`.
+    #[cfg(feature = "service")]
+    #[must_use]
+    pub fn madsim_service<S: wrack_tokio_service::Service>(mut self) -> Self {
+        let abilities = &Abilities::SERVICE_ON_MADSIM;
+        let engine =
+            if cfg!(madsim) { engine_of(abilities) } else { &crate::service::WITHOUT_MADSIM };
+        self.enter(S::INFO, abilities, engine, crate::service::on_madsim::<S>);
         self.with(|own| own.has_designs = true)
     }
 

@@ -56,12 +56,14 @@ pub fn joined(mut windows: Vec<(u64, u64)>) -> Vec<(u64, u64)> {
     joined
 }
 
-/// The log lines that are closest to the operations of the first anomaly, in their order.
-pub(crate) fn logs(run: &Run, lines: Vec<LogLine>) -> Vec<LogLine> {
-    let Some(anomaly) = summary::first_anomaly(run).filter(|_| !lines.is_empty()) else {
+/// The log lines that are closest to the operations of the first anomaly, in their order. Without an anomaly, they are the last
+/// lines if `keeps_last` is set, and none otherwise.
+pub(crate) fn logs(run: &Run, lines: Vec<LogLine>, keeps_last: bool) -> Vec<LogLine> {
+    let anomaly = summary::first_anomaly(run);
+    if lines.is_empty() || anomaly.is_none() && !keeps_last {
         return Vec::new();
-    };
-    let mut windows = windows(run, anomaly);
+    }
+    let mut windows = anomaly.map(|anomaly| windows(run, anomaly)).unwrap_or_default();
     if windows.is_empty() {
         windows.push((run.phases.end_ns, run.phases.end_ns));
     }

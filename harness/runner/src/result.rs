@@ -114,7 +114,7 @@ pub(crate) fn describe_with_figures(
     }
     run.left_out.extend(crate::waiver::of(scenario).map(|waiver| waiver.notice.to_owned()));
     let has_stalls = logs.iter().any(|line| matches!(line.entry, LogEntry::Stall(_)));
-    run.picture.logs = excerpt::logs(&run, logs);
+    run.picture.logs = excerpt::logs(&run, logs, design.abilities.keeps_logs);
     if is_whole {
         measure(request, &mut run);
     }

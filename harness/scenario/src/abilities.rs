@@ -38,6 +38,8 @@ pub struct Abilities {
     pub is_costly: bool,
     /// Whether its messages travel on the links of the simulator.
     pub has_simulated_links: bool,
+    /// Whether a result keeps the last log lines of a run without an anomaly. Real programs have log files instead.
+    pub keeps_logs: bool,
     /// The time that it needs before the final reads, for work that cannot be seen to be pending.
     pub rests_ns: u64,
     /// What keeps its processes off the network of this machine.
@@ -90,6 +92,7 @@ impl Abilities {
         objectives_decide: true,
         is_costly: false,
         has_simulated_links: true,
+        keeps_logs: false,
         rests_ns: 0,
         isolation: Isolation::None,
         faults: Faults::All,
@@ -102,8 +105,50 @@ impl Abilities {
     /// A tokio service.
     pub const SERVICE: Self = Self {
         runs_on_any_engine: false,
-        faults: Faults::Only(&[FaultKind::ClockStep, FaultKind::Crash, FaultKind::Partition]),
+        keeps_logs: true,
+        faults: Faults::Only(&[
+            FaultKind::Backup,
+            FaultKind::Bandwidth,
+            FaultKind::ClockStep,
+            FaultKind::Crash,
+            FaultKind::DiskError,
+            FaultKind::DiskFull,
+            FaultKind::DiskLoss,
+            FaultKind::Drift,
+            FaultKind::GreyLink,
+            FaultKind::Latency,
+            FaultKind::LoadSurge,
+            FaultKind::Loss,
+            FaultKind::LyingDisk,
+            FaultKind::Offline,
+            FaultKind::Partition,
+            FaultKind::Pause,
+            FaultKind::PowerFailure,
+            FaultKind::Reorder,
+            FaultKind::Restore,
+            FaultKind::SlowDisk,
+        ]),
         ..Self::ON_TURMOIL
+    };
+    /// A service that is written against madsim, which has one clock and one latency for all nodes.
+    pub const SERVICE_ON_MADSIM: Self = Self {
+        engine: Self::ON_MADSIM.engine,
+        faults: Faults::Only(&[
+            FaultKind::Backup,
+            FaultKind::Crash,
+            FaultKind::DiskError,
+            FaultKind::DiskFull,
+            FaultKind::DiskLoss,
+            FaultKind::LoadSurge,
+            FaultKind::LyingDisk,
+            FaultKind::Offline,
+            FaultKind::Partition,
+            FaultKind::Pause,
+            FaultKind::PowerFailure,
+            FaultKind::Restore,
+            FaultKind::SlowDisk,
+        ]),
+        ..Self::SERVICE
     };
 
     /// Maelstrom's programs as nodes of the simulator. They can use random numbers and threads.

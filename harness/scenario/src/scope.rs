@@ -250,6 +250,20 @@ impl<'a> Scope<'a> {
         }
     }
 
+    /// Whether real code runs, and not a design: programs, or a Rust service.
+    pub fn is_real(&self) -> bool {
+        self.system.is_some() || self.service_engine().is_some()
+    }
+
+    /// The engine of a Rust service; `None` for anything else.
+    pub fn service_engine(&self) -> Option<&'static EngineInfo> {
+        let design = self.design.filter(|_| self.system.is_none())?;
+        let service = self.catalogue.services.iter().find(|(name, _)| *name == design.name);
+        service
+            .map(|(_, engine)| *engine)
+            .filter(|engine| matches!(engine.name, "madsim" | "turmoil"))
+    }
+
     /// Checks whether the engine supports the fault.
     pub fn injected(&self, fault: &FaultInfo, span: Span) -> Result<(), ParseError> {
         if self.system.as_ref().is_some_and(|system| system.needs_virtual_time(fault.name)) {
@@ -275,7 +289,10 @@ impl<'a> Scope<'a> {
             && asked.name != "sim"
         {
             let title = format!("the service `{}` does not run on {}", design.name, asked.name);
-            let help = format!("omit --engine, or use {}", engine.name);
+            let mut help = format!("omit --engine, or use {}", engine.name);
+            if asked.name == "madsim" {
+                help += "; register a service that is written against madsim with `madsim_service`";
+            }
             return Err(ParseError::new(span, title, "needs its own engine").help(help));
         }
         let limit = engine.and_then(|engine| Some((engine, engine.nodes_max?)));

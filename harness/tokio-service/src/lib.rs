@@ -1,51 +1,69 @@
-//! Runs tokio services on turmoil.
+//! Runs Rust services on turmoil or madsim.
 //!
-//! A [`Service`] defines how a host starts, and turns an operation into calls of the host. The
-//! hosts run in a turmoil simulation, with turmoil's sockets and files. The clients are those of
-//! the simulator, with their retry policy, and produce the same kind of history. The nemesis acts
-//! through the same [`World`](wrack_sim::World), but turmoil supports only some faults: links that
-//! are cut or held, hosts that crash and lose unsynced data, and wrong wall clocks. Other faults are
-//! refused before the run.
+//! A [`Service`] defines how a host starts, and turns an operation into calls of the host. The engine runs the tasks of
+//! the hosts and carries their bytes. Everything else is Wrack's: the clients with their retry policy, the nemesis, the
+//! disks (`wrack-io`), and the clocks and random numbers (`wrack-clock`).
 //!
-//! ```text
-//!   wrack_sim::Client ── Request ─▶ Service::call ── TCP of turmoil ─▶ host: Service::start
-//!        │        ◀── Response ──                                        │ files of turmoil
-//!        ▼                                                               ▼ clock: see `clock`
-//!   one Recorder: history, facts, trace hash ◀── `tracing` events of turmoil: running host, lost messages
-//! ```
-//! Each run has its own thread, a fixed epoch, and draws only from its seed. Differences between
-//! runs of the same seed come from the service itself: `HashMap`, `select!` without `biased`, other
-//! threads, `std::time::Instant`.
+//! A run advances in ticks of a millisecond, and each tick has the same steps:
+//!
+//! | step | module |
+//! |---|---|
+//! | the nemesis injects and heals faults | `world` |
+//! | syncs that are due end | `disks` |
+//! | clients start calls | `clients`, `roles` |
+//! | messages that are due arrive, and every host runs until it waits | `turmoil` or `madsim` |
+//! | responses, new syncs, exits and escapes are recorded | `run` |
 
-mod client;
-pub mod clock;
-mod driver;
+mod clients;
+mod context;
+mod disks;
+mod engine;
+mod logs;
+#[cfg(madsim)]
+mod madsim;
+mod messages;
 mod panics;
+mod roles;
+mod run;
+mod seeds;
 mod state;
-mod watcher;
+mod turmoil;
+mod watchdog;
 mod world;
 
 use std::error::Error;
 use std::io;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use wrack_history::SmolStr;
 use wrack_history::catalogue::DesignInfo;
 use wrack_sim::{Cluster, NodeId, Reply, Request};
 
-pub use driver::{HOSTS_MAX, start};
+pub use engine::Runtime;
+pub use run::{HOSTS_MAX, start};
+pub use watchdog::{Pulse, Stall, watch};
+pub use wrack_clock::wall_ns;
 
-/// A tokio service under test.
+/// The setting in which a [`Host`] gets its seed.
+const SEED: &str = "wrack.seed";
+
+/// A Rust service under test.
 pub trait Service: 'static {
-    /// Name, variants and guarantees. Scenarios can use `partition`, `crash` and `clock-step`.
+    /// Name, variants and guarantees.
     const INFO: &'static DesignInfo;
+
+    /// Which `tracing` events are recorded, in the syntax of `RUST_LOG`: `"warn,my_service=debug"`.
+    const LOG: &'static str = "info";
 
     /// Runs the software of a host, from its boot until it crashes.
     ///
-    /// It may return when it has nothing to do. An error or a panic is the anomaly ASSERT.
+    /// If it returns `Ok`, the tasks that it has spawned go on. An error or a panic ends the process of the host, and is
+    /// the anomaly ASSERT.
     fn start(host: Host) -> impl Future<Output = Result<(), Box<dyn Error>>> + 'static;
 
-    /// Makes one attempt at an operation, from the host of a client to the given host.
+    /// Makes one attempt at an operation, from the host of a client to the given host. It is cancelled when the client's
+    /// timeout expires.
     ///
     /// Errors: the outcome is unknown, except that a refused connection certainly had no effect.
     /// Use [`Reply`] if the service reports more.
@@ -74,4 +92,42 @@ pub struct Host {
     pub name: SmolStr,
     /// The names of all hosts, the settings of the scenario and the variant.
     pub cluster: Arc<Cluster>,
+}
+
+impl Host {
+    /// A seed for the host's own random numbers. It follows from the seed of the run, and differs for each host and each boot.
+    pub fn seed(&self) -> u64 {
+        self.cluster.settings.integer(SEED).unwrap_or(0).cast_unsigned()
+    }
+}
+
+type Task<T = ()> = Pin<Box<dyn Future<Output = T>>>;
+type Role = Option<(SmolStr, u64)>;
+
+/// A [`Service`] without its type.
+#[derive(Clone, Copy)]
+pub struct Software {
+    info: &'static DesignInfo,
+    log: &'static str,
+    start: fn(Host) -> Task<Result<(), String>>,
+    call: fn(SmolStr, Arc<Request>) -> Task<io::Result<Reply>>,
+    role: fn(SmolStr) -> Task<Role>,
+}
+
+impl Software {
+    /// The functions of a service. None of its code runs before a host polls their futures.
+    ///
+    /// This also links the replacements of `wrack-clock` into the program that has the service.
+    pub fn of<S: Service>() -> Self {
+        wrack_clock::link();
+        Self {
+            info: S::INFO,
+            log: S::LOG,
+            start: |host| {
+                Box::pin(async { S::start(host).await.map_err(|error| error.to_string()) })
+            },
+            call: |host, request| Box::pin(async { S::call(host, request).await }),
+            role: |host| Box::pin(async { S::role(host).await }),
+        }
+    }
 }

@@ -1,131 +1,128 @@
-//! The state of a run, shared by its hosts, clients and the nemesis.
+//! What a run knows about its hosts, and what it has recorded.
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::rc::Rc;
 
 use wrack_driver::Doubt;
+use wrack_history::event::{Event, EventKind};
 use wrack_history::typed_trace::EventContent;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
-use wrack_sim::network::{FaultHandle, LinkRule};
-use wrack_sim::record::digest_of_fact;
-use wrack_sim::record::traced;
-use wrack_sim::{NodeId, Recorder};
+use wrack_sim::clock::Clock;
+use wrack_sim::network::FaultHandle;
+use wrack_sim::node::MessageClass;
+use wrack_sim::record::{digest_of_fact, traced};
+use wrack_sim::world::ClockUse;
+use wrack_sim::{EngineConfig, NodeId, Recorder};
 
-pub(crate) type Shared = Rc<RefCell<RunState>>;
+use crate::Role;
+use crate::messages::Messages;
 
-pub(crate) struct RunState {
-    pub recorder: Recorder,
-    /// Time of the last recorded event. Within a tick, the times of hosts may go back.
-    last_ns: u64,
+pub(crate) struct State {
+    pub now_ns: u64,
+    pub seed: u64,
     /// Names of the servers, then of the clients.
     pub names: Vec<SmolStr>,
     pub servers: usize,
-    /// Rules on links, by their number.
-    pub rules: BTreeMap<u32, (FaultHandle, LinkRule)>,
-    pub next_rule: u32,
-    /// The faults that keep each host down.
-    pub down: Vec<BTreeSet<FaultHandle>>,
-    /// Hosts that boot after the current action of the nemesis.
-    pub boots: Vec<NodeId>,
-    pub booted: Vec<u32>,
-    pub roles: Vec<Option<(SmolStr, u64)>>,
-    /// Number of open calls at each host.
-    pub calls: Vec<u64>,
-    /// The faults that count reads of each host's wall clock.
-    pub clocks: Vec<BTreeSet<FaultHandle>>,
+    /// The servers, the clients, and the observer of roles if there is one.
+    pub members: Vec<Member>,
+    pub recorder: Recorder,
+    pub messages: Messages,
+    pub events: Vec<Event>,
     /// Facts that the nemesis has not received yet.
-    pub fresh: VecDeque<FactRecord>,
+    pub fresh_facts: VecDeque<FactRecord>,
     /// Reasons why the run cannot be valid.
     pub doubts: BTreeSet<Doubt>,
-    /// Timers of clients wait from this time on, which a tick can pass, and while they are paused.
-    pub until_ns: u64,
-    pub paused: BTreeSet<NodeId>,
-    /// Number of clients that have completed all their operations.
-    pub done: usize,
 }
 
-impl RunState {
-    pub fn new(recorder: Recorder, names: Vec<SmolStr>, servers: usize) -> Self {
-        let members = names.len();
+#[derive(Default)]
+pub(crate) struct Member {
+    /// The faults that keep it down.
+    pub down: BTreeSet<FaultHandle>,
+    /// The faults that kill only its process.
+    pub process_faults: BTreeSet<FaultHandle>,
+    /// The faults that pause it, and whether they stop its clock.
+    pub pauses: BTreeMap<FaultHandle, bool>,
+    pub boots: u32,
+    pub role: Role,
+    pub clock: Clock,
+    pub drifts: BTreeMap<FaultHandle, i32>,
+    /// The faults that count the uses of its clocks.
+    pub clock_faults: BTreeMap<FaultHandle, ClockUse>,
+}
+
+impl Member {
+    pub fn is_up(&self) -> bool {
+        self.down.is_empty()
+    }
+
+    /// Whether its whole host is down, so that nothing answers for it.
+    pub fn is_silent(&self) -> bool {
+        !self.down.is_subset(&self.process_faults)
+    }
+
+    pub fn is_paused(&self) -> bool {
+        !self.pauses.is_empty()
+    }
+}
+
+impl State {
+    pub fn new(config: &EngineConfig, hosts: usize, recorder: Recorder) -> Self {
         Self {
+            now_ns: 0,
+            seed: config.seed,
+            names: config.names.clone(),
+            servers: config.servers,
+            members: (0..hosts).map(|_| Member::default()).collect(),
             recorder,
-            last_ns: 0,
-            names,
-            servers,
-            rules: BTreeMap::new(),
-            next_rule: 0,
-            down: vec![BTreeSet::new(); members],
-            boots: Vec::new(),
-            booted: vec![0; members],
-            roles: vec![None; members],
-            calls: vec![0; members],
-            clocks: vec![BTreeSet::new(); members],
-            fresh: VecDeque::new(),
+            messages: Messages::new(config.trace),
+            events: Vec::new(),
+            fresh_facts: VecDeque::new(),
             doubts: BTreeSet::new(),
-            until_ns: 0,
-            paused: BTreeSet::new(),
-            done: 0,
         }
     }
 
-    /// The time to record for an event at `ns`: never before the last recorded event.
-    pub fn at(&mut self, ns: u64) -> u64 {
-        self.last_ns = self.last_ns.max(ns);
-        self.last_ns
+    pub fn member(&mut self, node: NodeId) -> &mut Member {
+        &mut self.members[node.index()]
     }
 
-    /// Whether the timers of a client wait at this time.
-    pub fn holds(&self, client: NodeId, ns: u64) -> bool {
-        ns >= self.until_ns || self.paused.contains(&client)
+    pub fn trace(
+        &mut self,
+        kind: TraceKind,
+        ends: (NodeId, NodeId),
+        detail: u64,
+        content: EventContent,
+    ) {
+        self.recorder.trace_content(traced(kind, self.now_ns, ends, detail), || content);
     }
 
-    /// The index of the member with this name.
-    pub fn place(&self, name: &str) -> Option<usize> {
-        self.names.iter().position(|other| other == name)
-    }
-
-    pub fn note(&mut self, ns: u64, node: NodeId, fact: Fact) {
-        let ns = self.at(ns);
-        let digest = digest_of_fact(&fact);
-        let content = || EventContent::Fact(Box::new(fact.clone()));
-        self.recorder.trace_content(traced(TraceKind::Note, ns, (node, node), digest), content);
-        let record = FactRecord { ns, node: node.0, fact };
-        self.fresh.push_back(record.clone());
+    pub fn note(&mut self, node: NodeId, fact: Fact) {
+        self.trace(
+            TraceKind::Note,
+            (node, node),
+            digest_of_fact(&fact),
+            EventContent::Fact(Box::new(fact.clone())),
+        );
+        let record = FactRecord { ns: self.now_ns, node: node.0, fact };
+        self.fresh_facts.push_back(record.clone());
         self.recorder.fact(record);
     }
 
-    /// Records that the software of a host failed an assertion.
-    pub fn fail(&mut self, ns: u64, host: u16, name: &str, message: &str) {
-        let fact = Fact::AssertionFailed { name: name.into(), message: message.into() };
-        self.note(ns, NodeId(host), fact);
+    pub fn observe(&mut self, node: NodeId, kind: EventKind) {
+        self.events.push(Event { ns: self.now_ns, node: node.0, kind });
     }
 
-    pub fn touch(&mut self, faults: impl IntoIterator<Item = FaultHandle>, count: u64, ns: u64) {
-        let ns = self.at(ns);
+    /// Counts effects of these faults, if an operation is open.
+    pub fn touch(&mut self, faults: impl IntoIterator<Item = FaultHandle>, count: u64) {
         for fault in faults {
-            self.recorder.touch(fault, count, ns);
+            self.recorder.touch(fault, count, self.now_ns);
         }
     }
+}
 
-    /// Whether a message may currently be lost because of a fault.
-    pub fn loses(&self) -> bool {
-        !self.rules.is_empty() || self.down.iter().any(|faults| !faults.is_empty())
-    }
-
-    /// Counts a message to a member for the faults that keep it down.
-    pub fn sent(&mut self, to: NodeId) {
-        let ns = self.last_ns;
-        let keep_down: Vec<_> = self.down[to.index()].iter().copied().collect();
-        self.touch(keep_down, 1, ns);
-    }
-
-    /// Counts a message that was lost or held for the faults with rules on its link.
-    pub fn stopped(&mut self, from: NodeId, to: NodeId) {
-        let on_link =
-            |rule: &&(FaultHandle, LinkRule)| rule.1.from.contains(from) && rule.1.to.contains(to);
-        let faults: BTreeSet<_> = self.rules.values().filter(on_link).map(|rule| rule.0).collect();
-        let ns = self.last_ns;
-        self.touch(faults, 1, ns);
+/// The class of the messages from one member to another.
+pub(crate) fn class_of(servers: usize, from: NodeId, to: NodeId) -> MessageClass {
+    match (from.index() < servers, to.index() < servers) {
+        (true, true) => MessageClass::Peer(""),
+        (true, false) => MessageClass::Response,
+        (false, _) => MessageClass::Request,
     }
 }

@@ -1,229 +1,233 @@
-//! The turmoil implementation of the world that the nemesis acts on.
+//! The world that the nemesis acts on, between two ticks.
 
-use std::collections::BTreeSet;
-
-use turmoil::Sim;
 use wrack_driver::Doubt;
 use wrack_history::history::NemesisEvent;
 use wrack_history::typed_trace::EventContent;
 use wrack_history::{Fact, SmolStr, TraceKind};
-use wrack_sim::network::{FaultHandle, LinkAction, LinkRule, Messages, RuleId};
-use wrack_sim::record::{FaultEffect, traced};
-use wrack_sim::world::{ClockUse, TailChance};
-use wrack_sim::{NodeId, World};
+use wrack_sim::network::{FaultHandle, LinkRule, Messages, RuleId};
+use wrack_sim::record::FaultEffect;
+use wrack_sim::world::{ClockUse, DiskFault, TailChance};
+use wrack_sim::{Control, NodeId, World};
 
-use crate::clock;
-use crate::state::Shared;
+use crate::Runtime;
+use crate::clients::Client;
+use crate::run::Hosts;
 
-/// The simulation between two steps.
-pub(crate) struct Hosts<'a, 's> {
-    pub sim: &'a mut Sim<'s>,
-    pub state: &'a Shared,
-    pub names: &'a [SmolStr],
-    pub seed: u64,
-}
-
-impl<'a> Hosts<'a, '_> {
-    fn name(&self, node: NodeId) -> &'a str {
-        &self.names[node.index()]
+impl Hosts {
+    fn client(&mut self, node: NodeId) -> Option<&mut Client> {
+        self.clients.get_mut(node.index().checked_sub(self.state.servers)?)
     }
 
-    /// Ordered pairs of members to which a rule applies this action.
-    fn pairs(&self, wanted: &LinkAction) -> BTreeSet<(NodeId, NodeId)> {
-        let state = self.state.borrow();
-        let members = || (0..self.names.len() as u16).map(NodeId);
-        let all = || members().flat_map(|from| members().map(move |to| (from, to)));
-        let covered = |(from, to): &(NodeId, NodeId)| {
-            state.rules.values().any(|(_, rule)| {
-                rule.action == *wanted && rule.from.contains(*from) && rule.to.contains(*to)
-            })
-        };
-        all().filter(|(from, to)| from != to).filter(covered).collect()
-    }
-
-    /// Changes the rules, and updates the links that are affected.
-    fn change(&mut self, change: impl FnOnce(&mut crate::state::RunState)) {
-        let (cut, held) = (self.pairs(&LinkAction::Cut), self.pairs(&LinkAction::Hold));
-        change(&mut self.state.borrow_mut());
-        let (cut_now, held_now) = (self.pairs(&LinkAction::Cut), self.pairs(&LinkAction::Hold));
-        for (from, to) in cut_now.difference(&cut) {
-            self.sim.partition_oneway(self.name(*from), self.name(*to));
+    /// Changes what pauses a member, and records whether that pauses or resumes it.
+    fn change_pauses(&mut self, node: NodeId, change: impl FnOnce(&mut crate::state::Member)) {
+        let now_ns = self.state.now_ns;
+        let is_server = node.index() < self.state.servers;
+        let member = self.state.member(node);
+        let was_paused = member.is_paused();
+        change(member);
+        if member.pauses.values().any(|clock_stops| *clock_stops) {
+            member.clock.stop(now_ns);
+        } else {
+            member.clock.go_on(now_ns);
         }
-        for (from, to) in cut.difference(&cut_now) {
-            self.sim.repair_oneway(self.name(*from), self.name(*to));
-        }
-        // turmoil can hold a link only in both directions.
-        let both = |pairs: &BTreeSet<(NodeId, NodeId)>| -> BTreeSet<_> {
-            pairs.iter().map(|(one, other)| (*one.min(other), *one.max(other))).collect()
-        };
-        let (held, held_now) = (both(&held), both(&held_now));
-        for (one, other) in held_now.difference(&held) {
-            self.sim.hold(self.name(*one), self.name(*other));
-        }
-        for (one, other) in held.difference(&held_now) {
-            self.sim.release(self.name(*one), self.name(*other));
+        let is_paused = member.is_paused();
+        if is_server && member.is_up() && is_paused != was_paused {
+            self.state.note(node, if is_paused { Fact::Paused } else { Fact::Resumed });
         }
     }
 
-    /// Boots the hosts that no fault keeps down any more.
-    pub fn boot(&mut self) {
-        let boots = std::mem::take(&mut self.state.borrow_mut().boots);
-        for node in boots {
-            if !self.is_up(node) {
-                continue;
-            }
-            let name = self.name(node);
-            self.sim.bounce(name);
-            let now = self.now_ns();
-            let mut state = self.state.borrow_mut();
-            state.booted[node.index()] += 1;
-            let boot = state.booted[node.index()];
-            state.note(now, node, Fact::Booted { boot });
-        }
+    /// Counts damage, which does harm whether or not an operation is open.
+    fn count_damage(&mut self, fault: FaultHandle, count: usize) {
+        self.state.recorder.touch_span(fault, count as u64, (self.state.now_ns, self.state.now_ns));
     }
 }
 
-impl World for Hosts<'_, '_> {
+impl World for Hosts {
     fn now_ns(&self) -> u64 {
-        self.sim.elapsed().as_nanos() as u64
+        self.state.now_ns
     }
 
     fn seed(&self) -> u64 {
-        self.seed
+        self.state.seed
     }
 
     fn names(&self) -> &[SmolStr] {
-        self.names
+        &self.state.names
     }
 
     fn servers(&self) -> usize {
-        self.state.borrow().servers
+        self.state.servers
     }
 
     fn is_up(&self, node: NodeId) -> bool {
-        self.state.borrow().down[node.index()].is_empty()
+        self.state.members[node.index()].is_up()
     }
 
     fn role(&self, node: NodeId) -> Option<(SmolStr, u64)> {
-        self.state.borrow().roles[node.index()].clone()
+        self.state.members[node.index()].role.clone()
     }
 
     fn open_ns(&self) -> u64 {
-        let now = self.now_ns();
-        let mut state = self.state.borrow_mut();
-        let now = state.at(now);
-        state.recorder.open_ns(now)
+        self.state.recorder.open_ns(self.state.now_ns)
     }
 
     fn under_way(&mut self) -> Vec<String> {
-        let open = self.state.borrow().recorder.open_operations();
+        let open = self.state.recorder.open_operations();
         Vec::from_iter((open > 0).then(|| format!("{open} open operations")))
     }
 
     fn cannot(&mut self, fault: &str) {
-        let doubt = format!("the engine turmoil does not support this fault for services: {fault}");
-        self.state.borrow_mut().doubts.insert(Doubt::Unsupported(doubt));
+        let engine = match self.context.runtime {
+            Runtime::Turmoil => "turmoil",
+            Runtime::Madsim => "madsim",
+        };
+        self.state
+            .doubts
+            .insert(Doubt::Unsupported(format!("a service on {engine} does not support {fault}")));
     }
 
     fn open_fault(&mut self) -> FaultHandle {
-        self.state.borrow_mut().recorder.open_fault()
+        self.state.recorder.open_fault()
     }
 
     fn touch(&mut self, fault: FaultHandle, count: u64) {
-        let now = self.now_ns();
-        self.state.borrow_mut().touch([fault], count, now);
+        self.state.touch([fault], count);
     }
 
     fn effect(&self, fault: FaultHandle) -> FaultEffect {
-        self.state.borrow().recorder.effect(fault)
+        self.state.recorder.effect(fault)
     }
 
     fn record(&mut self, event: NemesisEvent) {
-        let now = self.now_ns();
-        let mut state = self.state.borrow_mut();
-        let now = state.at(now);
-        state.recorder.nemesis(event, now);
+        self.state.recorder.nemesis(event, self.state.now_ns);
     }
 
     fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule) -> RuleId {
-        if rule.messages != Messages::All {
-            self.cannot("a fault on some kinds of messages");
+        if matches!(rule.messages, Messages::Kind(_)) {
+            self.cannot("a fault on one kind of message");
         }
-        if !matches!(rule.action, LinkAction::Cut | LinkAction::Hold) {
-            self.cannot("messages that are delayed, reordered, or randomly lost or duplicated");
-        }
-        let number = self.state.borrow().next_rule;
-        self.change(|state| {
-            state.next_rule += 1;
-            state.rules.insert(number, (fault, rule));
-        });
-        RuleId::new(number)
+        self.engine.add_rule(fault, rule).unwrap_or_else(|what| {
+            self.cannot(what);
+            RuleId::new(u32::MAX)
+        })
     }
 
     fn refuse(&mut self, _: RuleId) {
         self.cannot("a partition that resets and refuses connections");
     }
 
-    fn refuse_connections(&mut self, _: FaultHandle, _: NodeId) {
-        self.cannot("a crash that kills only the process");
+    fn refuse_connections(&mut self, fault: FaultHandle, node: NodeId) {
+        self.state.member(node).process_faults.insert(fault);
     }
 
     fn remove_rule(&mut self, rule: RuleId) {
-        self.change(|state| {
-            state.rules.remove(&rule.number());
-        });
+        self.engine.remove_rule(rule, &mut self.state);
     }
 
+    /// If only the process dies, its unsynced data stays in the page cache of its host.
     fn crash(&mut self, fault: FaultHandle, node: NodeId, tail: TailChance) {
-        if tail != TailChance::default() {
-            self.cannot("a crash that keeps part of the unsynced data");
-        }
-        let (was_up, now) = (self.is_up(node), self.now_ns());
-        let mut state = self.state.borrow_mut();
-        state.down[node.index()].insert(fault);
-        let open = state.calls[node.index()];
-        state.touch([fault], open, now);
+        let member = self.state.member(node);
+        let was_up = member.is_up();
+        let was_silent = member.is_silent();
+        member.down.insert(fault);
+        let loses_power = member.is_silent() && !was_silent;
+        let mut effects = 0;
         if was_up {
-            state.roles[node.index()] = None;
-            state.note(now, node, Fact::Crashed);
-            let now = state.at(now);
-            state.recorder.trace_content(traced(TraceKind::Crash, now, (node, node), 0), || {
-                EventContent::Plain
-            });
-            drop(state);
-            let name = self.name(node);
-            self.sim.crash(name);
+            self.change_pauses(node, |member| member.pauses.clear());
+            self.state.note(node, Fact::Crashed);
+            self.state.trace(TraceKind::Crash, (node, node), 0, EventContent::Plain);
+            self.kill(node);
+            effects += self.clients.iter().map(|client| client.calls_to(node)).sum::<usize>();
         }
+        if loses_power {
+            effects += self.drives[node.index()].lose_power(tail, &mut self.state);
+        }
+        self.state.touch([fault], effects as u64);
     }
 
-    fn pause(&mut self, _: FaultHandle, node: NodeId, _: bool) {
-        if node.index() < self.servers() {
-            return self.cannot("a pause");
+    fn pause(&mut self, fault: FaultHandle, node: NodeId, clock_stops: bool) {
+        if node.index() < self.servers() && !self.engine.can_pause(clock_stops) {
+            return self.cannot(if clock_stops {
+                "a pause that stops the clock"
+            } else {
+                "a pause on this platform"
+            });
         }
-        self.state.borrow_mut().paused.insert(node);
+        if self.is_up(node) {
+            self.change_pauses(node, |member| _ = member.pauses.insert(fault, clock_stops));
+        }
     }
 
     fn release(&mut self, fault: FaultHandle, node: NodeId) {
-        let state = &mut *self.state.borrow_mut();
-        state.paused.remove(&node);
-        if state.down[node.index()].remove(&fault) && state.down[node.index()].is_empty() {
-            state.boots.push(node);
+        self.change_pauses(node, |member| _ = member.pauses.remove(&fault));
+        let member = self.state.member(node);
+        member.process_faults.remove(&fault);
+        if member.down.remove(&fault) && member.is_up() {
+            self.booting.push(node);
         }
     }
 
     fn step_clock(&mut self, node: NodeId, offset_ns: i64) {
-        if !clock::is_installed() {
-            self.cannot("a wrong clock, unless `main` or the test calls wrack_clock::install");
+        if !self.machine.has_wall_clock() {
+            self.cannot("a clock step on this platform");
         }
-        clock::step(node.index(), offset_ns);
+        self.state.member(node).clock.step(offset_ns);
     }
 
-    fn watch_clock(&mut self, fault: FaultHandle, node: NodeId, _: ClockUse) {
-        clock::take_reads(node.index());
-        self.state.borrow_mut().clocks[node.index()].insert(fault);
+    fn watch_clock(&mut self, fault: FaultHandle, node: NodeId, what: ClockUse) {
+        self.machine.clock(node.index()).take_wall_reads();
+        self.state.member(node).clock_faults.insert(fault, what);
     }
 
     fn forget_clock(&mut self, fault: FaultHandle, node: NodeId) {
-        self.state.borrow_mut().clocks[node.index()].remove(&fault);
+        self.state.member(node).clock_faults.remove(&fault);
+    }
+
+    fn set_drift(&mut self, fault: FaultHandle, node: NodeId, ppm: i32) {
+        if !self.engine.can_drift() {
+            return self.cannot("clock drift on this platform");
+        }
+        let now_ns = self.state.now_ns;
+        let member = self.state.member(node);
+        member.drifts.insert(fault, ppm);
+        member
+            .clock
+            .set_drift(member.drifts.values().copied().fold(0, i32::saturating_add), now_ns);
+    }
+
+    fn add_disk_fault(&mut self, fault: FaultHandle, node: NodeId, what: DiskFault) {
+        self.drives[node.index()].set_fault(fault, Some(what));
+    }
+
+    fn remove_disk_fault(&mut self, fault: FaultHandle, node: NodeId) {
+        self.drives[node.index()].set_fault(fault, None);
+    }
+
+    fn replace_disk(&mut self, fault: FaultHandle, node: NodeId) {
+        let files = self.drives[node.index()].disk.replace(false);
+        self.count_damage(fault, files);
+    }
+
+    fn back_up(&mut self, fault: FaultHandle, node: NodeId) {
+        self.drives[node.index()].disk.back_up();
+        self.count_damage(fault, 1);
+    }
+
+    fn restore(&mut self, fault: FaultHandle, node: NodeId) {
+        let files = self.drives[node.index()].disk.replace(true);
+        self.count_damage(fault, files);
+    }
+
+    fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
+        match self.client(node) {
+            Some(client) => client.begin_control(fault, control),
+            None => self.cannot("a control"),
+        }
+    }
+
+    fn end_control(&mut self, fault: FaultHandle, node: NodeId) {
+        if let Some(client) = self.client(node) {
+            client.end_control(fault);
+        }
     }
 }

@@ -46,6 +46,13 @@ impl Catalogue {
         Self { inner: self.inner.service::<S>() }
     }
 
+    /// Adds a service that is written against madsim. It runs only in a program that was built with `--cfg madsim`.
+    #[cfg(feature = "service")]
+    #[must_use]
+    pub fn madsim_service<S: wrack_tokio_service::Service>(self) -> Self {
+        Self { inner: self.inner.madsim_service::<S>() }
+    }
+
     /// Adds a running system, which scenarios were fitted to.
     #[cfg(feature = "systems")]
     #[must_use]

@@ -86,6 +86,12 @@ impl Trial {
         Self { catalogue: self.catalogue.service::<S>(), ..self }
     }
 
+    /// Adds a service for madsim to the catalogue, like [`Catalogue::madsim_service`].
+    #[cfg(feature = "service")]
+    pub fn madsim_service<S: crate::Service>(self) -> Self {
+        Self { catalogue: self.catalogue.madsim_service::<S>(), ..self }
+    }
+
     /// Adds a workload to the catalogue, like [`Catalogue::workload`].
     pub fn workload(self, workload: &'static Workload) -> Self {
         Self { catalogue: self.catalogue.workload(workload), ..self }

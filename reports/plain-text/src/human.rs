@@ -49,6 +49,7 @@ pub fn standard(run: &Run) -> Document {
     for (heading, lines) in sections::observations(run, false) {
         report.section(heading, lines);
     }
+    report.append(story::last_log_lines(run, story::LAST_MAX / 2));
     if run.verdict != Verdict::Valid {
         report.section("faults", sections::faults(run));
     }
@@ -71,6 +72,7 @@ pub fn verbose(run: &Run) -> Document {
         report.section(heading, lines);
     }
     report.append(story::sections(run));
+    report.append(story::last_log_lines(run, story::LAST_MAX));
     report.section("successful requests", running::answers(run));
     report.section("faults", sections::faults(run));
     report.section("guarantees", run.judgements.iter().map(|judgement| guarantee(run, judgement)));

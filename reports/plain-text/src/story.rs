@@ -7,7 +7,7 @@ use crate::document::{Document, Line};
 use crate::{cause, log, summary, text};
 
 /// The number of messages, and of log lines. The report has more.
-const LAST_MAX: usize = 10;
+pub(crate) const LAST_MAX: usize = 10;
 const LINE_CHARS_MAX: usize = 140;
 
 /// The sections for which the picture of the run has lines.
@@ -31,14 +31,21 @@ pub(crate) fn sections(run: &Run) -> Document {
         let lost = if one.lost { " (lost)" } else { "" };
         (one.sent_ns, format!("{} → {}{lost}: {}", name(one.from), name(one.to), one.text))
     });
-    let logs = picture
-        .logs
-        .iter()
-        .map(|line| (line.ns, format!("{}: {}", name(line.node), log::line(&line.entry))));
     sections.section("story", steps);
     sections.section("last messages", last(messages, until_ns));
-    sections.section("last log lines", last(logs, until_ns));
     sections
+}
+
+/// The last log lines before the first anomaly, or before the end of a run without one.
+pub(crate) fn last_log_lines(run: &Run, count: usize) -> Document {
+    let until_ns = summary::first_anomaly(run).and_then(|first| first.at_ns).unwrap_or(u64::MAX);
+    let lines = run.picture.logs.iter().map(|line| {
+        (line.ns, format!("{}: {}", text::node(run, line.node), log::line(&line.entry)))
+    });
+    let mut lines = last(lines, until_ns);
+    let mut document = Document::default();
+    document.section("last log lines", lines.split_off(lines.len().saturating_sub(count)));
+    document
 }
 
 fn timed(ns: u64, text: &str) -> Line {

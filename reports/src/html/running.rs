@@ -59,7 +59,7 @@ pub(crate) fn exits_and_damage(context: &RunContext<'_>) -> Option<Panel> {
 /// The errors in answers and logs.
 pub(crate) fn errors(context: &RunContext<'_>) -> Option<Panel> {
     let lead = "Answers with a status from 500 to 599, and exceptions, panics and errors in the logs of \
-                members. Each group shows its first error. Errors change the verdict only if the system file \
+                members. Each group shows its first error. These errors change the verdict only if a system file \
                 forbids them.";
     Events { lead, events: errors::events(context.run) }.panel(context, ["errors", "Errors"])
 }

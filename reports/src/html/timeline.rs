@@ -109,9 +109,12 @@ fn not_stored(run: &Run) -> Vec<String> {
         return Vec::new();
     }
     if run.anomalies().next().is_none() {
-        return vec![
-            "Wrack stores messages, disk syncs and log lines only around an anomaly.".into(),
-        ];
+        if run.picture.logs.is_empty() {
+            return vec![
+                "Wrack stores messages, disk syncs and log lines only around an anomaly.".into(),
+            ];
+        }
+        return vec!["Wrack stores messages and disk syncs only around an anomaly. Long logs are trimmed to their last lines.".into()];
     }
     let mut sentences = vec![stored_messages(run)];
     if !run.picture.logs.is_empty() {

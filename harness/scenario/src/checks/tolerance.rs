@@ -26,7 +26,8 @@ pub(crate) fn judge(drafts: &[&Draft], scope: &Scope, findings: &Findings) {
     else {
         return;
     };
-    let model = Model { design, nodes };
+    let model =
+        Model { design, nodes, service_engine: scope.service_engine().map(|engine| engine.name) };
     let mut kinds = BTreeMap::<&str, Vec<&Draft>>::new();
     // A system needs `tolerates` only for damage that is drawn.
     let is_free =
@@ -63,6 +64,7 @@ fn counted_as(fault: &str) -> &str {
 struct Model<'a> {
     design: &'a DesignInfo,
     nodes: &'a [SmolStr],
+    service_engine: Option<&'a str>,
 }
 
 impl Model<'_> {
@@ -108,7 +110,12 @@ impl Model<'_> {
             return None;
         }
         let Some(allowed) = self.allowed(counted_as(fault)) else {
-            let title = format!("`{design}` does not tolerate `{fault}`");
+            let mut title = format!("`{design}` does not tolerate `{fault}`");
+            if let Some(engine) = self.service_engine {
+                title += &format!(
+                    ", and `{fault}` cannot be injected on {engine} until its `tolerates` lists it"
+                );
+            }
             let mistake = ParseError::new(draft.kind.clone(), title, "beyond its failure model");
             return Some(mistake.help(survives(self.design)).help(BEYOND_MODEL_HELP));
         };

@@ -215,13 +215,9 @@ fn check_support(
         Err(ParseError::new(fields.place_of("kind"), title, "can never have an effect").help(help))
     };
     let (Some(design), Some(nodes)) = (scope.design, &scope.nodes) else { return Ok(()) };
-    let is_real = scope.system.is_some()
-        || scope
-            .engine()
-            .is_some_and(|engine| engine.faults_refused.contains(&FaultKind::Latency.name()));
     match kind {
         ActionKind::Isolate | ActionKind::Repair | ActionKind::Restart | ActionKind::Stop => Ok(()),
-        _ if is_real => refuse(
+        _ if scope.is_real() => refuse(
             format!("`{}` applies only to simulated designs", kind.name()),
             "real programs support `restart`, `stop`, `isolate`, `repair`, and the commands in `[system.faults.NAME]`",
         ),

@@ -52,11 +52,7 @@ pub(crate) const KEYS: &[ParameterInfo] = &[
 pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Vec<(Target, Capacity)> {
     let sections = root.list("capacity");
     let Some(first) = sections.first() else { return Vec::new() };
-    // An engine that cannot delay a message cannot queue it either.
-    let can_queue = scope
-        .engine()
-        .is_none_or(|engine| !engine.faults_refused.contains(&FaultKind::Latency.name()));
-    if scope.system.is_some() || !can_queue {
+    if scope.is_real() {
         let title = "`[[capacity]]` applies only to simulated designs";
         let mistake = ParseError::new(first.span.clone(), title, "has no effect on a real program");
         root.report(mistake.help("remove it, and limit the workers in the program's own settings"));

@@ -48,6 +48,14 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Design {
 }
 
 fn named(name: &str, span: Span, catalogue: &Catalogue) -> Result<&'static DesignInfo, ParseError> {
+    if let Some(why) = catalogue.missing(name).filter(|_| catalogue.design(name).is_some()) {
+        return Err(ParseError::new(
+            span,
+            format!("the service `{name}` cannot run in this program"),
+            "its engine is missing",
+        )
+        .help(why));
+    }
     find("design", (name, span.clone()), &catalogue.designs, |info| info.name).map_err(|unknown| {
         let title = format!("the design `{name}` is not in this program");
         match (catalogue.missing(name), catalogue.missing(ANY_OTHER)) {

@@ -3,13 +3,17 @@
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::load::Environment;
+use wrack_history::setting::Delay;
 
 use crate::fields::Fields;
 use crate::parameters::{self, Given};
-use crate::scenario::{Budget, DiskModel, Minimum};
+use crate::parse_error::ParseError;
+use crate::scenario::{Budget, DiskModel, Minimum, Scenario};
 use crate::scope::Scope;
 
 const COUNT: (i64, i64) = (0, i64::MAX);
+const CLIENT_LATENCY_NS: (u64, u64) = (MILLISECOND, 3 * MILLISECOND);
+const SYNC_LATENCY_NS: (u64, u64) = (MILLISECOND, 4 * MILLISECOND);
 
 pub(crate) const NETWORK: &[ParameterInfo] = &[
     ParameterInfo::delay(
@@ -19,17 +23,13 @@ pub(crate) const NETWORK: &[ParameterInfo] = &[
     ),
     ParameterInfo::delay(
         "client_latency",
-        (MILLISECOND, 3 * MILLISECOND),
+        CLIENT_LATENCY_NS,
         "Latency between a client and a node, one way.",
     ),
 ];
 
 pub(crate) const DISK: &[ParameterInfo] = &[
-    ParameterInfo::delay(
-        "sync_latency",
-        (MILLISECOND, 4 * MILLISECOND),
-        "The duration of a disk sync.",
-    ),
+    ParameterInfo::delay("sync_latency", SYNC_LATENCY_NS, "The duration of a disk sync."),
     ParameterInfo::optional(
         "model",
         ParameterKind::Choice(&["linux", "posix"]),
@@ -79,7 +79,38 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> (Environment, DiskModel)
         client_latency: network.delay("client_latency"),
         sync_latency: disk.delay("sync_latency"),
     };
+    if let Some(engine) = scope.service_engine() {
+        let refuse = |span, key: &str, help: &str| {
+            let title = format!("`{key}` does not apply to a service on {}", engine.name);
+            root.report(ParseError::new(span, title, "would have no effect").help(help));
+        };
+        if let Some(span) = disk.span("model").filter(|_| !is_posix) {
+            refuse(span, "disk.model", "remove it: the files of a service always follow POSIX");
+        }
+        let is_usual = is_uniform(&environment.client_latency, CLIENT_LATENCY_NS)
+            || environment.client_latency == environment.peer_latency;
+        if let Some(span) =
+            network.span("client_latency").filter(|_| engine.name == "madsim" && !is_usual)
+        {
+            refuse(
+                span,
+                "network.client_latency",
+                "remove it: on madsim, `peer_latency` applies to all links",
+            );
+        }
+    }
     (environment, if is_posix { DiskModel::Posix } else { DiskModel::Linux })
+}
+
+fn is_uniform(delay: &Delay, (min_ns, max_ns): (u64, u64)) -> bool {
+    *delay == Delay::uniform(min_ns, max_ns)
+}
+
+impl Scenario {
+    /// Whether its `disk.sync_latency` differs from the default.
+    pub fn sets_sync_latency(&self) -> bool {
+        !is_uniform(&self.environment.sync_latency, SYNC_LATENCY_NS)
+    }
 }
 
 pub(crate) fn read_minimum(root: &mut Fields, scope: &Scope) -> Minimum {

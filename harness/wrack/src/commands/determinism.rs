@@ -12,7 +12,7 @@ use wrack_history::catalogue::EngineInfo;
 use wrack_history::event::EventKind;
 use wrack_history::picture::Picture;
 use wrack_history::{Run, codec, shell};
-use wrack_runner::{Case, Catalogue, determinism, parallel};
+use wrack_runner::{Case, Catalogue, determinism, engines, parallel};
 use wrack_scenario::{Given, Override, Scenario};
 use wrack_sim::TraceLevel;
 
@@ -22,6 +22,8 @@ use super::{PROGRAM, files, require_deterministic, run, with_engine};
 use crate::cli::VerifyDeterminism;
 use crate::exit::{Exit, Failure};
 use crate::output::print;
+
+const TRACED_PAIRS_MAX: usize = 3;
 
 /// Compares both processes or, with `--print` or `--trace`, acts as the second one.
 pub fn verify(designs: &Catalogue, options: &VerifyDeterminism) -> Result<Exit, Failure> {
@@ -158,12 +160,26 @@ fn compare(
 
 /// Repeats the run with its trace in both processes, and describes the first event that differs.
 pub(super) fn first_difference(case: Case<'_>, seed: u64) -> Result<String, Failure> {
+    // Two runs of a program that does not repeat can be equal by chance.
+    for _ in 0..TRACED_PAIRS_MAX {
+        if let Some(difference) = compare_traces(case, seed)? {
+            return Ok(difference);
+        }
+    }
+    Ok(format!(
+        "  the traces of {TRACED_PAIRS_MAX} further pairs of runs are equal, so the difference is rare, or lies in log lines, checkers or reports"
+    ))
+}
+
+fn compare_traces(case: Case<'_>, seed: u64) -> Result<Option<String>, Failure> {
     let Case { scenario, design, variant } = case;
     let paths = [PathBuf::from(&scenario.path)];
     let whole = scenario.whole_seed(seed);
     let mut words = flags_of(&scenario.overrides);
     words.extend([format!("--seed={whole}"), format!("--trace={}", variant.variant)]);
-    let there = second_process(&paths, &words, design.engine)?;
+    // A service has its own engine, whatever the command line says.
+    let engine = if design.abilities.runs_on_any_engine { design.engine } else { &engines::SIM };
+    let there = second_process(&paths, &words, engine)?;
     let here = work::wait_for(SharedCase::of(case).task(move |case| trace(case, seed)))?;
     let there: Vec<&str> = there.lines().collect();
     let event = |index| {
@@ -173,21 +189,18 @@ pub(super) fn first_difference(case: Case<'_>, seed: u64) -> Result<String, Fail
     };
     let length = here.len().max(there.len());
     let first = (0..length).find(|index| event(*index).0 != event(*index).1);
-    Ok(match first {
-        Some(index) => {
-            let (here, there) = event(index);
-            format!(
-                "  event {index} differs:\n    this process:   {here}\n    second process: {there}"
-            )
-        }
-        None => "  the traces are equal: the checkers or the reports cause the difference".into(),
-    })
+    Ok(first.map(|index| {
+        let (here, there) = event(index);
+        format!("  event {index} differs:\n    this process:   {here}\n    second process: {there}")
+    }))
 }
 
 fn trace(case: Case<'_>, seed: u64) -> Vec<String> {
     let run = case.traced(seed, TraceLevel::Texts);
     let trace = run.trace.expect("the trace was requested");
-    (0..trace.events.len()).map(|index| determinism::line(&trace, index, &run.nodes)).collect()
+    (0..trace.events.len())
+        .map(|index| determinism::line(&trace, index, &run.nodes).replace(['\n', '\r'], " "))
+        .collect()
 }
 
 fn print_trace(

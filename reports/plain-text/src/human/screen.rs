@@ -8,11 +8,13 @@ use wrack_history::{Run, Verdict};
 
 use super::{evidence, note, opening, passed, proof, sections};
 use crate::document::{Document, Line, Tone};
-use crate::{cause, objective, text};
+use crate::{cause, objective, story, text};
 
 const COLUMNS: usize = 100;
 /// A screen has 24 rows. The links after the report take four, and the prompt takes one.
 const ROWS: usize = 19;
+const LOG_LINES: usize = 3;
+const LOG: &str = "log lines";
 
 pub(super) fn fits(report: &Document) -> bool {
     report.rows(COLUMNS).len() <= ROWS
@@ -44,11 +46,21 @@ pub(super) fn of_failure(run: &Run) -> Document {
         screen.omitted.push("a comparison with the correct design");
     }
     screen.omitted.extend((!run.faults.is_empty()).then_some("faults"));
+    // Real programs have log files, but the events of a Rust service are only in its result.
+    let has_events =
+        matches!(run.engine.as_str(), "turmoil" | "madsim") && !run.picture.logs.is_empty();
+    screen.omitted.extend(has_events.then_some(LOG));
     screen.omitted.push("all checks");
     for (heading, lines) in observations {
         screen.add_if_room(|screen| {
             screen.sections.section(heading, lines);
             screen.omitted.retain(|name| *name != heading);
+        });
+    }
+    if has_events {
+        screen.add_if_room(|screen| {
+            screen.sections.append(story::last_log_lines(run, LOG_LINES));
+            screen.omitted.retain(|name| *name != LOG);
         });
     }
     for line in evidence(run).into_iter().chain(passed(run)) {

@@ -1,0 +1,101 @@
+//! A store with a journal, under crashes.
+
+use std::cell::RefCell;
+use std::io;
+use std::rc::Rc;
+
+use tokio::io::AsyncWriteExt;
+use tokio::sync::Mutex;
+use wrack::{Host, Verdict, fs};
+
+use crate::store::{self, Scenario, Sets, assert_valid, service, violates};
+
+service!(hosts: ["store"], variants: ["answers_first", "never_syncs", "in_memory"]);
+
+async fn start(host: Host) -> io::Result<()> {
+    let sets = Rc::new(RefCell::new(Sets::default()));
+    let variant = host.cluster.variant.clone();
+    if variant == "in_memory" {
+        return store::serve(async move |line| sets.borrow_mut().execute(&line)).await;
+    }
+    let journal = fs::OpenOptions::new().create(true).append(true).open("/journal").await?;
+    let text = fs::read_to_string("/journal").await?;
+    let whole = &text[..text.rfind('\n').map_or(0, |end| end + 1)];
+    journal.set_len(whole.len() as u64).await?;
+    journal.sync_all().await?;
+    fs::sync_dir("/").await?;
+    whole.lines().for_each(|line| _ = sets.borrow_mut().execute(line));
+    let journal = Rc::new(Mutex::new(journal));
+    store::serve(async move |line| {
+        if line.starts_with("add") {
+            let mut file = journal.lock().await;
+            file.write_all(format!("{line}\n").as_bytes()).await.unwrap();
+            let journal = Rc::clone(&journal);
+            match variant.as_str() {
+                "answers_first" => {
+                    drop(tokio::task::spawn_local(
+                        async move { journal.lock().await.sync_data().await },
+                    ))
+                }
+                "never_syncs" => {}
+                _ => file.sync_data().await.unwrap(),
+            }
+        }
+        sets.borrow_mut().execute(&line)
+    })
+    .await
+}
+
+fn crashes(settings: &str) -> String {
+    format!(
+        "disk.sync_latency = '8ms'\n[[fault]]\nkind = 'crash'\ntarget = 'store'\nat = '80ms'\nfor = '5ms'\nevery = '60ms'\ntimes = 8\n\
+         min_effect = 0\n{settings}"
+    )
+}
+
+#[test]
+fn a_crash_during_a_sync_loses_an_early_answer_and_the_cause_says_so() {
+    let failure = Scenario::new("answers_first", &crashes("")).failure::<Tested>();
+    assert!(failure.contains("no-lost-writes") && failure.contains("/journal"), "{failure}");
+    assert!(failure.contains("the sync of the file had not finished"), "{failure}");
+}
+
+#[test]
+fn a_store_that_waits_for_its_syncs_survives_torn_writes_and_takes_their_time() {
+    let run = Scenario::new("reference", &crashes("lucky = '50%'\ntorn = '100%'")).run::<Tested>();
+    assert_valid(&run);
+    let adds = run
+        .history
+        .operations
+        .iter()
+        .filter(|operation| operation.is_ok() && operation.function == "add");
+    // Three messages of at least 1 ms each, and the sync.
+    assert!(adds.map(|add| add.complete.ns - add.invoke.ns).min() >= Some(11_000_000));
+}
+
+#[test]
+fn unsynced_data_survives_the_death_of_a_process_but_not_of_its_host() {
+    assert_valid(&Scenario::new("never_syncs", &crashes("kills = 'process'")).run::<Tested>());
+    assert!(violates(&Scenario::new("never_syncs", &crashes("")).run::<Tested>(), "LOST"));
+}
+
+#[test]
+fn a_disk_that_lies_loses_the_writes_of_a_correct_store() {
+    let lying = "[[fault]]\nkind = 'lying-disk'\ntarget = 'store'\nat = '50ms'";
+    assert!(violates(&Scenario::new("reference", &crashes(lying)).run::<Tested>(), "LOST"));
+}
+
+#[test]
+fn a_setting_without_an_effect_is_refused_or_gives_no_verdict() {
+    let run = Scenario::new("in_memory", "disk.sync_latency = '8ms'").run::<Tested>();
+    assert_eq!(run.verdict, Verdict::Unknown);
+    assert!(run.doubts[0].contains("`disk.sync_latency` had no effect"), "{:?}", run.doubts);
+    for (section, words) in [
+        ("disk.model = 'linux'", "`disk.model` does not apply to a service"),
+        ("capacity = [{ service_time = '1ms' }]", "applies only to simulated designs"),
+        ("fault = [{ kind = 'duplicate', at = '0s' }]", "cannot be injected on turmoil"),
+    ] {
+        let failure = Scenario::new("reference", section).failure::<Tested>();
+        assert!(failure.contains(words), "{failure}");
+    }
+}

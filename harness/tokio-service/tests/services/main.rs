@@ -1,0 +1,13 @@
+//! Runs small services under scenarios, and checks verdicts that follow from how they are written.
+#![expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "services use ordinary Rust"
+)]
+
+mod clocks;
+mod disks;
+mod faults;
+mod habits;
+mod network;
+mod store;
