@@ -219,6 +219,7 @@ pub mod history {
         gameday, gate, history, limit, load, operation, seed, setting, shell, swarm, text, trace,
         truth, value, verdict,
     };
+    #[cfg(any(feature = "cli", not(wrack_light)))]
     pub use wrack_importers as import;
 
     /// A history that was recorded elsewhere, and the result of checking it.
@@ -297,9 +298,9 @@ pub use wrack_io::{fs, net};
 #[cfg(feature = "service")]
 pub use wrack_tokio_service::{Host, Service};
 
-/// The wall clock of the simulated host that runs on this thread, for `wrack_clock::install`.
+/// The wall clock of the simulated host that runs on this thread, in nanoseconds since 1970.
 #[cfg(feature = "service")]
-pub use wrack_tokio_service::clock::wall_ns as host_clock;
+pub use wrack_tokio_service::wall_ns as host_clock;
 
 pub use catalogue::Catalogue;
 pub use trial::{Trial, scenario};
@@ -329,3 +330,7 @@ pub fn main(catalogue: Catalogue) -> std::process::ExitCode {
     let command = || healing::around(command);
     exit::guarded(command)
 }
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/reference/kit.md")]
+struct KitPage;
