@@ -7,55 +7,71 @@
 //! [`by_code`] finds a guarantee, and [`judge_together`] judges a run by several. An [`Invariant`] can
 //! also receive facts one by one during a run, and the checkers in [`online`] receive operations one
 //! by one.
+#![cfg_attr(
+    not(feature = "all"),
+    allow(dead_code, unused_imports, reason = "the other checkers use them")
+)]
 
+#[cfg(feature = "all")]
 mod application;
 pub mod clients;
+#[cfg(feature = "all")]
 mod commit;
 mod consistency;
+#[cfg(feature = "all")]
 mod effects;
 mod evidence;
 pub mod explanation;
+#[cfg(feature = "all")]
 pub mod extent;
+#[cfg(feature = "all")]
 pub mod guards;
+#[cfg(feature = "all")]
 mod health;
+#[cfg(feature = "all")]
 mod isolation;
+#[cfg(feature = "all")]
 mod objects;
+#[cfg(feature = "all")]
 pub mod online;
 pub mod phrase;
 pub mod profile;
+#[cfg(feature = "all")]
 mod replication;
+#[cfg(feature = "all")]
 mod sessions;
 mod support;
 
 use std::sync::LazyLock;
 
 use wrack_history::catalogue::{GuaranteeInfo, defaults};
-use wrack_history::{FactRecord, History, Judgement, Settings, SmolStr};
+use wrack_history::{FactRecord, History, Judgement, Operation, Settings, SmolStr};
 
 use self::profile::{Operations, Profile};
 
-pub use application::audit::{AUDITED, entries as audit_entries};
-pub use application::orphans::{ORPHANS, orphans};
-pub use application::revocation::{UNAUTHORISED, attempts as attempts_after_revocation};
-pub use consistency::damage::{DAMAGED, judge_damage, last_change};
-pub use consistency::linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
-pub use consistency::staleness::{
-    StalenessSeries, UNCERTAIN_SUMS, over_time as staleness_over_time,
+#[cfg(feature = "all")]
+pub use self::{
+    application::audit::{AUDITED, entries as audit_entries},
+    application::orphans::{ORPHANS, orphans},
+    application::revocation::{UNAUTHORISED, attempts as attempts_after_revocation},
+    consistency::damage::{DAMAGED, judge_damage, last_change},
+    consistency::staleness::{StalenessSeries, UNCERTAIN_SUMS, over_time as staleness_over_time},
+    consistency::tiers::over_time as tier_over_time,
+    consistency::timing::Timing,
+    effects::lost::{LOST_WRITES, UNVERIFIED_WRITES},
+    effects::missing::owing_an_effect,
+    isolation::anomalies::ANOMALIES,
+    isolation::names::level_named,
+    isolation::{Levels, is_transactional, level_names, levels, levels_beside},
+    objects::watch::{WATCH, has_watched_change, is_watch_behind},
+    replication::replica_value::replica_value,
+    sessions::is_one as is_of_sessions,
 };
-pub use consistency::tiers::over_time as tier_over_time;
-pub use consistency::timing::Timing;
-pub use effects::lost::{LOST_WRITES, UNVERIFIED_WRITES};
-pub use effects::missing::owing_an_effect;
+pub use consistency::linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
 pub use evidence::{Derived, Evidence, STATES_MAX};
-pub use health::exits::EXIT;
+#[cfg(feature = "all")]
 #[doc(hidden)]
 pub use health::liveness::{COLLAPSE_RULE, judge_late_progress};
-pub use isolation::anomalies::ANOMALIES;
-pub use isolation::names::level_named;
-pub use isolation::{Levels, is_transactional, level_names, levels, levels_beside};
-pub use objects::watch::{WATCH, has_watched_change, is_watch_behind};
-pub use replication::replica_value::replica_value;
-pub use sessions::is_one as is_of_sessions;
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
 #[cfg(test)]
@@ -80,6 +96,9 @@ mod exhaustive {
 }
 #[cfg(test)]
 extern crate self as wrack_checkers;
+
+/// The code of the guarantee `no-unexpected-exits`.
+pub const EXIT: &str = "EXIT";
 
 /// The number of anomalies of a guarantee that are described. Further ones are only counted.
 const ANOMALIES_MAX: usize = 10;
@@ -167,6 +186,10 @@ macro_rules! guarantees {
     };
 }
 
+#[cfg(not(feature = "all"))]
+guarantees![consistency::linearizability,];
+
+#[cfg(feature = "all")]
 guarantees![
     replication::agreement,
     health::assertion,
@@ -247,6 +270,7 @@ pub fn code_of(name: &str) -> &str {
 }
 
 /// Whether a guarantee judges registers whose reads return lists of concurrent values.
+#[cfg(feature = "all")]
 pub fn judges_siblings(code: &str) -> bool {
     is_of_sessions(code) || matches!(code, "CONV" | "DELTA" | "LOST" | "PHANTOM" | "STALE")
 }
@@ -256,6 +280,23 @@ pub fn knows_model(model: &str) -> bool {
     wrack_sequential::ALL.iter().any(|info| info.name == model)
 }
 
+/// Whether an operation only changes its object, is always permitted, and returned no result.
+pub fn learns_nothing(operation: &Operation) -> bool {
+    let changes = matches!(
+        operation.function.as_str(),
+        "write"
+            | "add"
+            | "increment"
+            | "append"
+            | "enqueue"
+            | "push"
+            | "insert"
+            | "remove"
+            | "delete"
+    );
+    changes && operation.result.is_nil()
+}
+
 /// The guarantee of this code.
 pub fn by_code(code: &str) -> Option<&'static Guarantee> {
     ALL.iter().find(|guarantee| guarantee.info.code == code)
@@ -263,6 +304,7 @@ pub fn by_code(code: &str) -> Option<&'static Guarantee> {
 
 /// Judges a completed run by several guarantees. The judgements are in the order of `asked`. It
 /// judges the session guarantees together, because one order of versions must satisfy all of them.
+#[cfg(feature = "all")]
 pub fn judge_together(
     evidence: &Evidence<'_>,
     asked: &[(&Guarantee, Settings)],

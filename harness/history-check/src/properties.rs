@@ -2,7 +2,7 @@
 
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::check::{Assumption, Recording};
-use wrack_history::{History, Judgement, Operation, Value, Verdict};
+use wrack_history::{History, Judgement, Value, Verdict};
 
 use super::Asked;
 
@@ -66,7 +66,7 @@ pub(super) fn doubt_vacuous(
 ) -> Option<Assumption> {
     let operations = || history.operations.iter().filter(|one| one.is_ok());
     let nothing = operations().next().is_none();
-    let learned_nothing = !nothing && operations().all(learns_nothing);
+    let learned_nothing = !nothing && operations().all(wrack_checkers::learns_nothing);
     for judgement in judgements.iter_mut().filter(|one| one.verdict == Verdict::Valid) {
         if nothing {
             judgement.doubt("no operation ended ok");
@@ -82,21 +82,4 @@ pub(super) fn doubt_vacuous(
         value: "none".into(),
         words,
     })
-}
-
-/// Whether an operation only changes its object, is always permitted, and returned no result.
-fn learns_nothing(operation: &Operation) -> bool {
-    let changes = matches!(
-        operation.function.as_str(),
-        "write"
-            | "add"
-            | "increment"
-            | "append"
-            | "enqueue"
-            | "push"
-            | "insert"
-            | "remove"
-            | "delete"
-    );
-    changes && operation.result.is_nil()
 }

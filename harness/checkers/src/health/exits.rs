@@ -22,10 +22,7 @@ use wrack_history::{Anomaly, Judgement, NemesisEvent, NodeIndex, Settings};
 use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
 use crate::support::words::{count, node};
-use crate::{Evidence, Guarantee, Judge, doubted};
-
-/// The code of the guarantee.
-pub const EXIT: &str = "EXIT";
+use crate::{EXIT, Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {

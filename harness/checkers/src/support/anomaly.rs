@@ -1,8 +1,15 @@
 //! The parts of an anomaly that come from its operations.
 
+use std::collections::BTreeSet;
+
 use wrack_history::{Anomaly, Operation, SmolStr};
 
-use crate::support::tally::some_ids;
+/// The ids of the first 20 operations: an anomaly does not list more.
+pub(crate) fn some_ids<'a>(operations: impl IntoIterator<Item = &'a Operation>) -> Vec<u64> {
+    const NAMED_MAX: usize = 20;
+    let ids: BTreeSet<u64> = operations.into_iter().map(|operation| operation.id).collect();
+    ids.into_iter().take(NAMED_MAX).collect()
+}
 
 /// An anomaly of one operation and its key, at the time of its completion.
 pub(crate) fn anomaly_of(operation: &Operation, explanation: String) -> Anomaly {

@@ -1,6 +1,6 @@
 //! What a judgement keeps: the first anomalies, the affected keys, sessions and regions, and distributions for plots.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use hdrhistogram::Histogram;
 use rustc_hash::FxHashMap;
@@ -8,6 +8,7 @@ use wrack_history::{Anomaly, Distribution, Judgement, Operation, Share, SmolStr}
 
 use crate::ANOMALIES_MAX;
 use crate::extent::census;
+pub(crate) use crate::support::anomaly::some_ids;
 use crate::support::words::list;
 
 pub(crate) trait KeepFirst {
@@ -145,13 +146,6 @@ impl Recorder {
         self.histogram.record(size).expect("the histogram grows");
         self.max = self.max.max(size);
     }
-}
-
-/// The ids of the first 20 operations: an anomaly does not list more.
-pub(crate) fn some_ids<'a>(operations: impl IntoIterator<Item = &'a Operation>) -> Vec<u64> {
-    const NAMED_MAX: usize = 20;
-    let ids: BTreeSet<u64> = operations.into_iter().map(|operation| operation.id).collect();
-    ids.into_iter().take(NAMED_MAX).collect()
 }
 
 #[cfg(test)]

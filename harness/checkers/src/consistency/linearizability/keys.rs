@@ -2,6 +2,7 @@
 //!
 //! Each key has its own budget, so its result depends neither on other keys nor on threads.
 
+#[cfg(feature = "all")]
 use rayon::prelude::*;
 
 /// Shorter histories are checked on the calling thread. Most runs of Wrack itself are short, and
@@ -15,8 +16,10 @@ pub(super) fn map<T: Sync, R: Send>(
     operations: usize,
     work: impl Fn(&T) -> R + Sync + Send,
 ) -> Vec<R> {
-    match items.len() > 1 && operations >= PARALLEL_MIN {
-        true => items.par_iter().map(work).collect(),
-        false => items.iter().map(work).collect(),
+    #[cfg(feature = "all")]
+    if items.len() > 1 && operations >= PARALLEL_MIN {
+        return items.par_iter().map(work).collect();
     }
+    let _ = operations;
+    items.iter().map(work).collect()
 }

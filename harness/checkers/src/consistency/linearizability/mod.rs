@@ -93,6 +93,7 @@ mod timestamps;
 mod unique;
 mod unique_ids;
 mod unordered_queue;
+#[cfg(feature = "all")]
 pub(crate) mod violations;
 mod visibility;
 mod walk;

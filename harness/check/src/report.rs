@@ -1,0 +1,177 @@
+//! The verdict on a history, and its counterexample as text.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Debug, Display};
+
+use wrack_checkers::{Evidence, by_code, clients, explanation, learns_nothing, phrase};
+use wrack_history::{
+    Anomaly, History, Judgement, Moment, Operation, Outcome, Settings, Value, Verdict,
+};
+use wrack_sequential::{ALL, OwnModel};
+
+/// The columns between two events of a counterexample.
+const STEP_COLUMNS: usize = 2;
+
+/// The result of a check. `Display` shows the counterexample.
+#[derive(Clone)]
+#[must_use = "a check does not fail a test until `assert_ok` is called"]
+pub struct Report {
+    history: History,
+    judgement: Judgement,
+    has_clock: bool,
+}
+
+impl Report {
+    pub(crate) fn new(
+        history: History,
+        model: &str,
+        own_models: &[OwnModel],
+        initial: &Value,
+        has_clock: bool,
+    ) -> Self {
+        let linearizability = by_code("LIN").expect("every build has this checker");
+        let mut judgement = Judgement::new(linearizability.info.code);
+        if own_models.is_empty() && !wrack_checkers::knows_model(model) {
+            let known = Vec::from_iter(ALL.iter().map(|info| info.name)).join(", ");
+            judgement.doubt(format!("there is no model \"{model}\"; the models are {known}"));
+        } else {
+            let evidence =
+                Evidence { own_models, initial, ..Evidence::of_history(&history, model) };
+            judgement = linearizability.judge(&evidence, &Settings::default());
+        }
+        let mut completed = history.operations.iter().filter(|operation| operation.is_ok());
+        if judgement.verdict == Verdict::Valid && completed.all(learns_nothing) {
+            judgement.doubt(
+                "no operation returned a result, so the history could not have shown a violation",
+            );
+        }
+        let names =
+            history.operations.iter().map(|operation| (operation.process, client(operation)));
+        let names = BTreeMap::from_iter(names);
+        clients::rename(&mut judgement, &|process| names.get(&process).map(String::as_str));
+        Self { history, judgement, has_clock }
+    }
+
+    /// Whether the history is linearizable. It is unknown if the check could not decide, or had nothing to check.
+    pub fn verdict(&self) -> Verdict {
+        self.judgement.verdict
+    }
+
+    /// Panics with the counterexample, or with the reason for an unknown verdict, unless the history is linearizable.
+    #[track_caller]
+    pub fn assert_ok(&self) {
+        assert!(self.verdict() == Verdict::Valid, "{self}");
+    }
+
+    /// A self-contained page with the history and a picture of each counterexample. Needs the feature `html`.
+    #[cfg(feature = "html")]
+    pub fn html(&self) -> String {
+        use wrack_history::check::{Assumption, Check};
+        let moments = self
+            .history
+            .operations
+            .iter()
+            .flat_map(|operation| [operation.invoke, operation.complete]);
+        let end_ns = moments
+            .filter(|moment| *moment != Moment::NEVER)
+            .map(|moment| moment.ns)
+            .max()
+            .unwrap_or(0);
+        let run = wrack_history::Run {
+            verdict: self.verdict(),
+            expected: "valid".into(),
+            counts: self.history.counts(),
+            phases: wrack_history::run::Phases { end_ns, ..Default::default() },
+            judgements: vec![self.judgement.clone()],
+            history: self.history.clone(),
+            ..Default::default()
+        };
+        let words = "the history has no clock: only the order of its events is used, and they are shown 1 ms apart".into();
+        let assumed = Vec::from_iter((!self.has_clock).then(|| Assumption {
+            name: "times",
+            value: "none".into(),
+            words,
+        }));
+        wrack_reports::check_html(&Check {
+            path: "the history of a test".into(),
+            assumed,
+            run,
+            ..Check::default()
+        })
+    }
+
+    /// One line for each operation of an anomaly, with a bar from its invocation to its response.
+    fn draw(&self, anomaly: &Anomaly, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let operations =
+            Vec::from_iter(anomaly.operations.iter().filter_map(|id| self.history.operation(*id)));
+        let moments = BTreeSet::from_iter(
+            operations.iter().flat_map(|operation| [operation.invoke, operation.complete]),
+        );
+        let column = |moment: Moment| moments.range(..moment).count() * STEP_COLUMNS;
+        let width = (moments.len().max(1) - 1) * STEP_COLUMNS + 1;
+        let name_width =
+            operations.iter().map(|operation| client(operation).len()).max().unwrap_or(0);
+        for operation in operations {
+            let start = column(operation.invoke);
+            let end = if operation.is_info() { '>' } else { '|' };
+            let bar = format!(
+                "{:start$}|{}{end}",
+                "",
+                "-".repeat(column(operation.complete) - start - 1)
+            );
+            let result = match operation.outcome {
+                Outcome::Ok if operation.result.is_nil() && !phrase::is_read(operation) => {
+                    String::new()
+                }
+                Outcome::Ok => format!(" returned {}", operation.result),
+                Outcome::Fail => " failed".into(),
+                Outcome::Info => " has an unknown outcome".into(),
+            };
+            write!(
+                to,
+                "\n  {:name_width$}  {bar:width$}  {}{result}",
+                client(operation),
+                phrase::request(operation)
+            )?;
+        }
+        Ok(())
+    }
+}
+
+fn client(operation: &Operation) -> String {
+    format!("client {}", operation.session)
+}
+
+impl Display for Report {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let count = self.history.operations.len();
+        let Some(anomaly) = self.judgement.anomalies.first() else {
+            return match &self.judgement.reason {
+                Some(reason) => write!(to, "unknown: {reason}"),
+                None => write!(to, "valid: the history is linearizable (operations: {count})"),
+            };
+        };
+        writeln!(to, "INVALID: {}", explanation::headline(anomaly))?;
+        self.draw(anomaly, to)?;
+        writeln!(to)?;
+        if let Some(proof) = explanation::proof(anomaly) {
+            write!(to, "\nProof: {proof}.")?;
+        }
+        if !self.has_clock {
+            write!(to, "\nThe history has no clock, so its times count events, 1 ms each.")?;
+        }
+        let keys = self.judgement.keys.values();
+        let broken = keys.clone().filter(|verdict| **verdict == Verdict::Invalid).count();
+        write!(
+            to,
+            "\nKeys that are not linearizable: {broken} of {}. Operations checked: {count}.",
+            keys.count()
+        )
+    }
+}
+
+impl Debug for Report {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Display::fmt(self, to)
+    }
+}
