@@ -127,6 +127,7 @@ installs_from_git() {
 on_madsim() {
     cargo mad test --locked -p wrack-engines -p wrack --lib --test raft -- --skip on_turmoil
     cargo mad test --locked -p wrack-engines -p wrack --test suite engines::
+    cargo mad test --locked -p madsim-store
     ENGINES=madsim SEEDS=1 WRACK=target/madsim/debug/wrack bash tools/engines.sh
 }
 
@@ -189,7 +190,7 @@ step "installation from a Git repository" installs_from_git
 step "playground: the same results in WebAssembly, and its page in a browser" \
     bash tools/playground-test.sh "$wrack" "$scratch" "$artifacts/playground"
 step "quick benchmarks" cargo_test --bench engine --bench runs -- "gossip/5 nodes|leader isolated"
-step "madsim: engines, command line, and 13 scenarios with one seed" on_madsim
+step "madsim: engines, command line, a service, and 13 scenarios with one seed" on_madsim
 step "import of exported metrics into Prometheus" bash tools/exports.sh "$wrack" "$scratch"
 step "sweeps with GNU parallel and Slurm, with a killed shard" bash tools/shards.sh "$wrack" "$scratch/shards"
 finish
