@@ -15,11 +15,14 @@ pub(super) fn judge(
     within_ns: u64,
 ) {
     let load = &after[..after.partition_point(|one| one.invoke.ns < quiet.end)];
-    let mut functions = BTreeMap::<_, Vec<_>>::new();
+    // A function on all keys, and then on each key.
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
     for operation in load {
-        functions.entry(&operation.function).or_default().push(*operation);
+        for key in [None, Some(&operation.key)] {
+            groups.entry((key, &operation.function)).or_default().push(*operation);
+        }
     }
-    for (function, own) in functions {
+    for ((key, function), own) in groups {
         let hanging =
             &own[own.iter().rposition(|one| is_definite(one)).map_or(0, |last| last + 1)..];
         if hanging.len() < STREAK_MIN || !judgement.anomalies.is_empty() {
@@ -39,9 +42,12 @@ pub(super) fn judge(
                 is_strict: true,
                 has_faults: false,
             };
-            contradict(judgement, &check, hanging, &format!(" to {function}"));
-        } else if hanging.len() == own.len() {
-            judgement.doubt(format!("no request to {function} was answered after the faults, and the run ended before the time limit was up"));
+            let on_key = key.map(|key| format!(" on {key}")).unwrap_or_default();
+            contradict(judgement, &check, hanging, &format!(" to {function}{on_key}"));
+        } else if hanging.len() == own.len() && key.is_none() {
+            judgement.doubt(format!(
+                "no request to {function} was answered in the quiet phase, which ended before the time limit was up: lengthen `quiet`"
+            ));
         }
     }
 }

@@ -197,3 +197,18 @@ fn writes_that_hang_are_an_anomaly_although_reads_of_the_same_key_and_client_wor
     let long_bound = Settings::default().with("within", Setting::Duration(5_000_000_000));
     assert_eq!(case(&writes_hang_from(0)).settings(long_bound).judge().verdict, Verdict::Unknown);
 }
+
+#[test]
+fn writes_that_hang_on_one_key_are_an_anomaly() {
+    let round = |ms: u64| {
+        format!(
+            "p{ms}@1 write k 1 {ms}..?\np1 read k - {}..{} 1\np1 write j 1 {}..{}\n",
+            ms + 6,
+            ms + 9,
+            ms + 11,
+            ms + 15
+        )
+    };
+    let judgement = case(&String::from_iter((1_000..2_000).step_by(20).map(round))).judge();
+    assert!(judgement.anomalies[0].explanation.contains("no request to write on k sent"));
+}
