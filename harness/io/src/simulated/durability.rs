@@ -3,6 +3,7 @@
 //! The sync of a file covers its content. The sync of a folder covers the changes of its names, and the creation of the
 //! folder itself. Both cover only what came before they began.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use wrack_history::SmolStr;
@@ -149,8 +150,13 @@ impl Tree {
             let mut folder = entry.folder.lock();
             folder.names = folder.durable_names.clone();
         }
+        let mut described = BTreeSet::new();
         for Change { ns, reason, what, .. } in lost {
-            let files = what.entries.iter().map(|entry| text(&entry.path)).collect();
+            let files = Vec::from_iter(what.entries.iter().map(|entry| text(&entry.path)));
+            // Of a change that was repeated, such as the rename of each new version, the first one dates the loss.
+            if !described.insert((files.clone(), what.kind == DiskChange::Removal)) {
+                continue;
+            }
             // A name that is back refers to an older file, and reading that one shows the loss.
             let file = what.entries.last().and_then(|entry| self.find(&entry.path).ok());
             losses.push(Loss {

@@ -267,6 +267,11 @@ impl Tree {
         }
         if let Some(replaced) = replaced {
             check_removal(&replaced, node.is_file())?;
+            // For explanations: a file that is rewritten as a whole has been unsynced since its first unsynced version.
+            let since_ns = replaced.lock().edits.first().map(|edit| edit.ns);
+            if let Some((edit, since_ns)) = node.lock().edits.first_mut().zip(since_ns) {
+                edit.ns = edit.ns.min(since_ns);
+            }
         }
         new.node = Some(node);
         self.change_names(DiskChange::Rename, vec![old, new]);

@@ -10,13 +10,16 @@ use wrack::{Host, Verdict, fs};
 
 use crate::store::{self, Scenario, Sets, assert_valid, service, violates};
 
-service!(hosts: ["store"], variants: ["answers_first", "never_syncs", "in_memory"]);
+service!(hosts: ["store"], variants: ["answers_first", "never_syncs", "in_memory", "renames_early", "skips_folder_sync"]);
 
 async fn start(host: Host) -> io::Result<()> {
     let sets = Rc::new(RefCell::new(Sets::default()));
     let variant = host.cluster.variant.clone();
     if variant == "in_memory" {
         return store::serve(async move |line| sets.borrow_mut().execute(&line)).await;
+    }
+    if matches!(variant.as_str(), "renames_early" | "skips_folder_sync") {
+        return rewrite_whole_file(variant == "renames_early").await;
     }
     let journal = fs::OpenOptions::new().create(true).append(true).open("/journal").await?;
     let text = fs::read_to_string("/journal").await?;
@@ -46,6 +49,30 @@ async fn start(host: Host) -> io::Result<()> {
     .await
 }
 
+/// Saves each version by a rename, and forgets one of the two syncs that this needs.
+async fn rewrite_whole_file(syncs_folder: bool) -> io::Result<()> {
+    let text = fs::read_to_string("/state").await.unwrap_or_default();
+    let mut sets = Sets::default();
+    text.lines().for_each(|line| _ = sets.execute(line));
+    let state = Rc::new(Mutex::new((text, sets)));
+    store::serve(async move |line| {
+        let (text, sets) = &mut *state.lock().await;
+        if line.starts_with("add") {
+            *text += &format!("{line}\n");
+            fs::write("/next", &*text).await.unwrap();
+            if !syncs_folder {
+                fs::File::open("/next").await.unwrap().sync_all().await.unwrap();
+            }
+            fs::rename("/next", "/state").await.unwrap();
+            if syncs_folder {
+                fs::sync_dir("/").await.unwrap();
+            }
+        }
+        sets.execute(&line)
+    })
+    .await
+}
+
 fn crashes(settings: &str) -> String {
     format!(
         "disk.sync_latency = '8ms'\n[[fault]]\nkind = 'crash'\ntarget = 'store'\nat = '80ms'\nfor = '5ms'\nevery = '60ms'\ntimes = 8\n\
@@ -58,6 +85,18 @@ fn a_crash_during_a_sync_loses_an_early_answer_and_the_cause_says_so() {
     let failure = Scenario::new("answers_first", &crashes("")).failure::<Tested>();
     assert!(failure.contains("no-lost-writes") && failure.contains("/journal"), "{failure}");
     assert!(failure.contains("the sync of the file had not finished"), "{failure}");
+}
+
+#[test]
+fn the_cause_names_the_missing_sync_of_a_file_that_is_rewritten_as_a_whole() {
+    let crash = "fault = [{ kind = 'crash', target = 'store', at = '400ms', for = '5ms' }]";
+    for (variant, loss) in [
+        ("renames_early", "bytes written to /state"),
+        ("skips_folder_sync", "the rename of /next to /state"),
+    ] {
+        let failure = Scenario::new(variant, crash).failure::<Tested>();
+        assert!(failure.contains(loss) && !failure.contains("unrelated"), "{failure}");
+    }
 }
 
 #[test]
