@@ -85,6 +85,7 @@ pub fn link() {
         calls::pthread_setname_np,
         calls::syscall,
         escapes::epoll_create1,
+        escapes::exit,
         escapes::fopen,
         escapes::fopen64,
         escapes::fork,

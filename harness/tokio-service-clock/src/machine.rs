@@ -36,6 +36,8 @@ pub trait Owner: Send + Sync {
     fn has_file(&self, host: usize, path: &Path) -> bool;
     /// Returns the payload with which a panic of the host goes on to unwind.
     fn panic_raised(&self, payload: Box<dyn Any + Send>) -> Box<dyn Any + Send>;
+    /// Called when a host calls `exit`, which cannot return. Returns the status with which the program exits instead.
+    fn exit_called(&self, host: usize, status: i32) -> i32;
 }
 
 /// The clocks, random numbers and threads of the hosts of one run.

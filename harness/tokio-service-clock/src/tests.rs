@@ -22,6 +22,10 @@ impl Owner for HasJournal {
     fn panic_raised(&self, _: Box<dyn Any + Send>) -> Box<dyn Any + Send> {
         Box::new(7_u8)
     }
+
+    fn exit_called(&self, _: usize, status: i32) -> i32 {
+        status
+    }
 }
 
 /// Runs `work` as the only host of a machine, on a new thread.

@@ -28,6 +28,7 @@ pub(crate) struct Client {
 struct Call {
     to: NodeId,
     number: u64,
+    sent_ns: u64,
     /// A real client then closes its connection, so a request that has not left its host never arrives.
     cancel_ns: u64,
     job: Job<io::Result<Reply>>,
@@ -68,12 +69,12 @@ impl Client {
     pub fn act(&mut self, software: Software, engine: &mut dyn Engine, state: &mut State) {
         self.calls.retain(|call| call.cancel_ns >= state.now_ns);
         for event in std::mem::take(&mut self.inbox) {
-            self.react(event, software, engine, state);
+            self.react(event, None, software, engine, state);
         }
         while !state.member(self.id).is_paused()
             && let Some(timer) = self.driver.take_due(state.now_ns)
         {
-            self.react(Event::Timer(timer), software, engine, state);
+            self.react(Event::Timer(timer), None, software, engine, state);
         }
     }
 
@@ -82,25 +83,24 @@ impl Client {
         let mut responses = Vec::new();
         self.calls.retain_mut(|call| {
             let Some(result) = call.job.take_result() else { return true };
-            responses.push(Event::Response(
-                call.to,
-                Response { number: call.number, reply: reply_of(result) },
-            ));
+            let response = Response { number: call.number, reply: reply_of(result) };
+            let responder = state.members[self.id.index()].responder(call.to, call.sent_ns);
+            responses.push((Event::Response(call.to, response), responder));
             false
         });
-        for response in responses {
-            self.react(response, software, engine, state);
+        for (response, responder) in responses {
+            self.react(response, Some(responder), software, engine, state);
         }
     }
 
     fn react(
         &mut self,
         event: Event,
+        responder: Option<NodeId>,
         software: Software,
         engine: &mut dyn Engine,
         state: &mut State,
     ) {
-        let responder = if let Event::Response(from, _) = event { Some(from) } else { None };
         for action in self.driver.react(state.now_ns, event) {
             match action {
                 Action::Send(to, request) => {
@@ -110,6 +110,7 @@ impl Client {
                     self.calls.push(Call {
                         to,
                         number,
+                        sent_ns: state.now_ns,
                         cancel_ns,
                         job: Job::start(engine, self.id, task),
                     });
@@ -136,7 +137,7 @@ impl Client {
 fn reply_of(result: Result<io::Result<Reply>, Panicked>) -> Reply {
     match result {
         Ok(Ok(reply)) => reply,
-        // The connection was refused, so the call had no effect.
+        // The client then tries another server at once.
         Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {
             Reply::Fail(REFUSED.into())
         }

@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::cell::RefCell;
+use std::io::Write;
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -10,11 +11,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tracing::Dispatch;
 use tracing::dispatcher::{DefaultGuard, set_default};
 use wrack_clock::{Attached, Machine, Owner};
+use wrack_history::duration::seconds;
 use wrack_io::simulated::{self, Disk};
 
 use crate::logs::{Filter, Logger, Logs};
 use crate::panics::{self, Panic};
 use crate::{Pulse, Runtime};
+
+/// The exit code of Wrack for an unknown verdict.
+const EXIT_UNKNOWN: i32 = 2;
 
 thread_local! {
     static CONTEXT: RefCell<Option<Arc<Context>>> = const { RefCell::new(None) };
@@ -45,6 +50,7 @@ pub(crate) struct Entered {
 struct MachineOwner {
     context: Arc<Context>,
     logger: Dispatch,
+    hosts: Vec<wrack_history::SmolStr>,
 }
 
 impl Context {
@@ -75,7 +81,7 @@ impl Context {
         let machine = Machine::new(
             hosts.len(),
             seed,
-            Box::new(MachineOwner { context: Arc::clone(self), logger }),
+            Box::new(MachineOwner { context: Arc::clone(self), logger, hosts: hosts.into() }),
         );
         CONTEXT.set(Some(Arc::clone(self)));
         let attached = machine.attach();
@@ -128,5 +134,17 @@ impl Owner for MachineOwner {
 
     fn panic_raised(&self, payload: Box<dyn Any + Send>) -> Box<dyn Any + Send> {
         panics::follow(&self.context, payload)
+    }
+
+    fn exit_called(&self, host: usize, status: i32) -> i32 {
+        // `eprintln!` would go to the capture of a test, which nobody prints any more.
+        let _ = writeln!(
+            std::io::stderr(),
+            "unknown: {} called `exit({status})` at {}, which also ends Wrack, so this and all remaining runs have no verdict. \
+             Return from `start` instead, or test the unmodified binary in virtual time",
+            self.hosts[host],
+            seconds(self.context.now_ns.load(Relaxed))
+        );
+        EXIT_UNKNOWN
     }
 }

@@ -65,7 +65,7 @@ pub trait Service: 'static {
     /// Makes one attempt at an operation, from the host of a client to the given host. It is cancelled when the client's
     /// timeout expires.
     ///
-    /// Errors: the outcome is unknown, except that a refused connection certainly had no effect.
+    /// Errors: the outcome is unknown. After a refused connection, the client tries another host at once.
     /// Use [`Reply`] if the service reports more.
     fn call(
         host: SmolStr,

@@ -377,7 +377,7 @@ fn add_panics(
         };
         if panic.is_handled.load(Relaxed) {
             let line = format!("a panic that the service handled: {}", panic.message);
-            lock(&context.logs).add(panic.ns, host, &line, Some(ErrorClass::Fatal));
+            lock(&context.logs).add(panic.ns, host, &line, Some(ErrorClass::Exception));
             continue;
         }
         recording.trace_hash = Digest::of(&(recording.trace_hash, panic.ns, host as u64));

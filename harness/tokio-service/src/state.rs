@@ -47,6 +47,8 @@ pub(crate) struct Member {
     pub drifts: BTreeMap<FaultHandle, i32>,
     /// The faults that count the uses of its clocks.
     pub clock_faults: BTreeMap<FaultHandle, ClockUse>,
+    /// When it last received data from each other member, if the engine shows that.
+    pub heard_ns: BTreeMap<NodeId, u64>,
 }
 
 impl Member {
@@ -61,6 +63,13 @@ impl Member {
 
     pub fn is_paused(&self) -> bool {
         !self.pauses.is_empty()
+    }
+
+    /// The server that answered a call to `asked`. A client library may have chosen another one.
+    pub fn responder(&self, asked: NodeId, sent_ns: u64) -> NodeId {
+        let heard = self.heard_ns.iter().filter(|(_, ns)| **ns >= sent_ns);
+        let likeliest = heard.max_by_key(|(server, ns)| (**server == asked, **ns));
+        likeliest.map_or(asked, |(server, _)| *server)
     }
 }
 

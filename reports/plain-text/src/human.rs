@@ -167,7 +167,10 @@ pub fn proof(run: &Run) -> Option<String> {
 
 /// The evidence, unless the first line has it.
 fn evidence(run: &Run) -> Option<Line> {
-    (Headline::of(run) != Headline::Valid).then(|| note(summary::evidence(run)))
+    // A run that was given up has lost its history.
+    let is_void =
+        run.verdict == Verdict::Unknown && run.judgements.is_empty() && run.counts.total() == 0;
+    (Headline::of(run) != Headline::Valid && !is_void).then(|| note(summary::evidence(run)))
 }
 
 fn passed(run: &Run) -> Option<Line> {

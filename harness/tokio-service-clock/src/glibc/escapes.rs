@@ -12,7 +12,7 @@ use libc::{c_char, c_int, c_uint, c_void};
 
 use super::fail;
 use crate::Target;
-use crate::machine::with_host;
+use crate::machine::{outside, with_host};
 
 type Text = *const c_char;
 type Pointer = *mut c_void;
@@ -67,6 +67,13 @@ fn denied() -> c_int {
 fn no_pointer() -> Pointer {
     denied();
     null_mut()
+}
+
+/// A host's exit ends the whole program, which must not look like a test that has passed.
+pub(super) unsafe extern "C" fn exit(status: c_int) -> ! {
+    let status =
+        with_host(|machine, host| machine.owner.exit_called(host, status)).unwrap_or(status);
+    outside(|| real!(exit(status: c_int) -> !))
 }
 
 /// Defines replacements that return `$failure` if `$is_refused`, and otherwise call the C library.

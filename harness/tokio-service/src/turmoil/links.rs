@@ -145,6 +145,11 @@ impl Flight {
         if let Some(number) = self.number {
             state.trace(TraceKind::Deliver, (to, from), number, EventContent::Plain);
         }
+        if from.index() < state.servers
+            && matches!(self.packet.body, Body::Data(_) | Body::Datagram(_))
+        {
+            state.members[to.index()].heard_ns.insert(from, state.now_ns);
+        }
         true
     }
 }

@@ -14,7 +14,7 @@ use wrack::{Host, Verdict};
 use crate::store::{self, Scenario, Sets, assert_valid, service, violates};
 
 service!(hosts: ["store"], variants: [
-    "hash_set", "select", "old_getrandom", "new_getrandom", "seed", "blocking", "worker", "spin", "logs",
+    "exit", "hash_set", "select", "old_getrandom", "new_getrandom", "seed", "blocking", "worker", "spin", "logs",
     "joined_panic", "caught_panic", "detached_panic", "resumed_panic", "writes_hang",
     "real_file", "missed_import", "real_socket", "thread", "busy", "deadlock"
 ]);
@@ -29,6 +29,7 @@ async fn start(host: Host) -> io::Result<()> {
     match host.cluster.variant.as_str() {
         "worker" => drop(spawn_blocking(work)),
         "thread" => drop(std::thread::Builder::new().name("worker".into()).spawn(work)),
+        "exit" => std::process::exit(0),
         "real_file" => tokio::fs::write("escaped", "").await?,
         "missed_import" => {
             wrack::fs::write("/journal", "").await?;
@@ -180,4 +181,20 @@ fn the_result_has_the_events_of_tracing_with_host_and_time() {
     assert!(line.text.starts_with("WARN services::habits: a request line=\""), "{}", line.text);
     assert_eq!(line.node, 0);
     assert!((first.invoke.ns..first.complete.ns).contains(&line.ns));
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn a_host_that_exits_does_not_look_like_a_passed_test() {
+    const INNER: &str = "WRACK_TEST_EXITS";
+    if std::env::var_os(INNER).is_some() {
+        Scenario::new("exit", "").run::<Tested>();
+        return;
+    }
+    let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    command.arg("a_host_that_exits").env(INNER, "").env("TMPDIR", folder.path());
+    let output = command.output().unwrap();
+    assert_eq!(output.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("store called `exit(0)` at 0.000 s"));
 }
