@@ -24,6 +24,8 @@ use crate::exit::{Exit, Failure};
 use crate::output::print;
 
 const TRACED_PAIRS_MAX: usize = 3;
+const OUTLIVES_A_RUN: &str = "a second run in the same process differs from the first, so a seed of a sweep may not replay. \
+                              Look for a `static` that keeps its value from one run to the next";
 
 /// Compares both processes or, with `--print` or `--trace`, acts as the second one.
 pub fn verify(designs: &Catalogue, options: &VerifyDeterminism) -> Result<Exit, Failure> {
@@ -147,7 +149,12 @@ fn compare(
         let Case { scenario, variant, .. } = case;
         let name = wrack_plain_text::text::case(&scenario.name, &variant.variant);
         if here.trim_end() == there {
-            print(format!("same: {name}\n"))?;
+            if repeats_in_this_process(*case, here, options)? {
+                print(format!("same: {name}\n"))?;
+            } else {
+                exit = Exit::NotAsExpected;
+                print(format!("DIFFERENT: {name}\n  {OUTLIVES_A_RUN}\n"))?;
+            }
             continue;
         }
         exit = Exit::NotAsExpected;
@@ -156,6 +163,20 @@ fn compare(
         print(first_difference(*case, seed_of(scenario, options))? + "\n")?;
     }
     Ok(exit)
+}
+
+/// Whether another run of a service gives the same digests. Both processes began with fresh statics, so they cannot show this.
+fn repeats_in_this_process(
+    case: Case<'_>,
+    digested: &str,
+    options: &VerifyDeterminism,
+) -> Result<bool, Failure> {
+    if case.design.abilities.runs_on_any_engine {
+        return Ok(true);
+    }
+    let seed = seed_of(case.scenario, options);
+    let again = work::wait_for(SharedCase::of(case).task(move |case| digests(case.run(seed))))?;
+    Ok(again == digested)
 }
 
 /// Repeats the run with its trace in both processes, and describes the first event that differs.
@@ -167,7 +188,7 @@ pub(super) fn first_difference(case: Case<'_>, seed: u64) -> Result<String, Fail
         }
     }
     Ok(format!(
-        "  the traces of {TRACED_PAIRS_MAX} further pairs of runs are equal, so the difference is rare, or lies in log lines, checkers or reports"
+        "  the traces of {TRACED_PAIRS_MAX} further pairs of runs are equal, so the difference is rare, or lies in checkers or reports"
     ))
 }
 
