@@ -1,7 +1,7 @@
 //! A register store with a primary and a backup, written against madsim's replacement of tokio.
 //!
 //! A request is a line: `write KEY VALUE` or `read KEY`. The primary syncs a write to its journal, and copies it to the backup
-//! before it answers. Only the primary may serve reads.
+//! before it answers. The backup forwards requests to the primary.
 #![cfg(madsim)]
 
 use std::collections::BTreeMap;
@@ -71,7 +71,8 @@ async fn answer(stream: TcpStream, store: Arc<Mutex<Store>>, config: Config) -> 
         ["copy", key, value] => {
             store.lock().await.write(key, value, config).await.map(|()| "ok".into())?
         }
-        _ => "refused".into(),
+        _ if config.is_backup => ask("primary", line.trim_end()).await?,
+        _ => return Err(io::ErrorKind::InvalidData.into()),
     };
     send(&mut stream, &answer).await
 }

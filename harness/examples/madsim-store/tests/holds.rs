@@ -46,9 +46,6 @@ impl Service for Store {
             _ => format!("read {}", request.key),
         };
         let answer = madsim_store::ask(&host, &line).await?;
-        if answer == "refused" {
-            return Ok(Reply::Redirect(None));
-        }
         Ok(Reply::Ok(answer.parse().map_or(Value::Nil, Value::Integer)))
     }
 }
