@@ -90,7 +90,8 @@ impl History {
     ///
     /// | model | functions |
     /// |---|---|
-    /// | `register`, `cas-register` | `write(value)`, `read` → value; `cas((expected, new))` → whether it swapped |
+    /// | `register` | `write(value)`, `read` → value |
+    /// | `cas-register` | the same, with `cas((expected, new))` → whether it swapped |
     /// | `kv` | the same, with `delete` and `append(text)` |
     /// | `counter` | `increment(amount)`, `read` → sum |
     /// | `set` | `add(element)`, `remove(element)`, `read` → all elements |

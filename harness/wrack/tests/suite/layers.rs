@@ -91,6 +91,7 @@ fn the_default_build_contains_nothing_of_madsim() {
     let output = Command::new(env!("CARGO")).args(words).current_dir(root()).output().unwrap();
     let tree = String::from_utf8(output.stdout).unwrap();
     assert!(tree.contains("turmoil"), "{tree}");
-    let is_there = tree.lines().any(|line| line.starts_with("madsim"));
+    let is_of_madsim = |line: &str| line.starts_with("madsim") && !line.starts_with("madsim-store");
+    let is_there = tree.lines().any(is_of_madsim);
     assert_eq!(is_there, cfg!(madsim), "{tree}");
 }

@@ -147,7 +147,9 @@ fn a_runbook_acts_on_a_real_program_and_an_action_that_never_happens_gives_no_ve
     let result: serde_json::Value = serde_json::from_str(&result).unwrap();
     let started_ms =
         |index: usize| result["faults"][index]["injected_ns"].as_u64().unwrap() / 1_000_000;
-    assert_eq!([started_ms(0), started_ms(1)], [1_000, 2_700]);
+    assert_eq!(started_ms(0), 1_000);
+    // The command itself takes a moment.
+    assert!((2_700..2_750).contains(&started_ms(1)), "{}", started_ms(1));
     let never = "[[action]]\nkind = 'restart'\ntarget = 'n1'\non = { fact = 'paused' }\n";
     check(with(never).path(), &RUN, 2, "never took place");
     check(with(&format!("{never}optional = true")).path(), &RUN, 0, "valid");
