@@ -185,7 +185,7 @@ fn writes_that_hang_are_an_anomaly_although_reads_of_the_same_key_and_client_wor
     let writes_hang_from = |from_ms: u64| {
         let pair = |ms: u64| {
             let end = if ms < from_ms { (ms + 5).to_string() } else { "?".into() };
-            format!("p{ms}@1 write k 1 {ms}..{end}\np1 read k - {}..{} 1\n", ms + 6, ms + 9)
+            format!("p{ms}@1 write k 1 {ms}..{end}\np1@1 read k - {}..{} 1\n", ms + 6, ms + 9)
         };
         String::from_iter((1_000..2_000).step_by(20).map(pair))
     };
@@ -202,7 +202,7 @@ fn writes_that_hang_are_an_anomaly_although_reads_of_the_same_key_and_client_wor
 fn writes_that_hang_on_one_key_are_an_anomaly() {
     let round = |ms: u64| {
         format!(
-            "p{ms}@1 write k 1 {ms}..?\np1 read k - {}..{} 1\np1 write j 1 {}..{}\n",
+            "p{ms}@1 write k 1 {ms}..?\np1@1 read k - {}..{} 1\np1@1 write j 1 {}..{}\n",
             ms + 6,
             ms + 9,
             ms + 11,
@@ -210,5 +210,6 @@ fn writes_that_hang_on_one_key_are_an_anomaly() {
         )
     };
     let judgement = case(&String::from_iter((1_000..2_000).step_by(20).map(round))).judge();
-    assert!(judgement.anomalies[0].explanation.contains("no request to write on k sent"));
+    let explanation = &judgement.anomalies[0].explanation;
+    assert!(explanation.contains("no request to write on k sent"), "{explanation}");
 }
