@@ -84,7 +84,8 @@ impl Client {
         self.calls.retain_mut(|call| {
             let Some(result) = call.job.take_result() else { return true };
             let response = Response { number: call.number, reply: reply_of(result) };
-            let responder = state.members[self.id.index()].responder(call.to, call.sent_ns);
+            let responder =
+                state.members[self.id.index()].responder(call.to, call.sent_ns, state.now_ns);
             responses.push((Event::Response(call.to, response), responder));
             false
         });

@@ -65,10 +65,10 @@ impl Member {
         !self.pauses.is_empty()
     }
 
-    /// The server that answered a call to `asked`. A client library may have chosen another one.
-    pub fn responder(&self, asked: NodeId, sent_ns: u64) -> NodeId {
+    /// The server that answered a call to `asked`, which has just ended. A client library may have chosen another one.
+    pub fn responder(&self, asked: NodeId, sent_ns: u64, now_ns: u64) -> NodeId {
         let heard = self.heard_ns.iter().filter(|(_, ns)| **ns >= sent_ns);
-        let likeliest = heard.max_by_key(|(server, ns)| (**server == asked, **ns));
+        let likeliest = heard.max_by_key(|(server, ns)| (**ns == now_ns, **server == asked, **ns));
         likeliest.map_or(asked, |(server, _)| *server)
     }
 }
@@ -133,5 +133,24 @@ pub(crate) fn class_of(servers: usize, from: NodeId, to: NodeId) -> MessageClass
         (true, true) => MessageClass::Peer(""),
         (true, false) => MessageClass::Response,
         (false, _) => MessageClass::Request,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_responder_is_the_server_whose_data_ended_the_call() {
+        let [asked, other] = [NodeId(0), NodeId(1)];
+        let responder = |heard: &[(NodeId, u64)]| {
+            let client = Member { heard_ns: heard.iter().copied().collect(), ..Member::default() };
+            client.responder(asked, 10, 20)
+        };
+        assert_eq!(responder(&[]), asked);
+        assert_eq!(responder(&[(asked, 15), (other, 20)]), other);
+        assert_eq!(responder(&[(asked, 20), (other, 20)]), asked);
+        assert_eq!(responder(&[(asked, 15), (other, 18)]), asked);
+        assert_eq!(responder(&[(asked, 5), (other, 18)]), other);
     }
 }
