@@ -35,6 +35,7 @@ fn without_its_sync_the_store_loses_writes_and_the_printed_command_repeats_that(
     assert!(message.contains("journal") && message.contains("power failure"), "{message}");
     let command =
         message.lines().find_map(|line| line.trim().strip_prefix("replay")).expect(&message);
-    let again = Command::new("sh").args(["-c", command]).output().unwrap();
+    let command = format!("{command} --out '{}/file-store'", env!("CARGO_TARGET_TMPDIR"));
+    let again = Command::new("sh").args(["-c", &command]).output().unwrap();
     assert!(String::from_utf8_lossy(&again.stdout).contains("INVALID"), "{command}: {again:?}");
 }
