@@ -14,6 +14,7 @@ use crate::{IntoValue, Object, Report};
 
 /// The operations of a test. A clone is the same history.
 #[derive(Clone, Default)]
+#[non_exhaustive]
 pub struct History {
     record: Arc<Mutex<Record>>,
     clock: Option<fn() -> Duration>,
@@ -33,6 +34,7 @@ struct Record {
 /// An operation in flight. If it is dropped, its outcome is unknown.
 #[derive(Debug)]
 #[must_use = "an operation that is not ended with `ok` or `fail` has an unknown outcome"]
+#[non_exhaustive]
 pub struct Call {
     history: History,
     index: usize,

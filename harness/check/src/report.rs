@@ -15,6 +15,7 @@ const STEP_COLUMNS: usize = 2;
 /// The result of a check. `Display` shows the counterexample.
 #[derive(Clone)]
 #[must_use = "a check does not fail a test until `assert_ok` is called"]
+#[non_exhaustive]
 pub struct Report {
     history: History,
     judgement: Judgement,

@@ -21,6 +21,7 @@ use std::process::{Command, Stdio};
 /// A test of a binary, created by [`binary`].
 #[derive(Clone, Debug)]
 #[must_use = "a test runs nothing until `assert_ok` or `outcome` is called"]
+#[non_exhaustive]
 pub struct Test {
     binary: PathBuf,
     system: PathBuf,
