@@ -28,6 +28,9 @@ pub struct Spent {
 pub struct Progress {
     pub terms: Terms,
     began: Instant,
+    /// The CPU time of this process and of its children at the start. Under `cargo run`, they include the build.
+    own_before: Duration,
+    children_before: Duration,
     /// The runs of this command.
     pub runs: u64,
     is_terminal: bool,
@@ -37,14 +40,23 @@ pub struct Progress {
 
 impl Progress {
     pub fn new(terms: Terms) -> Self {
-        Self { terms, began: now(), runs: 0, is_terminal: stderr().is_terminal(), shown: None }
+        Self {
+            terms,
+            began: now(),
+            own_before: cpu_time::ProcessTime::now().as_duration(),
+            children_before: of_children().unwrap_or_default(),
+            runs: 0,
+            is_terminal: stderr().is_terminal(),
+            shown: None,
+        }
     }
 
     pub fn spent(&self) -> Spent {
         let seconds = |time: Duration| time.as_millis() as f64 / 1_000.0;
         // The kernel does not count the members of a supervisor among the children, and other children have no supervisor.
-        let of_runs = of_children().unwrap_or_default().max(supervised_cpu_time());
-        let cpu = cpu_time::ProcessTime::now().as_duration() + of_runs;
+        let children = of_children().unwrap_or_default().saturating_sub(self.children_before);
+        let own = cpu_time::ProcessTime::now().as_duration().saturating_sub(self.own_before);
+        let cpu = own + children.max(supervised_cpu_time());
         Spent { runs: self.runs, seconds: seconds(self.began.elapsed()), cpu_seconds: seconds(cpu) }
     }
 
