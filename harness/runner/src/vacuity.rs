@@ -87,6 +87,7 @@ fn too_little(scenario: &Scenario, minimum: Minimum, history: &History) -> Vec<S
     let activity = guards::guards(history);
     let (reads, writes) = kinds(&scenario.workload.mix);
     let pairs = activity.overlapping_pairs;
+    let failed_writes = no_write_succeeded(history).filter(|_| activity.ok > 0);
     // A single poll can read a whole log.
     let polls = history.operations.iter().filter(|one| one.is_ok() && one.function == "poll");
     let entries = polls.filter_map(|poll| Some(poll.result.as_list()?.len() as u64)).max();
@@ -99,13 +100,30 @@ fn too_little(scenario: &Scenario, minimum: Minimum, history: &History) -> Vec<S
             "overlapping_pairs",
             pairs,
             minimum.overlapping_pairs,
-            reads && writes,
+            reads && writes && failed_writes.is_none(),
         ),
     ]
     .into_iter()
     .filter(|(.., count, least, applies)| *applies && count < least)
     .map(|(what, key, count, least, _)| format!("only {count} {what}: {}", needed(least, key)))
+    .chain(failed_writes)
     .collect()
+}
+
+/// Reads of data that never changed show nothing, and no minimum waives that.
+fn no_write_succeeded(history: &History) -> Option<String> {
+    let writes = || history.operations.iter().filter(|one| !only_observes(&one.function));
+    let last = writes().next_back()?;
+    if writes().any(|write| write.is_ok()) {
+        return None;
+    }
+    let error = last.details.as_ref().and_then(|details| details.error.as_ref());
+    let why =
+        error.map(|error| format!("; the last one ended with \"{error}\"")).unwrap_or_default();
+    Some(format!(
+        "none of the {} writes succeeded, so the reads tested nothing{why}",
+        writes().count()
+    ))
 }
 
 /// Names a minimum with its key and the remedy.

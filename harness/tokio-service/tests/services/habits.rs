@@ -15,7 +15,7 @@ use crate::store::{self, Scenario, Sets, assert_valid, service, violates};
 
 service!(hosts: ["store"], variants: [
     "exit", "hash_set", "select", "old_getrandom", "new_getrandom", "seed", "blocking", "worker", "spin", "logs",
-    "joined_panic", "caught_panic", "detached_panic", "resumed_panic", "writes_hang",
+    "joined_panic", "caught_panic", "detached_panic", "resumed_panic", "writes_hang", "writes_fail",
     "real_file", "missed_import", "real_socket", "thread", "busy", "deadlock"
 ]);
 
@@ -54,6 +54,9 @@ async fn start(host: Host) -> io::Result<()> {
     }
     let sets = Rc::new(RefCell::new(Sets::default()));
     store::serve(async move |line| {
+        if host.cluster.variant == "writes_fail" && line.starts_with("add") {
+            return "read-only".into();
+        }
         let delay_ms = before_answer(&host, &line, &jobs).await;
         sleep(Duration::from_millis(delay_ms % 5)).await;
         sets.borrow_mut().execute(&line)
@@ -171,6 +174,14 @@ fn writes_that_hang_violate_liveness_although_reads_work() {
     let run = Scenario::new("writes_hang", "guarantee = [{ code = 'LIVE', within = '400ms' }]")
         .run::<Tested>();
     assert!(violates(&run, "LIVE"), "{:?}", run.judgements);
+}
+
+#[test]
+fn a_service_that_refuses_every_write_is_not_valid_whatever_the_minimums_are() {
+    let run = Scenario::new("writes_fail", "").run::<Tested>();
+    assert_eq!(run.verdict, Verdict::Unknown);
+    let [doubt] = &run.doubts[..] else { panic!("{:?}", run.doubts) };
+    assert!(doubt.contains("writes succeeded") && doubt.ends_with("\"read-only\""), "{doubt}");
 }
 
 #[test]

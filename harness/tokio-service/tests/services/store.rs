@@ -60,6 +60,9 @@ pub async fn ask(connection: &mut Connection, line: &str) -> io::Result<String> 
 pub async fn call(host: &str, request: &Request) -> io::Result<Reply> {
     let line = format!("{} {} {}", request.function, request.key, request.argument);
     let answer = ask(&mut connect(host).await?, &line).await?;
+    if answer == "read-only" {
+        return Ok(Reply::Fail(answer.into()));
+    }
     let Some(elements) = answer.strip_prefix("ok") else {
         return Ok(Reply::Unknown(answer.into()));
     };
