@@ -22,6 +22,8 @@ pub struct Abilities {
     pub repeats: bool,
     /// Whether Wrack controls all inputs of a run, so that one that does not repeat is a defect.
     pub must_repeat: bool,
+    /// Whether it is ordinary Rust in this process, whose statics can carry state from one run to the next.
+    pub may_keep_statics: bool,
     /// Whether a run can continue with another seed from some moment on.
     pub can_branch: bool,
     /// Whether a command can run at some moment of a run, as with `replay --exec`.
@@ -84,6 +86,7 @@ impl Abilities {
         runs_on_any_engine: true,
         repeats: true,
         must_repeat: true,
+        may_keep_statics: false,
         can_branch: true,
         can_be_visited: false,
         has_smoke_test: false,
@@ -105,6 +108,7 @@ impl Abilities {
     /// A tokio service.
     pub const SERVICE: Self = Self {
         runs_on_any_engine: false,
+        may_keep_statics: true,
         keeps_logs: true,
         faults: Faults::Only(&[
             FaultKind::Backup,

@@ -24,7 +24,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::print;
 
 const TRACED_PAIRS_MAX: usize = 3;
-const OUTLIVES_A_RUN: &str = "a second run in the same process differs from the first, so a seed of a sweep may not replay. \
+pub(super) const OUTLIVES_A_RUN: &str = "a second run in the same process differs from the first, so a seed of a sweep may not replay. \
                               Look for a `static` that keeps its value from one run to the next";
 
 /// Compares both processes or, with `--print` or `--trace`, acts as the second one.
@@ -149,7 +149,7 @@ fn compare(
         let Case { scenario, variant, .. } = case;
         let name = wrack_plain_text::text::case(&scenario.name, &variant.variant);
         if here.trim_end() == there {
-            if repeats_in_this_process(*case, here, options)? {
+            if repeats_in_this_process(*case, seed_of(scenario, options), here)? {
                 print(format!("same: {name}\n"))?;
             } else {
                 exit = Exit::NotAsExpected;
@@ -166,15 +166,14 @@ fn compare(
 }
 
 /// Whether another run of a service gives the same digests. Both processes began with fresh statics, so they cannot show this.
-fn repeats_in_this_process(
+pub(super) fn repeats_in_this_process(
     case: Case<'_>,
+    seed: u64,
     digested: &str,
-    options: &VerifyDeterminism,
 ) -> Result<bool, Failure> {
-    if case.design.abilities.runs_on_any_engine {
+    if !case.design.abilities.may_keep_statics {
         return Ok(true);
     }
-    let seed = seed_of(case.scenario, options);
     let again = work::wait_for(SharedCase::of(case).task(move |case| digests(case.run(seed))))?;
     Ok(again == digested)
 }
@@ -288,4 +287,53 @@ fn output_of(mut command: Command) -> Result<String, Failure> {
 fn change_folder() -> Result<(), Failure> {
     let root = if cfg!(windows) { "C:\\" } else { "/" };
     std::env::set_current_dir(root).map_err(|error| Failure::file(root, error))
+}
+
+#[cfg(all(test, feature = "service"))]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicI64, Ordering};
+
+    use super::*;
+    use crate::{DesignInfo, Host, Reply, Request, Service, SmolStr, Value};
+
+    /// Every read returns the number of earlier boots, which is 0 unless a `static` counts them.
+    struct Boots<const HAS_STATIC: bool>;
+
+    static BOOTS: AtomicI64 = AtomicI64::new(0);
+
+    impl<const HAS_STATIC: bool> Service for Boots<HAS_STATIC> {
+        const INFO: &'static DesignInfo = &DesignInfo {
+            name: "boots",
+            functions: &["read"],
+            nodes: |_| vec!["n1".into()],
+            ..DesignInfo::BLANK
+        };
+
+        async fn start(_: Host) -> Result<(), Box<dyn std::error::Error>> {
+            BOOTS.fetch_add(1, Ordering::Relaxed);
+            Ok(())
+        }
+
+        async fn call(_: SmolStr, _: Arc<Request>) -> io::Result<Reply> {
+            let boots = if HAS_STATIC { BOOTS.load(Ordering::Relaxed) } else { 0 };
+            Ok(Reply::Ok(Value::from(boots)))
+        }
+    }
+
+    fn repeats<S: Service>() -> bool {
+        let text = "title = 't'\nstory = 's'\nhypothesis = 'h'\ndesign.name = 'boots'\n\
+                    workload = { name = 'register', mix = { read = 1 } }\nphases = { faults = '50ms', quiet = '50ms' }";
+        let designs = Catalogue::builtin().service::<S>();
+        let scenario = wrack_scenario::read("boots.toml", text, &designs.names()).unwrap();
+        let design = designs.of(&scenario);
+        let case = Case { scenario: &scenario, design, variant: &scenario.variants[0] };
+        repeats_in_this_process(case, 0, &digests(case.run(0))).is_ok_and(|repeats| repeats)
+    }
+
+    #[test]
+    fn a_static_that_outlives_a_run_is_a_difference() {
+        assert!(repeats::<Boots<false>>());
+        assert!(!repeats::<Boots<true>>());
+    }
 }

@@ -291,11 +291,14 @@ fn verify_determinism(
         for GroupRun { case, observer, digests } in groups.iter_mut() {
             // If the scenario file specifies a seed, there is only one run.
             let Some((seed, digest)) = digests.get(index) else { continue };
-            if second.contains(digest.trim_end()) {
+            let difference = if !second.contains(digest.trim_end()) {
+                determinism::first_difference(*case, *seed)?
+            } else if !determinism::repeats_in_this_process(*case, *seed, digest)? {
+                format!("  {}", determinism::OUTLIVES_A_RUN)
+            } else {
                 continue;
-            }
+            };
             let Case { scenario, variant, .. } = *case;
-            let difference = determinism::first_difference(*case, *seed)?;
             let text = format!("{} {DIFFERENT}:\n{difference}", variant.variant);
             let replay = format!(
                 "{} verify-determinism {}{} --seed {seed}{}",

@@ -134,3 +134,17 @@ impl fmt::Display for Spent {
 pub fn runs_of(done: u64, all: Option<u64>) -> String {
     all.map_or_else(|| counted(done, "runs"), |all| format!("{done} of {all} runs"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cpu_time_from_before_the_start_does_not_count() {
+        let total = || cpu_time::ProcessTime::now().as_duration();
+        while total() < Duration::from_millis(50) {}
+        let before = total();
+        let spent = Progress::new(Terms::default()).spent();
+        assert!(spent.cpu_seconds <= (total() - before).as_secs_f64() + 0.02);
+    }
+}
