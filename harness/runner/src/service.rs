@@ -5,10 +5,8 @@ use std::sync::{Mutex, PoisonError};
 use wrack_driver::Refusal;
 use wrack_history::FaultKind;
 use wrack_history::catalogue::EngineInfo;
-use wrack_scenario::Scenario;
 use wrack_tokio_service::{Runtime, Service, Software};
 
-use crate::case::Case;
 use crate::clients::ClientSet;
 use crate::drive::drive;
 use crate::record::Record;
@@ -22,17 +20,11 @@ pub(crate) const WITHOUT_MADSIM: EngineInfo =
 static LOOPING: Mutex<Vec<(String, Refusal)>> = Mutex::new(Vec::new());
 
 pub(crate) fn on_turmoil<S: Service>(request: &RunRequest<'_>) -> Record {
-    execute(
-        request,
-        Software::of::<S>(),
-        Runtime::Turmoil,
-        ClientSet::new(request, &S::entries(&request.cluster())),
-    )
+    execute::<S>(request, Runtime::Turmoil)
 }
 
 pub(crate) fn on_madsim<S: Service>(request: &RunRequest<'_>) -> Record {
-    let clients = ClientSet::new(request, &S::entries(&request.cluster()));
-    let mut record = execute(request, Software::of::<S>(), Runtime::Madsim, clients);
+    let mut record = execute::<S>(request, Runtime::Madsim);
     let hides_effects =
         [FaultKind::Crash, FaultKind::Offline, FaultKind::Partition, FaultKind::PowerFailure];
     for fault in record
@@ -45,7 +37,12 @@ pub(crate) fn on_madsim<S: Service>(request: &RunRequest<'_>) -> Record {
     record
 }
 
-fn execute(
+fn execute<S: Service>(request: &RunRequest<'_>, runtime: Runtime) -> Record {
+    let clients = ClientSet::new(request, &S::entries(&request.cluster()));
+    execute_software(request, Software::of::<S>(), runtime, clients)
+}
+
+fn execute_software(
     request: &RunRequest<'_>,
     software: Software,
     runtime: Runtime,
@@ -77,13 +74,15 @@ fn run_watched(
     runtime: Runtime,
     clients: ClientSet,
 ) -> Result<Record, wrack_tokio_service::Stall> {
-    let RunRequest { seed, trace, .. } = *request;
-    let scenario = Scenario::clone(request.scenario);
-    let design = request.design.clone();
-    let variant = request.variant.clone();
-    let sampling = request.sampling.cloned();
+    // Neither pattern has `..`, so a new field cannot get its default unnoticed.
     let RunRequest {
+        scenario,
+        design,
+        variant,
+        seed,
+        trace,
         observed,
+        sampling,
         states,
         functions,
         figures,
@@ -91,15 +90,20 @@ fn run_watched(
         is_trial,
         early,
         has_overtime,
-        ..
     } = *request;
+    let scenario = scenario.clone();
+    let design = design.clone();
+    let variant = variant.clone();
+    let sampling = sampling.cloned();
     wrack_tokio_service::watch(move |pulse| {
-        let case = Case { scenario: &scenario, design: &design, variant: &variant };
-        let sampling = sampling.as_ref();
         let request = RunRequest {
+            scenario: &scenario,
+            design: &design,
+            variant: &variant,
+            seed,
             trace,
-            sampling,
             observed,
+            sampling: sampling.as_ref(),
             states,
             functions,
             figures,
@@ -107,7 +111,6 @@ fn run_watched(
             is_trial,
             early,
             has_overtime,
-            ..RunRequest::new(case, seed)
         };
         drive(&request, clients, |request, start| {
             let needs_disk = scenario.sets_sync_latency();
