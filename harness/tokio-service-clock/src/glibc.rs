@@ -72,7 +72,7 @@ macro_rules! define {
 /// Links the replacements into the calling program.
 ///
 /// The symbols are defined where this function is inlined, so a program that merely depends on this crate keeps the C
-/// library's functions. They are weak, so that those of madsim or mad-turmoil take precedence instead of failing the link.
+/// library's functions. They are weak, so that the replacements in madsim or mad-turmoil take precedence instead of failing the link.
 #[inline]
 pub fn link() {
     define!(

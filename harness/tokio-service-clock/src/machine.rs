@@ -159,7 +159,7 @@ impl Machine {
         self.threads.is_blocked.load(Relaxed)
     }
 
-    /// Whether a thread of `spawn_blocking` sleeps. A runtime that shuts down would wait for it, possibly for ever.
+    /// Whether a thread of `spawn_blocking` sleeps. A runtime that shuts down would wait for it, possibly forever.
     pub fn has_sleeping_thread(&self) -> bool {
         outside(|| self.threads.has_sleeper())
     }

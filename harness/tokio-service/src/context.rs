@@ -36,7 +36,7 @@ pub(crate) struct Context {
     pub panics: Mutex<Vec<Panic>>,
     /// Whether the tasks of a host are being dropped. A real crash runs no destructor, so their logs and panics are ignored.
     pub is_crashing: AtomicBool,
-    /// Whether a host has used the files of the engine instead of those of `wrack-io`.
+    /// Whether a host has used the engine's file system instead of `wrack_io::fs`.
     pub uses_engine_files: AtomicBool,
     pub pulse: Pulse,
 }

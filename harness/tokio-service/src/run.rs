@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use wrack_clock::{Escape, Machine, Target};
 use wrack_driver::{Doubt, Driver, Refusal, Start, Stopped};
-use wrack_history::event::{ErrorClass, EventKind};
+use wrack_history::event::ErrorClass;
 use wrack_history::{Fact, FactRecord, Setting, SmolStr};
 use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::world::ClockUse;
@@ -345,14 +345,13 @@ fn doubt_disks(state: &mut State, context: &Context, needs_disk: bool) {
         Runtime::Turmoil if has_used_disk => {
             "the service uses both `turmoil::fs` and `wrack_io::fs`, which do not see each other's files"
         }
-        Runtime::Turmoil => {
-            let note = "the syncs of `turmoil::fs` take no time, so no crash interrupted one: use `wrack_io::fs`";
-            return state.observe(NodeId(0), EventKind::Note(note.into()));
+        Runtime::Turmoil if has_crashed => {
+            "the syncs of `turmoil::fs` take no time, so no crash could interrupt one, and durability was not tested: use `wrack_io::fs`"
         }
         Runtime::Madsim if has_crashed => {
             "`madsim::fs` loses nothing in a crash, so durability was not tested: use `wrack_io::fs`"
         }
-        Runtime::Madsim => return,
+        Runtime::Turmoil | Runtime::Madsim => return,
     };
     state.doubts.insert(Doubt::Untested(doubt.into()));
 }

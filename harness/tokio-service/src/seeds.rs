@@ -1,7 +1,7 @@
 //! Makes the order of `select!` follow the seed.
 //!
 //! tokio seeds each runtime, and each thread, from the keys of `HashMap` and from a counter that the whole process shares.
-//! The keys already follow the seed. The counter must not depend on the runs before, or on those of other threads.
+//! The keys already follow the seed. The counter must not depend on earlier runs, or on runs in other threads.
 
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;

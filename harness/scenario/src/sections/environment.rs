@@ -1,6 +1,6 @@
 //! `[network]`, `[disk]`, `[minimum]`, `[budget]`: latencies, what a run must show, and limits.
 
-use wrack_history::catalogue::{ParameterInfo, ParameterKind};
+use wrack_history::catalogue::{ParameterInfo, ParameterKind, defaults};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
@@ -12,15 +12,12 @@ use crate::scenario::{Budget, DiskModel, Minimum, Scenario};
 use crate::scope::Scope;
 
 const COUNT: (i64, i64) = (0, i64::MAX);
+const PEER_LATENCY_NS: (u64, u64) = (MILLISECOND, 5 * MILLISECOND);
 const CLIENT_LATENCY_NS: (u64, u64) = (MILLISECOND, 3 * MILLISECOND);
 const SYNC_LATENCY_NS: (u64, u64) = (MILLISECOND, 4 * MILLISECOND);
 
 pub(crate) const NETWORK: &[ParameterInfo] = &[
-    ParameterInfo::delay(
-        "peer_latency",
-        (MILLISECOND, 5 * MILLISECOND),
-        "Latency between nodes, one way.",
-    ),
+    ParameterInfo::delay("peer_latency", PEER_LATENCY_NS, "Latency between nodes, one way."),
     ParameterInfo::delay(
         "client_latency",
         CLIENT_LATENCY_NS,
@@ -87,6 +84,12 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> (Environment, DiskModel)
         if let Some(span) = disk.span("model").filter(|_| !is_posix) {
             refuse(span, "disk.model", "remove it: the files of a service always follow POSIX");
         }
+        let has_no_peers = engine.name == "turmoil" && has_one_host(scope);
+        let is_changed = !is_uniform(&environment.peer_latency, PEER_LATENCY_NS);
+        if let Some(span) = network.span("peer_latency").filter(|_| has_no_peers && is_changed) {
+            let help = "this service has one host, so set `client_latency` instead";
+            refuse(span, "network.peer_latency", help);
+        }
         let is_usual = is_uniform(&environment.client_latency, CLIENT_LATENCY_NS)
             || environment.client_latency == environment.peer_latency;
         if let Some(span) =
@@ -100,6 +103,13 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> (Environment, DiskModel)
         }
     }
     (environment, if is_posix { DiskModel::Posix } else { DiskModel::Linux })
+}
+
+/// False if only this file makes it so: a comparison or a shrunk scenario keeps the settings of larger clusters.
+fn has_one_host(scope: &Scope) -> bool {
+    let usual = scope.design.map(|design| (design.nodes)(&defaults(design.parameters)));
+    let is_single = |nodes: &Option<Vec<_>>| nodes.as_ref().is_some_and(|nodes| nodes.len() == 1);
+    is_single(&usual) && is_single(&scope.nodes) && scope.resized.is_empty()
 }
 
 fn is_uniform(delay: &Delay, (min_ns, max_ns): (u64, u64)) -> bool {

@@ -62,7 +62,7 @@ fn nanoseconds(time: &timespec) -> u64 {
 
 /// The time on a host's clock at which a timeout expires.
 fn deadline_ns(machine: &Machine, host: usize, timeout: &timespec, is_absolute: bool) -> u64 {
-    // The clock must not overflow, even after a sleep "for ever".
+    // The clock must not overflow, even after an endless sleep.
     let ns = nanoseconds(timeout).min(u64::MAX / 8);
     if is_absolute {
         ns.saturating_sub(MONOTONIC_EPOCH_NS)

@@ -10,12 +10,15 @@ use wrack::{Host, Verdict, fs};
 
 use crate::store::{self, Scenario, Sets, assert_valid, service, violates};
 
-service!(hosts: ["store"], variants: ["answers_first", "never_syncs", "in_memory", "renames_early", "skips_folder_sync"]);
+service!(hosts: ["store"], variants: ["answers_first", "never_syncs", "in_memory", "renames_early", "skips_folder_sync", "turmoil_files"]);
 
 async fn start(host: Host) -> io::Result<()> {
     let sets = Rc::new(RefCell::new(Sets::default()));
     let variant = host.cluster.variant.clone();
-    if variant == "in_memory" {
+    if variant == "turmoil_files" {
+        turmoil::fs::shim::std::fs::write("/journal", "")?;
+    }
+    if variant == "in_memory" || variant == "turmoil_files" {
         return store::serve(async move |line| sets.borrow_mut().execute(&line)).await;
     }
     if matches!(variant.as_str(), "renames_early" | "skips_folder_sync") {
@@ -85,6 +88,7 @@ fn a_crash_during_a_sync_loses_an_early_answer_and_the_cause_says_so() {
     let failure = Scenario::new("answers_first", &crashes("")).failure::<Tested>();
     assert!(failure.contains("no-lost-writes") && failure.contains("/journal"), "{failure}");
     assert!(failure.contains("the sync of the file had not finished"), "{failure}");
+    assert!(!failure.contains("after a power failure"), "{failure}");
 }
 
 #[test]
@@ -131,10 +135,21 @@ fn a_setting_without_an_effect_is_refused_or_gives_no_verdict() {
     assert!(run.doubts[0].contains("`disk.sync_latency` had no effect"), "{:?}", run.doubts);
     for (section, words) in [
         ("disk.model = 'linux'", "`disk.model` does not apply to a service"),
+        ("network.peer_latency = '9ms'", "this service has one host"),
         ("capacity = [{ service_time = '1ms' }]", "applies only to simulated designs"),
         ("fault = [{ kind = 'duplicate', at = '0s' }]", "cannot be injected on turmoil"),
     ] {
         let failure = Scenario::new("reference", section).failure::<Tested>();
         assert!(failure.contains(words), "{failure}");
     }
+}
+
+#[test]
+fn the_files_of_turmoil_give_no_verdict_on_a_crash() {
+    assert_valid(&Scenario::new("turmoil_files", "").run::<Tested>());
+    let crash =
+        "fault = [{ kind = 'crash', target = 'store', at = '1ms', for = '5ms', min_effect = 0 }]";
+    let run = Scenario::new("turmoil_files", crash).run::<Tested>();
+    assert_eq!(run.verdict, Verdict::Unknown);
+    assert!(run.doubts[0].contains("`turmoil::fs` take no time"), "{:?}", run.doubts);
 }

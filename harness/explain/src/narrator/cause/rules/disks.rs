@@ -76,8 +76,11 @@ pub fn lost(context: &AnomalyContext<'_>, hit: &FaultHit<'_>) -> Option<Explanat
     ];
     let others = other_files(loss, others)
         .map(|files| format!("{name} also used other files that had lost changes: {files}"));
+    // The crash of a Rust service loses unsynced data too.
+    let is_crash = context.timeline.run.faults[hit.stop.fault].kind == FaultKind::Crash;
+    let stop = if is_crash { "a crash" } else { "a power failure" };
     let summary = (loss.read.access >= FileAccess::Mapped)
-        .then(|| format!("{name} {access} after a power failure had {}", loss.effect()));
+        .then(|| format!("{name} {access} after {stop} had {}", loss.effect()));
     let remarks = Vec::from_iter(others);
     Some(Explanation { summary, sentences, remarks, ..Explanation::default() })
 }
