@@ -215,6 +215,8 @@ pub enum MessageFilter {
     Peers,
     /// Those of a kind that the design defines.
     Kind(SmolStr),
+    /// The packets from or to a port that match the other filter too.
+    OnPort(u16, Box<Self>),
 }
 
 /// The links that a fault affects.
@@ -237,13 +239,27 @@ pub enum Direction {
 }
 
 /// A partition of the network.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Partition {
     pub sides: PartitionSides,
     pub direction: Direction,
     pub mode: PartitionMode,
     /// The time for which it is on, and then off.
     pub flap_ns: Option<u64>,
+    /// The only port that it blocks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub port: Option<u16>,
+}
+
+/// A missing port adds nothing, so that released trace hashes stay the same.
+impl std::hash::Hash for Partition {
+    fn hash<H: std::hash::Hasher>(&self, state: &mut H) {
+        let Self { sides, direction, mode, flap_ns, port } = self;
+        (sides, direction, mode, flap_ns).hash(state);
+        if let Some(port) = port {
+            port.hash(state);
+        }
+    }
 }
 
 /// Who is separated from whom.

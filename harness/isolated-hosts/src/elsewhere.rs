@@ -84,6 +84,10 @@ impl Hosts {
         match self.0 {}
     }
 
+    pub fn add_port_rule(&self, _: FaultHandle, _: LinkRule, _: Option<u16>) -> RuleId {
+        match self.0 {}
+    }
+
     pub fn refuse(&self, _: RuleId) {
         match self.0 {}
     }

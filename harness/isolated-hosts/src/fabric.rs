@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use wrack_history::load::Environment;
 use wrack_sim::chance::Noise;
-use wrack_sim::network::{FaultHandle, Network, Routed, RuleId, Stop};
+use wrack_sim::network::{FaultHandle, Network, Ports, Routed, RuleId, Stop};
 use wrack_sim::{MessageClass, NodeId};
 
 use crate::address::Plan;
@@ -110,7 +110,7 @@ impl Fabric {
         let Some(caller) = self.plan.host(hairpinned.caller) else { return };
         let link = if hairpinned.is_for_member { (caller, host) } else { (host, caller) };
         let class = self.class(link.0, link.1);
-        let frame = match self.network.stopped(link, || class) {
+        let frame = match self.network.packet_stopped(link, || class, ports(&hairpinned.frame)) {
             Some(Stop { rule, fault, is_held: false }) => {
                 self.touch(fault);
                 reset::answer(sent).filter(|_| self.refusing.contains(&rule))
@@ -129,7 +129,7 @@ impl Fabric {
             return;
         }
         let Routed { deliveries, held_by, touched } =
-            self.network.route_with_rules(now_ns, from, to, class);
+            self.network.route_packet(now_ns, (from, to), class, ports(&frame));
         touched.iter().for_each(|fault| self.touch(*fault));
         self.number += 1;
         let mut flight = Flight { at_ns: now_ns, number: self.number, from, to, frame };
@@ -151,7 +151,7 @@ impl Fabric {
         class: MessageClass,
         frame: &Frame,
     ) -> bool {
-        let stopped = self.network.stopped((from, to), || class);
+        let stopped = self.network.packet_stopped((from, to), || class, ports(frame));
         let Some(Stop { rule, fault, is_held: false }) = stopped else { return false };
         if !self.refusing.contains(&rule) {
             return false;
@@ -174,7 +174,7 @@ impl Fabric {
             let Reverse(flight) = self.flights.pop()?;
             let (from, to) = (flight.from, flight.to);
             let class = self.class(from, to);
-            match self.network.stopped((from, to), || class) {
+            match self.network.packet_stopped((from, to), || class, ports(&flight.frame)) {
                 None => {
                     self.stalled(now_ns - flight.at_ns);
                     self.tap.iter_mut().for_each(|tap| tap.keep((from, to), &flight.frame, now_ns));
@@ -226,6 +226,19 @@ impl Fabric {
             (true, false) => MessageClass::Response,
         }
     }
+}
+
+/// The ports of a TCP or UDP packet. Only the first fragment of a datagram has them (RFC 791).
+fn ports(frame: &[u8]) -> Option<Ports> {
+    const UDP: u8 = 17;
+    let packet = frame.get(PREAMBLE + reset::ETHERNET..).filter(|it| it.len() >= reset::HEADER)?;
+    let fragment_offset = u16::from_be_bytes([packet[6], packet[7]]) & 0x1fff;
+    if fragment_offset > 0 || ![reset::TCP, UDP].contains(&packet[9]) {
+        return None;
+    }
+    let header = usize::from(packet[0] & 15) * 4;
+    let bytes = packet.get(header..header + 4)?;
+    Some([0, 2].map(|at| u16::from_be_bytes([bytes[at], bytes[at + 1]])))
 }
 
 #[cfg(test)]

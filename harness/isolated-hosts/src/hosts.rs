@@ -125,7 +125,12 @@ impl Hosts {
 
     /// Adds a link rule. It applies to every frame that is sent or due from now on.
     pub fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
-        self.switch().add_rule(fault, rule)
+        self.add_port_rule(fault, rule, None)
+    }
+
+    /// Adds a link rule for the frames of one TCP or UDP port, or of all ports.
+    pub fn add_port_rule(&self, fault: FaultHandle, rule: LinkRule, port: Option<u16>) -> RuleId {
+        self.switch().add_rule(fault, rule, port)
     }
 
     /// Makes a rule that cuts links refuse connections instead of dropping frames silently: a host that sends on a cut

@@ -73,8 +73,8 @@ impl Switch {
         Ok(Self { shared, thread })
     }
 
-    pub fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
-        self.shared.fabric().network.add_rule(fault, rule)
+    pub fn add_rule(&self, fault: FaultHandle, rule: LinkRule, port: Option<u16>) -> RuleId {
+        self.shared.fabric().network.add_port_rule(fault, rule, port)
     }
 
     pub fn refuse(&self, rule: RuleId) {

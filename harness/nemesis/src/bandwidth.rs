@@ -6,7 +6,7 @@ use wrack_history::fault_detail::LinkEffect;
 use wrack_history::{FaultKind, Settings};
 use wrack_sim::network::LinkAction;
 
-use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, PORT, TARGET, TOWARDS};
 use crate::profile::{Data, Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
@@ -25,6 +25,7 @@ the messages in the queues still arrive late.",
             .drawn_from(10, 500),
         ParameterInfo::integer("queue", (0, 1_000_000), 10, "Number of messages that can wait."),
         MESSAGES,
+        PORT,
         TARGET,
         TOWARDS,
         DIRECTION,

@@ -6,7 +6,7 @@ use wrack_history::fault_detail::LinkEffect;
 use wrack_history::{FaultKind, Settings};
 use wrack_sim::network::LinkAction;
 
-use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, PORT, TARGET, TOWARDS};
 use crate::profile::{Data, Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
@@ -35,6 +35,7 @@ Healing stops further duplicates. Those in flight still arrive.",
             "Additional delay of each duplicate.",
         ),
         MESSAGES,
+        PORT,
         TARGET,
         TOWARDS,
         DIRECTION,

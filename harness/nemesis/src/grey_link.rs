@@ -6,7 +6,7 @@ use wrack_history::fault_detail::LinkEffect;
 use wrack_history::{FaultKind, Settings};
 use wrack_sim::network::LinkAction;
 
-use crate::links::{DIRECTION, MESSAGES, OnLinks};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, PORT};
 use crate::profile::{Data, Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
@@ -34,6 +34,7 @@ After healing, further messages arrive as usual.",
         ),
         ParameterInfo::share("share", 200_000, "Share of messages that are lost."),
         MESSAGES,
+        PORT,
         DIRECTION,
     ],
     effect: "messages delayed or dropped",

@@ -6,7 +6,7 @@ use wrack_history::fault_detail::LinkEffect;
 use wrack_history::{FaultKind, Settings};
 use wrack_sim::network::LinkAction;
 
-use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, PORT, TARGET, TOWARDS};
 use crate::profile::{Data, Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
@@ -34,6 +34,7 @@ After healing, new messages have the usual latency. Messages in flight stay late
         ),
         ParameterInfo::share("share", 1_000_000, "Share of messages that are delayed."),
         MESSAGES,
+        PORT,
         TARGET,
         TOWARDS,
         DIRECTION,

@@ -38,6 +38,16 @@ pub(crate) const MESSAGES: ParameterInfo = ParameterInfo::new(
     "Which messages: `all`, `requests`, `responses`, `peers`, or a kind that the design defines.",
 );
 
+pub(crate) const PORT: ParameterInfo = ParameterInfo::optional(
+    "port",
+    ParameterKind::Integer { min: 1, max: u16::MAX as i64 },
+    "For a running system: affects only packets from or to this TCP or UDP port.",
+);
+
+pub(crate) fn port(settings: &Settings) -> Option<u16> {
+    settings.integer(PORT.name).map(|port| port as u16)
+}
+
 pub(crate) fn messages(settings: &Settings) -> Messages {
     match settings.choice("messages").as_deref() {
         None | Some("all") => Messages::All,
@@ -109,6 +119,7 @@ impl Links {
     pub fn add_rule(
         &self,
         messages: &Messages,
+        port: Option<u16>,
         action: &LinkAction,
         context: &mut FaultContext<'_>,
     ) -> Vec<RuleId> {
@@ -120,7 +131,10 @@ impl Links {
             action: action.clone(),
         };
         let rules = self.0.iter().map(rule).collect::<Vec<_>>();
-        rules.into_iter().map(|rule| context.add_rule(rule)).collect()
+        rules
+            .into_iter()
+            .map(|rule| context.world.add_port_rule(context.handle, rule, port))
+            .collect()
     }
 }
 
@@ -130,6 +144,7 @@ pub(crate) struct OnLinks {
     towards: Option<Target>,
     direction: Direction,
     messages: Messages,
+    port: Option<u16>,
     actions: Vec<LinkAction>,
     effect: LinkEffect,
     rules: Vec<RuleId>,
@@ -143,6 +158,7 @@ impl OnLinks {
             towards: settings.target("towards"),
             direction: direction(settings),
             messages: messages(settings),
+            port: port(settings),
             actions: vec![action],
             effect,
             rules: Vec::new(),
@@ -183,14 +199,17 @@ impl FaultBehaviour for OnLinks {
             self.direction.allows(to.is_target && from.is_other, from.is_target && to.is_other)
         });
         for action in &self.actions {
-            self.rules.extend(links.add_rule(&self.messages, action, context));
+            self.rules.extend(links.add_rule(&self.messages, self.port, action, context));
         }
         let links = LinkSet {
             target: (self.target != Target::All).then(|| context.member_set(&target)),
             towards: towards.map(|others| context.member_set(&others)),
             direction: self.direction,
         };
-        let messages = filter(&self.messages);
+        let mut messages = filter(&self.messages);
+        if let Some(port) = self.port {
+            messages = MessageFilter::OnPort(port, Box::new(messages));
+        }
         let detail = FaultDetail::Links { effect: self.effect.clone(), messages, links };
         Ok(Injected { detail, nodes: target })
     }

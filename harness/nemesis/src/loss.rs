@@ -5,7 +5,7 @@ use wrack_history::fault_detail::LinkEffect;
 use wrack_history::{FaultKind, Settings};
 use wrack_sim::network::LinkAction;
 
-use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, PORT, TARGET, TOWARDS};
 use crate::profile::{Data, Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
@@ -28,6 +28,7 @@ After healing, all further messages arrive. Lost ones stay lost.",
     parameters: &[
         ParameterInfo::share("share", 20_000, "Share of messages that are lost."),
         MESSAGES,
+        PORT,
         TARGET,
         TOWARDS,
         DIRECTION,

@@ -10,7 +10,7 @@ use wrack_history::{FaultKind, Settings, Target};
 use wrack_sim::network::{LinkAction, Messages, RuleId};
 
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::links::{self, Links, MESSAGES};
+use crate::links::{self, Links, MESSAGES, PORT};
 use crate::profile::{Data, Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
@@ -88,6 +88,7 @@ After healing, all further messages arrive.",
             "Number of clients on the side of the target.",
         ),
         MESSAGES,
+        PORT,
     ],
     effect: "messages dropped or held",
     lasts: Lasting::For,
@@ -165,6 +166,7 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
         },
         flap_ns: settings.duration("flap"),
         messages: links::messages(settings),
+        port: links::port(settings),
         links: Links::default(),
         rules: Vec::new(),
     })
@@ -179,6 +181,7 @@ struct Partition {
     mode: PartitionMode,
     flap_ns: Option<u64>,
     messages: Messages,
+    port: Option<u16>,
     links: Links,
     /// The rules that currently apply; none while a flapping partition is off.
     rules: Vec<RuleId>,
@@ -211,7 +214,7 @@ impl Partition {
     fn cut(&mut self, context: &mut FaultContext<'_>) {
         let action =
             if self.mode == PartitionMode::Hold { LinkAction::Hold } else { LinkAction::Cut };
-        self.rules = self.links.add_rule(&self.messages, &action, context);
+        self.rules = self.links.add_rule(&self.messages, self.port, &action, context);
         if self.mode == PartitionMode::Refuse {
             self.rules.iter().for_each(|rule| context.world.refuse(*rule));
         }
@@ -228,6 +231,7 @@ impl FaultBehaviour for Partition {
             direction: self.direction,
             mode: self.mode,
             flap_ns: self.flap_ns,
+            port: self.port,
         });
         Ok(Injected { detail, nodes: sides.cut_off() })
     }

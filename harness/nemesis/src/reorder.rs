@@ -6,7 +6,7 @@ use wrack_history::fault_detail::LinkEffect;
 use wrack_history::{FaultKind, Settings};
 use wrack_sim::network::LinkAction;
 
-use crate::links::{DIRECTION, MESSAGES, OnLinks, TARGET, TOWARDS};
+use crate::links::{DIRECTION, MESSAGES, OnLinks, PORT, TARGET, TOWARDS};
 use crate::profile::{Data, Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
@@ -29,6 +29,7 @@ After healing, new messages arrive in order. Messages in flight are not affected
         ParameterInfo::share("share", 200_000, "Share of messages that are delayed."),
         ParameterInfo::duration("window", 50 * MILLISECOND, "Maximum delay of such a message."),
         MESSAGES,
+        PORT,
         TARGET,
         TOWARDS,
         DIRECTION,

@@ -7,7 +7,7 @@ use wrack_history::SmolStr;
 use wrack_history::setting::Delay;
 
 use crate::chance::{Noise, NoisePurpose, delay_of, finish, scale};
-use crate::links::Links;
+use crate::links::{Link, Links};
 use crate::node::{MessageClass, NodeId};
 
 /// Identifies an active fault, to count its effects.
@@ -115,6 +115,10 @@ impl Messages {
     }
 }
 
+/// The source and the destination port of a packet.
+#[doc(hidden)]
+pub type Ports = [u16; 2];
+
 /// The effect of a rule on a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LinkAction {
@@ -189,6 +193,15 @@ struct Rule {
     rule: LinkRule,
     /// Whether it is a cut that refuses the connections of clients.
     refuses: bool,
+    /// If set, it applies only to packets from or to this port.
+    port: Option<u16>,
+}
+
+impl Rule {
+    fn covers(&self, class: MessageClass, ports: Option<Ports>) -> bool {
+        let has_port = |port| ports.is_some_and(|ports| ports.contains(&port));
+        self.rule.messages.cover(class) && self.port.is_none_or(has_port)
+    }
 }
 
 /// All links of a run. Hidden: `wrack-isolated-hosts` carries real frames by it.
@@ -196,6 +209,8 @@ struct Rule {
 pub struct Network {
     servers: usize,
     links: Links,
+    /// The packets of a port that a rule singles out keep their own order, so that other ports do not queue behind them.
+    lanes: Vec<((NodeId, NodeId, u16), Link)>,
     pub(crate) noise: Noise,
     peer_latency: Delay,
     client_latency: Delay,
@@ -213,6 +228,7 @@ impl Network {
         Self {
             servers,
             links: Links::new(nodes),
+            lanes: Vec::new(),
             noise,
             peer_latency,
             client_latency,
@@ -226,10 +242,20 @@ impl Network {
     }
 
     pub fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule) -> RuleId {
+        self.add_port_rule(fault, rule, None)
+    }
+
+    /// Adds a rule for the packets of one port, or of all ports.
+    pub fn add_port_rule(
+        &mut self,
+        fault: FaultHandle,
+        rule: LinkRule,
+        port: Option<u16>,
+    ) -> RuleId {
         let id = RuleId(self.next_rule);
         self.next_rule += 1;
         let salt = finish(rule.id + 1);
-        self.rules.push(Rule { id, salt, fault, rule, refuses: false });
+        self.rules.push(Rule { id, salt, fault, rule, refuses: false, port });
         id
     }
 
@@ -270,16 +296,18 @@ impl Network {
         link: (NodeId, NodeId),
         class: impl FnMut() -> MessageClass,
     ) -> Option<Stop> {
-        if self.rules.is_empty() { None } else { self.stopped_by_rules(link, class) }
+        if self.rules.is_empty() { None } else { self.packet_stopped(link, class, None) }
     }
 
+    /// Like [`Self::stopped`], for a packet that may have ports.
     #[inline(never)]
-    fn stopped_by_rules(
+    pub fn packet_stopped(
         &self,
         (from, to): (NodeId, NodeId),
         mut class: impl FnMut() -> MessageClass,
+        ports: Option<Ports>,
     ) -> Option<Stop> {
-        let covered = |rule: &&Rule| rule.rule.messages.cover(class());
+        let covered = |rule: &&Rule| rule.covers(class(), ports);
         let stop = |rule: &Rule, is_held| Some(Stop { rule: rule.id, fault: rule.fault, is_held });
         self.matching(from, to).filter(covered).find_map(|rule| match rule.rule.action {
             LinkAction::Cut => stop(rule, false),
@@ -313,8 +341,22 @@ impl Network {
         to: NodeId,
         class: MessageClass,
     ) -> Routed {
+        self.route_packet(now, (from, to), class, None)
+    }
+
+    /// Like [`Self::route_with_rules`], for a packet that may have ports.
+    pub fn route_packet(
+        &mut self,
+        now: u64,
+        (from, to): (NodeId, NodeId),
+        class: MessageClass,
+        ports: Option<Ports>,
+    ) -> Routed {
+        let lane = ports.and_then(|ports| self.lane(now, (from, to), ports));
         let link = self.links.get(from, to, now);
-        let ((bucket, index), busy_until) = (link.number(now), link.last_delivery());
+        let (bucket, index) = link.number(now);
+        let busy_until =
+            lane.map_or(link.last_delivery(), |lane| self.lanes[lane].1.last_delivery());
         let noise = self.noise;
         let word = |purpose| noise.word(from.0, to.0, purpose, bucket, index);
         let mut routed = Routed::default();
@@ -322,7 +364,7 @@ impl Network {
         let mut in_order = true;
         let mut lost = false;
         let mut copies = smallvec::SmallVec::<[(u32, u64); 2]>::new();
-        let covered = |rule: &&Rule| rule.rule.messages.cover(class);
+        let covered = |rule: &&Rule| rule.covers(class, ports);
         for rule in self.matching(from, to).filter(covered) {
             let word = |purpose| finish(word(purpose) ^ rule.salt);
             let hit = |purpose, per_million: u32| {
@@ -388,11 +430,30 @@ impl Network {
             return routed;
         }
         if in_order {
-            at = self.links.get(from, to, now).in_order(at);
+            at = match lane {
+                Some(lane) => self.lanes[lane].1.in_order(at),
+                None => self.links.get(from, to, now).in_order(at),
+            };
         }
         routed.deliveries.push((at, tie(word(NoisePurpose::Latency))));
         routed.deliveries.extend(copies.into_iter().map(|(tie, later)| (at + later, tie)));
         routed
+    }
+
+    /// The index of the lane of a packet, if a rule names one of its ports or has done so earlier.
+    fn lane(&mut self, now: u64, (from, to): (NodeId, NodeId), ports: Ports) -> Option<usize> {
+        let known = self.lanes.iter().position(|((sender, receiver, port), _)| {
+            (*sender, *receiver) == (from, to) && ports.contains(port)
+        });
+        if known.is_some() {
+            return known;
+        }
+        let port = self
+            .matching(from, to)
+            .filter_map(|rule| rule.port)
+            .find(|port| ports.contains(port))?;
+        self.lanes.push(((from, to, port), *self.links.get(from, to, now)));
+        Some(self.lanes.len() - 1)
     }
 
     #[inline]
@@ -430,6 +491,27 @@ mod tests {
             assert!(at > last);
             last = at;
         }
+    }
+
+    #[test]
+    fn a_slow_port_keeps_its_order_and_does_not_delay_another_one() {
+        const SECOND: u64 = 1_000_000_000;
+        let mut network = network();
+        let action = LinkAction::Delay { delay: Delay::constant(SECOND), per_million: 1_000_000 };
+        let messages = Messages::All;
+        let rule = LinkRule { id: 0, from: everyone(), to: everyone(), messages, action };
+        let rule = network.add_port_rule(0, rule, Some(80));
+        let arrival = |network: &mut Network, ports| {
+            let link = (NodeId(0), NodeId(1));
+            network.route_packet(0, link, MessageClass::Peer(""), ports).deliveries[0].0
+        };
+        assert!(arrival(&mut network, Some([40_000, 80])) > SECOND);
+        let last = arrival(&mut network, Some([80, 40_001]));
+        assert!(last > SECOND);
+        assert!(arrival(&mut network, Some([40_000, 81])) < SECOND);
+        assert!(arrival(&mut network, None) < SECOND);
+        network.remove_rule(rule);
+        assert!(arrival(&mut network, Some([40_000, 80])) > last);
     }
 
     #[test]

@@ -184,6 +184,12 @@ pub trait World {
 
     /// Adds a rule to links.
     fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule) -> RuleId;
+    /// Adds a rule for the packets of one port, or of all ports. Only running systems have ports.
+    #[doc(hidden)]
+    fn add_port_rule(&mut self, fault: FaultHandle, rule: LinkRule, port: Option<u16>) -> RuleId {
+        assert!(port.is_none(), "the reader refuses `port` in other scenarios");
+        self.add_rule(fault, rule)
+    }
     /// Makes a rule that cuts links refuse connections, so that senders learn of the cut. In the
     /// simulator, only clients have connections. By default, this changes nothing.
     fn refuse(&mut self, rule: RuleId) {

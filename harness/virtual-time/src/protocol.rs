@@ -224,7 +224,7 @@ pub enum Request {
     /// Waits until a trap has triggered or a member has ended, unless that has happened since the last such request.
     AwaitChange,
     /// Adds a rule to links. The answer is its number, a `u32`.
-    AddRule(FaultHandle, LinkRule),
+    AddRule(FaultHandle, LinkRule, Option<u16>),
     /// Makes a rule that cuts links reset connections.
     Refuse(u32),
     /// Gives the connections that other members open to a member to the listener at this port there.

@@ -15,7 +15,7 @@ use super::{
 use crate::clock_step::TO_TIMER;
 use crate::crash::KILLS;
 use crate::failpoint::{ALONG, POWER_FAILURE, STALL};
-use crate::links::MESSAGES as MESSAGES_OF_FAULT;
+use crate::links::{MESSAGES as MESSAGES_OF_FAULT, PORT};
 use crate::partition::{self, REFUSE};
 
 /// The minimum time between a branch and the next fault.
@@ -134,7 +134,7 @@ impl<'a> KindSampler<'a> {
             // The partitions of a swarm stop all messages.
             let is_whole =
                 self.info.name == partition::INFO.name && info.name == MESSAGES_OF_FAULT.name;
-            if is_whole || [ALONG, KILLS, TO_TIMER].contains(&info.name) {
+            if is_whole || [ALONG, KILLS, PORT.name, TO_TIMER].contains(&info.name) {
                 continue;
             }
             match self.setting(info, stream) {

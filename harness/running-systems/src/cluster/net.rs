@@ -33,7 +33,8 @@ pub(crate) type Net = Arc<dyn Hosting>;
 
 /// Hosts and links. The provided methods are those of the network of this machine.
 pub(crate) trait Hosting: Send + Sync {
-    fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId;
+    /// `port` limits the rule to one port. Only scenarios on isolated hosts can have one.
+    fn add_rule(&self, fault: FaultHandle, rule: LinkRule, port: Option<u16>) -> RuleId;
 
     /// Makes a rule that cuts links refuse connections.
     fn refuse(&self, rule: RuleId);

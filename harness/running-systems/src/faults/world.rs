@@ -184,8 +184,12 @@ impl World for Testbed {
     }
 
     fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule) -> RuleId {
+        self.add_port_rule(fault, rule, None)
+    }
+
+    fn add_port_rule(&mut self, fault: FaultHandle, rule: LinkRule, port: Option<u16>) -> RuleId {
         self.links.entry(fault).or_default();
-        let rule = self.net.add_rule(fault, rule);
+        let rule = self.net.add_rule(fault, rule, port);
         self.attend_links();
         rule
     }

@@ -60,8 +60,10 @@ pub(super) fn draft(mut fields: Fields, position: u32, scope: &Scope) -> Option<
     fields.keep("kind", scope.injected(info, kind.clone()));
     let mut own = parameters::read(&mut fields, info.parameters, &region::for_fault(info, scope));
     region::spare_bystanders(&mut own.settings, &scope.regions);
-    if let Some(span) = own.span("along") {
-        fields.accept(scope.running("along", span));
+    for key in ["along", "port"] {
+        if let Some(span) = own.span(key) {
+            fields.accept(scope.running(key, span));
+        }
     }
     if scope.can_slow_workers
         && info.name == SLOW_WORKER

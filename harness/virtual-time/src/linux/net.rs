@@ -98,6 +98,12 @@ struct Packet {
 }
 
 impl Packet {
+    /// `None` for ICMP.
+    fn ports(&self) -> Option<[u16; 2]> {
+        let ports = [self.addresses.from.port(), self.addresses.to.port()];
+        (!matches!(self.payload, Payload::Unreachable(_))).then_some(ports)
+    }
+
     /// What a trace shows of it.
     fn shown(&self) -> Option<&[u8]> {
         match &self.payload {
@@ -327,8 +333,8 @@ impl Net {
             || self.stations.last().and_then(all).is_some_and(|all| ip == all)
     }
 
-    pub fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule) -> u32 {
-        self.links.add_rule(fault, rule).number()
+    pub fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule, port: Option<u16>) -> u32 {
+        self.links.add_port_rule(fault, rule, port).number()
     }
 
     pub fn refuse(&mut self, rule: u32) {
@@ -356,7 +362,8 @@ impl Net {
     pub fn deliver(&mut self, now: u64) {
         while let Some(due) = self.events.first_entry().filter(|due| due.key().ns <= now) {
             match *due.remove() {
-                Event::Arrival(packet) => match self.obstacle(self.link_for_cuts(&packet)) {
+                Event::Arrival(packet) => match self.obstacle(self.link_for_cuts(&packet), &packet)
+                {
                     Some(delivery) => self.suffer(delivery, packet, now),
                     None => self.arrive(packet, now),
                 },
@@ -417,9 +424,19 @@ impl Net {
 
     /// What a rule or a missing power supply does to something that arrives now; `None` if it gets
     /// through.
-    fn obstacle(&mut self, link @ Link { from, to }: Link) -> Option<DeliveryOutcome> {
+    fn obstacle(
+        &mut self,
+        link @ Link { from, to }: Link,
+        packet: &Packet,
+    ) -> Option<DeliveryOutcome> {
         let stop = (from != to)
-            .then(|| self.links.stopped((node_of(from), node_of(to)), || self.class(link)))
+            .then(|| {
+                self.links.packet_stopped(
+                    (node_of(from), node_of(to)),
+                    || self.class(link),
+                    packet.ports(),
+                )
+            })
             .flatten();
         let Some(Stop { rule, fault, is_held }) = stop else {
             return self.stations[to].is_dark.then_some(DeliveryOutcome::Lost);
@@ -439,9 +456,13 @@ impl Net {
         if from == to {
             return DeliveryOutcome::Arrives(vec![now]);
         }
-        let delivery = self.obstacle(link).unwrap_or_else(|| {
-            let routed =
-                self.links.route_with_rules(now, node_of(from), node_of(to), self.class(link));
+        let delivery = self.obstacle(link, packet).unwrap_or_else(|| {
+            let routed = self.links.route_packet(
+                now,
+                (node_of(from), node_of(to)),
+                self.class(link),
+                packet.ports(),
+            );
             routed.touched.iter().for_each(|fault| *self.touched.entry(*fault).or_default() += 1);
             let times: Vec<u64> = routed.deliveries.iter().map(|(ns, _)| *ns).collect();
             if times.is_empty() { DeliveryOutcome::Lost } else { DeliveryOutcome::Arrives(times) }

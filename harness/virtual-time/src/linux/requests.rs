@@ -67,7 +67,9 @@ pub fn answer(caller: &mut Caller<'_>, [question, length, answer, room]: [u64; 4
             let stage = std::mem::replace(&mut machine.stage, Stage::Continued);
             postcard::to_stdvec(&(stage == Stage::Saving))
         }
-        Request::AddRule(fault, rule) => postcard::to_stdvec(&machine.net.add_rule(fault, rule)),
+        Request::AddRule(fault, rule, port) => {
+            postcard::to_stdvec(&machine.net.add_rule(fault, rule, port))
+        }
         Request::Touched(fault) => {
             postcard::to_stdvec(machine.net.touched.get(&fault).unwrap_or(&0))
         }

@@ -90,7 +90,7 @@ impl Wording {
     }
 
     /// How a partition differs from a plain one, each part after a comma.
-    pub fn manner(self, Partition { sides, direction, mode, flap_ns }: &Partition) -> String {
+    pub fn manner(self, Partition { sides, direction, mode, flap_ns, port }: &Partition) -> String {
         let mut words = String::new();
         if let PartitionSides::Isolated(target) | PartitionSides::Two { target, .. } = sides {
             match direction {
@@ -103,6 +103,7 @@ impl Wording {
                 }
             }
         }
+        words.extend(port.map(|port| format!(", only on port {port}")));
         words += match mode {
             PartitionMode::Drop => "",
             PartitionMode::Hold => ", messages held",
@@ -181,6 +182,9 @@ impl Wording {
             MessageFilter::Peers => "messages between nodes".into(),
             MessageFilter::Kind(kind) if self == Self::Exact => format!("{kind} messages"),
             MessageFilter::Kind(kind) => format!("`{kind}` messages"),
+            MessageFilter::OnPort(port, messages) => {
+                format!("{} of port {port}", self.messages(messages))
+            }
         }
     }
 

@@ -112,7 +112,11 @@ fn harm(active: &ActiveFault<'_>, from: &SmolStr, to: &SmolStr) -> Option<Harm> 
         FaultDetail::Partition(partition) if separates(partition, from, to) => {
             match fault.settings.choice("messages").as_deref() {
                 Some("requests" | "responses") => None,
-                None | Some("all" | "peers") if !flaps_too_often(active) => Some(Harm::Cut),
+                None | Some("all" | "peers")
+                    if partition.port.is_none() && !flaps_too_often(active) =>
+                {
+                    Some(Harm::Cut)
+                }
                 _ => Some(Harm::Unreliable),
             }
         }

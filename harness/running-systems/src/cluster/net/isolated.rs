@@ -38,8 +38,8 @@ impl Isolated {
 }
 
 impl Hosting for Isolated {
-    fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
-        self.hosts.add_rule(fault, rule)
+    fn add_rule(&self, fault: FaultHandle, rule: LinkRule, port: Option<u16>) -> RuleId {
+        self.hosts.add_port_rule(fault, rule, port)
     }
 
     fn refuse(&self, rule: RuleId) {

@@ -33,7 +33,7 @@ impl Open {
 }
 
 impl Hosting for Open {
-    fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
+    fn add_rule(&self, fault: FaultHandle, rule: LinkRule, _: Option<u16>) -> RuleId {
         let mut rules = self.lock();
         let number = rules.next;
         rules.next += 1;

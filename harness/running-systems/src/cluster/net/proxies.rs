@@ -106,7 +106,7 @@ impl Hosting for Proxies {
         Vec::from_iter(std::mem::take(&mut self.links.lock().strangers))
     }
 
-    fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
+    fn add_rule(&self, fault: FaultHandle, rule: LinkRule, _: Option<u16>) -> RuleId {
         let mut state = self.links.lock();
         let id = state.network.add_rule(fault, rule.clone());
         state.rules.insert(id.number(), (fault, rule, false));
@@ -149,7 +149,7 @@ impl Hosting for Proxies {
                 action: LinkAction::Hold,
             };
             // The effect of a pause is its duration, so these rules belong to no fault.
-            let add = |rule| self.add_rule(FaultHandle::MAX, rule);
+            let add = |rule| self.add_rule(FaultHandle::MAX, rule, None);
             paused.insert(member, [add(rule(&one, &all)), add(rule(&all, &one))]);
         }
         self.pauses_members
@@ -433,7 +433,7 @@ mod tests {
     fn a_cut_that_refuses_resets_connections() {
         let (proxies, mut client) = echo();
         client.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
-        proxies.refuse(proxies.add_rule(0, rule(0, 1, LinkAction::Cut)));
+        proxies.refuse(proxies.add_rule(0, rule(0, 1, LinkAction::Cut), None));
         assert_eq!(client.read(&mut [0]).unwrap_err().kind(), std::io::ErrorKind::ConnectionReset);
         assert!(proxies.touched(0) > 0);
     }
@@ -444,7 +444,7 @@ mod tests {
         let mut answer = [0];
         client.write_all(b"a").unwrap();
         client.read_exact(&mut answer).unwrap();
-        let cut = proxies.add_rule(3, rule(0, 1, LinkAction::Cut));
+        let cut = proxies.add_rule(3, rule(0, 1, LinkAction::Cut), None);
         client.write_all(b"b").unwrap();
         assert!(client.read_exact(&mut answer).is_err(), "the answer is held back");
         assert_eq!(proxies.touched(3), 1);
@@ -457,7 +457,7 @@ mod tests {
     fn a_slow_link_delays_an_answer_and_a_paused_member_sends_none() {
         let (proxies, mut client) = echo();
         let delay = Delay::constant(30_000_000);
-        proxies.add_rule(0, rule(1, 0, LinkAction::Delay { delay, per_million: 1_000_000 }));
+        proxies.add_rule(0, rule(1, 0, LinkAction::Delay { delay, per_million: 1_000_000 }), None);
         let began = Instant::now();
         client.write_all(b"a").unwrap();
         client.read_exact(&mut [0]).unwrap();

@@ -47,8 +47,8 @@ impl Supervised {
 }
 
 impl Hosting for Supervised {
-    fn add_rule(&self, fault: FaultHandle, rule: LinkRule) -> RuleId {
-        RuleId::new(ask(&Request::AddRule(fault, rule)))
+    fn add_rule(&self, fault: FaultHandle, rule: LinkRule, port: Option<u16>) -> RuleId {
+        RuleId::new(ask(&Request::AddRule(fault, rule, port)))
     }
 
     fn refuse(&self, rule: RuleId) {

@@ -192,6 +192,11 @@ impl Fitting<'_> {
         if FaultLayer::Application.includes(kind) {
             return Some(format!("{kind} needs members that Wrack starts on isolated hosts"));
         }
+        if settings.integer("port").is_some() {
+            return Some(format!(
+                "`port` of {kind} needs members that Wrack starts on isolated hosts"
+            ));
+        }
         let is_carried = matches!(built_in, Some(FaultKind::Latency | FaultKind::Partition));
         if self.system.is_proxied() && (is_carried || built_in == Some(FaultKind::Pause)) {
             return None;

@@ -214,7 +214,9 @@ impl Cut {
         let stops_peers = matches!(messages, "all" | "peers");
         let stops_clients = matches!(messages, "all" | "requests" | "responses");
         let span = Span::of_fault(fault, run)?;
-        (stops_peers || stops_clients).then_some(Self {
+        // Nothing says what the programs need that port for.
+        let is_on_one_port = fault.settings.integer("port").is_some();
+        ((stops_peers || stops_clients) && !is_on_one_port).then_some(Self {
             span,
             sides,
             cut_off,

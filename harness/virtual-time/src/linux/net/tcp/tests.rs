@@ -96,7 +96,7 @@ impl Pair {
         let both: NodeSet = [NodeId(0), NodeId(1)].into_iter().collect();
         let rule =
             LinkRule { id: 0, from: both.clone(), to: both, messages: Messages::All, action };
-        self.net.add_rule(0, rule)
+        self.net.add_rule(0, rule, None)
     }
 
     /// Lets time pass, as the loop of the supervisor does.
