@@ -34,6 +34,8 @@ pub(crate) struct Response {
     pub changed: Option<u64>,
     /// Whether the request may have changed data for good. A change in an open transaction has not.
     pub has_effect: bool,
+    /// Whether it is a server-sent event that has only inherited its ID, so that the ID does not identify it.
+    pub has_earlier_id: bool,
     /// Whether the server says that it left a change out or took it back, and no other change is under way.
     pub is_skipped: bool,
     /// The host and port of the server.

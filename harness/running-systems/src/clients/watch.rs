@@ -159,7 +159,10 @@ impl Watcher {
                 if watch.ready.is_none() || is_program {
                     self.subscription.since_ns.get_or_insert(ns);
                 }
-                let (change, position) = (event.change, event.position.as_ref().and_then(whole));
+                let change = event.change;
+                let is_inherited =
+                    message.has_earlier_id && watch.position.as_deref() == Some("sse:id");
+                let position = event.position.as_ref().and_then(whole).filter(|_| !is_inherited);
                 let notice = Notice { ns, member, resumed: self.resumed, key, change, position };
                 self.subscription.notices.push(notice);
             }

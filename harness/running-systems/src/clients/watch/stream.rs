@@ -13,6 +13,7 @@ use crate::clients::response::Response;
 use crate::clients::values::parsed;
 
 const MESSAGE_BYTES_MAX: usize = 256 << 20;
+const EVENT_ID: &str = "sse:id";
 
 /// What arrives on a connection.
 pub(crate) enum Piece {
@@ -65,6 +66,10 @@ struct Framing {
     /// The parts of an incomplete server-sent event.
     data: String,
     fields: BTreeMap<String, Json>,
+    /// The last event ID, which applies to all later events until the server sets another one.
+    last_id: Option<Json>,
+    /// Whether an event with data has had that ID.
+    is_id_used: bool,
     messages: VecDeque<Response>,
 }
 
@@ -99,17 +104,27 @@ impl Framing {
         let text = text.strip_prefix(' ').unwrap_or(text);
         match name {
             "data" => self.data.extend([text, "\n"]),
+            "id" if text.contains('\0') => {}
             "event" | "id" => _ = self.fields.insert(format!("sse:{name}"), text.into()),
             _ => {}
         }
     }
 
     fn end_message(&mut self) {
-        let (data, named) = (mem::take(&mut self.data), mem::take(&mut self.fields));
+        let data = mem::take(&mut self.data);
+        let mut named = mem::take(&mut self.fields);
         let body = Some(data.trim()).filter(|data| !data.is_empty()).map(parsed);
-        if body.is_some() || !named.is_empty() {
-            self.messages.push_back(Response { body, named, ..Response::default() });
+        if body.is_none() && named.is_empty() {
+            return;
         }
+        if let Some(id) = named.remove(EVENT_ID) {
+            self.last_id = Some(id);
+            self.is_id_used = false;
+        }
+        named.extend(self.last_id.clone().map(|id| (EVENT_ID.into(), id)));
+        let has_earlier_id = self.is_id_used;
+        self.is_id_used |= body.is_some() && self.last_id.is_some();
+        self.messages.push_back(Response { body, named, has_earlier_id, ..Response::default() });
     }
 }
 
@@ -132,7 +147,9 @@ mod tests {
     #[test]
     fn only_whole_messages_count_however_the_bytes_are_split() {
         let events = ": hello\n\nid: 4\r\ndata: [1,\r\ndata:2]\r\n\r\ndata: 7\r\rdata: 8\n";
-        check(true, events, &json!([["4", [1, 2]], [null, 7]]));
+        check(true, events, &json!([["4", [1, 2]], ["4", 7]]));
+        let ids = "data: 1\n\nid: 7\n\ndata: 2\n\nid: a\0\ndata: 3\n\nid\ndata: 4\n\n";
+        check(true, ids, &json!([[null, 1], ["7", null], ["7", 2], ["7", 3], ["", 4]]));
         check(false, "12\r\n\n34", &json!([[null, 12]]));
         check(false, "[1]\n[2]", &json!([[null, [1]], [null, [2]]]));
     }
