@@ -22,7 +22,8 @@ const END: u64 = 1 << 30;
 const HEAD_BYTES: usize = 19;
 /// What earlier runs leave in the folders of the user. Python lists the folder of its script, and one
 /// more name there moves its objects, and so changes the order of its sets.
-const LEFTOVERS: [&CStr; 2] = [c"wrack-out", c"__pycache__"];
+const LEFTOVERS: [&CStr; 5] =
+    [c"wrack-gate", c"wrack-out", c"wrack-shrunk", c"wrack-sweep", c"__pycache__"];
 
 pub fn list(caller: &mut Caller<'_>, call: List) -> Outcome {
     if caller.is_wrack() {
