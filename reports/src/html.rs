@@ -75,6 +75,7 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
         anomalies::panel(&context),
         causes::panel(&context),
         running::trail(&context),
+        running::tests(&context),
         running::invariants(&context),
         running::assertions(&context),
         running::errors(&context),

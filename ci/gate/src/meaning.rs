@@ -102,6 +102,7 @@ fn described(system: &System) -> String {
     let unused = [
         ", tolerates: []",
         ", jobs: []",
+        ", tests: None",
         ", join: None",
         ", leave: None",
         ", provider: None",

@@ -87,6 +87,10 @@ pub(crate) fn fact(kind: &EventKind) -> Fact {
             let json = serde_json::to_string(subscription).expect("it is plain data");
             ("subscription", Value::Text(json.into()))
         }
+        EventKind::TestRun(run) => {
+            let json = serde_json::to_string(run).expect("it is plain data");
+            ("test-run", Value::Text(json.into()))
+        }
         EventKind::Sampled(sampled) => ("sampled", sampled.write()),
         EventKind::Row(row) => ("row", row.write()),
         EventKind::Mention(mention) => ("mention", mention.write()),
@@ -123,6 +127,7 @@ pub(crate) fn event_kind(name: &str, value: &Value) -> Option<EventKind> {
         "subscription" => {
             EventKind::Subscription(serde_json::from_str(&SmolStr::read(value)?).ok()?)
         }
+        "test-run" => EventKind::TestRun(serde_json::from_str(&SmolStr::read(value)?).ok()?),
         "sampled" => EventKind::Sampled(Field::read(value)?),
         "row" => EventKind::Row(Field::read(value)?),
         "mention" => EventKind::Mention(Field::read(value)?),

@@ -10,6 +10,7 @@ mod monitored;
 mod note;
 mod progress;
 mod subscription;
+mod test_run;
 
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
@@ -25,6 +26,7 @@ pub use monitored::{Assertion, ErrorClass, Errors, Mention, Row, Sampled, Settli
 pub use note::{Leadership, Note, Severity};
 pub use progress::{Outage, UnansweredAttempt, late_recovery_ns};
 pub use subscription::{Delivery, DeliveryOrder, Notice, Reported, Subscription, WatchPromise};
+pub use test_run::{TestFailure, TestOutcome, TestRun};
 
 /// An observation with its time and its member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,6 +103,8 @@ pub enum EventKind {
     Unanswered(UnansweredAttempt),
     /// The member is a service that has done its work, or an optional one that did not start. No fault can act on it.
     Finished,
+    /// The test suite of the system has run once.
+    TestRun(TestRun),
 }
 
 impl Event {
@@ -137,6 +141,11 @@ impl Event {
     /// The note, if it is one.
     pub fn note(&self) -> Option<&Note> {
         if let EventKind::Note(note) = &self.kind { Some(note) } else { None }
+    }
+
+    /// The run of the test suite, if it is one.
+    pub fn test_run(&self) -> Option<&TestRun> {
+        if let EventKind::TestRun(run) = &self.kind { Some(run) } else { None }
     }
 
     /// The errors, if it is a group of them.

@@ -54,7 +54,9 @@ impl Rewrite for Note {
             | Self::UnexplainedAnswers { count: _, first: text }
             | Self::RacesNotSearched { code: text } => text.rewrite(change),
             Self::NoIdempotencyKey { mock, field } => rewrite!(change: mock, field),
-            Self::CpuidNotTrapped | Self::EpochWentBack { times: _, before: _, after: _ } => {}
+            Self::CpuidNotTrapped
+            | Self::OneMemberServesReads
+            | Self::EpochWentBack { times: _, before: _, after: _ } => {}
         }
     }
 }
@@ -101,6 +103,11 @@ impl Rewrite for Event {
                     if let crate::event::Reported::Damaged(shown) = &mut notice.change {
                         shown.rewrite(change);
                     }
+                }
+            }
+            EventKind::TestRun(run) => {
+                for crate::event::TestFailure { name, message, lines } in &mut run.failures {
+                    rewrite!(change: name, message, lines);
                 }
             }
             EventKind::Outage(outage) => outage.error.rewrite(change),

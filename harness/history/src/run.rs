@@ -23,6 +23,9 @@ use crate::verdict::{Anomaly, Judgement, Verdict};
 
 /// The names of the clients that read the final state begin with this.
 pub const FINAL_READER: &str = "final-reader";
+/// The name of the host that runs the test suite of a system.
+#[doc(hidden)]
+pub const TEST_RUNNER: &str = "test-runner";
 /// The version of `result.json`.
 pub const RESULT_FORMAT: u32 = 1;
 /// The engine of results of running systems in real time.

@@ -16,6 +16,7 @@ use wrack_sim::NodeId;
 use crate::Workload;
 use crate::clients::kept::Kept;
 use crate::clients::read_fields::ReadFields;
+use crate::clients::standbys::Standbys;
 use crate::cluster::log::UnmaskedLogs;
 use crate::cluster::net::{Hosting, loopback};
 use crate::cluster::roster::Roster;
@@ -67,6 +68,7 @@ pub(crate) struct Inner {
     roster: Arc<Mutex<Roster>>,
     kept: Arc<Mutex<Kept>>,
     read_fields: Arc<Mutex<ReadFields>>,
+    standbys: Arc<Mutex<Standbys>>,
 }
 
 impl Deref for SystemContext {
@@ -128,6 +130,7 @@ impl SystemContext {
             roster: Arc::new(Roster::new(system).into()),
             kept: Arc::default(),
             read_fields: Arc::default(),
+            standbys: Arc::default(),
         }))
     }
 
@@ -288,6 +291,10 @@ impl SystemContext {
 
     pub fn read_fields(&self) -> MutexGuard<'_, ReadFields> {
         self.read_fields.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn standbys(&self) -> MutexGuard<'_, Standbys> {
+        self.standbys.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Treats a text as a secret with this name from now on.

@@ -29,6 +29,7 @@ use crate::observe::invariants::Sampler;
 use crate::observe::leaders::{Claim, watch};
 use crate::observe::outages::Prober;
 use crate::observe::settling::Wait;
+use crate::observe::test_suite;
 use crate::observe::watchers::Watchers;
 use crate::setup::Setup;
 use crate::shared::Shared;
@@ -70,7 +71,11 @@ pub struct RunningSystem {
     claims: Receiver<Change>,
     /// The threads that sample the invariants.
     samplers: Vec<JoinHandle<Result<(), String>>>,
+    /// The host that runs the test suite, and its thread.
+    tests: Option<(NodeId, TestThread)>,
 }
+
+type TestThread = JoinHandle<Result<Vec<test_suite::Ended>, String>>;
 
 /// What came of a command that looked into a run.
 #[derive(Debug, Serialize, Deserialize)]
@@ -92,7 +97,7 @@ impl RunningSystem {
         started: Option<Started>,
     ) -> Result<Self, Refusal> {
         let new_plan = started.as_ref().map_or((|| None) as NewPlan, |started| started.new_plan);
-        let (members, Progress { recorded: smoke_operations, results, notes, .. }) =
+        let (members, Progress { recorded: smoke_operations, results, notes, tests: baseline, .. }) =
             setup.start(started)?;
         let (net, context) = (members.net.clone(), members.context.clone());
         let (plans, seed) = (std::mem::take(&mut start.clients), start.config.seed);
@@ -111,6 +116,9 @@ impl RunningSystem {
         {
             shared.observe_at(0, 0, EventKind::Note(note.into()));
         }
+        for note in context.standbys().notes(&context) {
+            shared.observe_at(0, 0, EventKind::Note(note));
+        }
         if setup.follows_recovery {
             *shared.recovery() =
                 Recovery::new(&context.workload, plans.len(), setup.patience.heal_ns);
@@ -122,9 +130,11 @@ impl RunningSystem {
         if !context.system.invariants.is_empty() {
             net.tap();
         }
-        let readers = Readers::new(&members, &shared, hosts.end..start.config.names.len() as u16);
+        let first_reader = hosts.end + u16::from(context.system.tests.is_some());
+        let readers =
+            Readers::new(&members, &shared, first_reader..start.config.names.len() as u16);
         let observer =
-            NodeId(if start.config.names.len() > hosts.end.into() { hosts.end } else { 0 });
+            NodeId(if start.config.names.len() > first_reader.into() { first_reader } else { 0 });
         let parts = || (net.clone(), context.clone(), Arc::clone(&shared));
         let (mut controls, mut clients) = (Vec::new(), Vec::new());
         for ((id, plan), line) in hosts.clone().map(NodeId).zip(plans).zip(lines) {
@@ -152,6 +162,26 @@ impl RunningSystem {
                 Sampler::new(&context, &context.system.invariants[invariant]).watch(&shared)
             })
         }));
+        let tests = context.system.tests.clone().map(|suite| {
+            // The requests of tests are no operations.
+            shared.lock().count_always();
+            let host = NodeId(hosts.end);
+            let patience = setup.patience;
+            let (net, context, shared) = parts();
+            let thread = thread::spawn(move || {
+                net.enter(host).expect("the hosts exist until the run ends");
+                assertions::start_on(host);
+                test_suite::Runner {
+                    context: &context,
+                    shared: &shared,
+                    suite: &suite,
+                    baseline,
+                    patience,
+                }
+                .run()
+            });
+            (host, thread)
+        });
         let mut testbed = Testbed { damages, ..Testbed::new(setup, members, shared, controls) };
         testbed.record_start();
         if context.system.is_supervised {
@@ -173,6 +203,7 @@ impl RunningSystem {
             watchers,
             claims,
             samplers,
+            tests,
         })
     }
 
@@ -297,8 +328,9 @@ impl Driver for RunningSystem {
         }
         testbed.shared.quieten();
         let mut samplers = testbed.context.system.invariants.iter().zip(&self.samplers);
-        let is_held =
-            samplers.any(|(one, thread)| one.within_ns.is_some() && !thread.is_finished());
+        let is_held = samplers
+            .any(|(one, thread)| one.within_ns.is_some() && !thread.is_finished())
+            || self.tests.as_ref().is_some_and(|(_, thread)| !thread.is_finished());
         if let Some(readers) = &mut self.readers {
             readers.leave_out_unused();
             readers.leave_out(|member| testbed.restarts.stays_down(member));
@@ -317,7 +349,11 @@ impl Driver for RunningSystem {
 
     fn read_finally(&mut self) -> Result<(), Doubt> {
         // What a member serves to the final readers does not count.
-        let unserved = self.testbed.shared.tally().doubts(&self.testbed.names);
+        let unserved = self
+            .testbed
+            .shared
+            .tally()
+            .doubts(&self.testbed.names, &self.testbed.context.standbys());
         self.testbed.doubts.extend(unserved);
         let waited = self.wait.finish(&self.testbed.shared);
         let read = self.readers.as_mut().map_or(Ok(()), Readers::read);
@@ -345,6 +381,7 @@ impl Driver for RunningSystem {
             watchers,
             subscribers,
             samplers,
+            tests,
             ..
         } = *self;
         let (net, context, shared) =
@@ -358,6 +395,12 @@ impl Driver for RunningSystem {
         testbed.restarts.knows_exits = false;
         testbed.look_after();
         testbed.report_background();
+        if let Some((host, thread)) = tests {
+            match joined(thread) {
+                Ok(runs) => test_suite::record(runs, host.index(), &mut testbed),
+                Err(why) => _ = testbed.doubts.insert(Doubt::Mishap(why)),
+            }
+        }
         let providers = testbed.members.relays.values().flat_map(|relay| &relay.inner.provider);
         for provider in providers {
             testbed.doubts.extend(provider.doubt());

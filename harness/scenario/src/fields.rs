@@ -80,6 +80,9 @@ impl<'a> Fields<'a> {
             let mistake = ParseError::new(self.span.clone(), title, label).of_absence();
             self.report(match path.as_str() {
                 "design" => mistake.help("or run the scenario on a system, with `--system FILE`"),
+                "system.client" => {
+                    mistake.help("or name an existing test suite in `[system.tests]`")
+                }
                 _ => mistake,
             });
             section.broken = true;

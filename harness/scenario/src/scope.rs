@@ -107,6 +107,11 @@ impl<'a> Scope<'a> {
         }
     }
 
+    /// Whether the system has tests instead of clients.
+    pub fn has_only_tests(&self) -> bool {
+        self.system.as_ref().is_some_and(System::has_only_tests)
+    }
+
     /// The own operations of the system.
     pub fn own_operations(&self) -> impl Iterator<Item = (&SmolStr, &OwnOperation)> {
         self.system.iter().flat_map(|system| &system.client.own)

@@ -121,7 +121,7 @@ pub fn search_of_system(system: &System, catalogue: &Catalogue) -> Result<String
     let workload = workload
         .copied()
         .or_else(|| catalogue.workload(system.client.watched()?.1))
-        .or((!system.client.own.is_empty()).then_some(&OWN))
+        .or((!system.client.own.is_empty() || system.has_only_tests()).then_some(&OWN))
         .ok_or_else(|| format!("no workload calls only functions that `{name}` serves"))?
         .name;
     let is_wanted =

@@ -16,6 +16,7 @@ pub(crate) mod reference;
 mod search;
 mod services;
 mod start;
+mod test_suite;
 mod url;
 mod variables;
 pub mod watch;
@@ -66,6 +67,7 @@ pub use services::ComposeNames;
 pub(crate) use services::{Service, Services, is_host_name};
 pub(crate) use start::ordered;
 pub use start::{Lifecycle, RestartPolicy, Start, Step};
+pub use test_suite::{DuringFaults, JUNIT, TestSuite};
 pub use url::UrlParts;
 pub use wrack_history::fault_kind::{UPGRADE, WITHHOLD};
 
@@ -188,6 +190,8 @@ pub struct System {
     pub leader: Option<Leader>,
     /// What its data must satisfy.
     pub invariants: Vec<Invariant>,
+    /// Its own test suite.
+    pub tests: Option<TestSuite>,
     /// The codes of its guarantees; if absent, the default guarantees that clients' observations can decide.
     pub promises: Option<Vec<SmolStr>>,
     /// What narrows the faults that are drawn for it.

@@ -1,6 +1,7 @@
 //! Judges a run of real programs: like any other run, and then by what only they show.
 
 mod confirm;
+mod leftovers;
 
 use wrack_history::event::EventKind;
 use wrack_runner::RunRequest;
@@ -24,11 +25,13 @@ pub(crate) fn execute_and_judge(request: &RunRequest<'_>) -> JudgedRecord {
 }
 
 fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, Option<Report>) {
-    let SystemRecord { record, report } = system::execute(request);
+    let SystemRecord { mut record, report } = system::execute(request);
+    leftovers::rule_out(request, &mut record);
     let mut judged = judge_record(request, record);
     if !judged.record.is_void() {
         let system = &system::subject(request).system;
         system::judge_assertions(system, &judged.record, &mut judged.judgements);
+        system::withhold_convergence(request, &mut judged);
         system::excuse(system, &mut judged.record, &mut judged.judgements);
         if let Some(report) = &report {
             system::excuse_temporary_files(system, report, &mut judged);

@@ -15,6 +15,7 @@ mod promotions;
 mod redact;
 mod refusals;
 mod settling;
+mod standbys;
 mod workload;
 
 use std::path::PathBuf;
@@ -22,6 +23,7 @@ use std::path::PathBuf;
 use wrack_driver::{Doubt, Driver, Refusal, Start};
 use wrack_history::event::{EventKind, Note};
 use wrack_history::fault::ResolvedFault;
+use wrack_history::run::TEST_RUNNER;
 use wrack_history::{FaultKind, Target};
 use wrack_runner::clients::{ClientSet, client_plans, names_of};
 use wrack_runner::drive::{add_routes, drive, prepare};
@@ -43,6 +45,7 @@ pub(crate) use observed::name_members;
 pub(crate) use promotions::date_promotions;
 pub(crate) use refusals::{excuse, excuse_temporary_files};
 pub(crate) use settling::tell_wait;
+pub(crate) use standbys::withhold_convergence;
 pub use wrack_maelstrom::threads_max;
 
 /// The record of a run of real programs.
@@ -204,13 +207,14 @@ fn start(
     RunningSystem::start(&setup(request, &start), start, earlier?)
 }
 
-/// The clients, and the names of the final readers, which the driver runs itself.
+/// The clients, and the names of the test runner and the final readers, which the driver runs itself.
 fn client_set(request: &RunRequest<'_>) -> ClientSet {
     let system = &subject(request).system;
     let entries: Vec<NodeId> = system.client.to.iter().map(|place| NodeId(*place as u16)).collect();
     let workload = workload::from_request(request, system);
     let reads = request.scenario.final_reads && workload.read.is_some();
-    let mut clients = client_plans(request, &entries, &[]);
+    let mut clients =
+        if system.has_only_tests() { Vec::new() } else { client_plans(request, &entries, &[]) };
     let readers = match reads {
         true if workload.has_replicas_in_clients => entries.len().max(clients.len()),
         true => entries.len(),
@@ -220,8 +224,12 @@ fn client_set(request: &RunRequest<'_>) -> ClientSet {
                 || system.kinds.iter().any(|kind| kind.operator_commands().next().is_some()),
         ),
     };
-    let names = names_of(&request.scenario.nodes, clients.len(), readers);
-    clients.iter_mut().for_each(|plan| plan.clients += readers as u32);
+    let mut names = names_of(&request.scenario.nodes, clients.len(), readers);
+    if system.tests.is_some() {
+        names.insert(names.len() - readers, TEST_RUNNER.into());
+    }
+    let hosts = names.len() - request.scenario.nodes.len();
+    clients.iter_mut().for_each(|plan| plan.clients = hosts as u32);
     let stated_ns = system.settles_within_ns.unwrap_or(0);
     let settles_within_ns = timing::SETTLES_WITHIN_NS.max(stated_ns) + workload.staleness_ns;
     ClientSet { names, clients, readers: 0..0, settles_within_ns }

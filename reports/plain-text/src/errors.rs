@@ -70,7 +70,11 @@ pub fn origin(run: &Run, group: &Group, name: fn(&ResolvedFault) -> String) -> S
     let Group { errors, first_ns, members, .. } = group;
     let members = Vec::from_iter(members.iter().map(|node| text::node(run, *node)));
     let (first, at) = (if errors.count > 1 { "first " } else { "" }, text::moment(*first_ns));
-    let preposition = if errors.class == ErrorClass::Unanswered { "at" } else { "from" };
+    let preposition = if matches!(errors.class, ErrorClass::Command | ErrorClass::Unanswered) {
+        "at"
+    } else {
+        "from"
+    };
     format!(
         "{preposition} {}, {first}at {at} {}",
         text::list(&members),
@@ -82,6 +86,7 @@ pub fn origin(run: &Run, group: &Group, name: fn(&ResolvedFault) -> String) -> S
 fn counted(count: u64, class: ErrorClass) -> String {
     let plural = match class {
         ErrorClass::Status => "error responses",
+        ErrorClass::Command => "failed commands",
         ErrorClass::Fatal => "fatal errors",
         ErrorClass::Exception => "exceptions",
         ErrorClass::Logged => "logged errors",

@@ -26,6 +26,7 @@ pub mod running;
 pub mod stack;
 mod story;
 pub mod summary;
+pub mod test_suite;
 pub mod text;
 pub mod traffic;
 pub mod trail;

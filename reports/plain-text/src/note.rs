@@ -25,6 +25,7 @@ pub fn title(note: &Note) -> String {
             format!("the system file does not explain {count} answers, so their outcome is unknown")
         }
         Note::RacesNotSearched { .. } => "not searched for races in memory".into(),
+        Note::OneMemberServesReads => "convergence was not checked".into(),
     }
 }
 
@@ -45,6 +46,7 @@ pub fn details(note: &Note) -> Option<String> {
         }
         Note::UnexplainedAnswers { first, .. } => format!("the first is {first}"),
         Note::RacesNotSearched { code } => code.to_string(),
+        Note::OneMemberServesReads => "only one member serves reads".into(),
     })
 }
 

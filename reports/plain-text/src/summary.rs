@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use wrack_checkers::explanation;
 use wrack_history::history::Counts;
-use wrack_history::run::FINAL_READER;
+use wrack_history::run::{FINAL_READER, TEST_RUNNER};
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Judgement, Run, Verdict, shell};
 
@@ -14,7 +14,8 @@ const BROKEN_KEYS: &str = "broken keys";
 
 /// The evidence in one line: operations by outcome, what was examined, and how many faults had an effect.
 pub fn evidence(run: &Run) -> String {
-    let mut parts = vec![operations(&run.counts)];
+    let has_only_tests = has_test_runner(run) && clients(run).0 == 0;
+    let mut parts = Vec::from_iter((!has_only_tests).then(|| operations(&run.counts)));
     parts.extend(leading(run).map(examined));
     parts.push(faults(run));
     parts.extend(unmet_slos(run));
@@ -98,7 +99,11 @@ pub fn violating_keys(judgement: &Judgement) -> Option<String> {
 pub fn faults(run: &Run) -> String {
     let effective = run.faults.iter().filter(|fault| fault.effect > 0).count();
     // The others can still have caused an anomaly, such as by a failover before the first operation.
-    let scope = if effective < run.faults.len() { " on in-flight requests" } else { "" };
+    let scope = if effective < run.faults.len() && !has_test_runner(run) {
+        " on in-flight requests"
+    } else {
+        ""
+    };
     let (effective, all) = (text::count(effective as u64), run.faults.len() as u64);
     match all {
         0 => "no faults".into(),
@@ -169,7 +174,11 @@ pub(crate) fn violation(code: &str) -> &str {
 pub fn clients(run: &Run) -> (u32, u32) {
     let last = run.nodes.iter().rev().take(run.clients as usize);
     let readers = last.take_while(|name| name.starts_with(FINAL_READER)).count() as u32;
-    (run.clients - readers, readers)
+    (run.clients - readers - u32::from(has_test_runner(run)), readers)
+}
+
+fn has_test_runner(run: &Run) -> bool {
+    run.nodes.iter().rev().take(run.clients as usize).any(|name| name == TEST_RUNNER)
 }
 
 /// All anomalies in order of time, beginning with [`first_anomaly`].

@@ -29,7 +29,7 @@ fn labelled(label: &str, words: String) -> Line {
 
 /// The pace of the workload and what it keeps the figures from showing, if anything.
 pub fn pace(run: &Run) -> Option<(&'static str, String)> {
-    match Demand::pacing_of(run)? {
+    match Demand::pacing_of(run).filter(|_| run.counts.total() > 0)? {
         Pacing::Open => None,
         Pacing::TooFast => Some((
             "limited",

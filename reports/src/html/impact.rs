@@ -50,6 +50,9 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
 }
 
 fn monitoring(context: &RunContext<'_>) -> &'static str {
+    if context.run.counts.total() == 0 {
+        return "Wrack's clients sent no requests, so it measured neither error rates nor latency.";
+    }
     match (signals::seen(context).is_empty(), context.blast.slow_ns) {
         (false, _) => "The timeline shows the signals that monitoring would have picked up.",
         (true, Some(_)) => "Error and latency dashboards would have looked normal.",

@@ -58,10 +58,17 @@ pub(crate) fn exits_and_damage(context: &RunContext<'_>) -> Option<Panel> {
 
 /// The errors in answers and logs.
 pub(crate) fn errors(context: &RunContext<'_>) -> Option<Panel> {
-    let lead = "Answers with a status from 500 to 599, and exceptions, panics and errors in the logs of \
+    let lead = "Answers with a status from 500 to 599, failed commands, and exceptions, panics and errors in the logs of \
                 members. Each group shows its first error. These errors change the verdict only if a system file \
                 forbids them.";
     Events { lead, events: errors::events(context.run) }.panel(context, ["errors", "Errors"])
+}
+
+/// The runs of the system's own tests, and the output of those that failed.
+pub(crate) fn tests(context: &RunContext<'_>) -> Option<Panel> {
+    let lead = "The command of [system.tests] ran repeatedly. Its complete output is in members/test-runner.log.";
+    let events = wrack_plain_text::test_suite::events(context.run);
+    Events { lead, events }.panel(context, ["tests", "Tests"])
 }
 
 /// The samples of each invariant, and what contains the values that broke one.

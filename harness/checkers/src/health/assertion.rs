@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::run::TEST_RUNNER;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::extent::census;
@@ -24,7 +25,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
         doc: "Every `always` assertion of the design holds, and no callback panics.\n\n\
               A design states an invariant with `always(name, condition)`. A false condition or a \
               panic is recorded with its event, so that the run can be replayed up to that point. \
-              On a running system, the assertions are the invariants and the `forbidden` texts of its \
+              On a running system, the assertions are the tests, invariants and `forbidden` texts of its \
               system file, and those that its programs make with an SDK of Antithesis. \
               A panic of Wrack itself does not count here: it is a bug of the harness.",
         parameters: &[],
@@ -66,6 +67,13 @@ impl Invariant for Assertions {
             };
             let (node, at) = (node(nodes, record.node), duration::seconds(record.ns));
             let explanation = match (name.as_str(), message.as_str()) {
+                (name, message)
+                    if nodes
+                        .get(usize::from(record.node))
+                        .is_some_and(|host| host == TEST_RUNNER) =>
+                {
+                    format!("Test failed: {name} at {at}: {message}")
+                }
                 ("panic", message) => format!("Panic: {node} panicked at {at}: {message}"),
                 (name, "") => format!("Assertion failed: \"{name}\" was false on {node} at {at}"),
                 (name, message) => {

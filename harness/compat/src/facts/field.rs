@@ -68,7 +68,7 @@ macro_rules! enums {
 
 enums! {
     Act { Sync = "sync", Rename = "rename", Remove = "removal", Truncate = "truncation", Write = "write", Send = "send" }
-    ErrorClass { Status = "status", Fatal = "fatal", Exception = "exception", Logged = "logged", Unanswered = "unanswered" }
+    ErrorClass { Status = "status", Command = "command", Fatal = "fatal", Exception = "exception", Logged = "logged", Unanswered = "unanswered" }
     ExitPolicy { Reported = "reported", Accepted = "accepted", Forbidden = "forbidden" }
     Hit { Crash = "crash", PowerFailure = "power failure", Pause = "pause", Stall = "stall" }
     Pacing { Open = "open", TooFast = "too-fast", Closed = "closed" }

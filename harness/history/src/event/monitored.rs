@@ -35,6 +35,8 @@ pub struct Errors {
 pub enum ErrorClass {
     /// An answer to a client with a status from 500 to 599.
     Status,
+    /// A command of a client that failed.
+    Command,
     /// A panic or a fatal line in a log.
     Fatal,
     /// An exception in a log.
@@ -48,7 +50,7 @@ pub enum ErrorClass {
 impl ErrorClass {
     /// Whether such errors come from the log of a member, and not from its clients.
     pub fn is_logged(self) -> bool {
-        !matches!(self, Self::Status | Self::Unanswered)
+        !matches!(self, Self::Status | Self::Command | Self::Unanswered)
     }
 }
 

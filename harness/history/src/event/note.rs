@@ -39,6 +39,8 @@ pub enum Note {
         /// Which code, and why.
         code: SmolStr,
     },
+    /// All members but one refuse reads, so the final reads cannot compare replicas.
+    OneMemberServesReads,
 }
 
 /// A member's claim to lead.
@@ -69,7 +71,7 @@ impl Note {
         match self {
             // A run that does not repeat names the processor in a note of its own.
             Self::CpuidNotTrapped => Severity::Detail,
-            Self::Info(_) => Severity::Info,
+            Self::Info(_) | Self::OneMemberServesReads => Severity::Info,
             Self::NoIdempotencyKey { .. }
             | Self::EpochWentBack { .. }
             | Self::UnexplainedAnswers { .. }
@@ -86,6 +88,7 @@ impl Note {
             Self::EpochWentBack { .. } => "the leader's epoch went back",
             Self::UnexplainedAnswers { .. } => "the system file does not explain",
             Self::RacesNotSearched { .. } => "not searched for races in memory",
+            Self::OneMemberServesReads => "one member serves reads",
         }
     }
 }

@@ -9,6 +9,7 @@ use wrack_scenario::system::{ACKNOWLEDGE, Carrier, DELETE, Shape};
 
 use crate::clients::malformed::Malformed;
 use crate::clients::program::Program;
+use crate::clients::protocol::command::Output;
 use crate::clients::requests::Requests;
 use crate::clients::shapes::Reading;
 use crate::clients::watch::stream::Stream;
@@ -148,6 +149,11 @@ pub(crate) trait Ask: Send {
         Value::Nil
     }
 
+    /// The output of the last attempt, if it ran a command.
+    fn take_output(&mut self) -> Option<Output> {
+        None
+    }
+
     /// The error of the last attempt, if it had a status from 500 to 599, or no answer.
     fn take_server_error(&mut self) -> Option<ServerError> {
         None
@@ -190,6 +196,11 @@ impl Line {
         position: Option<&Json>,
     ) -> Result<Stream, String> {
         self.ask.subscribe(member, question, position, &mut self.transcript)
+    }
+
+    /// See [`Ask::take_output`].
+    pub fn take_output(&mut self) -> Option<Output> {
+        self.ask.take_output()
     }
 
     /// See [`Ask::kept`].

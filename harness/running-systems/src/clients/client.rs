@@ -18,6 +18,7 @@ use wrack_sim::node::Control;
 use wrack_sim::{NodeId, Reply, Request, Response};
 
 use crate::clients::ask::{Line, Question};
+use crate::clients::comparison;
 use crate::clients::route::{Carried, Route};
 use crate::clients::sessions::{Attempt, Sessions};
 use crate::clients::spares::Spares;
@@ -76,6 +77,8 @@ pub(crate) struct Running<'scope, 'a> {
     resumed_ns: u64,
     /// With a closed pace, the sum of the think times that its plan has had so far.
     thought_ns: Option<u64>,
+    /// Whether the workload has writes.
+    can_write: bool,
     shared: &'a Shared,
 }
 
@@ -95,6 +98,8 @@ impl Running<'_, '_> {
         let (duplicates, due) = channel();
         let has_duplicates = plan.policy.late_duplicate_per_million > 0;
         let second = has_duplicates.then(|| Line::new(line.context.clone()));
+        let can_write =
+            line.context.workload.changes.iter().any(|(function, _)| function == "write");
         let route = Route::new(line, &plan, shared);
         thread::scope(|scope| {
             if let Some(line) = second {
@@ -115,6 +120,7 @@ impl Running<'_, '_> {
                 idle_periods: 0,
                 is_held: false,
                 resumed_ns: 0,
+                can_write,
                 shared,
             };
             running.work(inbox);
@@ -157,7 +163,11 @@ impl Running<'_, '_> {
 
     fn invoke_next(&mut self) {
         self.catch_up();
+        let has_seen_value = self.driver.has_seen_upcoming_key();
         if let Some(planned) = self.driver.upcoming() {
+            if !has_seen_value {
+                comparison::make_sendable(planned, self.shared.lock().history(), self.can_write);
+            }
             self.shared.recovery().steer(planned);
             self.sessions.check_start(planned.due_ns.max(self.resumed_ns));
         }

@@ -3,11 +3,13 @@
 
 pub(crate) mod ask;
 pub(crate) mod client;
+mod comparison;
 pub(crate) mod cookies;
 mod forms;
 mod home;
 pub(crate) mod kept;
 pub(crate) mod malformed;
+pub(crate) mod output;
 pub(crate) mod padding;
 pub(crate) mod program;
 pub(crate) mod protocol;
@@ -20,5 +22,6 @@ pub(crate) mod sessions;
 pub(crate) mod shapes;
 pub(crate) mod smoke_test;
 pub(crate) mod spares;
+pub(crate) mod standbys;
 pub(crate) mod values;
 pub(crate) mod watch;

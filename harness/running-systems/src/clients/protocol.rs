@@ -46,6 +46,11 @@ pub(crate) trait Protocol: Send {
         Err("this protocol has no streams".into())
     }
 
+    /// The output of the last request, if that was a program.
+    fn take_output(&mut self) -> Option<command::Output> {
+        None
+    }
+
     /// A request that any server answers as soon as it is ready.
     fn probe(&self) -> &'static str;
 
@@ -199,7 +204,7 @@ impl Connections {
             Entry::Vacant(new) => {
                 let opened = match new.key() {
                     Some(url) => open(url).map_err(RequestError::NotSent)?,
-                    None => Box::new(command::Command),
+                    None => Box::<command::Command>::default(),
                 };
                 new.insert(opened)
             }
@@ -220,6 +225,11 @@ impl Connections {
             ) => why.clone(),
         });
         answer
+    }
+
+    /// The output of the last program that has ended since the previous call.
+    pub fn take_output(&mut self) -> Option<command::Output> {
+        self.0.get_mut(&None)?.take_output()
     }
 
     /// Ends an operation on all connections.

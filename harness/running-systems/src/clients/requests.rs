@@ -23,6 +23,7 @@ use wrack_scenario::system::{
 use self::login::{CookieNames, Login};
 use crate::clients::ask::{Answer, Ask, Gap, Question, Transcript};
 use crate::clients::cookies::CookieJar;
+use crate::clients::protocol::command::Output;
 use crate::clients::protocol::{Connections, Remains, RequestError, Sending};
 use crate::clients::response::{COOKIE, Response};
 use crate::clients::shapes::{json, value, whole};
@@ -148,6 +149,10 @@ impl Ask for Requests {
         let names = self.context.system.client.procedures_of(function).flat_map(Procedure::kept);
         let found = names.filter_map(|name| Some((name, value(self.last.get(name)?))));
         own::named(found.filter(|(_, value)| !value.is_nil()))
+    }
+
+    fn take_output(&mut self) -> Option<Output> {
+        self.connections.take_output()
     }
 
     fn take_server_error(&mut self) -> Option<ServerError> {

@@ -23,8 +23,8 @@ use crate::clients::client::next_offset;
 use crate::clients::home::SharedHome;
 use crate::clients::kept::{Party, lack};
 use crate::clients::sessions::Attempt;
-use crate::observe::hangs;
 use crate::observe::server_errors::Attempted;
+use crate::observe::{commands, hangs};
 use crate::shared::Shared;
 
 /// How long a client stays away from its member after a failure.
@@ -150,7 +150,13 @@ impl<'a> Route<'a> {
         }
         let mut was_unanswered = false;
         let mut why = SmolStr::default();
-        for tries in 0..if is_read { self.policy.attempts_max as usize } else { to.len() } {
+        let attempts_max = if is_read { self.policy.attempts_max as usize } else { 0 };
+        let mut have_all_refused = true;
+        for tries in 0..attempts_max.max(to.len()) {
+            // Standbys do not use up the attempts of a read.
+            if is_read && tries >= attempts_max && !have_all_refused {
+                break;
+            }
             // Moving on from a member that has refused the request is free.
             let costs_token = was_unanswered || tries >= to.len();
             if costs_token && !self.budget.as_ref().is_none_or(RetryBudget::withdraw) {
@@ -174,10 +180,14 @@ impl<'a> Route<'a> {
                 );
             }
             let ns = self.shared.now_ns();
+            if let Some(output) = self.line.take_output() {
+                commands::inspect(&output, (member, function), &answer, &context, self.shared);
+            }
             let attempted = Attempted { ns, member, function, answer: &answer, server_error };
             self.shared.errors().add(attempted);
             let (is_unknown, duplicate) =
                 (answer.is_unknown(), is_idempotent.then(|| (member, id.clone())));
+            have_all_refused &= context.standbys().explain(function, &answer);
             was_unanswered =
                 is_unknown || Duration::from_nanos(ns.saturating_sub(sent_ns)) >= within;
             if let Some(shared_home) = &self.home {

@@ -5,8 +5,10 @@
 
 mod delete;
 mod largest;
+mod members;
 mod own;
 mod pages;
+mod test_suite;
 mod watch;
 
 use std::fmt::Write;
@@ -19,12 +21,14 @@ use wrack_scenario::system::watch::STORING;
 use wrack_scenario::system::{PREPARE, Shape};
 use wrack_sim::NodeId;
 
+use self::members::reason;
 use crate::Workload;
 use crate::clients::ask::{Answer, Gap, Line, Question, Transcript};
 use crate::cluster::members::Members;
 use crate::cluster::ready::PAUSE;
 use crate::context::SystemContext;
 use crate::observe::invariants::{Sample, Sampler};
+use crate::observe::test_suite::Baseline;
 use wrack_driver::Refusal;
 
 /// The keys of the smoke test, which no workload uses. If one shows no change, the system may have lost it, so the next
@@ -74,6 +78,10 @@ pub(crate) struct SmokeTest<'a> {
 #[derive(Default)]
 pub(crate) struct Progress {
     is_complete: bool,
+    /// When it sent its first request.
+    began: Option<Instant>,
+    /// The member that has executed an operation which another one had turned down.
+    server: Option<usize>,
     /// The number of operations.
     count: u64,
     /// The exchanges that succeeded, for people.
@@ -83,6 +91,7 @@ pub(crate) struct Progress {
     pub notes: Vec<String>,
     /// The functions and results of all operations that succeeded.
     pub results: Vec<(SmolStr, Value)>,
+    pub tests: Baseline,
 }
 
 /// Judges a result. The error is why it is wrong, and what to change.
@@ -137,7 +146,9 @@ impl<'a> SmokeTest<'a> {
     fn conclude(mut self) -> Result<Progress, Refusal> {
         self.learn_absence();
         self.delete().and_then(|()| self.watch()).and_then(|()| self.largest_value())?;
-        self.own_operations().and_then(|()| self.invariants())?;
+        self.own_operations()?;
+        self.test_suite()?;
+        self.invariants()?;
         Ok(Progress { is_complete: true, ..self.progress })
     }
 
@@ -145,7 +156,7 @@ impl<'a> SmokeTest<'a> {
     fn prepare(&mut self, key: &str) -> Result<(), Refusal> {
         (self.key, self.progress.told) = (key.into(), String::new());
         if self.context.system.has(PREPARE) {
-            self.succeed(self.context.system.client.to[0], (PREPARE, &Value::Nil), &|_| Ok(()))?;
+            self.succeed((PREPARE, &Value::Nil), &|_| Ok(()))?;
         }
         Ok(())
     }
@@ -174,14 +185,15 @@ impl<'a> SmokeTest<'a> {
         STORING.into_iter().map(|(function, _)| function).find(is_called)
     }
 
-    /// Sends an operation to the first member, which is known to serve.
+    /// Sends an operation to the system, which is known to serve.
     ///
     /// Errors: it does not succeed.
     fn demand(&mut self, function: &str, argument: &Value) -> Result<Value, Refusal> {
         let told = self.progress.told.len();
-        let result =
-            self.attempt(self.context.system.client.to[0], (function, argument), &|_| Ok(()))?;
-        result.map_err(|why| never_succeeds(&self.progress.told[told..], function, &why))
+        let result = self.attempt(None, (function, argument), &|_| Ok(()))?;
+        result.map_err(|answer| {
+            never_succeeds(&self.progress.told[told..], function, &reason(answer))
+        })
     }
 
     fn on_own_keys(&mut self) -> Result<(), Refusal> {
@@ -205,36 +217,42 @@ impl<'a> SmokeTest<'a> {
         let has_data = !is_own || !workload.initial.is_nil();
         if let Some(read) = read.filter(|(function, _)| has_data && *function != "receive") {
             let is_initial = |result: &Value| as_initial(result, &workload.initial);
-            to.iter().try_for_each(|member| self.succeed(*member, read, &is_initial).map(drop))?;
+            self.through_each(read.0, with_argument(to, read.1), &is_initial)?;
         }
         let mut done = Vec::new();
         for (nth, (function, argument)) in workload.changes.iter().enumerate() {
-            let change = (function.as_str(), argument);
             if nth == 0 && is_own {
-                for (place, member) in to.iter().enumerate().rev() {
-                    let argument = match argument {
-                        Value::Integer(unique) if !is_repeatable(function) => {
-                            (unique + SPREAD * place as i64).into()
-                        }
-                        same => same.clone(),
-                    };
-                    let result = self.succeed(*member, (function, &argument), &|_| Ok(()))?;
-                    done.push((argument, result));
+                let argument_at = |place: usize| match argument {
+                    Value::Integer(unique) if !is_repeatable(function) => {
+                        (unique + SPREAD * place as i64).into()
+                    }
+                    same => same.clone(),
+                };
+                let each = to
+                    .iter()
+                    .enumerate()
+                    .rev()
+                    .map(|(place, member)| (*member, argument_at(place)));
+                done = self.through_each(function, each.collect(), &|_| Ok(()))?;
+                // A cas expects the planned value, which a standby may have turned down.
+                if function == "write" && done.last().is_some_and(|(last, _)| last != argument) {
+                    self.succeed((function, argument), &|_| Ok(()))?;
+                    done.push((argument.clone(), Value::Nil));
                 }
                 continue;
             }
             // A cas expects the value of the write before it, or one that nobody writes.
+            let change = (function.as_str(), argument);
             let is_written = |(written, _): &(Value, _)| {
                 argument.as_pair().is_some_and(|pair| pair.0 == written)
             };
             let wanted = (function == "cas").then(|| done.iter().any(is_written));
-            let result = self.attempt(to[0], change, &|result| as_wanted(result, wanted))?;
+            let result = self.attempt(None, change, &|result| as_wanted(result, wanted))?;
             match result {
                 Ok(result) => done.push((argument.clone(), result)),
                 Err(_) if self.progress.results.iter().any(|(served, _)| served == function) => {}
                 // Until its first change, a system may still be starting.
                 Err(_) => done.push(self.insist(
-                    to[0],
                     change,
                     if nth == 0 { self.until } else { Instant::now() + SHORT_PATIENCE },
                 )?),
@@ -248,8 +266,10 @@ impl<'a> SmokeTest<'a> {
             true => as_changed(result, shape, &written, &workload.initial),
             false => Ok(()),
         };
-        let readers = if read.0 == "receive" && !is_own { &to[..1] } else { to };
-        readers.iter().try_for_each(|member| self.succeed(*member, read, &shows).map(drop))
+        if read.0 == "receive" && !is_own {
+            return self.succeed(read, &shows);
+        }
+        self.through_each(read.0, with_argument(to, read.1), &shows).map(drop)
     }
 
     fn invariants(&mut self) -> Result<(), Refusal> {
@@ -288,6 +308,7 @@ impl<'a> SmokeTest<'a> {
     fn send(&mut self, member: usize, (function, argument): (&str, &Value)) -> (Answer, String) {
         let context = self.context;
         self.members.suspect(member);
+        self.progress.began.get_or_insert_with(Instant::now);
         self.progress.count += 1;
         let (id, within) = (
             &context.id(u32::MAX, self.progress.count),
@@ -306,7 +327,6 @@ impl<'a> SmokeTest<'a> {
     /// Sends a change that has failed with other values, until it succeeds. Returns its argument and its result.
     fn insist(
         &mut self,
-        member: usize,
         (function, argument): (&str, &Value),
         until: Instant,
     ) -> Result<(Value, Value), Refusal> {
@@ -316,10 +336,14 @@ impl<'a> SmokeTest<'a> {
                 renewed(function, argument, RETRIED + 100 * self.progress.count as i64),
                 self.progress.told.len(),
             );
-            match self.attempt(member, (function, &argument), &|_| Ok(()))? {
+            match self.attempt(None, (function, &argument), &|_| Ok(()))? {
                 Ok(result) => return Ok((argument, result)),
-                Err(why) if Instant::now() > until => {
-                    return Err(never_succeeds(&self.progress.told[told..], function, &why));
+                Err(answer) if Instant::now() > until => {
+                    return Err(never_succeeds(
+                        &self.progress.told[told..],
+                        function,
+                        &reason(answer),
+                    ));
                 }
                 // Each failure can enter the history.
                 Err(_) => thread::sleep(PAUSE.max(began.elapsed()).min(PATIENCE)),
@@ -337,7 +361,7 @@ impl<'a> SmokeTest<'a> {
         }
         let key = std::mem::replace(&mut self.key, UNWRITTEN_KEY.into());
         if !self.is_own
-            || matches!(self.send(client.to[0], ("read", &Value::Nil)).0, Answer::Ok(..))
+            || matches!(self.send_to_server(("read", &Value::Nil)).0, Answer::Ok(..))
                 && !self.context.system.has(PREPARE)
         {
             self.context.read_fields().close();
@@ -346,36 +370,23 @@ impl<'a> SmokeTest<'a> {
     }
 
     /// Like [`attempt`](Self::attempt), but the system is not ready before the operation succeeds.
-    fn succeed(
-        &mut self,
-        member: usize,
-        operation: (&str, &Value),
-        accept: Accept<'_>,
-    ) -> Result<Value, Refusal> {
-        loop {
-            match self.attempt(member, operation, accept)? {
-                Ok(result) => return Ok(result),
-                Err(why) if Instant::now() > self.until => {
-                    let (name, function) = (&self.context.names[member], operation.0);
-                    return Err(format!(
-                        "{name} was not ready within `starts_within`: {function} failed: {why}"
-                    )
-                    .into());
-                }
-                Err(_) => {}
-            }
+    fn succeed(&mut self, operation: (&str, &Value), accept: Accept<'_>) -> Result<(), Refusal> {
+        while let Err(answer) = self.attempt(None, operation, accept)? {
+            self.fail_if_late(None, operation.0, answer)?;
         }
+        Ok(())
     }
 
-    /// Repeats an operation until its result is accepted. After some time, returns why the system did not execute it.
+    /// Repeats an operation until its result is accepted. It goes to this member, or else to one that serves. After some
+    /// time, returns the last answer.
     ///
     /// Errors: for some time, the description has explained no answer; a member exited.
     fn attempt(
         &mut self,
-        member: usize,
+        member: Option<usize>,
         (function, argument): (&str, &Value),
         accept: Accept<'_>,
-    ) -> Result<Result<Value, SmolStr>, Refusal> {
+    ) -> Result<Result<Value, Answer>, Refusal> {
         let context = self.context;
         let patience = PATIENCE + Duration::from_nanos(context.workload.staleness_ns);
         let is_read = context
@@ -387,7 +398,10 @@ impl<'a> SmokeTest<'a> {
             !self.is_own && function != PREPARE && (!is_read || function == "receive");
         let (began, mut gaps_since, mut unknown) = (Instant::now(), None, 0);
         loop {
-            let (answer, exchanges) = self.send(member, (function, argument));
+            let (answer, exchanges) = match member {
+                Some(member) => self.send(member, (function, argument)),
+                None => self.send_to_server((function, argument)),
+            };
             let had_effect = answer.is_unknown() || matches!(answer, Answer::Ok(..));
             if is_recorded && had_effect {
                 let outcome = if answer.is_unknown() { Outcome::Info } else { Outcome::Ok };
@@ -448,20 +462,27 @@ impl<'a> SmokeTest<'a> {
                     thread::sleep(since.elapsed() / 20);
                 }
                 Err(why)
-                    if is_last || began.elapsed() > patience || Instant::now() > self.until =>
+                    if is_last
+                        || (member.is_some() && self.may_be_standby(&answer))
+                        || began.elapsed() > patience
+                        || Instant::now() > self.until =>
                 {
                     let _ = writeln!(
                         self.progress.told,
                         "{exchanges}  {:<10}no result: {why}",
                         "means"
                     );
-                    return Ok(Err(why));
+                    return Ok(Err(answer));
                 }
                 Err(_) => gaps_since = None,
             }
             self.pause()?;
         }
     }
+}
+
+fn with_argument(members: &[usize], argument: &Value) -> Vec<(usize, Value)> {
+    members.iter().map(|member| (*member, argument.clone())).collect()
 }
 
 /// Whether a function has no unique value, so that a history can contain the same operation twice.

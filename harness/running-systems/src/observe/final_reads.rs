@@ -1,4 +1,4 @@
-//! The final reads: every key through every member, after the clients have stopped.
+//! The final reads: every key through every member, after the clients have stopped. A standby passes its reads on.
 //!
 //! Before them, the readers look whether the system has [settled](crate::observe::settling). These rounds are not recorded.
 //! Queues are drained instead.
@@ -20,6 +20,7 @@ use crate::clients::client::next_offset;
 use crate::cluster::members::Members;
 use crate::cluster::net::Net;
 use crate::context::SystemContext;
+use crate::observe::server_errors::ServerError;
 use crate::observe::settling::{self, Look, Round};
 use crate::shared::{Quiet, Shared};
 
@@ -296,11 +297,29 @@ impl Reader {
         }
     }
 
+    /// Asks its member, and the others if that is a standby.
+    fn attempt(&mut self, question: Question<'_>) -> (Answer, Option<ServerError>) {
+        let context = self.line.context.clone();
+        let own = self.line.attempt(self.member, question);
+        if !context.standbys().explain(question.function, &own.0) {
+            return own;
+        }
+        for member in context.callable().into_iter().filter(|member| *member != self.member) {
+            let other = self.line.attempt(member, question);
+            // A queue may have handed out its message, so that outcome must be recorded.
+            let has_taken = question.function == "receive" && other.0.is_unknown();
+            if has_taken || matches!(other.0, Answer::Ok(..)) || other.0.malformed().is_some() {
+                return other;
+            }
+        }
+        own
+    }
+
     /// Repeats a read that fails for a moment.
     fn ask(&mut self, question: Question<'_>) -> Answer {
         let began = Instant::now();
         loop {
-            let (answer, error) = self.line.attempt(self.member, question);
+            let (answer, error) = self.attempt(question);
             if let Some(error) = error.filter(|error| error.status.is_none()) {
                 self.shared.errors().count(
                     self.shared.now_ns(),

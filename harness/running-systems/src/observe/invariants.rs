@@ -210,8 +210,29 @@ impl<'a> Sampler<'a> {
         Ok((!is_kept).then(|| format!("the query found {}", shown(only))))
     }
 
+    /// Asks the first member. In a system with standbys, a refusal passes the query on.
     fn query(&mut self, call: &Call) -> Result<Json, RequestError> {
-        let member = self.context.callable()[0];
+        let members = self.context.callable();
+        let has_standbys = self.context.standbys().exist();
+        let mut result = self.query_member(call, members[0]);
+        for member in members[1..].iter().filter(|_| has_standbys) {
+            if !result.as_ref().is_err_and(|error| self.is_refusal(error)) {
+                break;
+            }
+            result = self.query_member(call, *member);
+        }
+        result
+    }
+
+    fn is_refusal(&self, error: &RequestError) -> bool {
+        match error {
+            RequestError::NotSent(_) | RequestError::Code(_, _, ErrorCategory::Undone) => true,
+            RequestError::Code(code, ..) => self.context.system.client.refuses_with(code),
+            _ => false,
+        }
+    }
+
+    fn query_member(&mut self, call: &Call, member: usize) -> Result<Json, RequestError> {
         let values = Values { context: self.context, member, data: &Default::default() };
         let (until, transcript) = (Instant::now() + ANSWER_WITHIN, &mut self.transcript);
         let response =

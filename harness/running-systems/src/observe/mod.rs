@@ -1,7 +1,8 @@
-//! What Wrack observes beside the operations of the workload: leaders, assertions, invariants,
+//! What Wrack observes beside the operations of the workload: leaders, assertions, invariants, tests,
 //! errors, and the state at the end of a run.
 
 pub(crate) mod assertions;
+pub(crate) mod commands;
 pub(crate) mod damaged_reads;
 pub(crate) mod epochs;
 pub(crate) mod final_reads;
@@ -13,4 +14,5 @@ pub(crate) mod rows;
 pub(crate) mod server_errors;
 pub(crate) mod settling;
 pub(crate) mod tally;
+pub(crate) mod test_suite;
 pub(crate) mod watchers;

@@ -1,4 +1,4 @@
-//! Counts the attempts of clients that end in an error of the server, or without an answer.
+//! Counts the attempts of clients that end in an error of the server, in a failed command, or without an answer.
 
 use std::collections::BTreeMap;
 
@@ -91,14 +91,31 @@ impl ServerErrors {
         ServerError { status, text, .. }: ServerError,
     ) {
         let class = if status.is_some() { ErrorClass::Status } else { ErrorClass::Unanswered };
+        let sort = status.map_or("no answer".into(), |status| format!("status {status}"));
+        self.add_to_group(ns, (member, function), (class, &sort), &text, Vec::new());
+    }
+
+    /// Adds a failed command, with the end of its output.
+    pub fn count_command(&mut self, ns: u64, call: (usize, &str), text: &str, lines: Vec<SmolStr>) {
+        self.add_to_group(ns, call, (ErrorClass::Command, "a command failed"), text, lines);
+    }
+
+    /// `sort` replaces the text if there are too many groups.
+    fn add_to_group(
+        &mut self,
+        ns: u64,
+        (member, function): (usize, &str),
+        (class, sort): (ErrorClass, &str),
+        text: &str,
+        lines: Vec<SmolStr>,
+    ) {
         let text = Vec::from_iter(text.split_whitespace()).join(" ");
         let mut title = format!("{text} (to {function})");
         let key = |title: &str| (member, Errors::shape(class, title));
         if self.groups.len() >= GROUPS_MAX && !self.groups.contains_key(&key(&title)) {
-            let sort = status.map_or("no answer".into(), |status| format!("status {status}"));
             title = format!("{sort} (various others)");
         }
-        let first = Errors { class, title: (&title).into(), lines: vec![], count: 0, last_ns: ns };
+        let first = Errors { class, title: (&title).into(), lines, count: 0, last_ns: ns };
         let (_, group) = self.groups.entry(key(&title)).or_insert((ns, first));
         (group.count, group.last_ns) = (group.count + 1, ns);
     }

@@ -7,6 +7,7 @@ use wrack_history::event::{Event, EventKind, Note};
 use wrack_history::{SmolStr, Value};
 
 use crate::clients::ask::{Answer, Question};
+use crate::clients::standbys::Standbys;
 use crate::observe::damaged_reads::Suspect;
 
 #[derive(Default)]
@@ -62,9 +63,12 @@ impl Tally {
         !self.messages[0].is_subset(&self.messages[1])
     }
 
-    /// Names the members that were asked, and served nothing.
-    pub fn doubts(&self, names: &[SmolStr]) -> Vec<Doubt> {
-        let silent = self.asked.iter().filter(|(_, has_served)| !**has_served);
+    /// Names the members that were asked, served nothing, and are no standbys.
+    pub fn doubts(&self, names: &[SmolStr], standbys: &Standbys) -> Vec<Doubt> {
+        let silent = self
+            .asked
+            .iter()
+            .filter(|(member, has_served)| !**has_served && !standbys.contain(**member));
         silent
             .map(|(member, _)| format!("{} served no operation of its clients", names[*member]))
             .map(Doubt::Untested)

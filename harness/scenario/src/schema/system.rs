@@ -49,11 +49,13 @@ pub(super) struct System {
     leader: Option<Leader>,
     /// Queries that must hold in each sample, or within a bound after the faults.
     invariant: Option<Vec<Invariant>>,
+    /// An existing test suite, which provides the load and must pass.
+    tests: Option<Tests>,
     /// Narrows what a search draws.
     search: Option<Search>,
     /// Secrets, by the names of their placeholders.
     secrets: Option<BTreeMap<String, Secret>>,
-    /// How clients send operations; only programs that speak Maelstrom's protocol omit it.
+    /// How clients send operations; systems with `tests`, and programs that speak Maelstrom's protocol, can omit it.
     client: Option<Client>,
     /// `maelstrom`: its members are programs that read and write Maelstrom's messages on a simulated network.
     protocol: Option<Protocol>,
@@ -374,6 +376,31 @@ struct Invariant {
     within: Option<Duration>,
     /// The time between two samples; 500ms if absent.
     every: Option<Duration>,
+}
+
+/// A test or load command. It runs on a host of its own, which no fault affects.
+#[derive(JsonSchema)]
+#[schemars(rename = "tests", deny_unknown_fields)]
+struct Tests {
+    /// Runs all tests once. `{junit}` is the file from which Wrack reads a JUnit report.
+    command: PlainWords,
+    /// Its environment variables.
+    environment: Option<BTreeMap<String, String>>,
+    /// Its working folder; `{here}` if absent.
+    folder: Option<PlainWords>,
+    /// What the tests do while faults are active; `auto` if absent. They must always pass after the faults.
+    during_faults: Option<DuringFaults>,
+    /// The time limit of one run of the command.
+    timeout: Option<Duration>,
+}
+
+#[derive(JsonSchema)]
+#[schemars(rename = "during_faults", rename_all = "kebab-case")]
+enum DuringFaults {
+    Auto,
+    MayFail,
+    MustPass,
+    Skip,
 }
 
 /// How clients send operations: `url` with a request for each function, or `command`.

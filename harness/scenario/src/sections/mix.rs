@@ -15,7 +15,12 @@ type Mix = Vec<(SmolStr, u32)>;
 
 /// Reads the mix. Without one, every function that the design serves has the same weight.
 pub(crate) fn read(fields: &mut Fields, info: &WorkloadInfo, scope: &Scope) -> Mix {
-    if fields.get("mix").is_none() {
+    // Without clients, nothing calls any function.
+    let is_given = fields.get("mix").is_some();
+    if scope.has_only_tests() {
+        return Mix::new();
+    }
+    if !is_given {
         return default(fields, info, scope);
     }
     let mut table = fields.section("mix");

@@ -11,6 +11,7 @@ mod queries;
 mod ready;
 mod requests;
 mod search;
+mod test_suite;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -150,6 +151,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     let leader = queries::leader(&mut fields, &names);
     let (client, inherited) = client(&mut fields, &kinds, &names, catalogue).unzip();
     let invariants = queries::invariants(&mut fields, &inherited.unwrap_or_default(), &names);
+    let tests = test_suite::read(&mut fields, &nodes, &names);
     let search = fields.section("search");
     fields.finish();
     if root.findings.count() > before {
@@ -171,6 +173,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         forbidden: forbidden.unwrap_or_default(),
         leader,
         invariants,
+        tests,
         promises,
         client: client?,
         secrets,

@@ -73,7 +73,11 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Option<WorkloadSecti
 
 /// Reads a section that generates its operations.
 pub(crate) fn generated(root: &mut Fields, scope: &mut Scope) -> Option<WorkloadSection> {
-    let mut fields = root.required_section("workload");
+    let mut fields = if scope.has_only_tests() {
+        root.section("workload")
+    } else {
+        root.required_section("workload")
+    };
     let info = info(&mut fields, scope);
     scope.workload = info;
     let common = parameters::read(&mut fields, KEYS, scope);
@@ -184,7 +188,10 @@ fn explicit(root: &mut Fields, scope: &mut Scope) -> Option<WorkloadSection> {
 }
 
 fn info(fields: &mut Fields, scope: &Scope) -> Option<&'static WorkloadInfo> {
-    let own = scope.own_operations().next().map(|_| &OWN);
+    if scope.has_only_tests() && fields.get("name").is_none() {
+        return Some(&OWN);
+    }
+    let own = (scope.has_only_tests() || scope.own_operations().next().is_some()).then_some(&OWN);
     let all = &Vec::from_iter(scope.catalogue.workloads.iter().copied().chain(own));
     fields.look_up("name", |name, span| find("workload", (&name, span), all, |info| info.name))
 }

@@ -203,6 +203,11 @@ impl Access {
         }
     }
 
+    /// Whether `refused` lists this status or error code.
+    pub fn refuses_with(&self, code: &str) -> bool {
+        matches!(&self.by, Carrier::Requests { refused, .. } if refused.iter().any(|listed| listed == code))
+    }
+
     /// The function whose values the watch reports, and its workload.
     pub fn watched(&self) -> Option<(&'static str, &'static str)> {
         self.watch.as_ref()?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use wrack_history::FaultKind;
 
 use super::{DNS_FAILURE, EXTERNAL_API, HTTP_FAILURE, Kind, System};
 use crate::fault_support::FaultLayer;
@@ -49,6 +50,18 @@ fn is_like(pattern: &str, text: &str) -> bool {
     between.and_then(|text| middle.split('*').try_fold(text, skip)).is_some()
 }
 
+/// The faults that need a link between two hosts.
+const OF_LINKS: [FaultKind; 8] = [
+    FaultKind::Bandwidth,
+    FaultKind::Duplicate,
+    FaultKind::GreyLink,
+    FaultKind::Latency,
+    FaultKind::Loss,
+    FaultKind::Offline,
+    FaultKind::Partition,
+    FaultKind::Reorder,
+];
+
 impl System {
     /// The providers that serve HTTPS.
     pub fn tls_providers(&self) -> impl Iterator<Item = &Provider> {
@@ -81,6 +94,13 @@ impl System {
             }
             EXTERNAL_API | HTTP_FAILURE => !self.called_by_http().is_empty(),
             DNS_FAILURE => self.kinds.len() > 1,
+            // No fault affects the host of the tests, or its links.
+            _ if self.has_only_tests() => {
+                let needs_link = OF_LINKS.iter().any(|kind| kind.name() == fault);
+                let needs_clients =
+                    [FaultKind::IdlePeriod.name(), FaultKind::LoadSurge.name()].contains(&fault);
+                !needs_clients && (!needs_link || self.nodes.len() > 1)
+            }
             _ => true,
         }
     }

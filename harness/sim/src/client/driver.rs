@@ -65,6 +65,13 @@ impl Driver {
         &mut self.client.next
     }
 
+    /// Whether the client knows a value for the key of that operation, which a cas can expect.
+    #[doc(hidden)]
+    pub fn has_seen_upcoming_key(&self) -> bool {
+        let seen = self.client.next.as_ref().and_then(|next| self.client.seen.get(&next.key));
+        seen.is_some_and(|value| !value.is_nil())
+    }
+
     /// Leaves out that operation.
     #[doc(hidden)]
     pub fn skip(&mut self) {

@@ -52,5 +52,11 @@ fn of_clients(system: &System) -> impl Iterator<Item = &String> {
         Carrier::Command { command, .. } => Some(command),
         _ => None,
     };
-    calls.filter(|call| call.is_program).map(|call| &call.request).chain(faults).chain(client)
+    let tests = system.tests.iter().map(|tests| &tests.command);
+    calls
+        .filter(|call| call.is_program)
+        .map(|call| &call.request)
+        .chain(faults)
+        .chain(client)
+        .chain(tests)
 }

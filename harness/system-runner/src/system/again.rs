@@ -61,6 +61,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
         anew.for_each(|one| one.clone_from(withheld));
     }
     let mut judged = JudgedRecord { record, judgements };
+    super::withhold_convergence(&request, &mut judged);
     crate::judge::annotate_anomalies(&request, &mut judged);
     describe(&request, judged)
 }

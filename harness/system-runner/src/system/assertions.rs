@@ -1,9 +1,9 @@
-//! Judges what a running system asserts: its invariants, its forbidden texts, and the assertions inside its programs.
+//! Judges what a running system asserts: its tests, its invariants, its forbidden texts, and the assertions inside its programs.
 
 use std::collections::BTreeSet;
 
 use wrack_checkers::{Evidence, by_code};
-use wrack_history::event::EventKind;
+use wrack_history::event::{Event, EventKind};
 use wrack_history::{Fact, Judgement, Settings, Verdict};
 use wrack_runner::states::Moment;
 use wrack_runner::{Record, RunRequest};
@@ -42,6 +42,7 @@ pub(crate) fn judge_assertions(system: &System, record: &Record, judgements: &mu
     let mut judgement = guarantee.judge(&evidence, &Settings::default());
     judgement.examined.clear();
     let counts = [
+        ("test runs", record.events.iter().filter_map(Event::test_run).count() as u64),
         ("invariant samples", samples),
         ("program assertions", evaluated.len() as u64),
         ("forbidden texts", system.forbidden.len() as u64),

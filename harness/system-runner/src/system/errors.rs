@@ -69,7 +69,9 @@ fn violation(text: &str, record: &Record) -> Option<FactRecord> {
     let Record { events, logs, redactor, .. } = record;
     let is_any = text == ANY_ERROR;
     let errors = events.iter().filter_map(|one| {
-        let errors = one.errors().filter(|errors| errors.class != ErrorClass::Unanswered)?;
+        let errors = one.errors().filter(|errors| {
+            ![ErrorClass::Command, ErrorClass::Unanswered].contains(&errors.class)
+        })?;
         Some((one.ns, one.node, &errors.title))
     });
     let lines = logs.iter().filter_map(|one| Some((one.ns, one.node, one.output()?)));

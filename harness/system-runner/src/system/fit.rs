@@ -5,6 +5,7 @@ mod guarantees;
 mod operators;
 mod own;
 mod regions;
+mod test_suite;
 mod workload;
 
 use std::sync::Arc;
@@ -63,10 +64,14 @@ pub fn fit(
     if fitting.scenario.hedge_after_ns.take().is_some() {
         fitting.left_out.add("`client.hedge`: the clients of real programs cannot hedge");
     }
-    fitting.choose_workload();
-    fitting.keep_supported_operations();
-    fitting.add_own_operations();
-    fitting.add_deletes();
+    if system.has_only_tests() {
+        fitting.leave_out_clients();
+    } else {
+        fitting.choose_workload();
+        fitting.keep_supported_operations();
+        fitting.add_own_operations();
+        fitting.add_deletes();
+    }
     fitting.replace_failpoints();
     fitting.fit_faults();
     fitting.check_regions();
@@ -75,6 +80,7 @@ pub fn fit(
     fitting.expect(&promises);
     match &system.programs {
         Some(programs) => fitting.fit_to_messages(programs),
+        None if system.has_only_tests() => fitting.fit_to_hosts(),
         None => {
             fitting.fit_to_hosts();
             fitting.fit_to_requests();

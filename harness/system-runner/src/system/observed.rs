@@ -7,7 +7,7 @@ use wrack_driver::Doubt;
 use wrack_history::event::{Event, EventKind};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::FaultDetail;
-use wrack_history::{History, Judgement, Operation, SmolStr, Verdict};
+use wrack_history::{History, Judgement, Operation, SmolStr, Verdict, answer};
 use wrack_runner::Record;
 
 /// The number of operations of an anomaly for which its explanation names the member.
@@ -27,13 +27,15 @@ pub(super) fn never_executed(history: &History) -> Vec<Doubt> {
         all.push(operation);
     }
     if let Some((is_executed, deletes)) = functions.get_mut("delete") {
-        let has_deleted = *is_executed;
-        // Faults can fail all of a few deletes. Many deletes can leave a cas no value to expect.
+        // Faults can fail all of a few deletes.
         *is_executed |= deletes.len() < FEW && !history.nemesis.is_empty();
-        if let Some((is_executed, all)) = functions.get_mut("cas").filter(|_| has_deleted) {
-            *is_executed |=
-                all.iter().any(|cas| cas.argument.as_pair().is_some_and(|it| it.0.is_nil()));
-        }
+    }
+    // A declined cas is a result that the model checks. Beside writes, the smoke test has also seen a cas succeed.
+    let has_writes = functions.contains_key("write");
+    if let Some((is_executed, all)) = functions.get_mut("cas").filter(|_| has_writes) {
+        let sent = Vec::from_iter(all.iter().filter(|cas| answer::was_tried(cas)));
+        let have_few_failed = sent.len() < FEW && (sent.is_empty() || !history.nemesis.is_empty());
+        *is_executed |= have_few_failed || sent.iter().any(|cas| cas.is_ok());
     }
     let doubt = |(function, (_, all)): (&str, (bool, Vec<&Operation>))| {
         let last = all.last().and_then(|last| last.details.as_ref()?.error.clone());

@@ -40,7 +40,10 @@ pub(super) fn redact(record: &mut Record, system: &System) {
 
 /// These are masked when they are observed, and their names connect them with their failures.
 fn is_named_check(event: &Event) -> bool {
-    matches!(event.kind, EventKind::Assertion(_) | EventKind::Row(_) | EventKind::Sampled(_))
+    matches!(
+        event.kind,
+        EventKind::Assertion(_) | EventKind::Row(_) | EventKind::Sampled(_) | EventKind::TestRun(_)
+    )
 }
 
 fn redact_history(history: &mut History, redactor: &Redactor) {

@@ -17,6 +17,13 @@ const UNIQUE: i64 = 100_000_000;
 const DRAWS: i64 = 16;
 
 pub(super) fn from_request(request: &RunRequest<'_>, system: &System) -> Workload {
+    if system.has_only_tests() {
+        return Workload {
+            keys: vec![SmolStr::default()],
+            timeout_ns: request.scenario.client.timeout_ns,
+            ..Workload::default()
+        };
+    }
     let (scenario, entry) = (request.scenario, request.workload());
     let settings = &scenario.workload.settings;
     // The smoke test shows that the objects of the last generation work.

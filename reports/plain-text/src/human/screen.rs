@@ -8,7 +8,7 @@ use wrack_history::{Run, Verdict};
 
 use super::{evidence, note, opening, passed, proof, sections};
 use crate::document::{Document, Line, Tone};
-use crate::{cause, objective, story, text};
+use crate::{cause, objective, story, test_suite, text};
 
 const COLUMNS: usize = 100;
 /// A screen has 24 rows. The links after the report take four, and the prompt takes one.
@@ -56,6 +56,12 @@ pub(super) fn of_failure(run: &Run) -> Document {
             screen.sections.section(heading, lines);
             screen.omitted.retain(|name| *name != heading);
         });
+    }
+    // The output of a failed test is often too long for the screen, but its end is worth showing in any case.
+    if screen.omitted.contains(&sections::TESTS) {
+        let lines = test_suite::last_lines(run, LOG_LINES).iter();
+        let lines = lines.map(|line| Line::from("  | ").hang().text(line));
+        screen.sections.section("end of the failed test's output", Vec::from_iter(lines));
     }
     if has_events {
         screen.add_if_room(|screen| {

@@ -17,6 +17,7 @@ use crate::{
 pub(super) const OTHER_ANOMALIES: &str = "other anomalies";
 pub(super) const LEFT_OUT: &str = "left out";
 const ERRORS_MAX: usize = 5;
+pub(super) const TESTS: &str = "tests";
 const FAULTS_MAX: usize = 40;
 
 /// The heading and the lines of each section that is not empty. Those that best explain a failure come first.
@@ -24,6 +25,7 @@ pub(super) fn observations(run: &Run, is_verbose: bool) -> Vec<(&'static str, Ve
     let alerts = run.alerts.iter().filter(|alert| is_verbose || alert.fired_ns.is_some());
     let mut sections = vec![
         ("messages with the value", with_logs(trail::of_loss(run))),
+        (TESTS, with_logs(crate::test_suite::events(run))),
         ("invariants", with_logs(asserted::invariants(run))),
         ("assertions", asserted::lines(run, is_verbose)),
         ("members", with_logs(members::events(run))),

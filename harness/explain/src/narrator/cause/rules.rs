@@ -7,6 +7,7 @@ mod changes;
 mod clients;
 mod consensus;
 mod disks;
+mod failed_test;
 mod hang;
 mod leaders;
 mod members;
@@ -119,6 +120,7 @@ const OF_SYSTEMS: &[Rule] = &[
     nodes::exit,
     trails::repeated_request,
     stall::race,
+    failed_test::logged_error,
     served::failover,
     trails::last_trace,
     served::operations,

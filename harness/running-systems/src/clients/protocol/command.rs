@@ -18,7 +18,17 @@ const LOOK_EVERY: Duration = Duration::from_millis(2);
 const COMPLETE_WITHIN: Duration = Duration::from_millis(200);
 const OUTPUT_BYTES_MAX: u64 = 64 << 20;
 
-pub(super) struct Command;
+#[derive(Default)]
+pub(super) struct Command {
+    /// The last program that has ended.
+    output: Option<Output>,
+}
+
+/// What a program wrote to both of its streams.
+pub(crate) struct Output {
+    pub status: ExitStatus,
+    pub text: String,
+}
 
 impl Protocol for Command {
     fn send(&mut self, sending: &mut Sending<'_>) -> Result<Response, RequestError> {
@@ -37,6 +47,7 @@ impl Protocol for Command {
             }
             Err(error) => return Err(RequestError::broken(error)),
         };
+        self.output = Some(Output { status, text: format!("{out}\n{err}") });
         let (code, call) = (status.code().unwrap_or(-1).to_string(), sending.call);
         if (status.success() || call.ok.iter().any(|ok| *ok == code)) && !sending.explains(&code) {
             let body = (!out.is_empty()).then(|| parsed(&out));
@@ -62,6 +73,10 @@ impl Protocol for Command {
         let words = sending.values.words(&sending.call.request);
         sending.transcript.note("ran", || words.join(" "));
         process::open(&words, "", sending.values.context)
+    }
+
+    fn take_output(&mut self) -> Option<Output> {
+        self.output.take()
     }
 
     fn probe(&self) -> &'static str {
@@ -105,9 +120,18 @@ impl Running {
 
     /// Starts a program in a process group of its own.
     pub fn start_group(words: &[String]) -> io::Result<Self> {
-        Self::start_with(words, |_command| {
+        Self::start_group_with(words, |_| {})
+    }
+
+    /// The same, with further settings.
+    pub fn start_group_with(
+        words: &[String],
+        prepare: impl FnOnce(&mut std::process::Command),
+    ) -> io::Result<Self> {
+        Self::start_with(words, |command| {
+            prepare(command);
             #[cfg(unix)]
-            std::os::unix::process::CommandExt::process_group(_command, 0);
+            std::os::unix::process::CommandExt::process_group(command, 0);
         })
     }
 

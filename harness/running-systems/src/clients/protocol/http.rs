@@ -1,7 +1,7 @@
 //! HTTP/1.1, with or without TLS.
 //!
 //! A connection is reused while it works. No request is sent twice: if the connection breaks while a request is in
-//! flight, the outcome of the request is unknown. Redirects are not followed.
+//! flight, the outcome of the request is unknown. A redirect to another member counts as a refusal, and others are not followed.
 //! Source: RFC 9110, section 15, for the meaning of statuses.
 
 mod streamed;
@@ -17,7 +17,7 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::header::{
-    AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, HOST, SET_COOKIE, TRANSFER_ENCODING,
+    AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, HOST, LOCATION, SET_COOKIE, TRANSFER_ENCODING,
 };
 use hyper::http::response::Parts;
 use hyper::{Request, Uri};
@@ -155,8 +155,16 @@ impl Protocol for Http {
             }
         }
         let text = String::from_utf8_lossy(&body);
-        let response = response(call, &head, text.trim(), &|text| values.context.shown(text))?;
         let host = uri.authority().map(ToString::to_string);
+        let response = match response(call, &head, text.trim(), &|text| values.context.shown(text))
+        {
+            Err(RequestError::Code(code, why, _))
+                if redirects_to_peer(&head, host.as_deref(), values) =>
+            {
+                return Err(RequestError::Code(code, why, ErrorCategory::Undone));
+            }
+            other => other?,
+        };
         Ok(Response { host, has_effect: !method.is_safe(), ..response })
     }
 
@@ -170,6 +178,18 @@ impl Protocol for Http {
     fn probe(&self) -> &'static str {
         "GET "
     }
+}
+
+/// Whether the server asks the client to send the same request to another member. 302 and 303 can follow an executed request.
+fn redirects_to_peer(head: &Parts, host: Option<&str>, Values { context, .. }: Values<'_>) -> bool {
+    if !matches!(head.status.as_u16(), 301 | 307 | 308) {
+        return false;
+    }
+    let location = head.headers.get(LOCATION).and_then(|it| it.to_str().ok()?.parse::<Uri>().ok());
+    let target = location.and_then(|uri| context.member_at(uri.authority()?.as_str()));
+    let sender = host.and_then(|host| context.member_at(host));
+    target
+        .is_some_and(|target| Some(target) != sender && context.system.client.to.contains(&target))
 }
 
 /// The response, if its status means that the request was executed. `shown` prepares a body for a message.

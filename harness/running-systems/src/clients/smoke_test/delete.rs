@@ -63,7 +63,7 @@ impl SmokeTest<'_> {
             thread::sleep(PAUSE.max(began.elapsed() / 4));
         }
         // In a run, many deletes find nothing.
-        self.attempt(context.system.client.to[0], (DELETE, &argument), &|_| Ok(())).map(drop)
+        self.attempt(None, (DELETE, &argument), &|_| Ok(())).map(drop)
     }
 
     /// In earlier releases, `delete` was an own operation, which had to leave the data of the workload alone.
@@ -89,8 +89,8 @@ impl SmokeTest<'_> {
         let was_shown = shows_value(&self.demand("read", &Value::Nil)?);
         self.progress.told.truncate(told);
         let argument = client.draw(DELETE, 140_000_001, |_| 0).unwrap_or_default();
-        let (_, deleted) = self.send(client.to[0], (DELETE, &argument));
-        match self.send(client.to[0], ("read", &Value::Nil)) {
+        let (_, deleted) = self.send_to_server((DELETE, &argument));
+        match self.send_to_server(("read", &Value::Nil)) {
             (Answer::Ok(found, _), read) if was_shown && is_empty(&found) => {
                 let why = "it is an operation of your own, and deletes what the workload reads";
                 let advice = "remove `weight` and `draw`, and delete one `{key}` of a register or one `{value}` of a set";

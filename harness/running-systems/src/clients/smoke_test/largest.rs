@@ -32,8 +32,7 @@ impl SmokeTest<'_> {
 
     fn store_largest(&mut self, store: &str, bytes: u64) -> Result<(), Refusal> {
         for attempt in 1..=ATTEMPTS {
-            let (answer, exchanges) =
-                self.send(self.context.system.client.to[0], (store, &LARGEST.into()));
+            let (answer, exchanges) = self.send_to_server((store, &LARGEST.into()));
             match answer.result() {
                 Ok(_) => {
                     let _ = writeln!(
@@ -62,7 +61,7 @@ impl SmokeTest<'_> {
 
     fn read_largest(&mut self) {
         let Some((function, argument)) = &self.context.workload.read else { return };
-        let (answer, exchanges) = self.send(self.context.system.client.to[0], (function, argument));
+        let (answer, exchanges) = self.send_to_server((function, argument));
         if let Answer::Unexplained(gap) = &answer {
             self.progress.notes.push(format!("in the smoke test of `largest_value`, {}", gap.why));
         }

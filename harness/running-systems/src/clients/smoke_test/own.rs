@@ -22,9 +22,10 @@ impl SmokeTest<'_> {
         let mut is_first = self.context.workload.changes.is_empty();
         while let Some(next) = waiting.iter().position(|one| self.argument(one, &kept).is_ok()) {
             let function = waiting.remove(next);
-            let to = self.context.callable();
-            for member in if is_first { &to } else { &to[..1] } {
-                self.send_own(*member, function, (&mut kept, is_first))?;
+            if is_first {
+                self.send_own_to_each(function, &mut kept)?;
+            } else {
+                self.send_own(None, function, (&mut kept, false))?;
             }
             is_first = false;
         }
@@ -50,17 +51,41 @@ impl SmokeTest<'_> {
         Party { client, function, key: &self.key, origin: (u32::MAX, self.progress.count) }
     }
 
+    fn send_own_to_each(&mut self, function: &str, kept: &mut Kept) -> Result<(), Refusal> {
+        let members = self.context.callable();
+        let mut refusals = Vec::new();
+        for member in &members {
+            let refusal = self.send_own(Some(*member), function, (kept, true))?;
+            refusals.extend(refusal.map(|answer| (*member, answer)));
+        }
+        if refusals.len() == members.len() {
+            self.send_own(None, function, (kept, true))?;
+            refusals.retain(|(member, _)| *member != self.server());
+        }
+        for (member, answer) in refusals {
+            self.context.standbys().add(function, member, matches!(answer, Answer::NotSent(_)));
+        }
+        Ok(())
+    }
+
     /// Each attempt is a new operation, so none takes effect twice. The first function may take as long as the start.
+    /// Returns the answer of a member that may be a standby.
     fn send_own(
         &mut self,
-        member: usize,
+        member: Option<usize>,
         function: &str,
         (kept, is_first): (&mut Kept, bool),
-    ) -> Result<(), Refusal> {
-        let (context, began) = (self.context, Instant::now());
+    ) -> Result<Option<Answer>, Refusal> {
+        let began = Instant::now();
         loop {
             let argument = &self.argument(function, kept)?;
-            let (answer, exchanges) = self.send(member, (function, argument));
+            let (answer, exchanges) = match member {
+                Some(member) => self.send(member, (function, argument)),
+                None => self.send_to_server((function, argument)),
+            };
+            if member.is_some() && self.may_be_standby(&answer) {
+                return Ok(Some(answer));
+            }
             let is_late = began.elapsed() > PATIENCE;
             let meaning = match (&answer, answer.clone().result()) {
                 (_, Ok(Value::Bool(false))) => "declined".to_owned(),
@@ -71,14 +96,14 @@ impl SmokeTest<'_> {
                 (Answer::Unexplained(gap), _) if is_late || !gap.may_pass => {
                     return Err(unfit(&exchanges, &format!("`{function}`"), gap));
                 }
-                (_, Err(why)) if is_first && Instant::now() > self.until => {
-                    let name = &context.names[member];
-                    let late = format!("{name} was not ready within `starts_within`");
-                    return Err(format!("{late}: {function} failed: {why}").into());
+                (_, Err(_)) if is_first => {
+                    self.fail_if_late(member, function, answer)?;
+                    self.pause()?;
+                    continue;
                 }
                 // The system may refuse the first values of ranges and lists.
-                (Answer::Refused(why), _) if is_late && !is_first => format!("no result: {why}"),
-                (_, Err(why)) if is_late && !is_first => {
+                (Answer::Refused(why), _) if is_late => format!("no result: {why}"),
+                (_, Err(why)) if is_late => {
                     return Err(never_succeeds(&exchanges, function, &why));
                 }
                 _ => {
@@ -87,7 +112,7 @@ impl SmokeTest<'_> {
                 }
             };
             let _ = writeln!(self.progress.told, "{exchanges}  {:<10}{meaning}", "means");
-            return Ok(());
+            return Ok(None);
         }
     }
 }

@@ -112,7 +112,7 @@ impl SmokeTest<'_> {
         let (mut added, mut served) = (0, Instant::now());
         while added < elements && served.elapsed() < PATIENCE {
             let element = Value::Integer(UNIQUE + self.progress.count as i64);
-            match self.send(self.context.system.client.to[0], ("add", &element)) {
+            match self.send_to_server(("add", &element)) {
                 (Answer::Ok(..), _) => (added, served) = (added + 1, Instant::now()),
                 _ => thread::sleep(PAUSE.max(served.elapsed())),
             }
@@ -128,8 +128,7 @@ impl SmokeTest<'_> {
     ) -> Result<(usize, String), Refusal> {
         let (mut longest, mut grown) = (0, Instant::now());
         loop {
-            let (answer, exchanges) =
-                self.send(self.context.system.client.to[0], ("read", &Value::Nil));
+            let (answer, exchanges) = self.send_to_server(("read", &Value::Nil));
             match answer {
                 Answer::Ok(Value::List(elements), _) if elements.len() > longest => {
                     (longest, grown) = (elements.len(), Instant::now())

@@ -97,7 +97,7 @@ impl SmokeTest<'_> {
     }
 
     fn follow(&mut self, watcher: &mut Watcher, time: Duration) -> Result<(), Refusal> {
-        let member = self.context.system.client.to[0];
+        let member = self.server();
         self.members.net.on(self.host, || {
             if watcher.connection.is_none() {
                 watcher.connect(member);

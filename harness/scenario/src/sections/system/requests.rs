@@ -45,11 +45,16 @@ pub(super) fn client(
     names: &[&str],
     catalogue: &Catalogue,
 ) -> Option<(Access, Call)> {
+    let programs = kinds.iter().filter(|kind| kind.provider.is_none());
+    let all = Vec::from_iter(programs.flat_map(|kind| kind.members.clone()));
+    if fields.get("client").is_none() && fields.get("tests").is_some() {
+        let by = Carrier::Requests { procedures: BTreeMap::new(), refused: Vec::new() };
+        let to = if all.is_empty() { vec![0] } else { all };
+        return Some((Access { to, by, ..Access::default() }, Call::default()));
+    }
     let mut client = fields.required_section("client");
     let timeout_ns = client.read("timeout", value::duration);
     let to = client.read("to", |item| members(item, kinds));
-    let programs = kinds.iter().filter(|kind| kind.provider.is_none());
-    let all = Vec::from_iter(programs.flat_map(|kind| kind.members.clone()));
     let to = to.or((!all.is_empty()).then_some(all));
     let is_idempotent = client.read("idempotent", value::flag).unwrap_or(false);
     let largest_value = client.read("largest_value", value::value_size);

@@ -103,7 +103,9 @@ impl Fitting<'_> {
     }
 
     fn describes_assertions(&self) -> bool {
-        !self.system.invariants.is_empty() || !self.system.forbidden.is_empty()
+        !self.system.invariants.is_empty()
+            || !self.system.forbidden.is_empty()
+            || self.system.tests.is_some()
     }
 
     fn lacks_facts_for(&self, code: &str) -> bool {
@@ -186,6 +188,9 @@ impl Fitting<'_> {
             "SER" => Some(self.level()),
             code => Some(code),
         };
+        if self.system.has_only_tests() {
+            return Vec::new();
+        }
         let can_read = ["poll", "read", "receive"].iter().any(|read| self.system.has(read));
         if self.scenario.workload.name == OWN.name || self.is_watched() && !can_read {
             return vec!["LIVE".into()];

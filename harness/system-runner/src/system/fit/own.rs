@@ -27,7 +27,7 @@ impl Fitting<'_> {
             self.refused.add("clients would run no operations: every weight is zero");
         }
         let called = self.called_own().join(", ");
-        if !called.is_empty() && self.system.invariants.is_empty() {
+        if !called.is_empty() && self.system.invariants.is_empty() && self.system.tests.is_none() {
             self.left_out.add(format!("what {called} should do: the system file has no invariant"));
         }
     }

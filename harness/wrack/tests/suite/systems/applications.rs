@@ -2,7 +2,9 @@
 
 mod faults;
 mod own;
+mod standbys;
 mod start;
+mod test_suite;
 mod tls;
 
 use std::fs;

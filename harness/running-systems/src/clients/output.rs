@@ -1,0 +1,68 @@
+//! The part of a failed command's output that people should see.
+
+use wrack_history::SmolStr;
+
+use crate::context::SystemContext;
+
+const LINES_MAX: usize = 20;
+const CHARS_MAX: usize = 240;
+/// Words by which a line names a failure, the most specific ones first.
+const SIGNS: [&[&str]; 2] = [
+    &["Error:", "Exception:", "error:", "level=error", "panic"],
+    &["FAIL", "Error", "assert", "error", "fail"],
+];
+
+/// Its texts have no secrets.
+pub(crate) struct Excerpt {
+    /// The line that best says what went wrong; empty if there is no output.
+    pub summary: SmolStr,
+    /// The last lines.
+    pub lines: Vec<SmolStr>,
+}
+
+impl Excerpt {
+    pub fn of(output: &str, context: &SystemContext) -> Self {
+        let masked = context.mask(output);
+        let all = Vec::from_iter(masked.lines().filter(|line| !line.trim().is_empty()));
+        let names_failure =
+            |signs: &&[&str]| all.iter().rfind(|line| signs.iter().any(|sign| line.contains(sign)));
+        let summary = SIGNS.iter().find_map(names_failure).or(all.last());
+        let last = &all[all.len().saturating_sub(LINES_MAX)..];
+        Self {
+            summary: summary.map(|line| shown(line.trim())).unwrap_or_default(),
+            lines: last.iter().map(|line| shown(line)).collect(),
+        }
+    }
+
+    /// The first line of a message, if it has one.
+    pub fn first_line(message: &str, context: &SystemContext) -> Option<SmolStr> {
+        context.mask(message).lines().map(str::trim).find(|line| !line.is_empty()).map(shown)
+    }
+}
+
+fn shown(line: &str) -> SmolStr {
+    let line = line.trim_end().replace('\t', "    ");
+    let printable = String::from_iter(line.chars().filter(|c| !c.is_control()));
+    wrack_plain_text::text::clip(&printable, CHARS_MAX).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Excerpt;
+    use crate::tests::context;
+
+    #[test]
+    fn the_summary_is_the_last_line_that_names_an_error() {
+        for (output, summary) in [
+            (
+                "FAIL: adds\nAssertionError: 1 != 2\n\nRan 1 test\nFAILED (failures=1)",
+                "AssertionError: 1 != 2",
+            ),
+            ("--- FAIL: TestAdds\nexit status 1", "--- FAIL: TestAdds"),
+            ("one\n  two\n\n", "two"),
+            ("", ""),
+        ] {
+            assert_eq!(Excerpt::of(output, &context("")).summary, summary);
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! One run of the test command.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+use std::{fs, thread};
+
+use wrack_history::event::TestFailure;
+use wrack_history::run::TEST_RUNNER;
+use wrack_plain_text::text::short_duration;
+use wrack_scenario::system::{JUNIT, TestSuite};
+
+use super::junit;
+use crate::clients::output::Excerpt;
+use crate::clients::protocol::command::{Ended, Running};
+use crate::cluster::log;
+use crate::context::SystemContext;
+use crate::observe::assertions;
+
+const PAUSE_MIN: Duration = Duration::from_millis(2);
+const PAUSE_MAX: Duration = Duration::from_millis(250);
+/// The wait for a command that has been killed.
+const KILLED_WITHIN: Duration = Duration::from_secs(5);
+
+/// What a run of the command has shown. Its texts have no secrets.
+pub(crate) struct CommandRun {
+    pub duration: Duration,
+    /// `None` without a JUnit report.
+    pub passed: Option<u32>,
+    pub failures: Vec<TestFailure>,
+}
+
+/// Runs the command on the host of this thread, and kills it at that time.
+///
+/// Errors: it cannot be started.
+pub(crate) fn run_once(
+    context: &SystemContext,
+    suite: &TestSuite,
+    until: Instant,
+) -> Result<CommandRun, String> {
+    let scratch = context.work.join("wrack.tests");
+    let _ = fs::remove_dir_all(&scratch);
+    fs::create_dir_all(&scratch)
+        .map_err(|error| format!("cannot create a folder for the tests: {error}"))?;
+    let report = scratch.join("junit.xml");
+    let began = Instant::now();
+    let mut running = start(context, suite, &scratch, &report)
+        .map_err(|error| format!("cannot start the tests: {error}"))?;
+    while running.exit_status().is_none() && Instant::now() < until {
+        thread::sleep((began.elapsed() / 20).clamp(PAUSE_MIN, PAUSE_MAX));
+    }
+    let has_timed_out = running.exit_status().is_none();
+    let duration = began.elapsed();
+    running.kill_group();
+    let Ended { status, out, err, .. } = running
+        .wait(Instant::now() + KILLED_WITHIN)
+        .map_err(|error| format!("cannot stop the tests: {error}"))?;
+    let output = format!("{out}\n{err}");
+    log::append(TEST_RUNNER, output.trim(), context);
+
+    let results = fs::read(&report).ok().and_then(|xml| junit::read(&xml));
+    let passed = results.as_ref().map(|results| results.passed);
+    let failed = results.into_iter().flat_map(|results| results.failed);
+    let mut failures = Vec::from_iter(failed.map(|test| {
+        let Excerpt { summary, lines } = Excerpt::of(&test.output, context);
+        let message = Excerpt::first_line(&test.message, context).unwrap_or(summary);
+        TestFailure { name: context.mask(&test.name).into(), message, lines }
+    }));
+    if has_timed_out || (failures.is_empty() && !status.success()) {
+        let Excerpt { summary, lines } = Excerpt::of(&output, context);
+        let message = if has_timed_out {
+            format!("it did not finish within {}", short_duration(duration.as_nanos() as u64))
+        } else if summary.is_empty() {
+            status.to_string()
+        } else {
+            format!("{summary} ({status})")
+        };
+        failures.push(TestFailure {
+            name: "the test command".into(),
+            message: message.into(),
+            lines,
+        });
+    }
+    Ok(CommandRun { duration, passed, failures })
+}
+
+fn start(
+    context: &SystemContext,
+    suite: &TestSuite,
+    scratch: &Path,
+    report: &Path,
+) -> std::io::Result<Running> {
+    let member = context.system.client.to[0];
+    let report = report.display().to_string();
+    let placeholder = format!("{{{JUNIT}}}");
+    let fill = |text: &str| context.fill(member, &text.replace(&placeholder, &report));
+    let words = context.argv(member, &suite.command.replace(&placeholder, &report));
+    let folder = context.here().join(suite.folder.as_deref().map(fill).unwrap_or_default());
+    let own_options = suite.environment.get("PYTEST_ADDOPTS").map(|options| fill(options));
+    // Files in the project's folder or in /tmp would make a run depend on the runs before it.
+    let pytest_options =
+        format!("-p no:cacheprovider --junitxml={report} {}", own_options.unwrap_or_default());
+    Running::start_group_with(&words, |command| {
+        command.current_dir(folder).env("TMPDIR", scratch);
+        command.envs([assertions::variable_of_client(context)]);
+        command.envs([("NO_COLOR", "1"), ("PYTHONDONTWRITEBYTECODE", "1")]);
+        command.envs([("GOTESTSUM_JUNITFILE", &report), ("JEST_JUNIT_OUTPUT_FILE", &report)]);
+        command.envs(suite.environment.iter().map(|(name, value)| (name, fill(value))));
+        command.env("PYTEST_ADDOPTS", pytest_options);
+    })
+}

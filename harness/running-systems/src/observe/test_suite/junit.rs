@@ -1,0 +1,137 @@
+//! Reads the results of single tests from a JUnit report.
+
+use quick_xml::escape::unescape;
+use quick_xml::events::{BytesStart, Event};
+use quick_xml::{Reader, XmlVersion};
+
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Results {
+    pub passed: u32,
+    pub failed: Vec<FailedTest>,
+}
+
+#[derive(Debug, PartialEq)]
+pub(super) struct FailedTest {
+    pub name: String,
+    pub message: String,
+    pub output: String,
+}
+
+/// An element `testcase`.
+#[derive(Default)]
+struct Case {
+    name: String,
+    is_skipped: bool,
+    /// The message of its first `failure` or `error`.
+    message: Option<String>,
+    /// The text inside these elements, and what the test printed.
+    details: String,
+    printed: String,
+}
+
+/// `None` if the report is incomplete or not well-formed. The exit code of the command still counts then.
+pub(super) fn read(xml: &[u8]) -> Option<Results> {
+    let xml = String::from_utf8_lossy(xml);
+    let mut reader = Reader::from_str(&xml);
+    reader.config_mut().expand_empty_elements = true;
+    let mut results = Results::default();
+    let mut depth = 0;
+    loop {
+        match reader.read_event().ok()? {
+            Event::Start(element) if element.local_name().as_ref() == "testcase" => {
+                results.add(read_case(&mut reader, &element)?)
+            }
+            Event::Start(_) => depth += 1,
+            Event::End(_) if depth == 1 => return Some(results),
+            Event::End(_) => depth -= 1,
+            Event::Eof => return None,
+            _ => {}
+        }
+    }
+}
+
+fn read_case(reader: &mut Reader<&[u8]>, element: &BytesStart<'_>) -> Option<Case> {
+    let test = attribute(element, "name");
+    let class = attribute(element, "classname");
+    // jest repeats the name of the test as its class.
+    let name = if class.is_empty() || class == test { test } else { format!("{class}::{test}") };
+    let mut case = Case { name, ..Case::default() };
+    loop {
+        let child = match reader.read_event().ok()? {
+            Event::Start(child) => child,
+            Event::End(_) => return Some(case),
+            Event::Eof => return None,
+            _ => continue,
+        };
+        let text = read_text(reader)?;
+        match child.local_name().as_ref() {
+            "failure" | "error" => {
+                case.message.get_or_insert_with(|| attribute(&child, "message"));
+                case.details += &text;
+            }
+            "skipped" => case.is_skipped = true,
+            "system-out" | "system-err" => case.printed += &text,
+            _ => {}
+        }
+    }
+}
+
+/// All text up to the end of the element that has just begun, and a line break.
+fn read_text(reader: &mut Reader<&[u8]>) -> Option<String> {
+    let mut text = String::new();
+    let mut depth = 0;
+    loop {
+        match reader.read_event().ok()? {
+            Event::Text(part) => text += &part,
+            Event::CData(part) => text += &part,
+            Event::GeneralRef(name) => {
+                text += &unescape(&format!("&{};", &*name)).unwrap_or_default()
+            }
+            Event::Start(_) => depth += 1,
+            Event::End(_) if depth == 0 => return Some(text + "\n"),
+            Event::End(_) => depth -= 1,
+            Event::Eof => return None,
+            _ => {}
+        }
+    }
+}
+
+fn attribute(element: &BytesStart<'_>, name: &str) -> String {
+    let found = element.try_get_attribute(name).ok().flatten();
+    found
+        .and_then(|found| Some(found.normalized_value(XmlVersion::Implicit1_0).ok()?.into_owned()))
+        .unwrap_or_default()
+}
+
+impl Results {
+    fn add(&mut self, Case { name, is_skipped, message, details, printed }: Case) {
+        let Some(message) = message else { return self.passed += u32::from(!is_skipped) };
+        let output = if details.trim().is_empty() { printed } else { details };
+        self.failed.push(FailedTest { name, message, output });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::read;
+
+    #[test]
+    fn failures_and_errors_count_at_any_depth_and_skipped_tests_do_not_pass() {
+        let xml = r#"<testsuites><testsuite name="a">
+            <testcase classname="shop" name="pays"/>
+            <testcase classname="shop" name="ships"><skipped/></testcase>
+            <testsuite name="b">
+              <testcase classname="cart" name="adds"><failure message="1 &lt; 2">a &lt; b <![CDATA[& c]]></failure></testcase>
+              <testcase classname="logs in" name="logs in"><error/><system-err>refused</system-err></testcase>
+            </testsuite></testsuite></testsuites>"#;
+        let results = read(xml.as_bytes()).unwrap();
+        let failed = results.failed.iter().map(|test| [&*test.name, &test.message, &test.output]);
+        assert_eq!(results.passed, 1);
+        assert_eq!(
+            Vec::from_iter(failed),
+            [["cart::adds", "1 < 2", "a < b & c\n"], ["logs in", "", "refused\n"]]
+        );
+        assert_eq!(read(br#"<testsuite><testcase name="a"/></testsuite>"#).unwrap().passed, 1);
+        assert_eq!(read(&xml.as_bytes()[..90]), None);
+    }
+}

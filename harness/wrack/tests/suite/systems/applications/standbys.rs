@@ -1,0 +1,71 @@
+//! Systems in which only the leader serves, and faults on one of their ports. The system is `store.py`.
+
+use super::{RESULT, RUN, Shop};
+
+const CLIENT: &str = "[system.client]\nurl = 'http://{address}:8080'\nrefused = [421]\n\
+    read = { request = 'GET /{key}', absent = 404 }\nwrite = { request = 'PUT /{key}', body = '{value}' }\n\
+    cas = { request = 'PUT /{key}', body = '{value}', headers = { If-Match = '{expected}' }, mismatch = 412 }\n";
+const LEADER: &str = "[system.leader]\nrequest = 'GET http://{address}:8081/'\n";
+
+fn store(nodes: u32, standbys: &str, rest: &str) -> Option<Shop> {
+    let system = format!(
+        "nodes = {nodes}\nstarts_within = '8s'\n\
+         command = 'python3 -S {{here}}/store.py {{address}} {standbys} {{each:{{address}}: }}'\n{CLIENT}{rest}"
+    );
+    Shop::new("register", &system).inspect(|shop| shop.write("store.py", include_str!("store.py")))
+}
+
+#[test]
+fn clients_and_final_reads_follow_the_leader_however_standbys_turn_them_away() {
+    for (standbys, rest) in [("421", ""), ("307", ""), ("closed", LEADER)] {
+        let Some(shop) = store(3, standbys, rest) else { return };
+        let notes = ["n1, n2 did not serve `read` and `write`", "convergence was not checked"];
+        shop.expect("run ./case.toml -v", 0, &notes);
+        assert!(!shop.read(&format!("{RESULT}/result.json")).contains("\"CONV\""));
+        // This includes each cas of a client that has not seen a value yet.
+        let history = shop.read(&format!("{RESULT}/history.jsonl"));
+        assert!(history.contains("cas") && !history.contains("\"fail\""), "{history}");
+    }
+}
+
+#[test]
+fn a_leader_that_forgets_its_data_is_still_found() {
+    let crash = "[[fault]]\nkind = 'crash'\ntarget = 'n2'\nat = '1s'\nfor = '100ms'";
+    let Some(shop) = store(2, "421", crash) else { return };
+    shop.expect(RUN, 1, &["INVALID"]);
+}
+
+#[test]
+fn a_system_does_not_start_if_nobody_serves_or_an_answer_is_not_described() {
+    let Some(shop) = store(2, "503", "") else { return };
+    shop.expect(RUN, 2, &["was not ready", "add its status or error code to `refused`"]);
+    shop.edit("503 {each:{address}: }", "421 nobody");
+    shop.expect(RUN, 2, &["no member executed write within `starts_within`: status 421"]);
+}
+
+#[test]
+fn a_fault_on_one_port_leaves_the_other_ports_alone() {
+    // The check of the other port is a client's operation, so that it crosses the same links.
+    let fault = "[system.client.health]\nurl = 'http://{address}:8081'\nrequest = 'GET /'\n\
+                 [[fault]]\nkind = 'latency'\ntarget = 'n1'\nport = 8080\ndelay = '100ms'\nat = '0s'\nfor = '1500ms'";
+    let Some(shop) = store(1, "421", fault) else { return };
+    for command in ["run ./case.toml -v", "run ./case.toml -v --time real"] {
+        shop.expect(command, 0, &["of port 8080"]);
+        let text = shop.read(&format!("{RESULT}/history.jsonl"));
+        let history = wrack_history::codec::read(text.as_bytes()).unwrap().history;
+        let fastest_ms = |function: &str| {
+            let early = history
+                .operations
+                .iter()
+                .filter(|one| one.is_ok() && one.invoke.ns < 1_000_000_000);
+            let calls = early.filter(|one| one.function == function && one.invoke.ns > 100_000_000);
+            calls.map(|one| (one.complete.ns - one.invoke.ns) / 1_000_000).min().unwrap()
+        };
+        assert!(fastest_ms("read") >= 200 && fastest_ms("health") < 100, "{command}: {text}");
+    }
+    shop.edit("kind = 'latency'", "kind = 'partition'")
+        .edit("delay = '100ms'\n", "")
+        .edit("port = 8080", "port = 9");
+    shop.expect(RUN, 2, &["only on port 9", "had too little effect"]);
+    shop.expect("run ./case.toml --time real --no-isolation", 65, &["`port` of partition needs"]);
+}

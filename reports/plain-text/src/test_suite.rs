@@ -1,0 +1,65 @@
+//! The runs of a system's own test suite.
+
+use wrack_history::event::{Event, TestFailure, TestOutcome, TestRun};
+use wrack_history::{Run, SmolStr};
+
+use crate::members::Summary;
+use crate::{errors, fault, text};
+
+/// The failures of the last run with their output, a count of all runs, and the first failure that was allowed.
+pub fn events(run: &Run) -> Vec<Summary> {
+    let all =
+        Vec::from_iter(run.events.iter().filter_map(|event| Some((event.ns, event.test_run()?))));
+    let Some(((ended_ns, last), earlier)) = all.split_last() else { return Vec::new() };
+    let failed = |TestFailure { name, message, lines }: &TestFailure, ns: u64| {
+        let circumstances = errors::circumstances(run, ns, fault::in_time);
+        let words = format!("{name} failed at {} {circumstances}: {message}", text::moment(ns));
+        Summary { words, lines: lines.clone() }
+    };
+    let mut events = Vec::from_iter(last.failures.iter().map(|failure| failed(failure, *ended_ns)));
+    events.push(Summary { words: counts(&all), lines: Vec::new() });
+    let first = earlier.iter().find_map(|(ns, one)| Some(failed(one.failures.first()?, *ns)));
+    events.extend(first.map(|Summary { words, lines }| Summary {
+        words: format!("first failure: {words}"),
+        lines,
+    }));
+    events
+}
+
+/// The last lines of output of the first test that failed in the last run.
+pub fn last_lines(run: &Run, count: usize) -> &[SmolStr] {
+    let last = run.events.iter().rev().find_map(Event::test_run);
+    let lines =
+        last.and_then(|last| last.failures.first()).map_or(&[][..], |failure| &failure.lines);
+    &lines[lines.len().saturating_sub(count)..]
+}
+
+/// `3 tests: 8 runs in the fault phase (5 passed, 3 failed), 1 run after the faults (1 passed)`
+fn counts(all: &[(u64, &TestRun)]) -> String {
+    let phase = |is_after_faults: bool| {
+        let runs =
+            Vec::from_iter(all.iter().filter(|(_, run)| run.is_after_faults == is_after_faults));
+        let outcomes = [
+            (TestOutcome::Passed, "passed"),
+            (TestOutcome::Failed, "failed"),
+            (TestOutcome::Skipped, "skipped tests"),
+        ];
+        let outcomes = outcomes.into_iter().filter_map(|(outcome, word)| {
+            let count = runs.iter().filter(|(_, run)| run.outcome == outcome).count();
+            (count > 0).then(|| format!("{count} {word}"))
+        });
+        let outcomes = Vec::from_iter(outcomes).join(", ");
+        let when = if is_after_faults { "after the faults" } else { "in the fault phase" };
+        (!runs.is_empty())
+            .then(|| format!("{} {when} ({outcomes})", text::counted(runs.len() as u64, "runs")))
+    };
+    let phases = Vec::from_iter([false, true].into_iter().filter_map(phase)).join(", ");
+    match all
+        .iter()
+        .filter(|(_, run)| run.outcome == TestOutcome::Passed)
+        .find_map(|(_, run)| run.passed)
+    {
+        Some(count) => format!("{}: {phases}", text::counted(count.into(), "tests")),
+        None => phases,
+    }
+}
