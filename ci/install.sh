@@ -63,6 +63,7 @@ find_missing() {
     done
     if has /usr/bin/python3; then portable+=("${python[@]}"); else fixed+=(python3 "${python[@]}"); fi
     [[ " $* " == *" --all "* ]] || return 0
+    [ -d /usr/lib/python3/dist-packages/pytest ] || fixed+=(python3-pytest)
     has prometheus || portable+=(prometheus)
     has parallel || portable+=(parallel)
     has jq || portable+=(jq)

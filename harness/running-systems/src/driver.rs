@@ -333,7 +333,10 @@ impl Driver for RunningSystem {
             || self.tests.as_ref().is_some_and(|(_, thread)| !thread.is_finished());
         if let Some(readers) = &mut self.readers {
             readers.leave_out_unused();
-            readers.leave_out(|member| testbed.restarts.stays_down(member));
+            // `stays_down` of a scenario keeps a fault active.
+            readers.leave_out(|member| {
+                testbed.restarts.stays_down(member) || !testbed.is_free(member)
+            });
         }
         match self.readers.as_mut().filter(|readers| readers.can_look()) {
             Some(readers) => {

@@ -11,6 +11,7 @@
 //! `tests/store.toml` is a system file whose `command` calls the binary by its name. This needs x86-64 Linux, but neither root
 //! nor an installed `wrack`.
 
+mod executed;
 mod program;
 
 use std::ffi::OsString;
@@ -92,10 +93,17 @@ impl Test {
         let mut command = Command::new("sh");
         command.arg(script).args(words).arg("--out").arg(folder.join("out")).stdin(Stdio::null());
         let output = command.output().map_err(failed)?;
-        if output.status.success() {
-            return Ok(());
+        if !output.status.success() {
+            return Err(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into());
         }
-        Err(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into())
+        if executed::never_ran(&self.binary, &folder.join("out")) {
+            return Err(format!(
+                "no run executed {}: in {}, name it without a folder, so that `PATH` finds it",
+                self.binary.display(),
+                self.system.display()
+            ));
+        }
+        Ok(())
     }
 
     /// The arguments of `wrack`.

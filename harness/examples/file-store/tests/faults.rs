@@ -39,3 +39,16 @@ fn without_its_sync_the_store_loses_writes_and_the_printed_command_repeats_that(
     let again = Command::new("sh").args(["-c", &command]).output().unwrap();
     assert!(String::from_utf8_lossy(&again.stdout).contains("INVALID"), "{command}: {again:?}");
 }
+
+#[test]
+fn a_binary_that_the_system_never_starts_does_not_pass() {
+    let other = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("other/unused");
+    std::fs::create_dir_all(other.parent().unwrap()).unwrap();
+    std::fs::write(&other, "").unwrap();
+    let command = format!("{} {{data}}", env!("CARGO_BIN_EXE_file-store"));
+    let test =
+        wrack_test::binary(other, "tests/file-store.toml").scenario("tests/power-failure.toml");
+    let Some(outcome) = outcome(&test.seeds(0..1).set("system.command", command)) else { return };
+    let message = outcome.unwrap_err();
+    assert!(message.starts_with("no run executed"), "{message}");
+}

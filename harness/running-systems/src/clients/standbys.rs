@@ -14,14 +14,17 @@ use crate::context::SystemContext;
 #[derive(Default)]
 pub(crate) struct Standbys {
     by_function: BTreeMap<SmolStr, BTreeSet<usize>>,
+    /// The first answer of each.
+    reasons: BTreeMap<usize, SmolStr>,
     /// Whether one of them did not even accept connections.
     are_closed: bool,
 }
 
 impl Standbys {
-    pub fn add(&mut self, function: &str, member: usize, is_closed: bool) {
+    pub fn add(&mut self, function: &str, member: usize, answer: Answer) {
         self.by_function.entry(function.into()).or_default().insert(member);
-        self.are_closed |= is_closed;
+        self.are_closed |= matches!(answer, Answer::NotSent(_));
+        self.reasons.entry(member).or_insert(answer.result().err().unwrap_or_default());
     }
 
     pub fn exist(&self) -> bool {
@@ -50,7 +53,11 @@ impl Standbys {
                 Vec::from_iter(members.iter().map(|member| context.names[*member].as_str()));
             let names = names.join(", ");
             let functions = functions.join(" and ");
-            format!("{names} did not serve {functions} in the smoke test; clients use the member that does").into()
+            let why = members
+                .first()
+                .map(|member| context.mask(&self.reasons[member]))
+                .unwrap_or_default();
+            format!("{names} did not serve {functions} at the start ({why}); clients follow the member that serves").into()
         };
         let read = context.workload.read.as_ref().and_then(|(read, _)| self.by_function.get(read));
         let has_one_reader =

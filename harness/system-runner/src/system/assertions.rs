@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use wrack_checkers::{Evidence, by_code};
-use wrack_history::event::{Event, EventKind};
+use wrack_history::event::{Event, EventKind, TestOutcome};
 use wrack_history::{Fact, Judgement, Settings, Verdict};
 use wrack_runner::states::Moment;
 use wrack_runner::{Record, RunRequest};
@@ -54,6 +54,12 @@ pub(crate) fn judge_assertions(system: &System, record: &Record, judgements: &mu
     let is_vacuous = judgement.examined.is_empty() && system.invariants.is_empty();
     if is_vacuous && judgement.verdict == Verdict::Valid {
         judgement.doubt("the system file has no invariant, and no program evaluated an assertion");
+    }
+    let last_test_run = record.events.iter().rev().find_map(Event::test_run);
+    if judgement.verdict == Verdict::Valid
+        && last_test_run.is_some_and(|run| run.outcome != TestOutcome::Passed)
+    {
+        judgement.doubt("the last run of the tests did not pass");
     }
     judgements.insert(judgements.partition_point(|one| one.code.as_str() < ASSERT), judgement);
 }

@@ -1,7 +1,7 @@
 //! Keeps `convergence` from passing if the final reads had only one member to compare.
 
-use wrack_history::Verdict;
 use wrack_history::event::Note;
+use wrack_history::{Judgement, Verdict};
 use wrack_runner::RunRequest;
 use wrack_runner::judge::JudgedRecord;
 
@@ -11,14 +11,11 @@ pub(crate) fn withhold_convergence(request: &RunRequest<'_>, judged: &mut Judged
     if !judged.record.events.iter().any(|event| event.note() == Some(&Note::OneMemberServesReads)) {
         return;
     }
-    let is_vacuous =
-        |one: &&mut wrack_history::Judgement| one.code == CODE && one.verdict == Verdict::Valid;
-    if request.scenario.guarantees.iter().any(|promise| promise.code == CODE) {
-        let vacuous = judged.judgements.iter_mut().filter(is_vacuous);
-        vacuous.for_each(|one| {
-            one.doubt("only one member serves reads, so there are no replicas to compare")
-        });
-    } else {
-        judged.judgements.retain_mut(|one| !is_vacuous(&one));
+    let is_vacuous = |one: &Judgement| one.code == CODE && one.verdict != Verdict::Invalid;
+    if !request.scenario.guarantees.iter().any(|promise| promise.code == CODE) {
+        return judged.judgements.retain(|one| !is_vacuous(one));
+    }
+    for judgement in judged.judgements.iter_mut().filter(|one| is_vacuous(one)) {
+        judgement.doubt("only one member serves reads, so there are no replicas to compare");
     }
 }

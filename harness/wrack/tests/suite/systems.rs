@@ -20,6 +20,8 @@ mod members;
 mod monitored;
 pub(crate) mod needs;
 #[cfg(target_arch = "x86_64")]
+mod rate_limiter;
+#[cfg(target_arch = "x86_64")]
 mod refusals;
 #[cfg(target_arch = "x86_64")]
 mod searching;

@@ -16,15 +16,25 @@ const GRACE: Duration = Duration::from_secs(5);
 const CATCH_UP: Duration = Duration::from_secs(1);
 
 impl SmokeTest<'_> {
-    /// Whether this may be the answer of a standby. One that refuses connections needs `leader` to tell it from a broken member.
+    /// Whether this may be the answer of a standby. A closed port needs `leader` to tell it from a broken member. A client
+    /// program also fails at a closed port, so it needs `leader` or `ready`.
     pub(super) fn may_be_standby(&self, answer: &Answer) -> bool {
-        let is_closed = matches!(answer, Answer::NotSent(_)) && self.context.system.tells_leader();
+        let system = &self.context.system;
+        let are_checked =
+            || system.client.to.iter().all(|member| system.kind_of(*member).ready.is_some());
+        let is_refusal = match answer {
+            Answer::Refused(_) => {
+                !system.client.is_program() || system.tells_leader() || are_checked()
+            }
+            Answer::NotSent(_) => system.tells_leader(),
+            _ => false,
+        };
         self.context.callable().len() > 1
             && self
                 .progress
                 .began
                 .is_some_and(|began| began.elapsed() > GRACE.min((self.until - began) / 2))
-            && (is_closed || matches!(answer, Answer::Refused(_)))
+            && is_refusal
     }
 
     /// The member that has served most recently, or else the first one.
@@ -77,11 +87,7 @@ impl SmokeTest<'_> {
                 waiting.iter().all(|(member, _)| self.context.standbys().contain(*member));
             if waiting.is_empty() || is_last_round || (are_known && !done.is_empty()) {
                 for (member, refusal) in refusals {
-                    self.context.standbys().add(
-                        function,
-                        member,
-                        matches!(refusal, Answer::NotSent(_)),
-                    );
+                    self.context.standbys().add(function, member, refusal);
                 }
                 return Ok(done);
             }
@@ -128,10 +134,15 @@ impl SmokeTest<'_> {
         if Instant::now() <= self.until {
             return Ok(());
         }
-        let advice = if self.context.callable().len() > 1 && matches!(answer, Answer::Doubt(_)) {
-            "\nif a standby answers like this, add its status or error code to `refused` in `[system.client]`"
-        } else {
-            ""
+        let advice = match answer {
+            _ if self.context.callable().len() == 1 => "",
+            Answer::Refused(_) if self.context.system.client.is_program() => {
+                "\nif a standby answers like this, set `ready` or `leader`, so that Wrack can tell it from a broken member"
+            }
+            Answer::Doubt(_) if !self.context.system.client.is_program() => {
+                "\nif a standby answers like this, add its status or error code to `refused` in `[system.client]`"
+            }
+            _ => "",
         };
         let name = &self.context.names[member.unwrap_or(self.server())];
         let why = reason(answer);

@@ -63,7 +63,7 @@ impl SmokeTest<'_> {
             refusals.retain(|(member, _)| *member != self.server());
         }
         for (member, answer) in refusals {
-            self.context.standbys().add(function, member, matches!(answer, Answer::NotSent(_)));
+            self.context.standbys().add(function, member, answer);
         }
         Ok(())
     }

@@ -64,7 +64,7 @@ impl SmokeTest<'_> {
 }
 
 fn has_passed(run: &CommandRun) -> bool {
-    run.failures.is_empty() && run.passed != Some(0)
+    run.failures.is_empty() && run.passed != Some(0) && !run.lacks_report
 }
 
 fn unfit(mut text: String, run: &CommandRun, when: &str, advice: &str) -> Refusal {
@@ -73,6 +73,7 @@ fn unfit(mut text: String, run: &CommandRun, when: &str, advice: &str) -> Refusa
             text.extend(lines.iter().map(|line| format!("  | {line}\n")));
             format!("{name} failed {when}: {message}")
         }
+        None if run.lacks_report => format!("the command wrote no complete JUnit report {when}"),
         None => format!("no test passed {when}: all were skipped, or none was found"),
     };
     Refusal::Unfit(format!("{text}  {:<10}{why}\n  {:<10}{advice}", "but", "to do"))

@@ -26,6 +26,8 @@ pub(crate) struct CommandRun {
     pub duration: Duration,
     /// `None` without a JUnit report.
     pub passed: Option<u32>,
+    /// Whether a report was expected, and is missing or cannot be read.
+    pub lacks_report: bool,
     pub failures: Vec<TestFailure>,
 }
 
@@ -57,7 +59,10 @@ pub(crate) fn run_once(
     let output = format!("{out}\n{err}");
     log::append(TEST_RUNNER, output.trim(), context);
 
-    let results = fs::read(&report).ok().and_then(|xml| junit::read(&xml));
+    let xml = fs::read(&report).ok();
+    let results = xml.as_deref().and_then(junit::read);
+    let is_announced = suite.command.contains(&format!("{{{JUNIT}}}"));
+    let lacks_report = results.is_none() && (xml.is_some() || is_announced);
     let passed = results.as_ref().map(|results| results.passed);
     let failed = results.into_iter().flat_map(|results| results.failed);
     let mut failures = Vec::from_iter(failed.map(|test| {
@@ -80,7 +85,7 @@ pub(crate) fn run_once(
             lines,
         });
     }
-    Ok(CommandRun { duration, passed, failures })
+    Ok(CommandRun { duration, passed, lacks_report, failures })
 }
 
 fn start(
@@ -95,6 +100,9 @@ fn start(
     let fill = |text: &str| context.fill(member, &text.replace(&placeholder, &report));
     let words = context.argv(member, &suite.command.replace(&placeholder, &report));
     let folder = context.here().join(suite.folder.as_deref().map(fill).unwrap_or_default());
+    if !folder.is_dir() {
+        return Err(std::io::Error::other(format!("there is no folder {}", folder.display())));
+    }
     let own_options = suite.environment.get("PYTEST_ADDOPTS").map(|options| fill(options));
     // Files in the project's folder or in /tmp would make a run depend on the runs before it.
     let pytest_options =

@@ -105,7 +105,11 @@ fn attribute(element: &BytesStart<'_>, name: &str) -> String {
 
 impl Results {
     fn add(&mut self, Case { name, is_skipped, message, details, printed }: Case) {
-        let Some(message) = message else { return self.passed += u32::from(!is_skipped) };
+        // Node reports a test that is still to do as both skipped and failed.
+        if is_skipped {
+            return;
+        }
+        let Some(message) = message else { return self.passed += 1 };
         let output = if details.trim().is_empty() { printed } else { details };
         self.failed.push(FailedTest { name, message, output });
     }
@@ -119,7 +123,7 @@ mod tests {
     fn failures_and_errors_count_at_any_depth_and_skipped_tests_do_not_pass() {
         let xml = r#"<testsuites><testsuite name="a">
             <testcase classname="shop" name="pays"/>
-            <testcase classname="shop" name="ships"><skipped/></testcase>
+            <testcase classname="shop" name="ships"><skipped type="todo"/><failure/></testcase>
             <testsuite name="b">
               <testcase classname="cart" name="adds"><failure message="1 &lt; 2">a &lt; b <![CDATA[& c]]></failure></testcase>
               <testcase classname="logs in" name="logs in"><error/><system-err>refused</system-err></testcase>

@@ -17,6 +17,8 @@ const FAILURES_MAX: usize = 5;
 struct Circumstances {
     during_faults: DuringFaults,
     first_fault_ns: Option<u64>,
+    /// The end of the fault phase.
+    heal_ns: u64,
     /// Whether a member is down for good, or an action of an operator is unfinished.
     cannot_recover: bool,
 }
@@ -42,6 +44,7 @@ pub(crate) fn record(mut runs: Vec<Ended>, host: usize, testbed: &mut Testbed) {
             .map(|suite| suite.during_faults)
             .unwrap_or_default(),
         first_fault_ns: shared.lock().history().nemesis.first().map(|event| event.at.ns),
+        heal_ns: testbed.restarts.patience.heal_ns,
         cannot_recover: testbed.cannot_recover() || (0..testbed.context.names.len()).any(is_down),
     };
     match decide(&runs, &circumstances) {
@@ -101,14 +104,14 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
                 "{name} still fails, but the system could not recover completely: {message}"
             ))
         }
-        TestOutcome::Failed => lasting_failures(runs),
+        TestOutcome::Failed => lasting_failures(runs, circumstances.heal_ns),
     }
 }
 
 /// The tests that failed in every run after the faults.
-fn lasting_failures(runs: &[Ended]) -> Verdict {
+fn lasting_failures(runs: &[Ended], heal_ns: u64) -> Verdict {
     let after = Vec::from_iter(runs.iter().map(|(_, run)| run).filter(|run| run.is_after_faults));
-    let (Some(first), Some(last)) = (after.first(), after.last()) else {
+    let Some((ended_ns, last)) = runs.last().filter(|_| !after.is_empty()) else {
         return Verdict::Unknown("the tests did not run after the faults".into());
     };
     // A run without a report does not say which tests passed.
@@ -125,7 +128,7 @@ fn lasting_failures(runs: &[Ended]) -> Verdict {
                 .into(),
         );
     }
-    let waited = short_duration(last.began_ns - first.began_ns);
+    let waited = short_duration(ended_ns.saturating_sub(heal_ns));
     Verdict::Failed(lasting, format!("; it still failed {waited} after the faults had ended"))
 }
 
@@ -168,7 +171,7 @@ mod tests {
         }));
         match decide(
             &runs,
-            &Circumstances { during_faults, first_fault_ns: Some(2), cannot_recover },
+            &Circumstances { during_faults, first_fault_ns: Some(2), heal_ns: 2, cannot_recover },
         ) {
             Verdict::Passed => "valid".into(),
             Verdict::Unknown(_) => "unknown".into(),

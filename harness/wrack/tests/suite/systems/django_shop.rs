@@ -28,14 +28,25 @@ fn one_seed_of_the_fixed_shop_is_valid() {
 
 /// A copy of the shop after the fixes of the page. `step` gets each command between them, with the output that the page
 /// shows. `None` if this machine cannot run the shop.
-fn fixed_shop(mut step: impl FnMut(&Path, &str, &str)) -> Option<TempDir> {
+fn fixed_shop(step: impl FnMut(&Path, &str, &str)) -> Option<TempDir> {
     if lacks(&[Need::Namespaces, Need::Django, Need::PostgreSql, Need::Redis]) {
         return None;
     }
-    let shop = tempfile::tempdir().unwrap();
-    let (folder, example) = (shop.path(), root().join("harness/examples/django-shop/."));
+    Some(after_tutorial("django-shop", "application.md", 4, step))
+}
+
+/// A copy of an example after this number of edits in its tutorial.
+pub(super) fn after_tutorial(
+    example: &str,
+    page: &str,
+    edits_expected: usize,
+    mut step: impl FnMut(&Path, &str, &str),
+) -> TempDir {
+    let copy = tempfile::tempdir().unwrap();
+    let folder = copy.path();
+    let example = root().join(format!("harness/examples/{example}/."));
     assert!(Command::new("cp").arg("-R").args([&example, folder]).status().unwrap().success());
-    let page = fs::read_to_string(root().join("docs/start/application.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/start").join(page)).unwrap();
     let mut edits = 0;
     for block in page.split("```").skip(1).step_by(2) {
         match block.split_once('\n').unwrap() {
@@ -49,8 +60,8 @@ fn fixed_shop(mut step: impl FnMut(&Path, &str, &str)) -> Option<TempDir> {
             _ => {}
         }
     }
-    assert_eq!(edits, 4);
-    Some(shop)
+    assert_eq!(edits, edits_expected);
+    copy
 }
 
 fn apply(folder: &Path, diff: &str) {

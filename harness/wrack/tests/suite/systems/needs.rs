@@ -31,6 +31,8 @@ pub enum Need {
     Node,
     OpenSsl,
     PostgreSql,
+    #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "it runs in virtual time"))]
+    Pytest,
     Redis,
     #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "images are for x86-64"))]
     Registry,
@@ -58,6 +60,7 @@ impl Need {
             Self::Node => (is_there("bin/node"), "nodejs"),
             Self::MariaDb => (is_there("sbin/mariadbd"), "mariadb-server-core"),
             Self::OpenSsl => (is_there("bin/openssl"), "openssl"),
+            Self::Pytest => (is_there("lib/python3/dist-packages/pytest"), "python3-pytest"),
             Self::Redis => (is_there("bin/redis-server"), "redis-server"),
             Self::Sentinel => (is_there("bin/redis-sentinel"), "redis-sentinel"),
             Self::PostgreSql => (postgresql().is_some(), "postgresql"),

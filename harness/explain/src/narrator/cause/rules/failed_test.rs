@@ -31,7 +31,7 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     });
     let (first, errors) = fitting.max_by_key(|(_, errors)| errors.count)?;
     let name = context.name(first.node);
-    let title = clip(&errors.title, TITLE_CHARS_MAX);
+    let title = clip(errors.title.trim_end_matches('.'), TITLE_CHARS_MAX);
     let hits = members::hits(context);
     let after = match hits.last() {
         Some(hit) => format!("After {} {}", context.name(hit.stop.node), hit.stop.verb()),

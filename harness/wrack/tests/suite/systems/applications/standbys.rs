@@ -36,6 +36,13 @@ fn a_leader_that_forgets_its_data_is_still_found() {
 }
 
 #[test]
+fn the_final_reads_leave_out_a_member_that_the_scenario_keeps_down() {
+    let crash = "[[fault]]\nkind = 'crash'\ntarget = 'n1'\nat = '500ms'";
+    let Some(shop) = store(3, "421", crash) else { return };
+    shop.edit("quiet = '500ms'", "quiet = '500ms', stays_down = ['n1']").expect(RUN, 0, &["valid"]);
+}
+
+#[test]
 fn a_system_does_not_start_if_nobody_serves_or_an_answer_is_not_described() {
     let Some(shop) = store(2, "503", "") else { return };
     shop.expect(RUN, 2, &["was not ready", "add its status or error code to `refused`"]);

@@ -1,6 +1,7 @@
 """A server and its tests. usage: suite.py serve | suite.py test JUNIT_FILE
 
-With the variable LOCK, the server does not recover from a crash. With LEFTOVER, the tests do not recover from a failure.
+With the variable LOCK, the server does not recover from a crash.
+With LEFTOVER, the tests do not recover from a failure.
 """
 
 import os

@@ -89,8 +89,13 @@ fn tests_that_fail_without_a_fault_are_a_setup_error() {
     );
     shop.edit("hello", "visit 1");
     shop.expect(RUN, 65, &["in the second run", "fresh names"]);
-    shop.edit("python3 -S suite.py", "./nothing");
-    shop.expect(RUN, 65, &["./nothing"]);
+    for (old, new, part) in [
+        ("python3 -S suite.py", "true && false", "`&&` needs a shell"),
+        ("true && false", "sh -c \"true && true\"", "wrote no complete JUnit report"),
+        ("sh -c", "./nothing", "./nothing"),
+    ] {
+        shop.edit(old, new).expect(RUN, 65, &[part]);
+    }
 }
 
 #[test]
