@@ -1,6 +1,8 @@
 //! Compiles rules into a program for `seccomp`. Source: seccomp(2).
 
-use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_K, BPF_LD, BPF_RET, BPF_W, sock_filter};
+use libc::{
+    BPF_ABS, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_JSET, BPF_K, BPF_LD, BPF_RET, BPF_W, sock_filter,
+};
 
 /// Says when a system call stops.
 #[derive(Clone, Copy, Debug)]
@@ -20,6 +22,8 @@ pub enum Stops {
     Never,
     /// If the argument at this position passes the test.
     If(u32, Test),
+    /// If the 64-bit argument at this position is at least this large. Otherwise a later rule decides.
+    AlsoIfAtLeast(u32, u32),
 }
 
 /// A test of an argument of the type `int`.
@@ -44,6 +48,7 @@ pub(crate) fn compile(rules: &[Rule], others_stop: bool) -> Vec<sock_filter> {
             Stops::Always => vec![decide(true)],
             Stops::Never => vec![decide(false)],
             Stops::If(position, test) => decide_by(position, test),
+            Stops::AlsoIfAtLeast(position, least) => stop_if_at_least(position, least),
         };
         program.push(skip_unless(BPF_JEQ, number, decision.len()));
         program.extend(decision);
@@ -64,6 +69,19 @@ fn decide_by(position: u32, test: Test) -> Vec<sock_filter> {
     }
     steps.push(decide(!stops));
     steps
+}
+
+fn stop_if_at_least(position: u32, least: u32) -> Vec<sock_filter> {
+    let low_half = ARGUMENTS + 8 * position;
+    vec![
+        load(low_half + 4),
+        skip_unless(BPF_JGE, 1, 1),
+        decide(true),
+        load(low_half),
+        skip_unless(BPF_JGE, least, 1),
+        decide(true),
+        load(NUMBER),
+    ]
 }
 
 fn load(offset: u32) -> sock_filter {

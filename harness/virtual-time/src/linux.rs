@@ -13,6 +13,7 @@ mod life;
 mod machine;
 mod memory;
 mod net;
+mod placement;
 pub mod processor;
 mod races;
 mod record;

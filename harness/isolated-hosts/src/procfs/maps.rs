@@ -57,6 +57,11 @@ impl Mapping {
         self.addresses.contains(&address).then(|| address - self.addresses.start + self.offset)
     }
 
+    /// Whether it is the vDSO, or the data that the vDSO reads.
+    pub fn is_of_vdso(&self) -> bool {
+        self.path.starts_with("[vdso") || self.path.starts_with("[vvar")
+    }
+
     /// The last part of its path.
     pub fn file_name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()

@@ -46,7 +46,7 @@ use rustix::io::{Errno, Result};
 use rustix::process::{PidfdGetfdFlags, pidfd_getfd};
 use syscalls::Sysno;
 use wrack_history::duration::{MICROSECOND, MILLISECOND};
-use wrack_tracee::{ASK, Registers, Resume, SKIPPED, Status, Tid};
+use wrack_tracee::{ASK, Registers, Resume, Rule, SKIPPED, Status, Tid};
 
 pub use arguments::{Fd, Signal};
 pub use containers::{Container, Origin};
@@ -56,16 +56,15 @@ pub use open::note_program;
 pub use signals::bit;
 pub use stat::FileStatus;
 pub use syncs::{PendingPowerFailure, delays_power_failure, note_unseen_stores};
-pub use table::filter;
 pub use timers::Timers;
 
 use super::host::{Clock, Host, Time};
 use super::machine::Machine;
 use super::memory::Pointer;
 use super::net::Net;
-use super::requests;
 use super::strace::UNFINISHED;
 use super::thread::{NEVER, Process, State, Thread, Wait};
+use super::{placement, requests};
 use arguments::Span;
 use declare::{Arguments, RawCall};
 
@@ -273,6 +272,11 @@ impl Caller<'_> {
     fn note_unmodelled(&mut self, what: &str) {
         self.machine.record.note_unmodelled(format!("{} {what}", self.program()));
     }
+}
+
+/// The rules of the `seccomp` filter of all programs.
+pub fn filter() -> Vec<Rule> {
+    [&placement::RULES[..], &table::rules()].concat()
 }
 
 pub fn name_of(number: u64) -> String {

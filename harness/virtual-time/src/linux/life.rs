@@ -2,6 +2,7 @@
 //! their programs, and end.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::Path;
 use std::{fs, io};
 
@@ -15,6 +16,7 @@ use super::devices::devices_of_host;
 use super::host::Clock;
 use super::machine::Machine;
 use super::memory::Pointer;
+use super::placement;
 use super::races::{Reached, ThreadState};
 use super::spin::Spin;
 use super::thread::{State, Thread};
@@ -86,6 +88,17 @@ impl Machine {
         let mut next = how;
         loop {
             match self.run_debugged(tid, std::mem::replace(&mut next, again), watchdog)? {
+                Status::Call => {
+                    self.threads[tid].latest_stop = tid.registers()?;
+                    if !self.is_at_large_mapping(tid) {
+                        return Ok(Status::Call);
+                    }
+                    match self.place_mapping(tid, watchdog)? {
+                        Some(Status::EdgeOfCall) if !matches!(how, Resume::ToEdgeOfCall) => {}
+                        Some(status) => return Ok(status),
+                        None => {}
+                    }
+                }
                 // An earlier interruption has arrived late.
                 Status::Signal(libc::SIGSTOP) if !watchdog.has_interrupted => {}
                 Status::Signal(libc::SIGTRAP)
@@ -318,6 +331,13 @@ impl Machine {
         let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
         let address = call(Sysno::mmap, &[wanted, length, access, flags, file, 0])?;
         call(Sysno::close, &[file])?;
+        if let Some(Range { start, end }) = placement::padding_of_vdso(pid) {
+            let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE;
+            call(
+                Sysno::mmap,
+                &[start, end - start, libc::PROT_NONE as u64, flags as u64, u64::MAX, 0],
+            )?;
+        }
         Ok(address == wanted)
     }
 }

@@ -358,7 +358,10 @@ impl Machine {
                 None => Resume::With(std::mem::take(&mut signal)),
             };
             match self.resume(tid, how)? {
-                Status::Call => return self.threads[tid].enter_call().map(|()| true),
+                Status::Call => {
+                    self.threads[tid].enter_call();
+                    return Ok(true);
+                }
                 Status::EdgeOfCall => self.strace_result(tid, tid.registers()?.rax.cast_signed()),
                 Status::Cloned { waits } => self.adopt_child(tid, waits)?,
                 Status::Signal(libc::SIGTRAP) => signal = self.try_trap_at_function(tid)?,

@@ -61,6 +61,8 @@ pub struct Thread {
     pub races: ThreadState,
     /// The registers at its last system call.
     pub registers: Registers,
+    /// The registers when the filter last stopped it, which can also be for a call of the supervisor or for a large mapping.
+    pub latest_stop: Registers,
     /// Whether the supervisor has executed a system call in the place of the current one.
     pub has_returned: bool,
     /// Whether a signal may be pending.
@@ -134,6 +136,7 @@ impl Thread {
             spin: Spin::default(),
             races: ThreadState::default(),
             registers: NO_REGISTERS,
+            latest_stop: NO_REGISTERS,
             has_returned: false,
             is_alerted: false,
             wait: Wait::default(),
@@ -162,10 +165,9 @@ impl Thread {
     }
 
     /// Notes that it has stopped before a system call.
-    pub fn enter_call(&mut self) -> io::Result<()> {
-        self.registers = self.tid.registers()?;
+    pub fn enter_call(&mut self) {
+        self.registers = self.latest_stop;
         (self.state, self.wait) = (State::Calling, Wait::default());
-        Ok(())
     }
 
     /// Whether it can be resumed at this true time.

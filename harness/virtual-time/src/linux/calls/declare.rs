@@ -112,8 +112,8 @@ macro_rules! table {
             }
         }
 
-        /// The rules of the `seccomp` filter of all programs.
-        pub fn filter() -> Vec<Rule> {
+        /// The rules for the `seccomp` filter.
+        pub fn rules() -> Vec<Rule> {
             vec![
                 $($({
                     let test = None$(.or(Some((stringify!($tested), $test))))?;

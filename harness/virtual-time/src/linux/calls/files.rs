@@ -8,7 +8,7 @@ use syscalls::Sysno;
 use wrack_history::event::FileAccess;
 use wrack_history::stack::Act;
 
-use super::arguments::{LockCommand, LockFlags, Span};
+use super::arguments::{LockCommand, LockFlags, MapFlags, Span};
 use super::declare::Arguments;
 use super::stat::kind;
 use super::table::{Lock, Map, Resize, Semaphores, Splice, Transfer};
@@ -17,6 +17,7 @@ use super::{Caller, Outcome, Step, syncs};
 use crate::ShortWrite;
 use crate::linux::disk::{Edit, WHOLE, id_of};
 use crate::linux::host::node_of;
+use crate::linux::placement;
 use crate::linux::stacks::Passing;
 
 /// Linux writes no more in one call.
@@ -232,7 +233,8 @@ fn can_stay_sparse(caller: &mut Caller<'_>, file: &OwnedFd, stat: &Stat, length:
             || stat.st_nlink > 0 && !is_limited(caller, stat) && fits())
 }
 
-pub fn map_shared(caller: &mut Caller<'_>, Map { access, flags, fd, .. }: Map) -> Outcome {
+pub fn map_shared(caller: &mut Caller<'_>, call: Map) -> Outcome {
+    let Map { at, length, access, flags, fd, .. } = call;
     if flags.0 & libc::MAP_ANONYMOUS == 0 {
         let file = caller.file(fd)?;
         let stat = fstat(&file)?;
@@ -242,7 +244,11 @@ pub fn map_shared(caller: &mut Caller<'_>, Map { access, flags, fd, .. }: Map) -
             caller.host().disk.map(file, &stat);
         }
     }
-    Ok(Step::Kernel)
+    let Some(address) = placement::address_of_new(caller.tid, at.address, length, flags.0) else {
+        return Ok(Step::Kernel);
+    };
+    let flags = MapFlags(flags.0 | libc::MAP_FIXED_NOREPLACE);
+    caller.execute(Map { at: at.to(address), flags, ..call }).map(Step::Return)
 }
 
 pub fn lock_file(caller: &mut Caller<'_>, call: Lock) -> Outcome {

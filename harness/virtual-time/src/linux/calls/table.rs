@@ -9,6 +9,8 @@
 //!
 //! In [containers](super::containers), the calls about users and owners stop, too.
 //!
+//! Large mappings stop as well, so that the supervisor can [choose their addresses](crate::linux::placement).
+//!
 //! Any other call fails with `ENOSYS` too, and the report names it as not modelled.
 
 use libc::{

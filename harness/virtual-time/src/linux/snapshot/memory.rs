@@ -67,10 +67,6 @@ pub struct Mapped {
     copies: BTreeMap<FileId, (File, BTreeSet<u64>)>,
 }
 
-fn is_of_kernel(mapping: &Mapping) -> bool {
-    ["[vdso", "[vvar"].iter().any(|start| mapping.path.starts_with(start))
-}
-
 /// The runs of pages that differ from those of a new anonymous mapping.
 fn without_zeros(start: u64, bytes: &[u8]) -> Vec<(u64, Vec<u8>)> {
     let mut runs: Vec<(u64, Vec<u8>)> = Vec::new();
@@ -109,7 +105,7 @@ impl Memory {
             };
             let backing = match &mapping {
                 it if it.addresses.start == Clock::ADDRESS => continue,
-                it if is_of_kernel(it) => Backing::Kernel,
+                it if it.is_of_vdso() => Backing::Kernel,
                 it if it.path.starts_with("/SYSV") => Backing::Segment,
                 _ => Backing::Nothing,
             };
@@ -140,8 +136,8 @@ impl Memory {
     /// Replaces the memory of a new program.
     pub fn restore(&self, process: &RemoteSyscalls<'_>, opened: &Opened) -> io::Result<()> {
         let present =
-            Vec::from_iter(Mapping::all_of(process.tid.0)?.into_iter().filter(is_of_kernel));
-        let saved = self.0.iter().map(|area| &area.mapping).filter(|it| is_of_kernel(it));
+            Vec::from_iter(Mapping::all_of(process.tid.0)?.into_iter().filter(Mapping::is_of_vdso));
+        let saved = self.0.iter().map(|area| &area.mapping).filter(|it| it.is_of_vdso());
         if !saved.eq(&present) {
             return refuse("its vDSO has moved, as after a change of the limit of the stack");
         }

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-use super::{RESULT, RUN, fault, project, store, store_in_python};
+use super::{RESULT, RUN, fault, log, of_python, project, store, store_in_python};
 use crate::systems::needs::{Need, lacks};
 use crate::systems::{program, run};
 
@@ -47,6 +47,40 @@ fn writes_outside_last_for_the_run_and_those_beside_the_description_are_named() 
             assert!(told.contains("during the run: store.py.mark (new)"), "{told}");
         }
     }
+}
+
+/// Makes mappings that a kernel may align for huge pages. Without that, those of the file are adjacent.
+const LARGE_MAPPINGS: &str = r#"
+import ctypes, mmap, sys
+libc = ctypes.CDLL(None)
+libc.mmap.restype = libc.mremap.restype = ctypes.c_long
+libc.mmap.argtypes = libc.mremap.argtypes = [ctypes.c_long] * 6
+MIB = 1 << 20
+with open(sys.path[0] + "/large", "rb") as file:
+    private = libc.mmap(0, 4 * MIB + 4096, mmap.PROT_READ, mmap.MAP_PRIVATE, file.fileno(), 0)
+    shared = libc.mmap(0, 4 * MIB + 4096, mmap.PROT_READ, mmap.MAP_SHARED, file.fileno(), 0)
+    small = libc.mmap(0, 4096, mmap.PROT_READ, mmap.MAP_PRIVATE, file.fileno(), 0)
+    grown = libc.mremap(small, 4096, 4 * MIB + 4096, 1, 0, 0)
+anonymous = libc.mmap(0, 4 * MIB, mmap.PROT_READ, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS, -1, 0)
+print("distances", private - shared, shared - grown, anonymous % (2 * MIB))
+print("addresses", private, id(__import__("ssl")), flush=True)
+"#;
+
+#[test]
+fn large_mappings_have_the_same_addresses_for_every_user_and_file_system() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let logs = [false, true].map(|is_ordinary| {
+        let folder = of_python(&(LARGE_MAPPINGS.to_owned() + &store_in_python()), "");
+        fs::File::create(folder.path().join("large")).unwrap().set_len(8 << 20).unwrap();
+        let mut wrack = program(folder.path(), is_ordinary);
+        wrack.env("PATH", USUAL_PATH);
+        run(wrack, &RUN).exits(0);
+        log(&folder)
+    });
+    assert!(logs[0].contains("distances 4198400 4198400 0"), "{}", logs[0]);
+    assert_eq!(logs[0], logs[1]);
 }
 
 /// A copy of a project with its own installation of a tool. Its libraries are created in this order.
