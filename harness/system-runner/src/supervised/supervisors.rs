@@ -1,5 +1,6 @@
 //! The supervisors of this process. One that has snapshots stays, and serves the later runs with the same start.
 
+mod false_start;
 mod supervisor;
 mod totals;
 
@@ -16,6 +17,7 @@ use wrack_virtual_time::{Report, ResumeConfig, SNAPSHOT_MB};
 
 use super::director::Input;
 use super::script::Script;
+use false_start::FalseStart;
 use supervisor::Supervisor;
 use totals::Totals;
 
@@ -33,6 +35,8 @@ struct Pool {
     idle: Vec<(Start, Supervisor)>,
     /// The starts for which a snapshot has failed, and why.
     unfit: BTreeMap<Start, String>,
+    /// By their [keys](FalseStart::key).
+    false_starts: BTreeMap<Start, FalseStart>,
     /// The descriptions of the systems in which a restore has changed a run, and how.
     distrusted: BTreeMap<PathBuf, String>,
     /// The scripts of the latest runs.
@@ -45,6 +49,7 @@ struct Pool {
 static POOL: Mutex<Pool> = Mutex::new(Pool {
     idle: Vec::new(),
     unfit: BTreeMap::new(),
+    false_starts: BTreeMap::new(),
     distrusted: BTreeMap::new(),
     scripts: VecDeque::new(),
     has_branches: false,
@@ -109,6 +114,10 @@ pub(super) fn supervise(
     script: Option<Script>,
     budget: u64,
 ) -> io::Result<Report> {
+    let key = FalseStart::key(input)?;
+    if let Some(report) = pool().false_starts.get(&key).and_then(FalseStart::report) {
+        return Ok(report);
+    }
     let (core, _claim) = wrack_virtual_time::claim_core();
     let (resume_config, mut wasted_ns) = (ResumeConfig { core, ..resume_config }, 0);
     if let Some(script) = script {
@@ -117,7 +126,15 @@ pub(super) fn supervise(
         let why = match known {
             Some(why) => why,
             None => match from_snapshot(start, input, &resume_config, &script, budget) {
-                Ok(report) => return Ok(report),
+                Ok(report) => {
+                    // Without a snapshot, the run was given up during its start.
+                    if report.snapshot.is_none()
+                        && let Some(false_start) = FalseStart::of(&report, files_of(&report, input))
+                    {
+                        pool().false_starts.insert(key, false_start);
+                    }
+                    return Ok(report);
+                }
                 Err(Obstacle { why, cpu_ns }) => {
                     wasted_ns = cpu_ns;
                     input.layout.recognisable(&why)
@@ -178,14 +195,11 @@ fn from_snapshot(
         let again = supervisor.run(resume_config)?;
         report = Report { cpu_ns: report.cpu_ns + again.cpu_ns, ..again };
     }
-    // Without one, the run was given up during its start.
     let Some(snapshot) = report.snapshot.clone() else { return Ok(report) };
     let restored = snapshot.map_err(|why| Obstacle { why, cpu_ns: report.cpu_ns })?;
-    let files =
-        report.inputs.iter().map(|it| input.layout.recognisable(&it.path.to_string_lossy()));
     // The run may have continued from one later snapshot, and then taken another.
     let skipped_ns = supervisor.shared_ns(script);
-    let is_new = supervisor.note(restored, script, files);
+    let is_new = supervisor.note(restored, script, files_of(&report, input));
 
     let mut pool = pool();
     pool.totals.note(restored, is_new);
@@ -201,6 +215,11 @@ fn from_snapshot(
     // To end them takes time.
     drop((pool, dismissed));
     Ok(report)
+}
+
+/// The files of this machine on which a run depended.
+fn files_of(report: &Report, input: &Input) -> impl Iterator<Item = String> {
+    report.inputs.iter().map(|it| input.layout.recognisable(&it.path.to_string_lossy()))
 }
 
 impl Pool {

@@ -146,6 +146,7 @@ impl Machine {
         self.threads.renumber(renumbered);
         self.net.renumber(renumbered);
         self.forget_watches();
+        self.forget_loop_breakpoints();
         self.hosts.disks().for_each(|disk| disk.renumber(renumbered));
         self.threads.renew_handles().and_then(|()| wrack_tracee::start_ticks())
     }

@@ -31,13 +31,13 @@ use wrack_tracee::Tid;
 
 use super::calls;
 use super::life::{CLOCK_FILE, WRACK};
-use super::machine::Machine;
-use super::thread::State;
+use super::machine::{Machine, Stage};
+use super::thread::{State, Thread};
 use descriptions::{Descriptions, Id, Survey};
 use model_descriptors::ModelDescriptors;
 pub use model_descriptors::open_descriptors;
 use mounts::Mounts;
-use process::{Builder, Process};
+use process::{Builder, Lineage, Process};
 use remote_syscalls::RemoteSyscalls;
 use text::Text;
 
@@ -68,7 +68,7 @@ pub struct Snapshot {
     clock: Id,
     /// [`LAST_ID`], and its value.
     last_id: (Id, i32),
-    /// The ids of all threads.
+    /// The ids of all threads, sessions and process groups.
     ids: BTreeSet<Tid>,
 }
 
@@ -121,7 +121,7 @@ impl Snapshot {
         let mounts = Mounts::save(machine, &survey)?;
         mapped.verify_restorable(machine, &mounts)?;
         let descriptions = survey.finish(&mounts)?;
-        let ids = machine.threads.alive().map(|thread| thread.tid).collect();
+        let ids = director.ids();
         Ok(Self { mounts, descriptions, own, director, clock, last_id, ids })
     }
 
@@ -142,7 +142,7 @@ impl Snapshot {
         if (0..GONE_WITHIN_MS).find(is_empty).is_none() {
             return refuse("the processes of the last run do not end");
         }
-        let first = self.ids.first().map_or(0, |director| director.0);
+        let first = self.director.pid().0;
         let used = numbers_in("/proc")?;
         let is_free = |id: &i32| !self.ids.contains(&Tid(*id)) && !used.contains(id);
         match (first..self.last_id.1).find(is_free) {
@@ -166,8 +166,11 @@ impl Snapshot {
         let first = RemoteSyscalls::after_exec(first, &machine.clock, opened.number(self.clock))?;
         let (director, clock, last_id) = (&self.director, self.clock, self.last_id.0);
         let epolls = &self.descriptions.epolls;
-        Builder { opened: &opened, epolls, director, clock, last_id, host: None }
-            .build(director, first)?;
+        let spare_id = Tid(self.last_id.1 + 1);
+        let builder = Builder { opened: &opened, epolls, director, clock };
+        for blank in Lineage::create(director, first, opened.number(last_id), spare_id)? {
+            builder.complete(blank).map_err(|why| blank.saved.error(why))?;
+        }
         epolls.iter().try_for_each(|(id, epoll)| epoll.verify(opened.get(*id)))?;
         set_last_id(self.last_id.1)?;
         machine.file_status.changed.clear();
@@ -178,7 +181,9 @@ impl Snapshot {
     pub fn verify_reusable(&self, machine: &Machine) -> io::Result<()> {
         let changed = &machine.file_status.changed;
         if changed.iter().any(|(device, _)| machine.devices.contains(device)) {
-            return refuse("a run has changed a file of the machine, such as one in `{here}`");
+            return refuse(
+                "a run has changed a file of the machine, such as one in `{here}`; keep logs and state in `{data}`",
+            );
         }
         self.descriptions.verify_unchanged(|id| changed.contains(&id))
     }
@@ -186,17 +191,27 @@ impl Snapshot {
 
 /// Errors: a thread is in a state that no snapshot has.
 pub fn verify_rest(machine: &Machine) -> io::Result<()> {
-    if !machine.loops.is_empty() {
-        return refuse("a program has a loop that only a breakpoint can preempt");
-    }
+    // Later moments can be passed over, but a thread that polls or spins may never wait.
+    let is_start = matches!(machine.stage, Stage::Started(_));
+    let can_be_saved = |thread: &Thread| match thread.state {
+        State::Waiting(_) => true,
+        State::Calling => is_start,
+        _ => is_start && thread.is_spinning(),
+    };
     let mut others = machine.threads.alive().filter(|it| it.tid != machine.threads.director);
-    if let Some(busy) = others.find(|it| !matches!(it.state, State::Waiting(_))) {
-        return refuse(format!("{} does not come to rest", machine.record.program_of(busy)));
+    if let Some(busy) = others.find(|it| !can_be_saved(it)) {
+        return refuse(format!(
+            "{} was still busy when the system was reported ready; use a `ready` check that waits for its startup to finish",
+            machine.record.program_of(busy)
+        ));
     }
     match other_processes()?.iter().find(|id| !machine.threads.processes.contains_key(&Tid(**id))) {
         Some(ended) => {
             let name = fs::read_to_string(format!("/proc/{ended}/comm"))?;
-            refuse(format!("{} has ended, and its parent has not waited for it", name.trim()))
+            refuse(format!(
+                "{} has exited, but its parent has not waited for it; make the parent call `wait`",
+                name.trim()
+            ))
         }
         None => Ok(()),
     }

@@ -59,6 +59,11 @@ impl Spin {
     pub fn note_wait(&mut self) {
         self.busy_calls = 0;
     }
+
+    /// Whether the thread was preempted since its last system call.
+    pub fn is_preempted(&self) -> bool {
+        self.rested_ns > 0
+    }
 }
 
 impl Machine {

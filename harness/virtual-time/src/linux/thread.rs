@@ -175,6 +175,11 @@ impl Thread {
         self.state == State::Ready && !self.is_stopped && self.stall_end_ns <= now
     }
 
+    /// Whether it has stopped in a loop of its own code, and not at a system call.
+    pub fn is_spinning(&self) -> bool {
+        self.state == State::Ready && self.spin.is_preempted()
+    }
+
     pub fn has_called_exit(&self) -> bool {
         self.registers.orig_rax == Sysno::exit as u64
     }

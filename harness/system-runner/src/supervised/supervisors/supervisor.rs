@@ -13,12 +13,17 @@ use crate::supervised::director::{Input, SUPERVISOR};
 use crate::supervised::script::Script;
 
 /// A file, and the time of its last change. That of a folder changes with each result in it.
-type Version = (PathBuf, Option<SystemTime>);
+pub type Version = (PathBuf, Option<SystemTime>);
 
-fn version(path: PathBuf) -> Version {
+pub fn version(path: PathBuf) -> Version {
     let modified =
         fs::metadata(&path).ok().filter(Metadata::is_file).and_then(|it| it.modified().ok());
     (path, modified)
+}
+
+/// Whether none of these files has changed.
+pub fn is_current(files: &[Version]) -> bool {
+    files.iter().all(|file| version(file.0.clone()) == *file)
 }
 
 pub(super) struct Supervisor {
@@ -59,8 +64,7 @@ impl Supervisor {
     }
 
     pub fn is_current(&self) -> bool {
-        let mut files = self.snapshots.iter().flat_map(|snapshot| &snapshot.files);
-        files.all(|file| version(file.0.clone()) == *file)
+        self.snapshots.iter().all(|snapshot| is_current(&snapshot.files))
     }
 
     pub fn bytes(&self) -> u64 {

@@ -65,7 +65,7 @@ impl Epoll {
         let entries = || all.iter().flat_map(|(_, epoll)| epoll.entries());
         if entries().any(|(interest, file)| is_exclusive(interest) && !exclusive.insert(*file)) {
             return refuse(
-                "several epolls take turns at one file, in an order that the kernel hides",
+                "several processes wait on one socket with EPOLLEXCLUSIVE, in an order that a snapshot cannot save; run a single worker",
             );
         }
         let ids = BTreeSet::from_iter(all.iter().map(|(id, _)| *id));

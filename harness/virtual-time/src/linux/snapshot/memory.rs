@@ -216,7 +216,9 @@ impl Mapped {
         let is_of_machine =
             |id: &FileId| machine.devices.contains(&id.0) && !self.copies.contains_key(id);
         match self.files.keys().any(|(id, writes)| *writes && is_of_machine(id)) {
-            true => refuse("a program has mapped a file of the machine for writing"),
+            true => refuse(
+                "a program has mapped a file outside the run for writing; move that file to `{data}`",
+            ),
             false => Ok(()),
         }
     }
@@ -264,7 +266,7 @@ impl Mapped {
         let Mapping { addresses, offset, inode, .. } = &area.mapping;
         let (id, length) = ((area.mapping.device, *inode), addresses.end - addresses.start);
         if length > NAMELESS_MAX {
-            return refuse("it has more than 1 GiB of shared memory");
+            return refuse("it has more than 1 GiB of shared memory; configure smaller buffers");
         }
         let new = (memfd_create("shared", MemfdFlags::CLOEXEC)?.into(), BTreeSet::new());
         let (copy, parts) = self.copies.entry(id).or_insert(new);

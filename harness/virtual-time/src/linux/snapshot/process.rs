@@ -1,6 +1,7 @@
 //! What the kernel keeps for a process, and how it is saved.
 
 mod build;
+mod lineage;
 mod owner;
 mod settings;
 
@@ -18,12 +19,13 @@ use super::mounts::Proc;
 use super::remote_syscalls::RemoteSyscalls;
 use super::segments::Segments;
 use super::text::{self, Text};
-use super::thread::Thread;
+use super::thread::{Ids, Thread};
 use super::{LAST_ID, numbers_in, refuse};
 use crate::linux::life::WRACK;
 use crate::linux::machine::Machine;
 use crate::linux::memory::bytes_of;
 pub use build::Builder;
+pub use lineage::Lineage;
 use owner::Owner;
 use settings::Settings;
 
@@ -32,6 +34,8 @@ pub struct Process {
     /// The first one comes first.
     threads: Vec<Thread>,
     children: Vec<Self>,
+    session: Ids,
+    group: Ids,
     /// Its file, unless that is Wrack.
     program: Option<Id>,
     /// Its namespaces for mounts and for the host's name.
@@ -88,6 +92,26 @@ impl Process {
             }
             None => Ok((director, saver.mapped)),
         }
+    }
+
+    pub fn pid(&self) -> Tid {
+        self.threads[0].tid
+    }
+
+    /// The ids of the threads, sessions and process groups of this process and its descendants.
+    pub fn ids(&self) -> BTreeSet<Tid> {
+        let threads = self.threads.iter().map(|thread| thread.tid);
+        let own = threads.chain([self.session.outer, self.group.outer]);
+        own.chain(self.children.iter().flat_map(Self::ids)).collect()
+    }
+
+    fn leads_session(&self) -> bool {
+        self.session.outer == self.pid()
+    }
+
+    /// Adds the name of the program to an error.
+    pub fn error(&self, why: io::Error) -> io::Error {
+        io::Error::other(format!("{}: {why}", self.holder.program))
     }
 
     /// That of it and of its descendants.
@@ -176,6 +200,7 @@ impl Saver<'_> {
             }
             threads.push(Thread::save(
                 &RemoteSyscalls::new(tid, &machine.clock)?,
+                machine.threads[tid].is_spinning(),
                 is_director,
                 survey,
             )?);
@@ -204,6 +229,8 @@ impl Saver<'_> {
             settings: Settings::save(&first, &threads[0].status)?,
             memory: Memory::save(pid, &holder, survey, &mut self.mapped)?,
             children: Vec::new(),
+            session: threads[0].ids("NSsid:")?,
+            group: threads[0].ids("NSpgid:")?,
             holder,
             threads,
             descriptors,

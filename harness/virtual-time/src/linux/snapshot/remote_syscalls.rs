@@ -6,6 +6,7 @@ use syscalls::Sysno;
 use wrack_tracee::{ARCH_SET_CPUID, ASK, Clock, Registers, Resume, SKIPPED, Status, Tid};
 
 use super::refuse;
+use super::thread::Ids;
 use crate::linux::calls::with_arguments;
 use crate::linux::memory::{Pointer, bytes_of, word};
 
@@ -94,13 +95,6 @@ impl<'a> RemoteSyscalls<'a> {
         Ok(Pointer::new(self.tid, buffer).words()?)
     }
 
-    /// Creates a thread or a process, which must get this id.
-    pub fn clone_as(&self, tid: Tid, flags: i32) -> io::Result<Self> {
-        super::set_last_id(tid.0 - 1)?;
-        self.call(Sysno::clone, &[flags as u64])?;
-        tid.wait().map(|_| Self { tid, ..*self })
-    }
-
     /// Replaces its program by the file with this number.
     pub fn execute(self, file: u64, clock_file: u64) -> io::Result<Self> {
         let nothing = self.lend_words(&[0]);
@@ -111,5 +105,48 @@ impl<'a> RemoteSyscalls<'a> {
     /// Takes the thread to the beginning of the call at which it had these registers.
     pub fn release(self, own: Registers) -> io::Result<()> {
         self.run(Registers { rip: own.rip - 2, rax: own.orig_rax, ..own }, own.rip).map(drop)
+    }
+
+    /// Stops the thread in its own code, with these registers. It must leave the current call, which would swallow a single step.
+    pub fn release_in_loop(self, own: Registers) -> io::Result<()> {
+        self.tid.set_registers(&Registers { orig_rax: SKIPPED, ..own })?;
+        self.tid.interrupt()?;
+        self.tid.resume(Resume::With(0))?;
+        match self.tid.wait()? {
+            Status::Signal(libc::SIGSTOP) => Ok(()),
+            other => refuse(format!("a thread has stopped with {other:?}")),
+        }
+    }
+}
+
+/// Chooses the ids of new threads and processes. The default is for those outside all hosts.
+#[derive(Clone, Copy, Default)]
+pub struct IdSource<'a> {
+    /// The first process of the host, and its descriptor of the file that sets the last id.
+    host: Option<(RemoteSyscalls<'a>, u64)>,
+}
+
+impl<'a> IdSource<'a> {
+    pub fn of_host(first: RemoteSyscalls<'a>, last_id_file: u64) -> Self {
+        Self { host: Some((first, last_id_file)) }
+    }
+
+    pub fn set_last_id(&self, id: u64) -> io::Result<()> {
+        let Some((host, file)) = self.host else { return Ok(()) };
+        let text = id.to_string();
+        host.call(Sysno::pwrite64, &[file, host.lend(text.as_bytes()), text.len() as u64]).map(drop)
+    }
+
+    /// Creates a thread or a process with these ids.
+    pub fn clone_as(
+        &self,
+        parent: &RemoteSyscalls<'a>,
+        ids: Ids,
+        flags: i32,
+    ) -> io::Result<RemoteSyscalls<'a>> {
+        self.set_last_id(ids.own - 1)?;
+        super::set_last_id(ids.outer.0 - 1)?;
+        parent.call(Sysno::clone, &[flags as u64])?;
+        ids.outer.wait().map(|_| RemoteSyscalls { tid: ids.outer, ..*parent })
     }
 }

@@ -33,14 +33,16 @@ impl Segments {
         let read =
             |kind| visit("ipc", namespace.as_fd(), || Text::read(format!("/proc/sysvipc/{kind}")));
         if read("sem")?.lines().count() > 1 {
-            return refuse("a program has semaphores of System V");
+            return refuse(
+                "a program uses System V semaphores; configure it to use POSIX semaphores",
+            );
         }
         let parse = |line: &str| {
             let fields = Vec::from_iter(line.split_whitespace());
             let (key, mode) = (fields[0].parse::<i32>().unwrap_or(0), text::number(fields[2], 8)?);
             if mode & REMOVED != 0 || fields[6] == "0" {
                 return refuse(
-                    "a program has shared memory of System V that is removed, or not mapped",
+                    "a program has System V shared memory that is removed or not mapped; configure it to use POSIX shared memory or mmap",
                 );
             }
             let (id, size) = (text::number(fields[1], 10)?, text::number(fields[3], 10)?);

@@ -1,5 +1,6 @@
 //! Unix sockets: those of programs, and those that stand for the sockets of the network.
 
+mod connection;
 mod diagnosis;
 
 use std::collections::BTreeMap;
@@ -36,10 +37,18 @@ struct Socket {
     network: Option<Id>,
     /// The name that it has bound itself.
     name: Option<Name>,
+    /// Present if it was connected through a listening socket.
+    accepted_at: Option<AcceptedAt>,
     unread: Vec<Vec<u8>>,
     /// Whether its peer was closed before that had read all.
     is_reset: bool,
     options: Options,
+}
+
+/// The address of a listening socket, which the accepted end of a connection keeps as its name.
+struct AcceptedAt {
+    address: SocketAddrUnix,
+    is_accepted_end: bool,
 }
 
 struct Name {
@@ -105,7 +114,9 @@ impl Sockets {
             let holder = found.holder.as_ref().expect("sockets are not kept");
             let socket = match states.get(&found.stat.st_ino) {
                 Some(state) => Socket::save((found, holder), *state, survey, mounts),
-                None => refuse("is of a family that no snapshot has, such as netlink"),
+                None => refuse(
+                    "is of a family that a snapshot cannot save, such as netlink; close it before the program is ready",
+                ),
             };
             let socket =
                 socket.or_else(|why| refuse(format!("a socket of {} {why}", holder.program)));
@@ -115,7 +126,9 @@ impl Sockets {
             socket.state.peer.is_some_and(|peer| peer != 0 && !all.contains_key(&(id.0, peer)))
         };
         match all.iter().any(is_outside) {
-            true => refuse("a socket is connected to a program outside the run"),
+            true => refuse(
+                "a socket is connected to a program outside the run; make that program a member of the system",
+            ),
             false => Ok(Self(all)),
         }
     }
@@ -123,7 +136,10 @@ impl Sockets {
     pub fn create(&self, opened: &Opened) -> io::Result<BTreeMap<FileId, OwnedFd>> {
         let (mut all, mut closed) = (BTreeMap::new(), BTreeMap::new());
         let peer_of = |id: &FileId| self.0[id].state.peer.map(|peer| (id.0, peer));
-        for (id, socket) in &self.0 {
+        // Connections borrow the abstract addresses of their listening sockets, so they come first.
+        let (accepted, others): (Vec<_>, Vec<_>) =
+            self.0.iter().partition(|(_, socket)| socket.accepted_at.is_some());
+        for (id, socket) in accepted.into_iter().chain(others) {
             if !all.contains_key(id) {
                 let (own, other) = match socket.network {
                     Some(network) => visit("net", opened.get(network), || socket.create())?,
@@ -172,15 +188,17 @@ impl Socket {
             net::getpeername(file).ok().flatten().map(SocketAddrUnix::try_from).transpose()?;
         let is_of_network = is_of_network(&address) || peer.as_ref().is_some_and(is_of_network);
         let is_connection = kind != SocketType::DGRAM && state.peer.is_some();
-        if is_connection && !is_of_network && is_named(&address) {
-            // A new pair would have no names, and other credentials.
-            return refuse("is connected through a path");
-        }
+        let accepted_at =
+            if is_connection && !is_of_network { AcceptedAt::of(&address, peer)? } else { None };
         if state.backlog.is_some_and(|(waiting, _)| waiting > 0) {
-            return refuse("has a connection that is not yet accepted");
+            return refuse(
+                "has a connection that it has not accepted yet; use a `ready` check that waits for the startup to finish",
+            );
         }
         if info_of(file)?.number("scm_fds:", 10).is_ok_and(|count| count > 0) {
-            return refuse("has descriptors on their way");
+            return refuse(
+                "has file descriptors that nobody has received yet; use a `ready` check that waits for the startup to finish",
+            );
         }
         let mut polled = [PollFd::new(file, PollFlags::ERR)];
         poll(&mut polled, Some(&Timespec::default()))?;
@@ -198,7 +216,11 @@ impl Socket {
             length if is_of_network && length == FILLER_BYTES + 2 => {
                 unread = vec![vec![0], vec![0; FILLER_BYTES], vec![0]]
             }
-            length => return refuse(format!("has {length} unread bytes")),
+            length => {
+                return refuse(format!(
+                    "has {length} unread bytes; use a `ready` check that waits until they are read"
+                ));
+            }
         }
         let holder = if is_of_network { &survey.supervisor } else { holder };
         let name = (!is_connection && is_named(&address))
@@ -215,11 +237,26 @@ impl Socket {
             return refuse("has an error");
         }
         let network = (!is_of_network).then_some(network);
-        Ok(Self { kind, state, network, name, unread, is_reset, options: Options::of(file)? })
+        Ok(Self {
+            kind,
+            state,
+            network,
+            name,
+            accepted_at,
+            unread,
+            is_reset,
+            options: Options::of(file)?,
+        })
     }
 
     /// Also returns its peer, if the two are a pair.
     fn create(&self) -> io::Result<(OwnedFd, Option<OwnedFd>)> {
+        if let Some(AcceptedAt { address, is_accepted_end }) = &self.accepted_at {
+            let [accepted, client] = connection::connect_at(address, self.kind)?;
+            let (own, other) =
+                if *is_accepted_end { (accepted, client) } else { (client, accepted) };
+            return Ok((own, Some(other)));
+        }
         let (family, flags) = (AddressFamily::UNIX, SocketFlags::CLOEXEC);
         if self.state.peer.is_none() || self.name.is_some() {
             return Ok((net::socket_with(family, self.kind, flags, None)?, None));
@@ -243,6 +280,20 @@ impl Socket {
     }
 }
 
+impl AcceptedAt {
+    /// Takes the names of both ends of a connection. A pair from `socketpair` has none.
+    fn of(own: &SocketAddrUnix, peer: Option<SocketAddrUnix>) -> io::Result<Option<Self>> {
+        match (is_named(own), peer.filter(is_named)) {
+            (true, None) => Ok(Some(Self { address: own.clone(), is_accepted_end: true })),
+            (false, Some(address)) => Ok(Some(Self { address, is_accepted_end: false })),
+            (false, None) => Ok(None),
+            (true, Some(_)) => refuse(
+                "is part of a Unix connection whose client has bound a name of its own; connect without `bind`, or over TCP",
+            ),
+        }
+    }
+}
+
 impl Name {
     fn save(
         address: SocketAddrUnix,
@@ -261,7 +312,7 @@ impl Name {
             }
             _ => {
                 return refuse(format!(
-                    "has lost its path, or has one among the files of the machine: {}",
+                    "was bound to {}, which was removed or is outside the run; bind it in `{{data}}` or /tmp, and keep the file",
                     path.display()
                 ));
             }

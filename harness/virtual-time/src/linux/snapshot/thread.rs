@@ -35,12 +35,23 @@ const VERIFIED: [&str; 17] = [
 const ROBUST_BYTES: u64 = 24;
 const CAPABILITY_VERSION: u32 = 0x2008_0522;
 
+/// The id of a thread, a process group or a session.
+#[derive(Clone, Copy)]
+pub struct Ids {
+    /// As the supervisor sees it.
+    pub outer: Tid,
+    /// As the programs of its host see it.
+    pub own: u64,
+}
+
 pub struct Thread {
     pub tid: Tid,
     pub status: Text,
     pub network: Id,
     name: Vec<u8>,
     registers: Registers,
+    /// Whether these are from a loop of its own code. Otherwise it is about to make a system call.
+    is_spinning: bool,
     vectors: Vec<u8>,
     blocked: u64,
     /// A `stack_t`.
@@ -56,6 +67,7 @@ impl Thread {
     /// The director has no handler for `SIGCHLD`, and nothing wakes it for that.
     pub fn save(
         thread: &RemoteSyscalls<'_>,
+        is_spinning: bool,
         is_director: bool,
         survey: &mut Survey,
     ) -> io::Result<Self> {
@@ -65,10 +77,14 @@ impl Thread {
         // The watchdog may have sent `SIGSTOP`.
         let harmless = bit(libc::SIGSTOP) | if is_director { bit(libc::SIGCHLD) } else { 0 };
         if (status.number("SigPnd:", 16)? | status.number("ShdPnd:", 16)?) & !harmless != 0 {
-            return refuse("it has a pending signal");
+            return refuse(
+                "it blocks a signal that is pending; make it handle or ignore that signal",
+            );
         }
         if stat.stat(41) != "0" {
-            return refuse("it has chosen a policy of the scheduler");
+            return refuse(
+                "it has changed its scheduling policy; turn off real-time, batch or idle scheduling",
+            );
         }
         let (registers, vectors) = (tid.registers()?, tid.extended_state()?);
         let mut name = fs::read(format!("/proc/{}/comm", tid.0))?;
@@ -84,6 +100,7 @@ impl Thread {
             network: survey.namespace(tid.0, "net")?,
             name,
             registers,
+            is_spinning,
             vectors,
             blocked: tid.blocked_signals()?,
             signal_stack: [start, flags & !(libc::SS_ONSTACK as u64), size],
@@ -94,9 +111,12 @@ impl Thread {
         })
     }
 
-    /// Its id, its group or its session, as its own namespace numbers them.
-    pub fn own(&self, line: &str) -> io::Result<u64> {
-        text::number(self.status.get(line).rsplit('\t').next().unwrap_or_default(), 10)
+    /// Reads a line of its status, such as `NSsid:`.
+    pub fn ids(&self, line: &str) -> io::Result<Ids> {
+        let mut all = self.status.get(line).split('\t');
+        let outer = all.next().unwrap_or_default();
+        let own = all.next_back().unwrap_or(outer);
+        Ok(Ids { outer: Tid(text::number(outer, 10)? as i32), own: text::number(own, 10)? })
     }
 
     /// The new thread has the network of the first one.
@@ -145,11 +165,15 @@ impl Thread {
         thread.call(Sysno::capset, &[head, head + 8]).map(drop)
     }
 
-    /// Lets it wait in its own call again.
+    /// Takes it back to its own call, or to its loop.
     ///
     /// Errors: it has something that no snapshot contains.
     pub fn release(&self, thread: RemoteSyscalls<'_>) -> io::Result<()> {
-        thread.release(self.registers)?;
+        if self.is_spinning {
+            thread.release_in_loop(self.registers)?;
+        } else {
+            thread.release(self.registers)?;
+        }
         let status = Text::read(format!("/proc/{}/status", self.tid.0))?;
         match VERIFIED.into_iter().find(|line| status.get(line) != self.status.get(line)) {
             Some(line) => refuse(format!(

@@ -80,6 +80,15 @@ impl Machine {
         if has_changed { tid.set_breakpoints(addresses) } else { Ok(()) }
     }
 
+    /// A restore has made all threads anew, with empty debug registers.
+    pub fn forget_loop_breakpoints(&mut self) {
+        for tid in self.threads.matching(|_| true) {
+            for breakpoint in &mut self.threads[tid].spin.breakpoints {
+                breakpoint.is_set = false;
+            }
+        }
+    }
+
     /// The positions of the loops whose breakpoints a thread has at an address.
     pub(super) fn loops_at(&self, tid: Tid, address: u64) -> Vec<usize> {
         let is_here = |index: &usize| {

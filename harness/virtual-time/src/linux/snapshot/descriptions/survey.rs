@@ -167,13 +167,17 @@ impl Survey {
             _ if found.is("anon_inode:inotify") => watches(file, mounts)?,
             _ if found.is("net:[") || found.is("mnt:[") => Source::Kept(file.try_clone()?),
             _ if link.is_relative() || at::fstatfs(file)?.f_type == at::PROC_SUPER_MAGIC => {
-                return refuse("no snapshot has such files");
+                return refuse(
+                    "a snapshot cannot save this kind of file; close it before the program is ready",
+                );
             }
             FileType::RegularFile if stat.st_nlink == 0 => {
                 Source::File(handle(link_of(file))?, Some(Nameless::of(file)?))
             }
             FileType::Fifo if !is_unused_reader(file)? => {
-                return refuse("no snapshot has named pipes that are in use");
+                return refuse(
+                    "a snapshot cannot save a named pipe that is in use; use a Unix socket or a plain pipe",
+                );
             }
             FileType::RegularFile | FileType::Directory | FileType::Fifo
                 if mounts.path_of(id_of(stat)).is_some() =>
@@ -186,7 +190,11 @@ impl Survey {
             FileType::CharacterDevice if at::major(stat.st_rdev) == STATELESS_DEVICES => {
                 Source::File(handle(link_of(file))?, None)
             }
-            _ => return refuse("no snapshot has terminals, or named pipes of the machine"),
+            _ => {
+                return refuse(
+                    "a snapshot cannot save terminals, devices or named pipes outside the run; start the program without them",
+                );
+            }
         })
     }
 }
@@ -203,7 +211,7 @@ fn pipe(found: &Found, flags: OFlags, pipes: &mut BTreeMap<FileId, Pipe>) -> io:
     pipe.size = fcntl_getpipe_size(&found.file)?;
     let mut unread = vec![0; ioctl_fionread(&found.file)? as usize];
     if flags.contains(OFlags::DIRECT) {
-        return refuse("a program has a pipe of packets (O_DIRECT)");
+        return refuse("a program uses a pipe in packet mode; create it without O_DIRECT");
     }
     if !unread.is_empty() && !flags.contains(OFlags::WRONLY) {
         read(&found.file, &mut unread)?;
@@ -227,7 +235,9 @@ fn watches(file: &OwnedFd, mounts: &Mounts) -> io::Result<Source> {
         let device = text::within(line, "sdev:")? as u32;
         let id = (at::makedev(device >> 20, device & 0xf_ffff), text::within(line, "ino:")?);
         let Some(path) = mounts.path_of(id) else {
-            return refuse("it watches a file of the machine");
+            return refuse(
+                "it watches a file outside `{data}`; turn off file watching, such as automatic reloading",
+            );
         };
         watches.insert(
             text::within(line, "wd:")?,
@@ -235,7 +245,9 @@ fn watches(file: &OwnedFd, mounts: &Mounts) -> io::Result<Source> {
         );
     }
     if ioctl_fionread(file)? > 0 || !watches.keys().copied().eq(1..=watches.len() as u64) {
-        return refuse("it has unread events, or has ended a watch");
+        return refuse(
+            "it has unread events or a removed watch; turn off file watching, such as automatic reloading",
+        );
     }
     Ok(Source::Watches(watches.into_values().collect()))
 }

@@ -1,4 +1,4 @@
-//! Builds processes anew. Each begins as a copy of its parent, which has the privileges of the supervisor and all open
+//! Gives new processes their saved state. Each begins as a copy of its parent, which has the privileges of the supervisor and all open
 //! files. So a process gets its own state only after its descendants.
 
 use std::io;
@@ -6,12 +6,12 @@ use std::io;
 use syscalls::Sysno;
 use wrack_isolated_hosts::Identity;
 
+use super::lineage::Blank;
 use super::{Descriptor, Process};
 use crate::linux::snapshot::descriptions::{Id, Opened};
 use crate::linux::snapshot::epolls::Epoll;
 use crate::linux::snapshot::refuse;
 use crate::linux::snapshot::remote_syscalls::RemoteSyscalls;
-use crate::linux::snapshot::thread::Thread;
 
 const THREAD: i32 = libc::CLONE_VM
     | libc::CLONE_FS
@@ -20,65 +20,20 @@ const THREAD: i32 = libc::CLONE_VM
     | libc::CLONE_THREAD
     | libc::CLONE_SYSVSEM;
 
-#[derive(Clone, Copy)]
 pub struct Builder<'a> {
     pub opened: &'a Opened,
     pub epolls: &'a [(Id, Epoll)],
     pub director: &'a Process,
-    /// The files of the clock and of the last id.
+    /// The file of the clock.
     pub clock: Id,
-    pub last_id: Id,
-    /// The first process of the host, which chooses the ids there.
-    pub host: Option<RemoteSyscalls<'a>>,
 }
 
-impl<'a> Builder<'a> {
+impl Builder<'_> {
     /// Turns a new process into the saved one.
-    pub fn build(mut self, saved: &Process, process: RemoteSyscalls<'a>) -> io::Result<()> {
-        let named = |why| io::Error::other(format!("{}: {why}", saved.holder.program));
-        self.host = saved.host.as_ref().and(Some(process)).or(self.host);
-        self.prepare(saved, &process).map_err(named)?;
-        for child in &saved.children {
-            let namespace = if child.host.is_some() { libc::CLONE_NEWPID } else { 0 };
-            let new = self.create(&process, &child.threads[0], namespace | libc::SIGCHLD);
-            self.build(child, new.map_err(named)?)?;
-        }
-        self.complete(saved, process).map_err(named)
-    }
-
-    fn set_last_id(&self, id: u64) -> io::Result<()> {
-        let (Some(host), id) = (self.host, id.to_string()) else { return Ok(()) };
-        let arguments =
-            [self.opened.number(self.last_id), host.lend(id.as_bytes()), id.len() as u64];
-        host.call(Sysno::pwrite64, &arguments).map(drop)
-    }
-
-    fn create(
-        &self,
-        parent: &RemoteSyscalls<'a>,
-        saved: &Thread,
-        flags: i32,
-    ) -> io::Result<RemoteSyscalls<'a>> {
-        self.set_last_id(saved.own("NSpid:")? - 1)?;
-        parent.clone_as(saved.tid, flags)
-    }
-
-    /// Gives it what its children inherit.
-    fn prepare(&self, saved: &Process, process: &RemoteSyscalls<'_>) -> io::Result<()> {
-        let [own, group, session] =
-            ["NSpid:", "NSpgid:", "NSsid:"].map(|line| saved.threads[0].own(line));
-        let group = group?;
-        if own? == session? {
-            process.call(Sysno::setsid, &[])?;
-        } else if process.call(Sysno::getpgrp, &[])? != group {
-            process.call(Sysno::setpgid, &[0, group])?;
-        }
-        saved.segments.iter().try_for_each(|segments| segments.create(process))
-    }
-
-    fn complete(&self, saved: &Process, process: RemoteSyscalls<'a>) -> io::Result<()> {
+    pub fn complete(&self, blank: Blank<'_>) -> io::Result<()> {
+        let Blank { saved, process, id_source, .. } = blank;
         let (opened, first) = (self.opened, &saved.threads[0]);
-        self.enter(saved, &process)?;
+        self.enter(blank)?;
         let process = match saved.program {
             Some(file) => process.execute(opened.number(file), opened.number(self.clock))?,
             None => process,
@@ -87,7 +42,7 @@ impl<'a> Builder<'a> {
         saved.settings.restore(&process)?;
         let mut threads = vec![process];
         for thread in &saved.threads[1..] {
-            threads.push(self.create(&process, thread, THREAD)?);
+            threads.push(id_source.clone_as(&process, thread.ids("NSpid:")?, THREAD)?);
         }
         saved
             .threads
@@ -101,7 +56,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Takes it to its namespaces and folders, and ends its privileges.
-    fn enter(&self, saved: &Process, process: &RemoteSyscalls<'_>) -> io::Result<()> {
+    fn enter(&self, Blank { saved, ref process, id_source, .. }: Blank<'_>) -> io::Result<()> {
         let with = |call, file: Id| process.call(call, &[self.opened.number(file)]).map(drop);
         let mut namespaces = saved.namespaces.into_iter().chain([saved.threads[0].network]);
         namespaces.try_for_each(|namespace| with(Sysno::setns, namespace))?;
@@ -109,7 +64,7 @@ impl<'a> Builder<'a> {
         process.call(Sysno::chroot, &[process.lend(b".\0")])?;
         with(Sysno::fchdir, saved.holder.working)?;
         if let Some((proc, last_id)) = &saved.host {
-            proc.mount(process).and_then(|()| self.set_last_id(*last_id))?;
+            proc.mount(process).and_then(|()| id_source.set_last_id(*last_id))?;
         }
         if saved.has_identity {
             let filter = wrack_tracee::compiled(&Identity::rules());

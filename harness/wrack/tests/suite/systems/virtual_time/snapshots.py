@@ -39,6 +39,30 @@ if (child := os.fork()) == 0:
         system_v.value += 1
         time.sleep(0.3)
 
+
+def orphan(*steps):
+    """Takes each step in a new child, of which only the last one stays. Returns its id."""
+    answers, questions = os.pipe()
+    if (first := os.fork()) == 0:
+        for step in steps:
+            step()
+            if os.fork() != 0:
+                os._exit(0)
+        os.write(questions, b"%d" % os.getpid())
+        time.sleep(1e6)
+    os.waitpid(first, 0)
+    return int(os.read(answers, 9))
+
+
+def start_session_with_two_daemons():
+    os.setsid()
+    os.fork()
+
+
+# Their sessions or process groups have lost their leaders. The last one is in the session of this process.
+orphans = [orphan(os.setsid), orphan(os.setsid, os.setpgrp), orphan(os.setpgrp), orphan(os.getpid)]
+orphan(start_session_with_two_daemons)
+
 reader, writer = os.pipe()
 os.write(writer, b"unread" * 20)
 near, far = socket.socketpair()
@@ -48,6 +72,26 @@ counter = os.eventfd(200, os.EFD_SEMAPHORE | os.EFD_NONBLOCK)
 listener = socket.socket(socket.AF_UNIX)
 listener.bind("/tmp/listener")
 listener.listen()
+
+
+def connected(server):
+    client = socket.socket(socket.AF_UNIX)
+    client.connect(server.getsockname())
+    return client, server.accept()[0]
+
+
+connections = [connected(listener)]
+for address in ("\0abstract", "folder/removed"):
+    with socket.socket(socket.AF_UNIX) as server:
+        server.bind(address)
+        server.listen()
+        connections.append(connected(server))
+os.remove("folder/removed")
+for client, accepted in connections:
+    client.send(b"unread")
+    accepted.send(b"answer")
+abandoned = connected(listener)[1]
+
 datagrams = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 datagrams.bind(("127.0.0.1", 53))
 datagrams.sendto(b"first", ("127.0.0.1", 53))
@@ -82,9 +126,8 @@ def state():
     os.write(writer, b"x")
     deleted.write(b"more")
     mapped[count % 4096] = 1
-    with socket.socket(socket.AF_UNIX) as caller:
-        caller.connect("/tmp/listener")
-        listener.accept()[0].close()
+    for end in connected(listener):
+        end.close()
     datagrams.sendto(b"%d" % count, ("127.0.0.1", 53))
     with open("/tmp/first", "r+") as file:
         file.write(str(count))
@@ -97,7 +140,13 @@ def state():
     seen_there = sum(name.startswith("wrack-1") for name in os.listdir("/var/tmp"))
     if (other := os.fork()) == 0:
         os._exit(0)
+    for client, accepted in connections:
+        client.send(accepted.recv(1))
+        accepted.send(client.recv(1))
+    ends = [abandoned, *(end for connection in connections for end in connection)]
     seen = [
+        [(end.getsockname(), end.getpeername(), end.recv(9, socket.MSG_PEEK)) for end in ends],
+        [(os.getsid(orphan), os.getpgid(orphan)) for orphan in orphans],
         (events, texts, seen_there, len(signals)),
         (os.read(reader, 1), near.recv(1), datagrams.recv(9)),
         (count < 200 and os.eventfd_read(counter), os.pread(deleted.fileno(), 999, 0)),

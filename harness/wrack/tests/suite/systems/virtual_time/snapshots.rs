@@ -30,7 +30,7 @@ fn sweep(folder: &Path, system: &str, megabytes: &str, more: &[&str]) -> (Vec<St
 
 /// Compares both ways, and expects these words about snapshots.
 #[track_caller]
-fn compare(folder: &TempDir, system: &str, told: &str) {
+pub(super) fn compare(folder: &TempDir, system: &str, told: &str) {
     let seeds = ["--seeds", "0..2", "--jobs", "1"];
     let [with, without] = ["2000", "0"].map(|memory| sweep(folder.path(), system, memory, &seeds));
     assert!(with.1.contains(told) && !without.1.contains("had no snapshot"), "{}", with.1);
@@ -41,7 +41,7 @@ fn compare(folder: &TempDir, system: &str, told: &str) {
 }
 
 /// The smoke test and both seeds.
-const SHARED: &str = "3 runs continued from 1 snapshot";
+pub(super) const SHARED: &str = "3 runs continued from 1 snapshot";
 
 #[test]
 fn all_kinds_of_state_come_back() {
@@ -165,11 +165,15 @@ fn what_cannot_be_saved_or_restored_is_named_and_changes_nothing() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
-    let daemon = "import os, time\nif os.fork() == 0: os.setsid(); os.fork() or time.sleep(99); os._exit(0)\nos.wait()";
+    let late_session =
+        "import os, time\nif os.fork() == 0: os.fork() and os.setsid(); time.sleep(99)";
     for (first_line, told) in [
         ("import os; os.openpty()", "3 runs had no snapshot: python3 has /dev/pts/ptmx open"),
-        ("import os; os.fork() or os._exit(0)", "python3 has ended, and its parent has not waited"),
-        (daemon, "3 runs had no snapshot: python3: setpgid: "),
+        (
+            "import os; os.fork() or os._exit(0)",
+            "python3 has exited, but its parent has not waited",
+        ),
+        (late_session, "3 runs had no snapshot: python3: its parent called setsid after"),
     ] {
         compare(
             &of_python(&format!("{first_line}\n{}", store_in_python()), ""),

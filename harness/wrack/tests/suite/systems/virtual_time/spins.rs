@@ -6,7 +6,8 @@ use std::process::Command;
 use tempfile::TempDir;
 
 use super::super::needs::{Need, lacks};
-use super::{RUN, check, inside, log, of_python, store_in_python, with_result};
+use super::snapshots::{SHARED, compare};
+use super::{RUN, check, inside, of_python, store_in_python, with_result};
 
 fn compile(folder: &TempDir, arguments: &str) {
     let status = Command::new("cc").current_dir(folder).args(arguments.split(' ')).status();
@@ -33,8 +34,26 @@ fn threads_that_spin_are_preempted_at_times_that_repeat() {
     assert_eq!(inside(&folder, "./spins"), lines);
 }
 
-/// Each attempt at the run takes 10 s to find a loop, so one run shows all: two threads get through
-/// a loop that counts, with one further attempt, and the loop of a third one is too long.
+#[test]
+fn a_snapshot_saves_a_thread_that_never_stops_spinning() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let start = "import ctypes, sys, threading\nlibrary = ctypes.CDLL(sys.path[0] + '/spin.so')\n\
+                 threading.Thread(target=library.spin).start()\n";
+    let store =
+        store_in_python().replace("with lock:\n", "with lock:\n            library.ask()\n");
+    let folder = of_python(&(start.to_owned() + &store), "");
+    let source = "#include <unistd.h>\nvolatile int asked;\n\
+                  void ask(void) { asked = 1; while (asked) usleep(1); }\n\
+                  void spin(void) { for (;;) if (asked) asked = 0; }";
+    fs::write(folder.path().join("spin.c"), source).unwrap();
+    compile(&folder, "-O1 -shared -fPIC -o spin.so spin.c");
+    compare(&folder, "system.toml", SHARED);
+}
+
+/// It takes 10 s to find a loop, so one sweep shows all: one thread gets through a loop that counts during the start,
+/// and another thread after the restore, with only one further attempt. Then comes a loop that is too long.
 #[test]
 fn a_loop_that_counts_is_preempted_and_one_that_is_too_long_is_named() {
     if lacks(&[Need::Namespaces]) {
@@ -42,8 +61,8 @@ fn a_loop_that_counts_is_preempted_and_one_that_is_too_long_is_named() {
     }
     let counts = "import ctypes, sys, threading, time\nloops = ctypes.CDLL(sys.path[0] + '/count.so')\n\
                   def wait(flag):\n    threading.Timer(0.1, loops.set, [flag]).start()\n    \
-                  print('rounds', loops.count(flag) > 99, flush=True)\n\
-                  def count():\n    wait(1); time.sleep(2); loops.climb()\n\
+                  assert loops.count(flag) > 99\n\
+                  def count():\n    time.sleep(1); wait(1); time.sleep(1); loops.climb()\n\
                   wait(0); threading.Thread(target=count).start()\n";
     let folder = of_python(&(counts.to_owned() + &store_in_python()), "");
     let source = "volatile int flags[2];\nvoid set(int flag) { flags[flag] = 1; }\n\
@@ -51,8 +70,9 @@ fn a_loop_that_counts_is_preempted_and_one_that_is_too_long_is_named() {
                   void climb(void) { for (;;) asm(\".rept 30000; inc %rax; .endr\"); }";
     fs::write(folder.path().join("count.c"), source).unwrap();
     compile(&folder, "-shared -fPIC -o count.so count.c");
-    let ran = check(folder.path(), &RUN, 2, "the run was given up");
+    let sweep = [&["sweep"], &RUN[1..], &["--seeds", "0..1", "--jobs", "1", "-v"]].concat();
+    let ran = check(folder.path(), &sweep, 2, "the run was given up");
+    assert!(ran.err.contains("continued from 1 snapshot"), "{}", ran.err);
     let said = ran.out.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(said.contains("of python3 on n1 spins in climb (count.so+0x"), "{said}");
-    assert_eq!(log(&folder).matches("rounds True").count(), 2, "{}", log(&folder));
 }
