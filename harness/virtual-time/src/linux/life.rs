@@ -153,7 +153,8 @@ impl Machine {
 
     /// Waits for the ends of all threads that a signal is killing.
     pub fn bury_killed(&mut self) -> io::Result<()> {
-        let is_dying = |thread: &&Thread| thread.tid.event().is_err();
+        // A signal kills all threads of a process, and the kernel reports the first thread last.
+        let is_dying = |thread: &&Thread| thread.tid == thread.pid && thread.tid.event().is_err();
         // The end of one process can kill others.
         while let Some(&Thread { tid, .. }) = { self.threads.alive().rfind(is_dying) } {
             let mut watchdog = Watchdog::default();

@@ -91,6 +91,8 @@ pub struct Machine {
     pub races: Races,
     pub traps: Traps,
     pub loops: Vec<Known>,
+    /// Whether any thread was preempted in a cycle.
+    pub has_found_cycle: bool,
     pub record: Record,
     pub unwinder: Unwinder,
     pub strace: Strace,
@@ -124,6 +126,7 @@ impl Machine {
             races: Races::default(),
             traps: Traps::default(),
             loops: setup.loops.iter().map(Known::new).collect(),
+            has_found_cycle: false,
             record: Record::default(),
             unwinder: Unwinder::default(),
             debugger: None,

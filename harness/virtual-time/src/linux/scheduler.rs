@@ -64,6 +64,8 @@ impl Scheduler {
         for thread in threads.alive() {
             match thread.state {
                 State::Lending | State::Ended => {}
+                // Most threads of a large system are in this state.
+                State::Waiting(NEVER) if thread.stall_end_ns <= now => {}
                 _ if thread.is_stopped || !thread.is_wrack && hosts[thread.host].is_paused => {}
                 _ if thread.stall_end_ns > now => until_ns = until_ns.min(thread.stall_end_ns),
                 State::Waiting(ns) if ns > now => until_ns = until_ns.min(ns),

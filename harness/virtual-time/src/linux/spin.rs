@@ -27,6 +27,10 @@ const STEPS_MIN: usize = 32;
 /// A look follows one instruction for this much real time that the thread has computed. That adds
 /// about a twentieth to a long computation.
 const COMPUTED_NS_PER_STEP: u64 = 400 * MICROSECOND;
+/// A thread computes for this long before its first look. Runtimes often compute for a few milliseconds while they start, and a
+/// look would take about as long again. So looks come early only after a thread of the run was found in a cycle.
+const FIRST_LOOK_NS: u64 = 40 * MILLISECOND;
+const EARLY_FIRST_LOOK_NS: u64 = MILLISECOND;
 /// A thread rests as long as it has spun before, within these bounds.
 const REST_NS_MIN: u64 = 10 * MICROSECOND;
 const REST_NS_MAX: u64 = 4 * MILLISECOND;
@@ -82,7 +86,8 @@ impl Machine {
     /// Errors: it does neither.
     pub(super) fn run_or_preempt(&mut self, tid: Tid, mut signal: i32) -> io::Result<Status> {
         self.set_breakpoints(tid)?;
-        let mut watchdog = Watchdog::interrupting();
+        let first_look_ns = if self.has_found_cycle { EARLY_FIRST_LOOK_NS } else { FIRST_LOOK_NS };
+        let mut watchdog = Watchdog::interrupting_after(first_look_ns);
         // After a rest, it is probably still in its cycle.
         let mut looks = std::mem::take(&mut self.threads[tid].spin.is_in_cycle);
         loop {
@@ -122,6 +127,7 @@ impl Machine {
                 let point = stepper.machine.hosts[host].chance.below(period as u64) as usize;
                 let stop = stepper.advance((steps_to_start + point) % period)?;
                 drop(stepper);
+                self.has_found_cycle = true;
                 let spin = &mut self.threads[tid].spin;
                 (spin.period, spin.is_in_cycle) = (period, stop.is_none());
                 self.let_spinner_rest(tid, REST_NS_MAX.max(period as u64 * REST_NS_PER_STEP));

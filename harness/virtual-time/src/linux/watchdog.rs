@@ -3,7 +3,7 @@
 
 use std::{fs, io};
 
-use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::duration::SECOND;
 use wrack_tracee::{ProcessorTime, TICK, Tid};
 
 use super::calls::name_of;
@@ -31,9 +31,9 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// One that interrupts the thread each time that its processor time has doubled.
-    pub fn interrupting() -> Self {
-        Self { interrupts_at_ns: Some(MILLISECOND), ..Self::default() }
+    /// One that interrupts the thread after this processor time, and then each time that it has doubled.
+    pub fn interrupting_after(ns: u64) -> Self {
+        Self { interrupts_at_ns: Some(ns), ..Self::default() }
     }
 
     pub fn computed_ns(&self) -> u64 {

@@ -29,7 +29,9 @@ const SEPARATOR: &str = "%";
 /// The most symbolic links that are followed to find out whether a path leads here.
 const LINKS_MAX: usize = 4;
 /// No such link is expected below these folders, from which most files are opened.
-const LIBRARIES: [&str; 2] = ["/usr/", "/lib/"];
+const LIBRARIES: [&str; 3] = ["/usr/", "/lib/", "/opt/"];
+/// The same holds for these folders of package managers, wherever they are.
+const PACKAGES: [&str; 3] = ["/node_modules/", "/site-packages/", "/lib/python3"];
 /// The last of the folders of `/sys` that programs see. Some count the processors by their folders.
 const PROCESSOR: &str = "/sys/devices/system/cpu/cpu0";
 const TEXT_BYTES_USUAL: usize = 4_096;
@@ -159,10 +161,13 @@ pub fn locate(caller: &mut Caller<'_>, folder: Fd, path: &Path, follows: bool) -
     })
 }
 
-/// Whether a path leads below one of the [`LIBRARIES`], and not out again.
+/// Whether a path leads below one of the [`LIBRARIES`] or [`PACKAGES`], and not out again.
 pub fn is_in_library(path: &Path) -> bool {
-    let is_below = |path: &str| LIBRARIES.iter().any(|folder| path.starts_with(folder));
-    path.to_str().is_some_and(|path| is_below(path) && !path.contains(".."))
+    let Some(path) = path.to_str().filter(|path| path.starts_with('/')) else { return false };
+    let is_of_package =
+        || PACKAGES.iter().any(|folder| path.contains(folder)) && !path.starts_with("/proc/");
+    (LIBRARIES.iter().any(|folder| path.starts_with(folder)) || is_of_package())
+        && !path.contains("..")
 }
 
 /// An absolute path without `.`, `..` and needless separators.

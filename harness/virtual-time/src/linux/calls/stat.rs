@@ -2,12 +2,14 @@
 //! programs see others.
 
 use std::collections::BTreeSet;
+use std::os::fd::OwnedFd;
 use std::path::Path;
 use std::{fs, io};
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use rustix::fs::{
-    FileType, Mode, OFlags, ResolveFlags, Stat, fstat, major, makedev, minor, open, openat2,
+    AtFlags, FileType, Mode, OFlags, ResolveFlags, Stat, Statx, StatxFlags, fstat, major, makedev,
+    minor, open, openat2, statx,
 };
 use rustix::io::{Errno, Result};
 use syscalls::Sysno;
@@ -178,7 +180,7 @@ pub fn stat(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
     let layout = if call.number == Sysno::statx { STATX } else { STAT };
     let follows = call.number != Sysno::lstat && call.flags.0 & libc::AT_SYMLINK_NOFOLLOW == 0;
     let real = match look_from_outside(caller, call)? {
-        Some(found) => encode(caller, &found),
+        Some(real) => real,
         None => {
             caller.note_lookup(call.fd, call.path);
             proc::verify_shown(caller, call.fd, call.path, follows)?;
@@ -191,37 +193,73 @@ pub fn stat(caller: &mut Caller<'_>, call: GetStatus) -> Outcome {
     disguise(caller, call, &layout, real)
 }
 
-/// The status, where the supervisor finds the same as the thread would. That saves a stop in one of the most frequent calls.
-fn look_from_outside(caller: &mut Caller<'_>, call: GetStatus) -> Result<Option<Stat>> {
-    let path = match call.number {
-        Sysno::fstat => return caller.stat(call.fd).map(Some),
-        Sysno::statx => None,
-        _ => call.path.0.path().ok(),
-    };
-    match (path, call.flags.0) {
+/// The kernel's answer, where the supervisor finds the same as the thread would. That saves a stop in one of the most frequent calls.
+fn look_from_outside(caller: &mut Caller<'_>, call: GetStatus) -> Result<Option<Vec<u8>>> {
+    let Some(file) = open_from_outside(caller, call)? else { return Ok(None) };
+    if call.number != Sysno::statx {
+        return Ok(fstat(file).ok().map(|found| encode(caller, &found)));
+    }
+    let wanted = StatxFlags::from_bits_retain(call.mask);
+    if !(StatxFlags::BASIC_STATS | StatxFlags::BTIME).contains(wanted) {
+        return Ok(None);
+    }
+    Ok(statx(file, "", AtFlags::EMPTY_PATH, wanted)
+        .ok()
+        .map(|found| encode_extended(caller, &found)))
+}
+
+fn open_from_outside(caller: &mut Caller<'_>, call: GetStatus) -> Result<Option<OwnedFd>> {
+    if call.number == Sysno::fstat {
+        return caller.file(call.fd).map(Some);
+    }
+    match (call.path.0.path().ok(), call.flags.0) {
         (Some(path), libc::AT_EMPTY_PATH) if path.as_os_str().is_empty() && call.fd.0 >= 0 => {
-            caller.stat(call.fd).map(Some)
+            caller.file(call.fd).map(Some)
         }
         (Some(path), 0 | libc::AT_SYMLINK_NOFOLLOW) if proc::is_in_library(&path) => {
             caller.note_lookup(call.fd, call.path);
-            of_library(caller.tid, &path)
+            open_in_library(caller.tid, &path)
         }
         _ => Ok(None),
     }
 }
 
 /// Interpreters look for thousands of files there. Links are left to the thread, for which they can lead elsewhere.
-fn of_library(Tid(tid): Tid, path: &Path) -> Result<Option<Stat>> {
+fn open_in_library(Tid(tid): Tid, path: &Path) -> Result<Option<OwnedFd>> {
     let flags = OFlags::PATH | OFlags::CLOEXEC;
     let Ok(root) = open(format!("/proc/{tid}/root"), flags, Mode::empty()) else { return Ok(None) };
     let resolve = ResolveFlags::IN_ROOT | ResolveFlags::NO_SYMLINKS;
-    match openat2(root, path, flags, Mode::empty(), resolve).and_then(fstat) {
+    match openat2(root, path, flags, Mode::empty(), resolve) {
         Err(Errno::NOENT) => Err(Errno::NOENT),
         found => Ok(found.ok()),
     }
 }
 
-/// The bytes with which the kernel would answer the thread.
+/// The bytes with which the kernel would answer the thread's `statx`. Source: statx(2).
+fn encode_extended(caller: &mut Caller<'_>, it: &Statx) -> Vec<u8> {
+    let pid = caller.thread().pid;
+    let [user, group] = caller.machine.file_status.owner_of(pid);
+    let pair = |low: u32, high: u32| u64::from(low) | u64::from(high) << 32;
+    let mut words = vec![
+        pair(it.stx_mask, it.stx_blksize),
+        it.stx_attributes.bits(),
+        pair(it.stx_nlink, user.seen(it.stx_uid)),
+        pair(group.seen(it.stx_gid), it.stx_mode.into()),
+        it.stx_ino,
+        it.stx_size,
+        it.stx_blocks,
+        it.stx_attributes_mask.bits(),
+    ];
+    for time in [it.stx_atime, it.stx_btime, it.stx_ctime, it.stx_mtime] {
+        words.extend([time.tv_sec.cast_unsigned(), time.tv_nsec.into()]);
+    }
+    words.push(pair(it.stx_rdev_major, it.stx_rdev_minor));
+    words.push(pair(it.stx_dev_major, it.stx_dev_minor));
+    words.resize(size_of::<Statx>() / 8, 0);
+    bytes_of(&words)
+}
+
+/// The same for its `stat`.
 fn encode(caller: &mut Caller<'_>, it: &Stat) -> Vec<u8> {
     let pid = caller.thread().pid;
     let [user, group] = caller.machine.file_status.owner_of(pid);

@@ -39,3 +39,27 @@ threading.Thread(target=write_when_full).start()
     check(folder.path(), &RUN, 0, "valid");
     assert!(log(&folder).contains("fits True False"), "{}", log(&folder));
 }
+
+#[test]
+fn statx_of_a_package_is_the_same_as_in_the_thread() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // The supervisor answers for an absolute path and for a descriptor, and the thread for a relative path.
+    let folder = with_result(
+        r#"
+import ctypes, os
+def statx(folder, path, flags):
+    answer = ctypes.create_string_buffer(b"?" * 256)
+    return ctypes.CDLL(None).statx(folder, path.encode(), flags, 0xFFF, answer), answer.raw
+os.makedirs("node_modules/a")
+with open("node_modules/a/index.js", "w") as file: file.write("1")
+os.symlink("a/index.js", "node_modules/link")
+paths = [f"node_modules/{name}" for name in ("a", "a/index.js", "link", "missing")]
+same = [statx(-100, path, flags) == statx(-100, os.path.abspath(path), flags) for path in paths for flags in (0, 0x100)]
+same.append(statx(-100, paths[1], 0) == statx(os.open(paths[1], os.O_RDONLY), "", 0x1000))
+print("same:", all(same), same, flush=True)
+"#,
+    );
+    assert!(super::log(&folder).contains("same: True"), "{}", super::log(&folder));
+}
