@@ -148,7 +148,12 @@ impl Image {
 
     /// Where a function begins.
     pub fn source_of(&self, function: &Function) -> Option<Source> {
-        self.frames(function.entry).pop()?.source
+        // `frames` would also demangle its name, which is slow for C++.
+        let mut frames = match self.go_record_at(function.entry) {
+            Some(record) => record.frames(&self.elf, function.entry),
+            None => self.dwarf()?.frames(function.entry),
+        };
+        frames.pop()?.source
     }
 
     /// The frame at an address, if that is in code of Go's compiler or assembler.
