@@ -447,11 +447,12 @@ impl Size {
     /// The size of a scenario and its run.
     pub fn from_run(scenario: &Scenario, run: &Run) -> Self {
         let injected = run.faults.iter().filter(|fault| fault.injected_ns.is_some());
+        let has_only_tests = scenario.system().is_some_and(System::has_only_tests);
         Self {
             operations: run.history.operations.len(),
             faults: injected.count(),
             nodes: scenario.nodes.len(),
-            clients: scenario.workload.clients,
+            clients: if has_only_tests { 0 } else { scenario.workload.clients },
             lasts_ns: scenario.phases.faults_ns + scenario.phases.quiet_ns,
         }
     }

@@ -31,11 +31,12 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
         let (workloads, clients) = (named(workloads), clients.join(", "));
         format!("  tried: {workloads} with {clients} clients; {faults}; {parameters}\n")
     } else {
-        format!(
-            "  tried: {} with randomised loads; {faults}\n  {}\n",
-            named(workloads),
-            turns(&themes, group.summary.seeds)
-        )
+        let load = if scenario.system().is_some_and(|system| system.has_only_tests()) {
+            "the system's tests".into()
+        } else {
+            format!("{} with randomised loads", named(workloads))
+        };
+        format!("  tried: {load}; {faults}\n  {}\n", turns(&themes, group.summary.seeds))
     };
     if let Some(limits) = scenario.system().and_then(|system| limits(&system.search)) {
         let _ = writeln!(text, "  narrowed: {limits}");

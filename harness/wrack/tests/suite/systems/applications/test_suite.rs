@@ -48,7 +48,11 @@ fn a_test_that_never_passes_again_is_shown_shrunk_kept_and_gated() {
     let report = shop.read(&format!("{RESULT}/report.html"));
     assert!(report.contains("at line 7") && !report.contains("at line 7 <b>"));
     assert!(shop.log("test-runner").contains("AssertionError: locked"));
-    shop.expect(&format!("shrink {RESULT} --max-runs 6"), 0, &["wrote wrack-shrunk/"]);
+    shop.expect(
+        &format!("shrink {RESULT} --max-runs 6"),
+        0,
+        &["wrote wrack-shrunk/", "clients            0 → 0"],
+    );
     let shrunk = shop.read("wrack-shrunk/case-reference.toml");
     assert!(shrunk.contains("\"crash\"") && !shrunk.contains("\"pause\""), "{shrunk}");
     shop.expect("gate wrack-shrunk/case-reference.toml --seeds 0..1", 1, &["shop::visits"]);

@@ -59,7 +59,8 @@ def start_session_with_two_daemons():
     os.fork()
 
 
-# Their sessions or process groups have lost their leaders. The last one is in the session of this process.
+# Their sessions or process groups have lost their leaders.
+# The last one is in the session of this process.
 orphans = [orphan(os.setsid), orphan(os.setsid, os.setpgrp), orphan(os.setpgrp), orphan(os.getpid)]
 orphan(start_session_with_two_daemons)
 
