@@ -100,6 +100,11 @@ impl Answer {
         }
     }
 
+    /// Why there is no result; empty if there is one.
+    pub fn reason(self) -> SmolStr {
+        self.result().err().unwrap_or_default()
+    }
+
     /// The answer, if it may be damaged data.
     pub fn malformed(&self) -> Option<&Malformed> {
         if let Self::Unexplained(gap) = self { gap.malformed.as_ref() } else { None }

@@ -187,7 +187,7 @@ impl<'a> Route<'a> {
             self.shared.errors().add(attempted);
             let (is_unknown, duplicate) =
                 (answer.is_unknown(), is_idempotent.then(|| (member, id.clone())));
-            have_all_refused &= context.standbys().explain(function, &answer);
+            have_all_refused &= context.standbys().may_have_given(function, &answer);
             was_unanswered =
                 is_unknown || Duration::from_nanos(ns.saturating_sub(sent_ns)) >= within;
             if let Some(shared_home) = &self.home {

@@ -8,6 +8,7 @@ mod largest;
 mod members;
 mod own;
 mod pages;
+mod results;
 mod test_suite;
 mod watch;
 
@@ -21,7 +22,8 @@ use wrack_scenario::system::watch::STORING;
 use wrack_scenario::system::{PREPARE, Shape};
 use wrack_sim::NodeId;
 
-use self::members::reason;
+pub(crate) use self::results::is_empty;
+use self::results::{as_changed, as_initial, as_wanted};
 use crate::Workload;
 use crate::clients::ask::{Answer, Gap, Line, Question, Transcript};
 use crate::cluster::members::Members;
@@ -192,7 +194,7 @@ impl<'a> SmokeTest<'a> {
         let told = self.progress.told.len();
         let result = self.attempt(None, (function, argument), &|_| Ok(()))?;
         result.map_err(|answer| {
-            never_succeeds(&self.progress.told[told..], function, &reason(answer))
+            never_succeeds(&self.progress.told[told..], function, &answer.reason())
         })
     }
 
@@ -342,7 +344,7 @@ impl<'a> SmokeTest<'a> {
                     return Err(never_succeeds(
                         &self.progress.told[told..],
                         function,
-                        &reason(answer),
+                        &answer.reason(),
                     ));
                 }
                 // Each failure can enter the history.
@@ -398,10 +400,7 @@ impl<'a> SmokeTest<'a> {
             !self.is_own && function != PREPARE && (!is_read || function == "receive");
         let (began, mut gaps_since, mut unknown) = (Instant::now(), None, 0);
         loop {
-            let (answer, exchanges) = match member {
-                Some(member) => self.send(member, (function, argument)),
-                None => self.send_to_server((function, argument)),
-            };
+            let (answer, exchanges) = self.send_through(member, (function, argument));
             let had_effect = answer.is_unknown() || matches!(answer, Answer::Ok(..));
             if is_recorded && had_effect {
                 let outcome = if answer.is_unknown() { Outcome::Info } else { Outcome::Ok };
@@ -547,84 +546,4 @@ fn never_succeeds(exchanges: &str, function: &str, why: &str) -> Refusal {
         "correct the request, or look for the error in the log of the member",
     );
     unfit(exchanges, &format!("`{function}`"), &gap)
-}
-
-fn wrong(why: String, advice: &str) -> Result<(), Gap> {
-    Err(Gap::passing(why, advice))
-}
-
-/// Whether a result shows no data: nothing, zero, an empty list, or micro-operations that read such.
-pub(crate) fn is_empty(result: &Value) -> bool {
-    let reads_nothing = |micro: &Value| matches!(micro.as_list(), Some([Value::Text(_), _, found]) if is_empty(found));
-    match result {
-        Value::List(items) => items.iter().all(reads_nothing),
-        value => matches!(value, Value::Nil | Value::Integer(0)),
-    }
-}
-
-fn as_initial(result: &Value, initial: &Value) -> Result<(), Gap> {
-    match result == initial || is_empty(result) && is_empty(initial) {
-        true => Ok(()),
-        false => wrong(
-            format!(
-                "the read returns{}, and the workload begins with{}",
-                or_nothing(result),
-                or_nothing(initial)
-            ),
-            "correct `value`, or make the data in `setup` or `prepare` agree with the settings of the workload",
-        ),
-    }
-}
-
-fn or_nothing(value: &Value) -> String {
-    if value.is_nil() { " nothing".to_owned() } else { spaced(value) }
-}
-
-fn as_wanted(result: &Value, wanted: Option<bool>) -> Result<(), Gap> {
-    match wanted {
-        Some(true) if *result == false.into() => wrong(
-            "that means a mismatch, although the expected value was just written".into(),
-            "correct `request` or `value`",
-        ),
-        Some(false) if *result != false.into() => wrong(
-            "that means a success, although nobody wrote the expected value".into(),
-            "set `mismatch` or `value`, so that a mismatch can be recognised",
-        ),
-        _ => Ok(()),
-    }
-}
-
-/// Whether a read shows one of the changes with these arguments.
-fn as_changed(
-    result: &Value,
-    shape: Shape,
-    written: &[&Value],
-    initial: &Value,
-) -> Result<(), Gap> {
-    fn numbers(value: &Value) -> Vec<i64> {
-        value.as_list().map_or(value.as_integer().into_iter().collect(), |all| {
-            all.iter().flat_map(numbers).collect()
-        })
-    }
-    // Offsets and objects have small numbers, and the values of the smoke test large ones.
-    let largest = written.iter().filter_map(|argument| numbers(argument).into_iter().max());
-    let is_changed = match shape {
-        Shape::Any => true,
-        Shape::Number | Shape::Balances => as_initial(result, initial).is_err() && !result.is_nil(),
-        _ => { largest }.any(|value| numbers(result).contains(&value)),
-    };
-    let why = || {
-        format!(
-            "the read still returns{}, which does not show the changes before it",
-            or_nothing(result)
-        )
-    };
-    if is_changed {
-        Ok(())
-    } else {
-        wrong(
-            why(),
-            "correct `request` or `value`, or the request of the change; or raise `settles_within`",
-        )
-    }
 }

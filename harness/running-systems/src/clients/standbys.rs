@@ -24,7 +24,7 @@ impl Standbys {
     pub fn add(&mut self, function: &str, member: usize, answer: Answer) {
         self.by_function.entry(function.into()).or_default().insert(member);
         self.are_closed |= matches!(answer, Answer::NotSent(_));
-        self.reasons.entry(member).or_insert(answer.result().err().unwrap_or_default());
+        self.reasons.entry(member).or_insert(answer.reason());
     }
 
     pub fn exist(&self) -> bool {
@@ -36,7 +36,7 @@ impl Standbys {
     }
 
     /// Whether a standby may give this answer to a function, so that another member should be asked.
-    pub fn explain(&self, function: &str, answer: &Answer) -> bool {
+    pub fn may_have_given(&self, function: &str, answer: &Answer) -> bool {
         let is_closed = self.are_closed && matches!(answer, Answer::NotSent(_));
         self.by_function.contains_key(function)
             && (is_closed || matches!(answer, Answer::Refused(_)))

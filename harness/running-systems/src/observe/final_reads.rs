@@ -301,7 +301,7 @@ impl Reader {
     fn attempt(&mut self, question: Question<'_>) -> (Answer, Option<ServerError>) {
         let context = self.line.context.clone();
         let own = self.line.attempt(self.member, question);
-        if !context.standbys().explain(question.function, &own.0) {
+        if !context.standbys().may_have_given(question.function, &own.0) {
             return own;
         }
         for member in context.callable().into_iter().filter(|member| *member != self.member) {

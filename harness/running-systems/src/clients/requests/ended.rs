@@ -1,7 +1,7 @@
 //! The outcome of an operation whose requests have not all succeeded.
 
 use serde_json::Value as Json;
-use wrack_scenario::system::{Carrier, Shape};
+use wrack_scenario::system::Shape;
 
 use super::{Attempt, End};
 use crate::clients::ask::{Answer, Gap, Question};
@@ -10,9 +10,7 @@ use crate::clients::protocol::{ErrorCategory, RequestError};
 impl Attempt<'_> {
     /// The outcome of an operation that has ended early.
     pub(super) fn ended(&self, end: End<'_>, question: Question<'_>) -> Answer {
-        let Carrier::Requests { refused, .. } = &self.context.system.client.by else {
-            unreachable!("the client sends requests")
-        };
+        let client = &self.context.system.client;
         let (shape, reading) = question.reading(self.context);
         let declined = || Answer::Ok(false.into(), self.by);
         let answer = match end {
@@ -33,7 +31,7 @@ impl Attempt<'_> {
                         (_, Some(result)) => Answer::Ok(result, self.by),
                     }
                 }
-                named if named == call.mismatch.as_ref() || refused.contains(&code) => {
+                named if named == call.mismatch.as_ref() || client.refuses_with(&code) => {
                     Answer::Refused(why.into())
                 }
                 _ if class == ErrorCategory::Unexplained => {

@@ -5,7 +5,7 @@
 use std::time::{Duration, Instant};
 
 use wrack_driver::Refusal;
-use wrack_history::{SmolStr, Value};
+use wrack_history::Value;
 
 use super::{Accept, SmokeTest};
 use crate::clients::ask::Answer;
@@ -40,6 +40,18 @@ impl SmokeTest<'_> {
     /// The member that has served most recently, or else the first one.
     pub(super) fn server(&self) -> usize {
         self.progress.server.unwrap_or(self.context.system.client.to[0])
+    }
+
+    /// Sends an operation to this member, or else to one that serves.
+    pub(super) fn send_through(
+        &mut self,
+        member: Option<usize>,
+        operation: (&str, &Value),
+    ) -> (Answer, String) {
+        match member {
+            Some(member) => self.send(member, operation),
+            None => self.send_to_server(operation),
+        }
     }
 
     /// Sends an operation to the system, and moves on from members that turn it down.
@@ -97,7 +109,7 @@ impl SmokeTest<'_> {
                 continue;
             }
             if Instant::now() > self.until {
-                let why = reason(refusals.swap_remove(0).1);
+                let why = refusals.swap_remove(0).1.reason();
                 return Err(
                     format!("no member executed {function} within `starts_within`: {why}").into()
                 );
@@ -145,15 +157,10 @@ impl SmokeTest<'_> {
             _ => "",
         };
         let name = &self.context.names[member.unwrap_or(self.server())];
-        let why = reason(answer);
+        let why = answer.reason();
         Err(format!(
             "{name} was not ready within `starts_within`: {function} failed: {why}{advice}"
         )
         .into())
     }
-}
-
-/// Why an answer is no result.
-pub(super) fn reason(answer: Answer) -> SmolStr {
-    answer.result().err().unwrap_or_default()
 }

@@ -79,10 +79,7 @@ impl SmokeTest<'_> {
         let began = Instant::now();
         loop {
             let argument = &self.argument(function, kept)?;
-            let (answer, exchanges) = match member {
-                Some(member) => self.send(member, (function, argument)),
-                None => self.send_to_server((function, argument)),
-            };
+            let (answer, exchanges) = self.send_through(member, (function, argument));
             if member.is_some() && self.may_be_standby(&answer) {
                 return Ok(Some(answer));
             }
