@@ -40,7 +40,7 @@ pub(super) fn rule_out(request: &RunRequest<'_>, record: &mut Record) {
     )));
 }
 
-/// The same run without tests during the faults. Its logs must not replace those of the run itself.
+/// The same run without tests during the faults. It logs to another folder, so that the original logs remain.
 fn control_run(request: &RunRequest<'_>) -> Record {
     let mut scenario = request.scenario.clone();
     let subject = Arc::make_mut(scenario.subject.as_mut().expect("it was fitted to a system"));

@@ -2,7 +2,7 @@
 //!
 //! The kernel aligns some of them for huge pages. Whether it does depends on its version, on the file system, and on whether the
 //! file is behind an overlay, which in turn depends on the user. All later mappings move with them, and programs hash addresses.
-//! So the supervisor applies one rule everywhere: that of Linux 6.12 for a file system without huge pages.
+//! So the supervisor applies one rule everywhere, the one that Linux 6.12 uses on a file system without huge pages.
 
 use std::io;
 use std::ops::Range;
@@ -25,7 +25,7 @@ const VDSO_BYTES: u64 = 8 * PAGE;
 const PLACED_OTHERWISE: i32 =
     libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE | libc::MAP_32BIT | libc::MAP_HUGETLB;
 
-/// These rules of the filter precede those of the table of calls.
+/// The filter checks these rules before the rules in the table of calls.
 pub const RULES: [Rule; 2] = [
     Rule { number: Sysno::mmap as u32, stops: Stops::AlsoIfAtLeast(1, HUGE_PAGE as u32) },
     Rule { number: Sysno::mremap as u32, stops: Stops::AlsoIfAtLeast(2, HUGE_PAGE as u32) },
