@@ -63,7 +63,7 @@ with open(sys.path[0] + "/large", "rb") as file:
     grown = libc.mremap(small, 4096, 4 * MIB + 4096, 1, 0, 0)
 anonymous = libc.mmap(0, 4 * MIB, mmap.PROT_READ, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS, -1, 0)
 print("distances", private - shared, shared - grown, anonymous % (2 * MIB))
-print("addresses", private, id(__import__("ssl")), flush=True)
+print("addresses", private, id(__import__("ssl")), sys.getallocatedblocks(), flush=True)
 "#;
 
 #[test]
@@ -75,6 +75,10 @@ fn large_mappings_have_the_same_addresses_for_every_user_and_file_system() {
         let folder = of_python(&(LARGE_MAPPINGS.to_owned() + &store_in_python()), "");
         fs::File::create(folder.path().join("large")).unwrap().set_len(8 << 20).unwrap();
         let mut wrack = program(folder.path(), is_ordinary);
+        // An ordinary user has a copy of Wrack in this folder. Python lists the folder, so one more name would move its objects.
+        if !folder.path().join("program").exists() {
+            fs::write(folder.path().join("program"), "").unwrap();
+        }
         wrack.env("PATH", USUAL_PATH);
         run(wrack, &RUN).exits(0);
         log(&folder)
