@@ -98,6 +98,8 @@ impl Program {
         let read = match shape {
             _ if self.context.system.client.is_own(question.function) => Some(value(result)),
             _ if question.function == DELETE => Some(value(result)),
+            // The smoke test has shown that the program answers a mismatch differently.
+            _ if question.function == "cas" && result.is_null() => Some(true.into()),
             // Not every program says more than that it has executed the operation.
             Shape::Success if result.is_null() => Some(Value::Nil),
             Shape::NumberIfGiven => reading.result(shape, result).or(Some(value(result))),

@@ -301,6 +301,14 @@ impl<'a> SmokeTest<'a> {
         Ok(())
     }
 
+    /// A client program may report a mismatch as `fail`. Once it has executed a cas, waiting would not change that answer.
+    fn is_mismatch_of_program(&self, function: &str, answer: &Answer) -> bool {
+        self.context.system.client.is_program()
+            && function == "cas"
+            && matches!(answer, Answer::Refused(_))
+            && self.progress.results.iter().any(|(served, _)| served == function)
+    }
+
     fn pause(&mut self) -> Result<(), Refusal> {
         thread::sleep(PAUSE);
         Ok(self.members.are_running()?)
@@ -462,6 +470,7 @@ impl<'a> SmokeTest<'a> {
                 }
                 Err(why)
                     if is_last
+                        || self.is_mismatch_of_program(function, &answer)
                         || (member.is_some() && self.may_be_standby(&answer))
                         || began.elapsed() > patience
                         || Instant::now() > self.until =>
