@@ -108,7 +108,8 @@ impl RunningSystem {
             if setup.has_rot { Damages::with_rot(&members) } else { Ok(Damages::default()) };
         let damages =
             damages.map_err(|error| format!("cannot read the data of a member: {error}"))?;
-        let shared = Arc::new(Shared::new(Recorder::new(TraceLevel::Hash, true)));
+        let recorder = Recorder::new(TraceLevel::Hash, true);
+        let shared = Arc::new(Shared::new(recorder, setup.has_generated_operations));
         let scale = context.workload.padding.and_then(crate::Padding::scale);
         for note in notes
             .into_iter()

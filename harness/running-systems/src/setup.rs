@@ -29,6 +29,8 @@ pub struct Setup {
     pub steps_clocks: bool,
     /// Whether faults damage the files of members.
     pub has_rot: bool,
+    /// Whether the workload generates the operations. Otherwise the scenario lists them.
+    pub has_generated_operations: bool,
     /// Whether clients read everything after each recovery, and stop when the system serves them after the heal.
     pub follows_recovery: bool,
     /// The members whose requests from other members a fault can affect.

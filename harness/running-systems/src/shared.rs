@@ -20,6 +20,8 @@ use crate::observe::tally::Tally;
 pub(crate) struct Shared {
     pub began: Instant,
     pub activity: Activity,
+    /// Whether clients may replace an operation that they cannot send. Those that a scenario lists stay as they are.
+    pub has_generated_operations: bool,
     /// When the run began to wait for its end, because all clients had finished.
     pub waits_since: OnceLock<Instant>,
     /// The first action of an operator that was given up, in words.
@@ -49,11 +51,12 @@ pub(crate) struct Quiet {
 
 impl Shared {
     /// Starts the clock of the run.
-    pub fn new(recorder: Recorder) -> Self {
+    pub fn new(recorder: Recorder, has_generated_operations: bool) -> Self {
         let began = Instant::now();
         Self {
             began,
             activity: Activity::new(began),
+            has_generated_operations,
             waits_since: OnceLock::new(),
             unfinished: OnceLock::new(),
             recorder: Mutex::new(recorder),

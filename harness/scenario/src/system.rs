@@ -77,6 +77,11 @@ pub const BUILT_IN: &str = "built-in";
 /// The entry of `forbidden` that stands for every error.
 pub const ANY_ERROR: &str = "*";
 
+/// The name of the assertion that an entry of `forbidden` stands for.
+pub fn forbidden_assertion(text: &str) -> SmolStr {
+    if text == ANY_ERROR { "no error occurs".into() } else { format!("{text} never occurs").into() }
+}
+
 /// More members than this do not fit on one machine.
 pub(crate) const NODES_MAX: i64 = 25;
 /// The value of `restart` for members that stay down when they exit by themselves.

@@ -252,6 +252,7 @@ fn setup(request: &RunRequest<'_>, start: &Start) -> Setup {
         ]
         .into_iter()
         .any(has),
+        has_generated_operations: request.scenario.operations.is_none(),
         follows_recovery: request.scenario.follows_recovery
             && request.scenario.operations.is_none(),
         steps_clocks: has(FaultKind::ClockStep),

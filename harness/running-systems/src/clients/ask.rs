@@ -154,9 +154,9 @@ pub(crate) trait Ask: Send {
         Value::Nil
     }
 
-    /// The output of the last attempt, if it ran a command.
-    fn take_output(&mut self) -> Option<Output> {
-        None
+    /// The output of each command that the last attempt ran, in order.
+    fn take_outputs(&mut self) -> Vec<Output> {
+        Vec::new()
     }
 
     /// The error of the last attempt, if it had a status from 500 to 599, or no answer.
@@ -203,9 +203,9 @@ impl Line {
         self.ask.subscribe(member, question, position, &mut self.transcript)
     }
 
-    /// See [`Ask::take_output`].
-    pub fn take_output(&mut self) -> Option<Output> {
-        self.ask.take_output()
+    /// See [`Ask::take_outputs`].
+    pub fn take_outputs(&mut self) -> Vec<Output> {
+        self.ask.take_outputs()
     }
 
     /// See [`Ask::kept`].

@@ -169,6 +169,10 @@ impl Running<'_, '_> {
                 comparison::make_sendable(planned, self.shared.lock().history(), self.can_write);
             }
             self.shared.recovery().steer(planned);
+            if self.shared.has_generated_operations {
+                let id = u64::from(planned.number) * self.clients + self.client as u64;
+                self.sessions.route.make_sendable(planned, id);
+            }
             self.sessions.check_start(planned.due_ns.max(self.resumed_ns));
         }
         if let Some(own) = self.shared.replanned().get(self.client) {

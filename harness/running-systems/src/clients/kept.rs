@@ -7,12 +7,16 @@
 use std::collections::VecDeque;
 
 use wrack_history::{SmolStr, Value};
-use wrack_scenario::system::Access;
 use wrack_scenario::system::own::{named, names};
+use wrack_scenario::system::{Access, Procedure};
+use wrack_sim::PlannedOperation;
 use wrack_sim::chance::{Digest, finish};
+use wrack_sim::client::Argument;
 
 /// Older answers are forgotten, which bounds the time for a choice.
 const ANSWERS_MAX: usize = 10_000;
+/// The unique numbers of replacements begin here, above those of the workload and of the smoke test.
+const REPLACED: i64 = 200_000_000;
 
 #[derive(Default)]
 pub(crate) struct Kept(VecDeque<Values>);
@@ -78,12 +82,52 @@ impl Kept {
         }
         named(all)
     }
+
+    /// Replaces an own operation that lacks a value by the operation that keeps this value: a `cancel` before the first
+    /// `order` becomes an `order`. `id` differs for each operation of the run.
+    pub fn make_sendable(&self, planned: &mut PlannedOperation, client: &Access, id: u64) {
+        let mut chance = id;
+        // The replacement can lack a value too, and operations can need each other's values.
+        for _ in 0..client.own.len() {
+            let PlannedOperation { function, key, argument: Argument::Value(argument), .. } =
+                &*planned
+            else {
+                return;
+            };
+            let party = Party { client, function, key, origin: (0, id) };
+            let Some(provider) = provider(client, function, &self.complete(party, argument)) else {
+                return;
+            };
+            let below = |limit: u64| {
+                chance = finish(chance.wrapping_add(1));
+                chance % limit
+            };
+            let argument = client.draw(provider, REPLACED + id.cast_signed(), below);
+            planned.argument = Argument::Value(argument.unwrap_or_default());
+            planned.function = provider.clone();
+        }
+    }
+}
+
+/// The own operation that keeps a value which this argument lacks.
+fn provider<'a>(client: &'a Access, function: &str, argument: &Value) -> Option<&'a SmolStr> {
+    let needed = first_missing(client, function, argument)?;
+    let keeps_it = |other: &&SmolStr| {
+        *other != function
+            && client.procedures_of(other).flat_map(Procedure::kept).any(|name| name == needed)
+    };
+    let mut called = client.own.iter().filter(|(_, own)| own.weight > 0).map(|(name, _)| name);
+    called.find(keeps_it)
+}
+
+fn first_missing<'a>(client: &'a Access, function: &str, argument: &Value) -> Option<&'a str> {
+    let is_missing = |needed: &&str| names(argument).all(|(name, _)| name != *needed);
+    client.needs(function).into_iter().find(is_missing)
 }
 
 /// Why an operation with this argument cannot be sent, if it lacks a value.
 pub(crate) fn lack(client: &Access, function: &str, argument: &Value) -> Option<String> {
-    let is_lacking = |needed: &&str| names(argument).all(|(name, _)| name != *needed);
-    let needed = client.needs(function).into_iter().find(is_lacking)?;
+    let needed = first_missing(client, function, argument)?;
     Some(format!("no answer has had a value for `{needed}` yet"))
 }
 

@@ -48,13 +48,15 @@ pub(crate) struct Requests {
     cookies: BTreeMap<usize, CookieJar>,
     /// The values of the last operation, which `acknowledge` knows.
     last: Data,
+    /// What the commands among the steps of the last operation have printed.
+    outputs: Vec<Output>,
     server_error: Option<ServerError>,
 }
 
 impl Requests {
     pub fn new(context: SystemContext) -> Self {
-        let (connections, logins, cookies, last, server_error) = Default::default();
-        Self { context, connections, logins, cookies, last, server_error }
+        let (connections, logins, cookies, last, outputs, server_error) = Default::default();
+        Self { context, connections, logins, cookies, last, outputs, server_error }
     }
 }
 
@@ -65,13 +67,15 @@ impl Ask for Requests {
         question: Question<'_>,
         transcript: &mut Transcript,
     ) -> Answer {
-        let Self { context, connections, logins, cookies, last, server_error } = self;
+        let Self { context, connections, logins, cookies, last, outputs, server_error } = self;
+        outputs.clear();
         let until = Instant::now() + question.within;
         let (data, cookie_names, has_effect, commit) = Default::default();
         let mut attempt = Attempt {
             context,
             connections,
             transcript,
+            outputs,
             member,
             until,
             data,
@@ -133,6 +137,7 @@ impl Ask for Requests {
             context: &self.context,
             connections: &mut self.connections,
             transcript,
+            outputs: &mut Vec::new(),
             member,
             until: Instant::now() + question.within,
             data,
@@ -151,8 +156,8 @@ impl Ask for Requests {
         own::named(found.filter(|(_, value)| !value.is_nil()))
     }
 
-    fn take_output(&mut self) -> Option<Output> {
-        self.connections.take_output()
+    fn take_outputs(&mut self) -> Vec<Output> {
+        std::mem::take(&mut self.outputs)
     }
 
     fn take_server_error(&mut self) -> Option<ServerError> {
@@ -173,6 +178,7 @@ struct Attempt<'a> {
     context: &'a SystemContext,
     connections: &'a mut Connections,
     transcript: &'a mut Transcript,
+    outputs: &'a mut Vec<Output>,
     member: usize,
     until: Instant,
     data: Data,
@@ -297,8 +303,9 @@ impl<'a> Attempt<'a> {
             until: self.until,
             transcript: self.transcript,
             cookies: Some(self.cookies),
-        })?;
-        Ok(Response { cookies: self.cookies.values(), ..response })
+        });
+        self.outputs.extend(self.connections.take_output());
+        Ok(Response { cookies: self.cookies.values(), ..response? })
     }
 
     /// Sends the steps in their order. The result is that of the last step with `value`, or else of the last step.

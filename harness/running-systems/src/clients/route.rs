@@ -16,7 +16,7 @@ use wrack_history::load::RetryPolicy;
 use wrack_history::{Operation, SmolStr, Value};
 use wrack_scenario::system::Access;
 use wrack_sim::client::{ClientPlan, RetryBudget};
-use wrack_sim::{Reply, Request};
+use wrack_sim::{PlannedOperation, Reply, Request};
 
 use crate::clients::ask::{Line, Question};
 use crate::clients::client::next_offset;
@@ -116,6 +116,14 @@ impl<'a> Route<'a> {
         (!party.client.needs(function).is_empty()).then(|| context.kept().complete(party, argument))
     }
 
+    /// See [`Kept::make_sendable`](crate::clients::kept::Kept::make_sendable).
+    pub fn make_sendable(&self, planned: &mut PlannedOperation, id: u64) {
+        let context = &self.line.context;
+        if context.system.client.is_own(&planned.function) {
+            context.kept().make_sendable(planned, &context.system.client, id);
+        }
+    }
+
     /// Sends an operation to one member after the other, as long as it certainly has no effect. A read is sent again
     /// after any failure but malformed data.
     pub fn carry(&mut self, &Attempt { to: home, operation, ref request }: &Attempt) -> Carried {
@@ -180,9 +188,8 @@ impl<'a> Route<'a> {
                 );
             }
             let ns = self.shared.now_ns();
-            if let Some(output) = self.line.take_output() {
-                commands::inspect(&output, (member, function), &answer, &context, self.shared);
-            }
+            let outputs = self.line.take_outputs();
+            commands::inspect(&outputs, (member, function), &answer, &context, self.shared);
             let attempted = Attempted { ns, member, function, answer: &answer, server_error };
             self.shared.errors().add(attempted);
             let (is_unknown, duplicate) =

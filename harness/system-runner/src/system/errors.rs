@@ -7,7 +7,7 @@ use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 use wrack_redaction::Redactor;
 use wrack_runner::Record;
 use wrack_scenario::System;
-use wrack_scenario::system::ANY_ERROR;
+use wrack_scenario::system::{ANY_ERROR, forbidden_assertion};
 
 use super::log_errors::{self, Found};
 
@@ -78,10 +78,9 @@ fn violation(text: &str, record: &Record) -> Option<FactRecord> {
     let all = errors.chain(lines.filter(|_| !is_any));
     let found = all.filter(|(.., line)| is_any || line.contains(text));
     let (ns, node, line) = found.min_by_key(|(ns, ..)| *ns)?;
-    let text = redactor.mask(text);
-    let name = if is_any { "no error occurs".into() } else { format!("{text} never occurs") };
+    let name = forbidden_assertion(&redactor.mask(text));
     let message = clipped(line.trim(), redactor);
-    let fact = Fact::AssertionFailed { name: name.into(), message };
+    let fact = Fact::AssertionFailed { name, message };
     Some(FactRecord { ns, node, fact })
 }
 

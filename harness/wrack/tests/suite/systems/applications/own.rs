@@ -48,3 +48,23 @@ cancel = { command = 'python3 -S {here}/shop.py call POST web:8080/orders/{order
     shop.edit(", mismatch = 9", "").edit("keep.order = 'id'", "keep.order = 'number'");
     shop.expect(RUN, 65, &["the response has no `number`", "in `order`, correct `keep`"]);
 }
+
+#[test]
+fn an_operation_that_lacks_a_kept_value_gives_way_to_the_one_that_keeps_it() {
+    let Some(shop) = Shop::new("own", ORDERS) else { return };
+    // Nearly every planned operation is a cancel, so the first ones have no order.
+    shop.edit("mismatch = 409", "mismatch = 409, weight = 100").edit("weight = 2", "weight = 1");
+    shop.expect(RUN, 0, &["valid"]);
+    let text = shop.read(&format!("{RESULT}/history.jsonl"));
+    let history = wrack_history::codec::read(text.as_bytes()).unwrap().history;
+    assert_eq!(history.operations[0].function, "order");
+    assert!(history.operations.iter().all(|one| one.is_ok()), "{text}");
+}
+
+#[test]
+fn a_forbidden_text_is_found_in_any_step() {
+    let steps = "[system.client.visit]\nsteps = [{ command = 'echo deadlock detected' }, { command = 'echo done' }]\n";
+    let system = format!("forbidden = ['deadlock']\n{ORDERS}{steps}");
+    let Some(shop) = Shop::new("own", &system) else { return };
+    shop.expect(RUN, 1, &["`visit` printed: deadlock detected"]);
+}
