@@ -98,6 +98,11 @@ impl FaultProfile {
     }
 }
 
+/// Whether a fault with these settings is defined by a system file.
+pub fn is_described(settings: &Settings) -> bool {
+    settings.0.contains_key(described::DESCRIBED)
+}
+
 #[cfg(test)]
 mod tests {
     use wrack_history::Setting;

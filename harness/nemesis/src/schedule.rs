@@ -286,7 +286,7 @@ impl Controller for Nemesis {
 }
 
 fn occurrences(entry: &ScheduledFault) -> impl Iterator<Item = (Name, Occurrence)> + use<'_> {
-    let is_described = entry.fault.settings.0.contains_key(crate::DESCRIBED);
+    let is_described = crate::profile::is_described(&entry.fault.settings);
     let action = ActionKind::of(&entry.fault.kind).map(crate::action::entry);
     let known = crate::find(&entry.fault.kind).copied().or(action).filter(|_| !is_described);
     let fault = known.unwrap_or_else(|| *crate::described::entry(entry));

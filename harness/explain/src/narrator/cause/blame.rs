@@ -163,7 +163,7 @@ fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> Vec<String> {
     let doubt = |doubt| match doubt {
         _ if has_upgrade(context, &shown.needed) => NEW_VERSION,
         Doubt::Timing => {
-            "That fault may only affect timing: the anomaly disappears when later events are timed differently"
+            "That fault may only affect timing: this instance disappears when later events are timed differently"
         }
         Doubt::Untested => "Wrack did not test whether that fault only affects timing",
     };

@@ -122,6 +122,7 @@ const OF_SYSTEMS: &[Rule] = &[
     stall::race,
     failed_test::logged_error,
     served::failover,
+    served::unshared_add,
     trails::last_trace,
     served::operations,
 ];

@@ -11,7 +11,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::stack::Hit;
 use wrack_history::{Anomaly, FaultKind, NodeIndex, Operation, Run};
 use wrack_plain_text::trail;
-use wrack_runner::fault_profile::{Data, FaultProfile, StopTime};
+use wrack_runner::fault_profile::{self, Data, FaultProfile, StopTime};
 use wrack_scenario::system::ROLLBACK;
 
 use super::identity::first_harm;
@@ -40,7 +40,7 @@ pub struct Likelihood {
     pub is_lossy: bool,
     /// It concerns a node of the anomaly.
     pub is_aimed: bool,
-    /// It stopped a node, or cut one off.
+    /// It stopped a node, cut one off, or ran a command of the system file, which can do either.
     pub is_stop: bool,
     /// The time from it to that change, or else to that moment.
     pub distance_ns: Reverse<u64>,
@@ -168,12 +168,13 @@ impl Reach {
             (Some(_), Some(down_ns)) => Some(harm_ns + down_ns),
             _ => Some(fault.healed_ns.unwrap_or(u64::MAX)),
         };
+        let is_commanded = fault_profile::is_described(&fault.settings);
         Likelihood {
             has_effect: fault.effect > 0,
             is_near: over_ns.is_some_and(|ns| self.overlaps(harm_ns..=ns)),
             is_lossy,
             is_aimed: fault.nodes.is_empty() && stop.is_none() || self.nodes.iter().any(is_its),
-            is_stop: stop.is_some() || fault.kind == FaultKind::Partition,
+            is_stop: stop.is_some() || fault.kind == FaultKind::Partition || is_commanded,
             distance_ns: self.distance_ns(harm_ns),
         }
     }

@@ -4,12 +4,14 @@ mod chosen;
 mod crossed;
 mod missed;
 pub mod outcome;
+mod split;
 
 use wrack_history::Operation;
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
 use self::missed::MissedChange;
+pub use self::split::unshared_add;
 use super::members::{self, FaultHit};
 use super::{Explanation, clients, disks, hang, trails};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};

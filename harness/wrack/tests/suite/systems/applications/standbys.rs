@@ -1,6 +1,7 @@
 //! Systems in which only the leader serves, and faults on one of their ports. The system is `store.py`.
 
 use super::{RESULT, RUN, Shop};
+use crate::systems::needs::{Need, lacks};
 
 const CLIENT: &str = "[system.client]\nurl = 'http://{address}:8080'\nrefused = [421]\n\
     read = { request = 'GET /{key}', absent = 404 }\nwrite = { request = 'PUT /{key}', body = '{value}' }\n\
@@ -75,4 +76,64 @@ fn a_fault_on_one_port_leaves_the_other_ports_alone() {
         .edit("port = 8080", "port = 9");
     shop.expect(RUN, 2, &["only on port 9", "had too little effect"]);
     shop.expect("run ./case.toml --time real --no-isolation", 65, &["`port` of partition needs"]);
+}
+
+/// The same store behind a client program that answers a mismatch with this JSON.
+fn behind_program(nodes: u32, standbys: &str, mismatch: &str) -> Option<Shop> {
+    let shop = store(nodes, standbys, "")?;
+    let program = format!(
+        "[system.client]\ncommand = '''python3 -S {{here}}/client.py '{mismatch}' '''\nfunctions = ['read', 'write', 'cas']\n"
+    );
+    shop.edit(CLIENT, &program).write("client.py", include_str!("client.py"));
+    shop.edit("rate = '20/s'", "rate = '20/s', mix = { read = 1, write = 1, cas = 2 }");
+    Some(shop)
+}
+
+#[test]
+fn a_cas_of_a_client_program_needs_no_result_if_a_mismatch_is_told_apart() {
+    let Some(shop) = behind_program(2, "421", r#"{"fail": "mismatch"}"#) else { return };
+    shop.edit("[system.client]", &format!("{LEADER}[system.client]"));
+    shop.expect(RUN, 0, &["valid", "n1 did not serve"]);
+    shop.edit(r#"{"fail": "mismatch"}"#, r#"{"ok": null}"#);
+    shop.expect(RUN, 65, &["that means a success, although nobody wrote the expected value"]);
+}
+
+#[test]
+fn a_member_that_is_not_listening_behind_a_client_program_is_no_standby() {
+    let Some(shop) = behind_program(2, "closed", r#"{"ok": false}"#) else { return };
+    shop.expect(RUN, 2, &["n1", "was not ready"]);
+}
+
+/// A primary and its replica, which the fault `promote` turns into a second primary.
+fn promoted_replica(workload: &str, rest: &str) -> Option<Shop> {
+    let system = format!(
+        "nodes = 2\ncommand = 'sh {{here}}/redis.sh {{host}}'\nsettles_within = '1s'\n\
+         faults.promote.inject = 'redis-cli replicaof no one'\n{rest}\n\
+         url = 'redis://{{address}}'\nrefused = ['READONLY', 'LOADING']\n\
+         [[fault]]\nkind = 'promote'\ntarget = 'n2'\nat = '300ms'"
+    );
+    let script = "[ $1 = n1 ] || replica='--replicaof n1 6379'\n\
+                  exec redis-server --protected-mode no --repl-diskless-sync-delay 0 $replica";
+    let shop = Shop::new(workload, &system).filter(|_| !lacks(&[Need::Redis]))?;
+    shop.edit("faults = '1500ms'", "faults = '3s'").write("redis.sh", script);
+    Some(shop)
+}
+
+#[test]
+fn an_element_that_a_promoted_replica_still_has_is_explained_by_two_writers() {
+    let client = "promises = ['convergence', 'no-lost-writes']\n[system.client]\n\
+                  add.request = 'SADD {key} {value}'\nread.request = 'SMEMBERS {key}'";
+    let Some(shop) = promoted_replica("append-set", client) else { return };
+    let parts = ["and still had it at", "both accepted writes to", "Triggered by promote F1"];
+    let output = shop.expect(RUN, 1, &parts);
+    assert!(!output.contains("last trace") && !output.contains("timing"), "{output}");
+}
+
+#[test]
+fn two_members_that_both_lead_and_accept_writes_are_called_a_split_brain() {
+    let client = "promises = ['linearizable']\n\
+                  leader = { url = 'redis://{address}', request = 'ROLE', value = '0', is = 'master' }\n\
+                  [system.client]\nwrite.request = 'SET {key} {value}'\nread.request = 'GET {key}'";
+    let Some(shop) = promoted_replica("register", client) else { return };
+    shop.expect(RUN, 1, &["n1 still acted as leader", "(split brain)"]);
 }

@@ -7,17 +7,19 @@ use wrack_plain_text::text::{self, moment};
 
 use super::super::members::FaultHit;
 use super::super::{Explanation, explanation, leaders};
+use super::split;
 use crate::narrator::Role;
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::paths::Answer;
 use crate::narrator::step::is_active;
 
 /// The two operations, and the members that served them.
+#[derive(Clone, Copy)]
 pub struct MissedChange<'a> {
     pub change: &'a Operation,
     pub read: &'a Operation,
-    writer: Answer,
-    reader: Answer,
+    pub(super) writer: Answer,
+    pub(super) reader: Answer,
 }
 
 impl<'a> MissedChange<'a> {
@@ -65,7 +67,8 @@ impl<'a> MissedChange<'a> {
             Sentence::at(new.since_ns, words).state(new.node, format!("promoted to {role}"));
         let is_stopped = context.stop(old.node, 0..=new.since_ns).is_some();
         let cut = leaders::absence(context, old, new.since_ns).filter(|_| !is_stopped);
-        explanation(summary, [cut, Some(promotion)])
+        let split = split::two_leaders(context, [old.node, new.node], new.since_ns);
+        explanation(summary, [cut, Some(promotion), split])
     }
 
     /// A crash or a partition between the two operations, or a member that answered alone.
