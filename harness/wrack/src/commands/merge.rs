@@ -59,5 +59,6 @@ pub fn merge(
     if absent > 0 {
         errln!("{absent} runs of the plan are missing: none of these folders contains them");
     }
-    sweeps::finish(out, &plan, &tallies, &View { format, is_verbose, advice: &|_| None })
+    let view = View { format, is_verbose, advice: &|_| None, before_summary: &|| {} };
+    sweeps::finish(out, &plan, &tallies, &view)
 }

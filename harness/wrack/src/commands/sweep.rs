@@ -88,8 +88,13 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     let is_found = examples.ends_the_sweep();
     examples.finish(&mut work)?;
     if is_costly {
-        work.tell(&format!("{}ended after {}\n", snapshots(options.verbose), work.spent()));
+        work.tell(&snapshots(options.verbose));
     }
+    let before_summary = &|| {
+        if is_costly {
+            err!("ended after {}\n", work.spent());
+        }
+    };
     let json = options.format == Format::Json;
     let is_interrupted = signal::has_arrived();
     let is_cut =
@@ -99,7 +104,12 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
         let case = general.find(|case| case.scenario.name == group.summary.scenario)?;
         Some(advice::advice(*case, group))
     };
-    let view = View { format: options.format, is_verbose: options.verbose, advice: &advice };
+    let view = View {
+        format: options.format,
+        is_verbose: options.verbose,
+        advice: &advice,
+        before_summary,
+    };
     let exit = sweeps::finish(&options.out, &plan, &tallies, &view)?;
     for (case, tally) in cases.iter().zip(&tallies) {
         // A finding has its own command.

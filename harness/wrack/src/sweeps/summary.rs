@@ -28,6 +28,7 @@ pub fn finish(
 ) -> Result<Exit, Failure> {
     let (functions, entered) =
         super::coverage::finish(folder, &sweep::functions(tallies), view.is_verbose)?;
+    (view.before_summary)();
     let report = report(plan, tallies, functions);
     output::write_json(&folder.join("summary.json"), Kind::Summary, &report)?;
     let sweep = report_data(folder, plan, &report);

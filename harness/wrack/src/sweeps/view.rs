@@ -22,6 +22,8 @@ pub struct View<'a> {
     pub is_verbose: bool,
     /// What a group has tried, if it is a general search.
     pub advice: &'a dyn Fn(&GroupReport) -> Option<String>,
+    /// Called after the functions of the programs are listed, which takes many seconds for a large one.
+    pub before_summary: &'a dyn Fn(),
 }
 
 impl View<'_> {
