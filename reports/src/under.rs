@@ -55,7 +55,7 @@ pub(crate) fn faults(run: &Run) -> Vec<String> {
         let found = extent::during_fault(&extents, place).map(|found| format!("; {found}"));
         let found = found.unwrap_or_default();
         format!(
-            "{}: {} in flight, {} of them unsuccessful{found}",
+            "{}: overlapped {}, {} of them unsuccessful{found}",
             named(place, fault),
             text::counted(fault.operations_open, "operations"),
             text::count(fault.effect),

@@ -729,8 +729,8 @@ fn a_fault_without_an_effect_says_why() {
     let text = human(&run, &Links::default());
     for end in [
         ", never injected\n",
-        ": had no effect, and no request was in flight\n",
-        ": had no effect on 3 in-flight requests\n",
+        ": had no effect, and overlapped no request\n",
+        ": had no effect, but overlapped 3 requests\n",
     ] {
         assert_eq!(text.matches(end).count(), 1, "{end}in {text}");
     }

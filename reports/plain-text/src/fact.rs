@@ -111,6 +111,9 @@ pub fn predicate_with(
                 text::counted(operations.len() as u64, "operations")
             )
         }
+        Fact::AssertionFailed { name, message } if crate::test_suite::has_failed(run, name) => {
+            format!("fails the test {}: {}", text::label(name), text::clip(message, 200))
+        }
         Fact::AssertionFailed { name, message } => {
             format!("violates {}: {}", text::label(name), text::clip(message, 200))
         }

@@ -26,6 +26,12 @@ pub fn events(run: &Run) -> Vec<Summary> {
     events
 }
 
+/// Whether this is the name of a test that failed in the last run.
+pub(crate) fn has_failed(run: &Run, name: &str) -> bool {
+    let last = run.events.iter().rev().find_map(Event::test_run);
+    last.is_some_and(|last| last.failures.iter().any(|failure| failure.name == name))
+}
+
 /// The last lines of output of the first test that failed in the last run.
 pub fn last_lines(run: &Run, count: usize) -> &[SmolStr] {
     let last = run.events.iter().rev().find_map(Event::test_run);

@@ -49,12 +49,17 @@ fn row<'a>(run: &Run, judgement: &'a Judgement) -> Row<'a> {
         bound: judgement.bound.as_deref().unwrap_or("–"),
         observed: extent::observed(run, judgement).unwrap_or_else(|| "–".into()),
         margin: margin.unwrap_or_default(),
-        examined: match judgement.examined.is_empty() {
-            true => "nothing".into(),
-            false => summary::examined_counts(judgement),
-        },
+        examined: examined(judgement),
         reason: text::paragraph(judgement.reason.as_deref().unwrap_or("")),
     }
+}
+
+fn examined(judgement: &Judgement) -> String {
+    if !judgement.examined.is_empty() {
+        return summary::examined_counts(judgement);
+    }
+    // A guarantee such as no-unexpected-exits watches the run, and has nothing to count.
+    if judgement.observed.is_some() { "–".into() } else { "nothing".into() }
 }
 
 /// The verdict that the scenario expects. Violations may be consequences of the expected anomaly.

@@ -96,7 +96,7 @@ fn an_anomaly_names_the_fault_during_which_it_occurred() {
     check_text("a.jsonl", &under, &REGISTER)
         .exits(1)
         .prints("during F1 partition (n1), 1.000 s to 2.500 s")
-        .prints("2 operations in flight, 0 of them unsuccessful; at least 1 violation");
+        .prints("overlapped 2 operations, 0 of them unsuccessful; at least 1 violation");
     let json = check_text("a.jsonl", &under, &["--model", "register", "--format", "json"]).json();
     assert_eq!(json["faults"][0]["anomalies"], serde_json::json!([0]));
     assert_eq!(json["faults"][0]["name"], "partition");

@@ -159,10 +159,15 @@ fn judgement<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Judgement> {
     run.judgements.iter().find(|judgement| judgement.code == anomaly.code)
 }
 
+fn is_failed_test(run: &Run, anomaly: &Anomaly) -> bool {
+    crate::asserted::name(run, anomaly).is_some_and(|name| crate::test_suite::has_failed(run, name))
+}
+
 /// What the guarantee of an anomaly requires, in a few words that hold for each of its violations.
 pub fn of_guarantee(run: &Run, anomaly: &Anomaly) -> String {
     let rule = match anomaly.code.as_str() {
         "AGREE" => "the same change on every node",
+        "ASSERT" if is_failed_test(run, anomaly) => "the test to pass",
         "ASSERT" => "the assertion to hold",
         "ATOM" => "all to commit, or none",
         "AUD" => "one retained entry per change",

@@ -81,16 +81,16 @@ pub(super) fn faults(run: &Run) -> Vec<Line> {
     lines.chain(items(left_out(run.faults.len(), FAULTS_MAX))).collect()
 }
 
-/// `partition: n3 from the others, 5.000 s to 12.000 s: 123 messages dropped, 22 requests in flight`.
+/// `partition: n3 from the others, 5.000 s to 12.000 s: 123 messages dropped; it overlapped 22 requests`.
 fn fault(fault: &ResolvedFault) -> String {
     let open = fault.operations_open;
     let touched = match (fault.effect, open) {
         _ if fault.injected_ns.is_none() => String::new(),
-        (0, 0) => ": had no effect, and no request was in flight".into(),
-        (0, _) => format!(": had no effect on {}", text::counted(open, "in-flight requests")),
+        (0, 0) => ": had no effect, and overlapped no request".into(),
+        (0, _) => format!(": had no effect, but overlapped {}", text::counted(open, "requests")),
         (effect, _) => {
             let open = text::counted(open, "requests");
-            format!(": {}, {open} in flight", text::effect(effect, &fault.unit))
+            format!(": {}; it overlapped {open}", text::effect(effect, &fault.unit))
         }
     };
     let detail = match crate::fault::detail(fault).as_str() {
