@@ -106,7 +106,8 @@ fn too_little(scenario: &Scenario, minimum: Minimum, history: &History) -> Vec<S
     .into_iter()
     .filter(|(.., count, least, applies)| *applies && count < least)
     .map(|(what, key, count, least, _)| format!("only {count} {what}: {}", needed(least, key)))
-    .chain(failed_writes)
+    // The result of a running system already names each function that never succeeded.
+    .chain(failed_writes.filter(|_| scenario.subject.is_none()))
     .collect()
 }
 

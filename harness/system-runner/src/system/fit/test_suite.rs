@@ -13,6 +13,8 @@ impl Fitting<'_> {
         if workload.name != OWN.name {
             self.left_out
                 .add(format!("the workload {}: the system's tests take its place", workload.name));
+        } else if !workload.mix.is_empty() {
+            self.left_out.add("`workload.mix`: the system's tests decide which requests are sent");
         }
         workload.name = OWN.name.into();
         workload.mix.clear();
