@@ -8,7 +8,7 @@ const LINES_MAX: usize = 20;
 const CHARS_MAX: usize = 240;
 /// Words by which a line names a failure, the most specific ones first.
 const SIGNS: [&[&str]; 2] = [
-    &["Error:", "Exception:", "error:", "level=error", "panic"],
+    &["Error:", "Exception:", "error:", "level=error", "panic", "_test.go:"],
     &["FAIL", "Error", "assert", "error", "fail"],
 ];
 
@@ -59,6 +59,7 @@ mod tests {
                 "AssertionError: 1 != 2",
             ),
             ("--- FAIL: TestAdds\nexit status 1", "--- FAIL: TestAdds"),
+            ("--- FAIL: TestAdds\n    add_test.go:6: got 3\nFAIL", "add_test.go:6: got 3"),
             ("one\n  two\n\n", "two"),
             ("", ""),
         ] {

@@ -55,7 +55,7 @@ fn read_case(reader: &mut Reader<&[u8]>, element: &BytesStart<'_>) -> Option<Cas
     let class = attribute(element, "classname");
     // jest repeats the name of the test as its class.
     let name = if class.is_empty() || class == test { test } else { format!("{class}::{test}") };
-    let mut case = Case { name, ..Case::default() };
+    let mut case = Case { name: name.trim().into(), ..Case::default() };
     loop {
         let child = match reader.read_event().ok()? {
             Event::Start(child) => child,
@@ -110,6 +110,8 @@ impl Results {
             return;
         }
         let Some(message) = message else { return self.passed += 1 };
+        // gotestsum gives every failure this message, so the output says more.
+        let message = if message == "Failed" { String::new() } else { message };
         let output = if details.trim().is_empty() { printed } else { details };
         self.failed.push(FailedTest { name, message, output });
     }
@@ -126,7 +128,7 @@ mod tests {
             <testcase classname="shop" name="ships"><skipped type="todo"/><failure/></testcase>
             <testsuite name="b">
               <testcase classname="cart" name="adds"><failure message="1 &lt; 2">a &lt; b <![CDATA[& c]]></failure></testcase>
-              <testcase classname="logs in" name="logs in"><error/><system-err>refused</system-err></testcase>
+              <testcase classname=" logs in" name=" logs in"><error message="Failed"/><system-err>refused</system-err></testcase>
             </testsuite></testsuite></testsuites>"#;
         let results = read(xml.as_bytes()).unwrap();
         let failed = results.failed.iter().map(|test| [&*test.name, &test.message, &test.output]);
