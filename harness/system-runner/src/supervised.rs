@@ -47,8 +47,8 @@ use director::{Failed, Input, Job, Ran, Task};
 pub use inputs::take_inputs;
 use layout::Layout;
 use script::Script;
-pub(crate) use supervisors::distrust_snapshots;
 pub use supervisors::snapshots;
+pub(crate) use supervisors::{discard_snapshots, distrust_snapshots, note_outdated_snapshot};
 pub use witness::changed_programs;
 
 use crate::strace;

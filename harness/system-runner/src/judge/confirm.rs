@@ -10,7 +10,7 @@ use wrack_sim::TraceLevel;
 use wrack_virtual_time::Report;
 
 use super::execute;
-use crate::supervised::{distrust_snapshots, witness};
+use crate::supervised::{discard_snapshots, distrust_snapshots, note_outdated_snapshot, witness};
 use crate::system::subject;
 
 /// A broken guarantee with its code, or a member that has exited by itself, unless its description accepts that.
@@ -51,16 +51,24 @@ pub(super) fn from_cold_start(
     };
     let why = match report.spoiled {
         Some(change) => format!("{difference}; {change}"),
-        None if hash(&run()) == hash(&cold) => {
-            format!("{difference}: this is a bug in Wrack's snapshots")
-        }
-        None => {
+        None if hash(&run()) != hash(&cold) => {
             format!("{difference}: the system is NOT deterministic, two cold starts differ too")
         }
+        None if hash(&from_new_snapshot(request)) == hash(&cold) => {
+            cold.record.note([EventKind::Note(note_outdated_snapshot(seed).into())]);
+            return cold;
+        }
+        None => format!("{difference}: this is a bug in Wrack's snapshots"),
     };
     distrust_snapshots(&subject(request).system, &why);
     // Nothing has confirmed this run. Without its logs, a search runs it again.
     cold.record.samples.logs.clear();
     cold.record.note([EventKind::Note(why.into())]);
     cold
+}
+
+/// Wrack does not watch installed packages and the contents of folders, so a snapshot can outlive the files that it saw.
+fn from_new_snapshot(request: &RunRequest<'_>) -> JudgedRecord {
+    discard_snapshots();
+    execute(request, false).0
 }

@@ -5,6 +5,7 @@ mod supervisor;
 mod totals;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Display;
 use std::io;
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -39,6 +40,8 @@ struct Pool {
     false_starts: BTreeMap<Start, FalseStart>,
     /// The descriptions of the systems in which a restore has changed a run, and how.
     distrusted: BTreeMap<PathBuf, String>,
+    /// The message about the first snapshot that a change on this machine has outdated.
+    outdated: Option<String>,
     /// The scripts of the latest runs.
     scripts: VecDeque<(Start, Script)>,
     /// Whether a run had branches. These return to the starts of any earlier seeds.
@@ -51,6 +54,7 @@ static POOL: Mutex<Pool> = Mutex::new(Pool {
     unfit: BTreeMap::new(),
     false_starts: BTreeMap::new(),
     distrusted: BTreeMap::new(),
+    outdated: None,
     scripts: VecDeque::new(),
     has_branches: false,
     totals: Totals::NONE,
@@ -66,7 +70,25 @@ pub fn snapshots(is_verbose: bool) -> String {
     let distrusted =
         pool.distrusted.values().map(|why| format!("{why}; later runs had no snapshot\n"));
     let totals = if is_verbose { pool.totals.to_string() } else { String::new() };
-    totals + &pool.totals.obstacles() + &distrusted.collect::<String>()
+    let outdated = pool.outdated.iter().map(|message| format!("{message}\n"));
+    totals + &pool.totals.obstacles() + &distrusted.chain(outdated).collect::<String>()
+}
+
+/// Ends the snapshots that wait, so that the next runs take new ones.
+pub(crate) fn discard_snapshots() {
+    let idle = std::mem::take(&mut pool().idle);
+    // Ending them takes time, so the pool is no longer locked.
+    drop(idle);
+}
+
+/// Returns the message for a seed that repeats with a new snapshot, but not with the old one.
+pub(crate) fn note_outdated_snapshot(seed: impl Display) -> String {
+    let message = format!(
+        "seed {seed} ran differently after Wrack took a new snapshot. Files on this machine have probably changed, for example \
+         because a package was installed, so earlier seeds may not repeat"
+    );
+    pool().outdated.get_or_insert_with(|| message.clone());
+    message
 }
 
 /// Lets all later runs of a system start from nothing.

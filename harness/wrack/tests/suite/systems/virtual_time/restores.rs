@@ -42,6 +42,17 @@ fn a_finding_that_needs_a_restore_is_a_bug_of_wrack() {
 }
 
 #[test]
+fn a_snapshot_that_has_seen_other_files_is_replaced_and_is_no_bug_of_wrack() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // Only the very first start misses the folder.
+    let start = "folder = sys.path[0] + '/package'\nis_installed = os.path.isdir(folder)\nos.makedirs(folder, exist_ok=True)";
+    let told = "seed 0 ran differently after Wrack took a new snapshot";
+    is_valid_and_tells(start, "assert is_installed", told);
+}
+
+#[test]
 fn a_change_that_no_restore_takes_back_ends_the_snapshot() {
     if lacks(&[Need::Namespaces]) {
         return;
