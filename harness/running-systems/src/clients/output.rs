@@ -26,7 +26,10 @@ impl Excerpt {
         let all = Vec::from_iter(masked.lines().filter(|line| !line.trim().is_empty()));
         let names_failure =
             |signs: &&[&str]| all.iter().rfind(|line| signs.iter().any(|sign| line.contains(sign)));
-        let summary = SIGNS.iter().find_map(names_failure).or(all.last());
+        // Hurl, like compilers, frames its message with lines of `|` and `^`.
+        let last_words = all.iter().rfind(|line| line.contains(char::is_alphanumeric));
+        let summary = SIGNS.iter().find_map(names_failure).or(last_words);
+        let summary = summary.map(|line| line.trim_start_matches([' ', '|', '^']));
         let last = &all[all.len().saturating_sub(LINES_MAX)..];
         Self {
             summary: summary.map(|line| shown(line.trim())).unwrap_or_default(),
@@ -61,6 +64,7 @@ mod tests {
             ("--- FAIL: TestAdds\nexit status 1", "--- FAIL: TestAdds"),
             ("--- FAIL: TestAdds\n    add_test.go:6: got 3\nFAIL", "add_test.go:6: got 3"),
             ("one\n  two\n\n", "two"),
+            (" 2 | HTTP 200\n   |      ^^^ actual value is <503>\n   |", "actual value is <503>"),
             ("", ""),
         ] {
             assert_eq!(Excerpt::of(output, &context("")).summary, summary);

@@ -22,7 +22,12 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
         .filter(|event| event.ns <= context.at_ns)
         .rev()
         .find_map(Event::test_run)?;
-    let fault_ns = context.needed().filter_map(|(_, fault)| fault.injected_ns).min()?;
+    // In real time, no rerun says which faults are needed.
+    let fault_ns = if context.is_tested {
+        context.needed().filter_map(|(_, fault)| fault.injected_ns).min()?
+    } else {
+        run.faults.iter().filter_map(|fault| fault.injected_ns).min()?
+    };
     let errors = run.events.iter().filter_map(|event| Some((event, event.errors()?)));
     let fitting = errors.filter(|(event, errors)| {
         errors.class.is_logged()
@@ -35,7 +40,7 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let hits = members::hits(context);
     let after = match hits.last() {
         Some(hit) => format!("After {} {}", context.name(hit.stop.node), hit.stop.verb()),
-        None => "After the fault began".into(),
+        None => "After the faults began".into(),
     };
     let summary = format!("{after}, {name} logged this error while the test failed: {title}");
     let sentence =

@@ -83,9 +83,8 @@ impl<'a> TwoWriters<'a> {
         let turns = answers.windows(2).filter(|pair| pair[0].node != pair[1].node);
         let turns_ns = Vec::from_iter(turns.map(|pair| pair[1].sent_ns));
         let [from_ns, _, .., to_ns] = turns_ns[..] else { return None };
-        let is_near = (from_ns..=to_ns).contains(&missed.writer.sent_ns)
-            || (from_ns..=to_ns).contains(&missed.reader.sent_ns);
-        is_near.then_some(Self { members, key, from_ns, to_ns })
+        let is_between = missed.writer.sent_ns <= to_ns && from_ns <= missed.reader.sent_ns;
+        is_between.then_some(Self { members, key, from_ns, to_ns })
     }
 
     fn describe(&self, context: &AnomalyContext<'_>) -> String {
