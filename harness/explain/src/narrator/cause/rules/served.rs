@@ -58,6 +58,7 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
     if all.summary.is_none() && context.stall.is_none() {
         all.summary = MissedChange::find(context).and_then(|missed| missed.summary(context, &hits));
     }
+    all.remarks.extend(split::two_writers(context));
     Some(all)
 }
 

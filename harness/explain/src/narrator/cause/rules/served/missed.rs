@@ -14,7 +14,6 @@ use crate::narrator::paths::Answer;
 use crate::narrator::step::is_active;
 
 /// The two operations, and the members that served them.
-#[derive(Clone, Copy)]
 pub struct MissedChange<'a> {
     pub change: &'a Operation,
     pub read: &'a Operation,

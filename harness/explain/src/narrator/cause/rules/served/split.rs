@@ -1,5 +1,7 @@
 //! Members that go separate ways: two accept writes on their own, or one has a change that the other lacks.
 
+use std::ops::Range;
+
 use wrack_history::{NodeIndex, Operation};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
@@ -39,62 +41,62 @@ pub fn unshared_add(context: &AnomalyContext<'_>) -> Option<Explanation> {
         context.name(reader.node)
     );
     let steps = [change, read].map(|operation| outcome::step(context, operation));
-    let mut explanation = Explanation::new(summary, steps);
-    if let Some(writers) = TwoWriters::find(context, &missed) {
-        explanation.remarks.push(format!(
-            "{}. If only one of them should accept writes, this is a split brain",
-            writers.describe(context)
-        ));
-    }
-    Some(explanation)
+    let remarks = Vec::from_iter(two_writers(context));
+    Some(Explanation { remarks, ..Explanation::new(summary, steps) })
 }
 
-/// Two members that took turns acknowledging changes of one key, each without hearing from any other member. Members
-/// that forward requests, or that share a database, do not look like this.
-pub struct TwoWriters<'a> {
-    members: [NodeIndex; 2],
-    key: &'a str,
-    /// The first and the last time that the other member acknowledged the next change.
-    from_ns: u64,
-    to_ns: u64,
+/// The member that acknowledged a change and the member whose read missed it took turns acknowledging changes of that
+/// key, while no message passed between them. Members that forward requests or share a database do not look like this.
+pub fn two_writers(context: &AnomalyContext<'_>) -> Option<String> {
+    let timeline = context.timeline;
+    let MissedChange { change, writer, reader, .. } = MissedChange::find(context)?;
+    if !timeline.has_messages() || writer.node == reader.node {
+        return None;
+    }
+    let members = [writer.node, reader.node];
+    let silence = silence_around(context, members, writer.sent_ns);
+    let is_change = |one: &&Operation| {
+        one.is_ok()
+            && one.key == change.key
+            && !context.only_reads(one)
+            && one.result != false.into()
+    };
+    let is_unaided = |answer: &Answer| {
+        members.contains(&answer.node)
+            && silence.contains(&answer.sent_ns)
+            && timeline.heard(answer.node, answer.asked_ns..=answer.sent_ns).next().is_none()
+    };
+    let changes = timeline.run.history.operations.iter().filter(is_change);
+    let mut answers =
+        Vec::from_iter(changes.filter_map(|one| timeline.served(one)).filter(is_unaided));
+    answers.sort_by_key(|answer| answer.sent_ns);
+    // A clean handover changes the writer once, and a handover back changes it twice.
+    let turns = answers.windows(2).filter(|pair| pair[0].node != pair[1].node);
+    let turns_ns = Vec::from_iter(turns.map(|pair| pair[1].sent_ns));
+    let [from_ns, _, .., to_ns] = turns_ns[..] else { return None };
+    let [one, other] = members.map(|member| context.name(member));
+    Some(format!(
+        "{one} and {other} both accepted writes to {} from {}, while no message passed between them. \
+         If only one of them should accept writes, this is a split brain",
+        text::label(&change.key),
+        text::span(from_ns, to_ns)
+    ))
 }
 
-impl<'a> TwoWriters<'a> {
-    /// For the member that acknowledged a change, and the member whose read missed it.
-    pub fn find(context: &AnomalyContext<'_>, missed: &MissedChange<'a>) -> Option<Self> {
-        let timeline = context.timeline;
-        if !timeline.has_messages() {
-            return None;
-        }
-        let members = [missed.writer.node, missed.reader.node];
-        let key = missed.change.key.as_str();
-        let is_change = |one: &&Operation| {
-            one.is_ok() && one.key == key && !context.only_reads(one) && one.result != false.into()
-        };
-        let is_unaided = |answer: &Answer| {
-            members.contains(&answer.node)
-                && timeline.heard(answer.node, answer.asked_ns..=answer.sent_ns).next().is_none()
-        };
-        let changes = timeline.run.history.operations.iter().filter(is_change);
-        let mut answers =
-            Vec::from_iter(changes.filter_map(|one| timeline.served(one)).filter(is_unaided));
-        answers.sort_by_key(|answer| answer.sent_ns);
-        // A clean handover changes the writer once, and a handover back changes it twice.
-        let turns = answers.windows(2).filter(|pair| pair[0].node != pair[1].node);
-        let turns_ns = Vec::from_iter(turns.map(|pair| pair[1].sent_ns));
-        let [from_ns, _, .., to_ns] = turns_ns[..] else { return None };
-        let is_between = missed.writer.sent_ns <= to_ns && from_ns <= missed.reader.sent_ns;
-        is_between.then_some(Self { members, key, from_ns, to_ns })
-    }
-
-    fn describe(&self, context: &AnomalyContext<'_>) -> String {
-        let [one, other] = self.members.map(|member| context.name(member));
-        format!(
-            "{one} and {other} both accepted writes to {} from {}, without consulting each other",
-            text::label(self.key),
-            text::span(self.from_ns, self.to_ns)
-        )
-    }
+/// The time around a moment in which neither of two members received a message from the other.
+fn silence_around(
+    context: &AnomalyContext<'_>,
+    [one, other]: [NodeIndex; 2],
+    at_ns: u64,
+) -> Range<u64> {
+    let received = |node, peer| {
+        let events = context.timeline.heard(node, 0..=u64::MAX);
+        events.filter(move |event| event.peer == peer).map(|event| event.ns)
+    };
+    let times_ns = Vec::from_iter(received(one, other).chain(received(other, one)));
+    let from_ns = times_ns.iter().copied().filter(|ns| *ns <= at_ns).max().unwrap_or(0);
+    let to_ns = times_ns.iter().copied().filter(|ns| *ns > at_ns).min().unwrap_or(u64::MAX);
+    from_ns..to_ns
 }
 
 /// Both members reported being the leader at a moment at which the old one still served on its own.
