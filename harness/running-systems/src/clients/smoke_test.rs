@@ -50,6 +50,8 @@ const SPREAD: i64 = 1_000;
 const RECORDED_MAX: usize = 3;
 /// The number of characters of a request or a response that the transcript shows.
 const LINE_CHARS_MAX: usize = 400;
+const MISMATCH_AS_FAILURE: &str = "the client program reports a mismatch of `cas` as `fail`, which counts against availability and \
+    recovery: answer `{\"ok\": false}` instead";
 
 /// An operation of the smoke test that belongs into the history.
 #[derive(Clone, Debug)]
@@ -249,9 +251,14 @@ impl<'a> SmokeTest<'a> {
                 argument.as_pair().is_some_and(|pair| pair.0 == written)
             };
             let wanted = (function == "cas").then(|| done.iter().any(is_written));
-            let result = self.attempt(None, change, &|result| as_wanted(result, wanted))?;
+            let is_program = self.context.system.client.is_program();
+            let result =
+                self.attempt(None, change, &|result| as_wanted(result, wanted, is_program))?;
             match result {
                 Ok(result) => done.push((argument.clone(), result)),
+                Err(answer) if self.is_mismatch_of_program(function, &answer) => {
+                    self.progress.notes.push(MISMATCH_AS_FAILURE.into());
+                }
                 Err(_) if self.progress.results.iter().any(|(served, _)| served == function) => {}
                 // Until its first change, a system may still be starting.
                 Err(_) => done.push(self.insist(

@@ -37,15 +37,17 @@ fn or_nothing(value: &Value) -> String {
     if value.is_nil() { " nothing".to_owned() } else { spaced(value) }
 }
 
-pub(super) fn as_wanted(result: &Value, wanted: Option<bool>) -> Result<(), Gap> {
+pub(super) fn as_wanted(result: &Value, wanted: Option<bool>, is_program: bool) -> Result<(), Gap> {
+    const FOR_PROGRAM: &str = "answer `{\"ok\": false}` for a mismatch, and only then; if the program does, the system's cas is broken";
+    let advice = |for_requests| if is_program { FOR_PROGRAM } else { for_requests };
     match wanted {
         Some(true) if *result == false.into() => wrong(
             "that means a mismatch, although the expected value was just written".into(),
-            "correct `request` or `value`",
+            advice("correct `request` or `value`"),
         ),
         Some(false) if *result != false.into() => wrong(
             "that means a success, although nobody wrote the expected value".into(),
-            "set `mismatch` or `value`, so that a mismatch can be recognised",
+            advice("set `mismatch` or `value`, so that a mismatch can be recognised"),
         ),
         _ => Ok(()),
     }

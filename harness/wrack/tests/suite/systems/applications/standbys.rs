@@ -93,9 +93,9 @@ fn behind_program(nodes: u32, standbys: &str, mismatch: &str) -> Option<Shop> {
 fn a_cas_of_a_client_program_needs_no_result_if_a_mismatch_is_told_apart() {
     let Some(shop) = behind_program(2, "421", r#"{"fail": "mismatch"}"#) else { return };
     shop.edit("[system.client]", &format!("{LEADER}[system.client]"));
-    shop.expect(RUN, 0, &["valid", "n1 did not serve"]);
+    shop.expect(RUN, 0, &["valid", "n1 did not serve", "reports a mismatch of `cas` as `fail`"]);
     shop.edit(r#"{"fail": "mismatch"}"#, r#"{"ok": null}"#);
-    shop.expect(RUN, 65, &["that means a success, although nobody wrote the expected value"]);
+    shop.expect(RUN, 65, &["that means a success", r#"answer `{"ok": false}`"#]);
 }
 
 #[test]
@@ -136,4 +136,6 @@ fn two_members_that_both_lead_and_accept_writes_are_called_a_split_brain() {
                   [system.client]\nwrite.request = 'SET {key} {value}'\nread.request = 'GET {key}'";
     let Some(shop) = promoted_replica("register", client) else { return };
     shop.expect(RUN, 1, &["n1 still acted as leader", "(split brain)"]);
+    // Without their roles, only the writes show it.
+    shop.edit("leader = {", "# {").expect(RUN, 1, &["both accepted writes to", "split brain"]);
 }
