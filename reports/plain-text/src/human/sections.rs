@@ -88,6 +88,7 @@ fn fault(fault: &ResolvedFault) -> String {
         _ if fault.injected_ns.is_none() => String::new(),
         (0, 0) => ": had no effect, and overlapped no request".into(),
         (0, _) => format!(": had no effect, but overlapped {}", text::counted(open, "requests")),
+        (effect, 0) => format!(": {}", text::effect(effect, &fault.unit)),
         (effect, _) => {
             let open = text::counted(open, "requests");
             format!(": {}; it overlapped {open}", text::effect(effect, &fault.unit))

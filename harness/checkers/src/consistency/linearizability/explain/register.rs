@@ -47,11 +47,17 @@ impl<'a> Explainer<'a> {
         };
         let (finder, value) = self.finders().find(nowhere)?;
         let failed = self.whole.iter().find(|operation| left(operation) == Some(value));
-        let why = match failed {
-            Some(failed) => format!("but {} had failed", call(failed)),
-            None => format!("but no client wrote {value} there"),
+        let declined = self.whole.iter().find(|operation| {
+            operation.function == "cas"
+                && operation.result == false.into()
+                && operation.argument.as_pair().is_some_and(|(_, new)| new == value)
+        });
+        let why = match (failed, declined) {
+            (Some(failed), _) => format!("but {} had failed", call(failed)),
+            (None, Some(declined)) => format!("but {} had been refused", call(declined)),
+            (None, None) => format!("but no client wrote {value} there"),
         };
-        let shown = [Some(finder), failed.copied()];
+        let shown = [Some(finder), failed.or(declined).copied()];
         explanation(
             format!("Unwritten value: {}, {why}", self.sentence(finder)),
             shown.into_iter().flatten(),
