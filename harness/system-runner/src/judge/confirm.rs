@@ -54,7 +54,7 @@ pub(super) fn from_cold_start(
         None if hash(&run()) != hash(&cold) => {
             format!("{difference}: the system is NOT deterministic, two cold starts differ too")
         }
-        None if hash(&from_new_snapshot(request)) == hash(&cold) => {
+        None if from_new_snapshot(request).is_some_and(|again| hash(&again) == hash(&cold)) => {
             cold.record.note([EventKind::Note(note_outdated_snapshot(seed).into())]);
             return cold;
         }
@@ -68,7 +68,9 @@ pub(super) fn from_cold_start(
 }
 
 /// Wrack does not watch installed packages and the contents of folders, so a snapshot can outlive the files that it saw.
-fn from_new_snapshot(request: &RunRequest<'_>) -> JudgedRecord {
+/// `None` if the run got no snapshot.
+fn from_new_snapshot(request: &RunRequest<'_>) -> Option<JudgedRecord> {
     discard_snapshots();
-    execute(request, false).0
+    let (judged, report) = execute(request, false);
+    report?.snapshot.map(|_| judged)
 }

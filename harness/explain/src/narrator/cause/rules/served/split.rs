@@ -18,9 +18,13 @@ pub fn unshared_add(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let missed = MissedChange::find(context).filter(|missed| missed.change.function == "add")?;
     let MissedChange { change, read, writer, reader } = missed;
     let timeline = context.timeline;
-    let has_arrived =
-        trail::of(timeline.run, context.anomaly).iter().any(|(_, one)| one.to == Some(reader.node));
-    if writer.node == reader.node || has_arrived || !members::hits(context).is_empty() {
+    let trail = trail::of(timeline.run, context.anomaly);
+    let has_arrived = trail.iter().any(|(_, one)| one.to == Some(reader.node));
+    // Only a lost element has a trail. The general rule says more about a stale read, and about a stop.
+    if trail.is_empty() || !members::hits(context).is_empty() {
+        return None;
+    }
+    if writer.node == reader.node || has_arrived {
         return None;
     }
     let is_writers_read = |one: &&Operation| {
