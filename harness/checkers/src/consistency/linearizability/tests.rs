@@ -100,7 +100,7 @@ fn a_read_returns_a_value_that_was_written_before() {
     let history = "p1 cas k [8,9] 1..5 false
                    p2 read k - 10..20 9";
     GUARANTEE
-        .on("register", history)
+        .on("cas-register", history)
         .rejects("Unwritten value: process 2 read k = 9, but cas(8, 9) had been refused");
     let history = "p2 read k - 10..20 9
                    p1 write k 9 21..25";
