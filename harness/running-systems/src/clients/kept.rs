@@ -15,7 +15,7 @@ use wrack_sim::client::Argument;
 
 /// Older answers are forgotten, which bounds the time for a choice.
 const ANSWERS_MAX: usize = 10_000;
-/// The unique numbers of replacements begin here, above those of the workload and of the smoke test.
+/// A replacement operation counts its `{value}` from here, because the workload and the smoke test use smaller numbers.
 const REPLACED: i64 = 200_000_000;
 
 #[derive(Default)]
