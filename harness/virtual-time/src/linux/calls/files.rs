@@ -1,6 +1,6 @@
 //! Changes of the contents of files, and locks.
 
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::OwnedFd;
 
 use rustix::fs::{FileType, OFlags, SeekFrom, Stat, fcntl_getfl, fstat, fstatvfs, seek};
 use rustix::io::{Errno, Result};
@@ -10,6 +10,7 @@ use wrack_history::stack::Act;
 
 use super::arguments::{LockCommand, LockFlags, MapFlags, Span};
 use super::declare::Arguments;
+use super::places::path_of;
 use super::stat::kind;
 use super::table::{Lock, Map, Resize, Semaphores, Splice, Transfer};
 use super::times::note_change;
@@ -45,7 +46,7 @@ pub fn write(caller: &mut Caller<'_>, call: Transfer, file: &OwnedFd, stat: &Sta
     let stops = if is_synced(flags) {
         caller.stops_at(Act::Sync)
     } else {
-        caller.stops_at_write(call, stat)
+        caller.stops_at_write(call, file, stat)
     };
     if stops {
         return Ok(Step::Retry);
@@ -153,11 +154,10 @@ fn lacked_space(file: &OwnedFd, result: Result<i64>, wanted: u64) -> bool {
 }
 
 fn note_short_write(caller: &mut Caller<'_>, file: &OwnedFd, length: u64, result: Result<i64>) {
-    let path = std::fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()));
     let write = ShortWrite {
         ns: caller.machine.now,
         host: node_of(caller.thread().host),
-        file: caller.host().disk.relative(&path.unwrap_or_default()),
+        file: caller.host().disk.relative(&path_of(file)),
         length,
         written: result.unwrap_or(0).max(0) as u64,
         place: caller.wait().passing.as_ref().map(Passing::id),

@@ -12,6 +12,7 @@ use wrack_tracee::Tid;
 use super::arguments::{self, Fd};
 use super::declare::Arguments;
 use super::files::edit_file;
+use super::places::path_of;
 use super::stat::kind;
 use super::table::{ChangeName, Open, Touch};
 use super::times::{note_change, note_creation, note_status};
@@ -112,7 +113,10 @@ fn change(caller: &mut Caller<'_>, call: impl Arguments, verb: Verb, names: &[Na
         Verb::Removal if last.before.is_some() => Some(Act::Remove),
         _ => None,
     };
-    if act.is_some_and(|act| caller.host().disk.holds(&last.folder_stat) && caller.stops_at(act)) {
+    if let Some(act) = act
+        && caller.host().disk.holds(&last.folder_stat)
+        && caller.stops_at_path(act, &path_of(&last.folder).join(&last.name))
+    {
         return Ok(Step::Retry);
     }
     let removes = matches!(verb, Verb::Removal | Verb::Rename);
