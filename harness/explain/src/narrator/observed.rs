@@ -43,6 +43,12 @@ impl<'a> Timeline<'a> {
         })
     }
 
+    /// Whether the trace shows that a member answered without hearing from another member.
+    pub(super) fn answered_alone(&self, answer: &Answer) -> bool {
+        self.heard(answer.node, answer.asked_ns..=answer.sent_ns).next().is_none()
+            && self.has_messages()
+    }
+
     /// The member that never answered an attempt at an operation, and when that was sent.
     pub(super) fn unanswered(&self, operation: &Operation) -> Option<(NodeIndex, u64)> {
         let attempts = self.run.events.iter().filter_map(|event| match event.kind {

@@ -89,10 +89,7 @@ impl<'a> MissedChange<'a> {
                 "{reader} kept answering reads while a partition separated it from {writer}, which had acknowledged {what}"
             ));
         }
-        let mut heard =
-            timeline.heard(self.reader.node, self.reader.asked_ns..=self.reader.sent_ns);
-        let is_alone = timeline.has_messages() && heard.next().is_none();
-        (is_alone && writer != reader).then(|| {
+        (timeline.answered_alone(&self.reader) && writer != reader).then(|| {
             format!("{reader} answered from its own copy, which lacked the {what} that {writer} had acknowledged")
         })
     }

@@ -56,9 +56,7 @@ fn messages(context: &AnomalyContext<'_>, by: Answer) -> String {
         return format!(", after exchanging messages with {}", context.names(consulted));
     }
     let is_alone = timeline.kin(by.node) == context.name(by.node) || timeline.servers() == 1;
-    let is_silent = timeline.has_messages()
-        && timeline.heard(by.node, by.asked_ns..=by.sent_ns).next().is_none();
-    if is_silent && !is_alone {
+    if timeline.answered_alone(&by) && !is_alone {
         ", without hearing from another member".into()
     } else {
         String::new()

@@ -54,7 +54,7 @@ pub fn unshared_add(context: &AnomalyContext<'_>) -> Option<Explanation> {
 pub fn two_writers(context: &AnomalyContext<'_>) -> Option<String> {
     let timeline = context.timeline;
     let MissedChange { change, writer, reader, .. } = MissedChange::find(context)?;
-    if !timeline.has_messages() || writer.node == reader.node {
+    if writer.node == reader.node {
         return None;
     }
     let members = [writer.node, reader.node];
@@ -68,7 +68,7 @@ pub fn two_writers(context: &AnomalyContext<'_>) -> Option<String> {
     let is_unaided = |answer: &Answer| {
         members.contains(&answer.node)
             && silence.contains(&answer.sent_ns)
-            && timeline.heard(answer.node, answer.asked_ns..=answer.sent_ns).next().is_none()
+            && timeline.answered_alone(answer)
     };
     let changes = timeline.run.history.operations.iter().filter(is_change);
     let mut answers =
@@ -116,7 +116,7 @@ pub fn two_leaders(
             && answer.asked_ns > promoted_ns
             && leads(old, answer.sent_ns)
             && leads(new, answer.sent_ns)
-            && timeline.heard(old, answer.asked_ns..=answer.sent_ns).next().is_none()
+            && timeline.answered_alone(answer)
     };
     let operations = timeline.run.history.operations.iter();
     let changes = operations.filter(|one| one.is_ok() && !context.only_reads(one));
@@ -126,5 +126,5 @@ pub fn two_leaders(
         context.name(old),
         moment(answer.sent_ns)
     );
-    timeline.has_messages().then(|| Sentence::at(answer.sent_ns, words))
+    Some(Sentence::at(answer.sent_ns, words))
 }
