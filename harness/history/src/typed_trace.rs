@@ -34,6 +34,22 @@ pub struct TypedTrace {
     pub logs: Vec<LogLine>,
     /// In virtual time: where the threads of members stood when the run ended.
     pub threads: Vec<ThreadGroup>,
+    /// In virtual time: the TCP connections on which the client had the last word, in order of time.
+    #[serde(default)]
+    pub unanswered_calls: Vec<UnansweredCall>,
+}
+
+/// Data that a server received and never replied to on that connection. Some protocols expect no reply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnansweredCall {
+    /// The node that opened the connection.
+    pub caller: NodeIndex,
+    /// The node that accepted it.
+    pub callee: NodeIndex,
+    /// When the first unanswered data arrived.
+    pub arrived_ns: u64,
+    /// Whether the callee had sent data to the caller before, and sent none afterwards on any connection.
+    pub has_gone_silent: bool,
 }
 
 /// What a [`TraceEvent`] does not say by itself.

@@ -1,9 +1,10 @@
 //! The trace of a run in virtual time: what hosts sent to each other, their syncs, and what power failures took back.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use wrack_history::rewrite::Rewrite;
-use wrack_history::typed_trace::{EventContent, MessageContent};
+use wrack_history::typed_trace::{EventContent, MessageContent, UnansweredCall};
 use wrack_history::{TraceEvent, TraceKind, TracedMessage, TypedTrace};
 use wrack_redaction::Redactor;
 use wrack_virtual_time::{Data, PowerFailure, Report, Segment};
@@ -56,7 +57,30 @@ pub(super) fn from_report(report: &Report, hosts: usize, redactor: &Redactor) ->
     }
     events.sort_by_key(|(event, _)| event.ns);
     (trace.events, trace.contents) = events.into_iter().unzip();
+    trace.unanswered_calls = unanswered_calls(&report.segments);
     trace
+}
+
+fn unanswered_calls(segments: &[Segment]) -> Vec<UnansweredCall> {
+    let mut waiting_since_ns = BTreeMap::new();
+    let mut last_sent_ns = BTreeMap::new();
+    for segment in segments {
+        let Some(data) = on_wire(segment) else { continue };
+        last_sent_ns.insert(segment.link, segment.sent_ns);
+        if !data.is_request {
+            waiting_since_ns.remove(&(data.to, data.from));
+        } else if let Some(ns) = segment.arrives_ns.filter(|_| !segment.is_before_run) {
+            waiting_since_ns.entry((data.from, data.to)).or_insert(ns);
+        }
+    }
+    let calls = waiting_since_ns.into_iter().map(|(((caller, _), (callee, _)), arrived_ns)| {
+        let has_gone_silent =
+            last_sent_ns.get(&(callee, caller)).is_some_and(|ns| *ns < arrived_ns);
+        UnansweredCall { caller: caller.0, callee: callee.0, arrived_ns, has_gone_silent }
+    });
+    let mut calls = Vec::from_iter(calls);
+    calls.sort_by_key(|call| call.arrived_ns);
+    calls
 }
 
 /// The data of a segment of TCP.

@@ -1,11 +1,16 @@
 //! Where the threads of members wait, if a request got no answer.
+//!
+//! Healthy members have waiting threads, too. So only the member that got the request counts, and the members that
+//! it called in vain.
+
+mod threads;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use wrack_history::duration::MILLISECOND;
 use wrack_history::stack::ThreadGroup;
+use wrack_history::typed_trace::UnansweredCall;
 use wrack_history::{NodeIndex, Operation, TraceKind};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::stack;
@@ -18,8 +23,8 @@ use crate::narrator::cause::context::{AnomalyContext, Sentence};
 const SILENCE_NS: u64 = 90 * MILLISECOND;
 /// The number of different stacks that are shown.
 const GROUPS_MAX: usize = 3;
-const NONE_WAITS: &str = "No thread waited in the program's own code when the run ended, except idle ones. \
-    Wrack does not see where goroutines and asynchronous tasks wait";
+const TASKS_ARE_INVISIBLE: &str = "The request may be waiting in an asynchronous task, such as a promise or a goroutine. \
+    Wrack sees only threads, so it cannot show where such a task waits";
 
 /// A member has received a request, and sent its client nothing.
 struct Silence<'a> {
@@ -28,53 +33,118 @@ struct Silence<'a> {
     time: Range<u64>,
 }
 
-/// Tells the first request without an answer, and the stacks of the threads that are not idle.
+/// Reports the first request without an answer, the calls that it waited for, and the stacks of the stuck threads.
 pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let threads = &context.timeline.trace.threads;
     context.is_outage().then_some(())?;
-    let silence = context.named.iter().find_map(|one| silence(context, one))?;
-    let mut groups = busy(threads);
+    let silences = context.named.iter().filter_map(|operation| silence(context, operation));
+    let silence = silences.min_by_key(|silence| silence.operation.is_ok())?;
+    let all_threads = &context.timeline.trace.threads;
+    let busy = threads::busy(all_threads);
+    let calls = blocked_calls(context, &silence, &busy);
+    let last_member = calls.last().map_or(silence.node, |call| call.callee);
+
     let end_ns = context.timeline.run.phases.end_ns;
-    let is_stuck = |group: &ThreadGroup| silence.is_explained_by(group, end_ns);
-    if groups.iter().any(is_stuck) {
-        groups.retain(|group| is_stuck(group) || silence.has_waited_long(group, end_ns));
-    }
-    groups.sort_by_key(|group| {
-        let delay_ns = silence.delay_ns(group).unwrap_or(u64::MAX);
-        (delay_ns, group.node != silence.node, Reverse(group.since_ns.len()), group.since_ns[0])
-    });
-    let (name, what) = (context.name(silence.node), request(silence.operation));
-    let summary = groups.first().filter(|group| is_stuck(group)).map(|group| {
-        let place = stack::words(&group.stack);
-        format!("{name} did not answer {what}, with {} stuck {place}", subject(context, group))
-    });
-    let asked_ns = silence.time.start;
-    let asked = format!("{name} was sent {what} at {}, and did not answer", moment(asked_ns));
-    let mut sentences =
-        vec![Sentence::at(asked_ns, asked).mistake(silence.node, "does not answer")];
-    sentences.extend(groups.iter().take(GROUPS_MAX).map(|group| step(context, group)));
-    let remarks = match groups.len() {
-        0 if !threads.is_empty() => vec![NONE_WAITS.into()],
-        0..=GROUPS_MAX => Vec::new(),
-        count => {
-            vec![format!("Not shown: {}", counted((count - GROUPS_MAX) as u64, "other stacks"))]
+    let is_stuck = |group: &ThreadGroup| {
+        if group.node == silence.node {
+            return silence.is_explained_by(group, end_ns);
         }
+        calls.iter().any(|call| is_stuck_callee(context, &silence, call, group))
     };
-    Some(Explanation { summary, sentences, remarks, ..Explanation::default() })
+    let has_stuck = busy.iter().any(is_stuck);
+    let mut groups = Vec::from_iter(busy.iter().filter(|group| {
+        let is_suspect = group.node == silence.node && !threads::awaits_events(group);
+        is_stuck(group) || is_suspect && (!has_stuck || silence.has_waited_long(group, end_ns))
+    }));
+    groups.sort_by_key(|group| {
+        let delay_ns = silence.delay_ns(group, end_ns).unwrap_or(u64::MAX);
+        (
+            !is_stuck(group),
+            group.node != last_member,
+            delay_ns,
+            Reverse(group.since_ns.len()),
+            group.since_ns[0],
+        )
+    });
+
+    let mut explanation = Explanation::from_steps([silence.step(context)]);
+    explanation.sentences.extend(calls.iter().map(|call| call_step(context, call)));
+    explanation.sentences.extend(groups.iter().take(GROUPS_MAX).map(|group| step(context, group)));
+    if groups.len() > GROUPS_MAX {
+        let others = counted((groups.len() - GROUPS_MAX) as u64, "other stacks");
+        explanation.remarks.push(format!("Not shown: {others}"));
+    }
+    let is_running = all_threads.iter().any(|group| group.node == last_member);
+    if is_running && !groups.iter().any(|group| group.node == last_member && is_stuck(group)) {
+        explanation.remarks.push(TASKS_ARE_INVISIBLE.into());
+    }
+    let unanswered =
+        format!("{} did not answer {}", context.name(silence.node), request(silence.operation));
+    if let Some(group) = groups.first().filter(|_| has_stuck) {
+        let place = stack::words(&group.stack);
+        explanation.summary =
+            Some(format!("{unanswered}, with {} stuck {place}", subject(context, group)));
+    } else if !calls.is_empty() {
+        explanation.summary = Some(format!(
+            "{unanswered}, and {} had stopped answering too",
+            context.name(last_member)
+        ));
+    } else if is_running && groups.is_empty() {
+        explanation.summary =
+            Some(format!("{unanswered}, but Wrack found no thread stuck in its code"));
+    }
+    Some(Explanation { is_symptom: !has_stuck, ..explanation })
 }
 
-/// The threads in the program's own code that are not idle. Groups whose stacks are shown alike are one.
-fn busy(threads: &[ThreadGroup]) -> Vec<ThreadGroup> {
-    let has_own = |group: &ThreadGroup| group.stack.frames.iter().any(|frame| frame.is_own);
-    let mut groups: BTreeMap<_, ThreadGroup> = BTreeMap::new();
-    for group in threads.iter().filter(|it| !it.is_idle && has_own(it)) {
-        let shown = (group.node, group.stack.call.clone(), stack::excerpt(&group.stack));
-        let empty = || ThreadGroup { since_ns: Vec::new(), ..group.clone() };
-        let since_ns = &mut groups.entry(shown).or_insert_with(empty).since_ns;
-        since_ns.extend(&group.since_ns);
-        since_ns.sort_unstable();
+/// The chain of unanswered calls from the silent member to its dependency, and on to the dependency of that member.
+fn blocked_calls(
+    context: &AnomalyContext<'_>,
+    silence: &Silence<'_>,
+    busy: &[ThreadGroup],
+) -> Vec<UnansweredCall> {
+    let mut chain: Vec<UnansweredCall> = Vec::new();
+    loop {
+        let (caller, asked_ns) = chain
+            .last()
+            .map_or((silence.node, silence.time.start), |call| (call.callee, call.arrived_ns));
+        let is_next = |call: &&UnansweredCall| {
+            let is_new = call.callee != silence.node
+                && chain.iter().all(|earlier| earlier.callee != call.callee);
+            if call.caller != caller || !is_new || call.arrived_ns > asked_ns + SILENCE_NS {
+                return false;
+            }
+            // An earlier call can be a goodbye or a long poll, unless it has left a thread stuck.
+            let is_for_request = call.arrived_ns >= asked_ns;
+            let has_stuck_thread = busy.iter().any(|group| has_waited_since(call, group));
+            has_stuck_thread && (is_for_request || call.has_gone_silent)
+                || is_for_request && call.has_gone_silent
+        };
+        let Some(call) = context.timeline.trace.unanswered_calls.iter().find(is_next) else {
+            return chain;
+        };
+        chain.push(*call);
     }
-    groups.into_values().collect()
+}
+
+/// Whether a thread of the callee began its last wait when the call arrived.
+fn has_waited_since(call: &UnansweredCall, group: &ThreadGroup) -> bool {
+    let arrival = call.arrived_ns..call.arrived_ns + SILENCE_NS;
+    group.node == call.callee
+        && !threads::awaits_events(group)
+        && group.since_ns.iter().any(|ns| arrival.contains(ns))
+}
+
+/// A callee that still answers other calls shows only the threads that wait with this call.
+fn is_stuck_callee(
+    context: &AnomalyContext<'_>,
+    silence: &Silence<'_>,
+    call: &UnansweredCall,
+    group: &ThreadGroup,
+) -> bool {
+    let is_of_silent_member = group.node == call.callee && call.has_gone_silent;
+    has_waited_since(call, group)
+        || is_of_silent_member
+            && !threads::awaits_events(group)
+            && silence.has_waited_long(group, context.timeline.run.phases.end_ns)
 }
 
 /// The first long time in which a member left the client of an operation waiting.
@@ -96,9 +166,21 @@ fn silence<'a>(context: &AnomalyContext<'_>, operation: &'a Operation) -> Option
 }
 
 impl Silence<'_> {
-    /// How soon after the request a thread of the group began to wait.
-    fn delay_ns(&self, group: &ThreadGroup) -> Option<u64> {
-        Some(group.since_ns.iter().find(|ns| self.time.contains(ns))? - self.time.start)
+    fn step(&self, context: &AnomalyContext<'_>) -> Sentence {
+        let asked_ns = self.time.start;
+        let words = format!(
+            "{} was sent {} at {}, and did not answer",
+            context.name(self.node),
+            request(self.operation),
+            moment(asked_ns)
+        );
+        Sentence::at(asked_ns, words).mistake(self.node, "does not answer")
+    }
+
+    /// How soon after the request a thread of the group began to wait. A periodic job began its last wait near the end.
+    fn delay_ns(&self, group: &ThreadGroup, end_ns: u64) -> Option<u64> {
+        let soon = self.time.start..self.time.end.min(self.time.start.midpoint(end_ns));
+        Some(group.since_ns.iter().find(|ns| soon.contains(ns))? - self.time.start)
     }
 
     /// Whether a thread has waited for most of the time since the request. A signal can have interrupted it before.
@@ -109,7 +191,12 @@ impl Silence<'_> {
     /// Threads that poll have not waited since the request, but each request leaves one more of them.
     fn is_explained_by(&self, group: &ThreadGroup, end_ns: u64) -> bool {
         let is_stuck = self.has_waited_long(group, end_ns) || group.since_ns.len() > 1;
-        self.delay_ns(group).is_some() || group.node == self.node && is_stuck
+        let delay_ns = self.delay_ns(group, end_ns);
+        // Later requests wake an event loop, but not a thread that waits for one socket in the same system call.
+        if threads::awaits_events(group) {
+            return delay_ns.is_some_and(|ns| ns < SILENCE_NS);
+        }
+        delay_ns.is_some() || is_stuck
     }
 }
 
@@ -125,4 +212,13 @@ fn step(context: &AnomalyContext<'_>, group: &ThreadGroup) -> Sentence {
         call => format!("When the run ended, {threads} waited in {call}, {first}since {since}"),
     };
     Sentence { frames: stack::excerpt(&group.stack), ..Sentence::at(u64::MAX, words) }
+}
+
+fn call_step(context: &AnomalyContext<'_>, call: &UnansweredCall) -> Sentence {
+    let [caller, callee] = [call.caller, call.callee].map(|node| context.name(node));
+    let words = format!(
+        "{callee} received a request from {caller} at {}, and never answered it",
+        moment(call.arrived_ns)
+    );
+    Sentence::at(call.arrived_ns, words).state(call.callee, format!("does not answer {caller}"))
 }

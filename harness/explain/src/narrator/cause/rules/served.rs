@@ -38,9 +38,12 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
     {
         return Some(crossed.and(harm));
     }
-    let own = hang::waits(context).unwrap_or_else(|| {
+    let mut own = hang::waits(context).unwrap_or_else(|| {
         Explanation::from_steps(told.iter().map(|one| with_sync(context, one, &hits)))
     });
+    // Any mechanism says more than the name of the member that went silent.
+    let symptom = own.summary.take_if(|_| own.is_symptom);
+    own.is_symptom = false;
     let program = clients::silent_program(context).filter(|_| own.summary.is_none());
     let mut all = own.and(program.unwrap_or_default()).and(harm);
     let error = hits.last().and_then(|hit| hit.first_error(context)).or_else(|| outage(context));
@@ -58,6 +61,7 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
     if all.summary.is_none() && context.stall.is_none() {
         all.summary = MissedChange::find(context).and_then(|missed| missed.summary(context, &hits));
     }
+    all.summary = all.summary.or(symptom);
     all.remarks.extend(split::two_writers(context));
     Some(all)
 }

@@ -1,5 +1,7 @@
 //! Stacks and places, compared with what the sources or the programs themselves say.
 
+mod hangs;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
@@ -194,7 +196,25 @@ fn node_names_its_functions_with_flags_and_the_files_of_its_pool_without() {
         for words in [sync, "write in the write of part.*.tmp"] {
             assert_eq!(places_with(&folder, words).len(), 1, "{:?}", places(&folder));
         }
+        assert!(places_with(&folder, "isolate-").is_empty(), "{:?}", places(&folder));
     }
+}
+
+#[test]
+fn a_bytecode_cache_has_no_call_sites_but_a_write_ahead_log_has() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let source = "import py_compile, time
+def cache(): py_compile.compile(__file__, '__pycache__/saves.pyc')
+def append(): open('000003.log', 'ab', 0).write(b'put')
+while True: cache(); append(); time.sleep(0.5)";
+    let command = "python3 -S {here}/saves.py";
+    let folder = beside_store(command, ("saves.py", source), &at("synced"));
+    fs::write(folder.path().join("store.py"), store_in_python()).unwrap();
+    check(folder.path(), &RUN, 0, "valid");
+    let counts = ["in cache", "write in append"].map(|part| places_with(&folder, part).len());
+    assert_eq!(counts, [0, 1], "{:?}", places(&folder));
 }
 
 #[test]
