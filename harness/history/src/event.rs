@@ -22,7 +22,9 @@ pub use disk::{
 };
 pub use log::{HttpAction, HttpFault, LogEntry, LogLine, ShortWrite, Stall, StallPoint};
 pub use member::{Exit, ExitPolicy, ExitStatus, MemberEvent, is_damaged, refusing};
-pub use monitored::{Assertion, ErrorClass, Errors, Mention, Row, Sampled, Settling};
+pub use monitored::{
+    Assertion, ErrorClass, Errors, Mention, MentionedRequest, Row, Sampled, Settling,
+};
 pub use note::{Leadership, Note, Severity};
 pub use progress::{Outage, UnansweredAttempt, late_recovery_ns};
 pub use subscription::{Delivery, DeliveryOrder, Notice, Reported, Subscription, WatchPromise};

@@ -64,7 +64,12 @@ impl Rewrite for Note {
 impl Rewrite for Event {
     fn rewrite(&mut self, change: Change<'_>) {
         match &mut self.kind {
-            EventKind::Member(MemberEvent::Exited(Exit { status: _, reason, lines })) => {
+            EventKind::Member(MemberEvent::Exited(Exit {
+                status: _,
+                reason,
+                is_reason_recognised: _,
+                lines,
+            })) => {
                 rewrite!(change: reason, lines);
             }
             EventKind::Member(MemberEvent::Damaged(damage)) => damage.rewrite(change),
@@ -90,8 +95,20 @@ impl Rewrite for Event {
             EventKind::Row(Row { invariant, values, names }) => {
                 rewrite!(change: invariant, values, names);
             }
-            EventKind::Mention(Mention { subject, to: _, text, is_repeated: _, is_error: _ }) => {
+            EventKind::Mention(Mention {
+                subject,
+                to: _,
+                text,
+                is_repeated: _,
+                is_error: _,
+                request,
+            }) => {
                 rewrite!(change: subject, text);
+                if let Some(key) =
+                    request.as_mut().and_then(|request| request.idempotency_key.as_mut())
+                {
+                    rewrite!(change: key);
+                }
             }
             EventKind::Assertion(assertion) => {
                 let Assertion { name, place, is_situation: _, is_required: _, is_reached: _ } =

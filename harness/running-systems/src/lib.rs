@@ -29,6 +29,7 @@ mod cluster;
 mod context;
 mod driver;
 mod faults;
+pub mod http_call;
 pub mod log_errors;
 mod observe;
 mod setup;

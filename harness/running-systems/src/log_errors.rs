@@ -13,7 +13,7 @@ const TOGETHER_NS: u64 = 100 * MILLISECOND;
 /// The number of lines that an error keeps.
 const LINES_MAX: usize = 10;
 /// The first line of a stack of Python.
-const TRACEBACK: &str = "Traceback (most recent call last):";
+pub(crate) const TRACEBACK: &str = "Traceback (most recent call last):";
 /// The lines by which Python says that the exception above has led to the next one.
 const CHAINS: [&str; 2] =
     ["During handling of the above exception", "The above exception was the direct cause"];
@@ -128,7 +128,7 @@ fn names_a_class(line: &str) -> bool {
 }
 
 /// The sort of error that a line reports, if it reports one.
-fn class(line: &str) -> Option<ErrorClass> {
+pub(crate) fn class(line: &str) -> Option<ErrorClass> {
     let said = words(line).filter_map(|word| word.says()).min();
     said.into_iter().chain(level(line)).min()
 }

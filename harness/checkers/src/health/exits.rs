@@ -101,7 +101,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         };
         let (name, at, status) = (node(evidence.nodes, *member), seconds(ns), &exit.status);
         let log = match exit.reason.as_str() {
-            "" => "it logged nothing".to_owned(),
+            "" if exit.lines.is_empty() => "it logged nothing".to_owned(),
+            "" => "it logged no fatal error".to_owned(),
             line => format!("it logged: {line}"),
         };
         judgement.keep_first(Anomaly {
@@ -155,6 +156,7 @@ mod tests {
 
     fn exit() -> MemberEvent {
         MemberEvent::Exited(Exit {
+            is_reason_recognised: false,
             status: ExitStatus::from_code(1),
             reason: "no way".into(),
             lines: Vec::new(),

@@ -1,8 +1,8 @@
 //! The released form of each part of an event, as the value of a fact.
 
 use wrack_history::event::{
-    Assertion, Damage, ErrorClass, Errors, Exit, ExitPolicy, ExitStatus, Mention, Outage, Row,
-    Sampled, Settling, UnansweredAttempt,
+    Assertion, Damage, ErrorClass, Errors, Exit, ExitPolicy, ExitStatus, Mention, MentionedRequest,
+    Outage, Row, Sampled, Settling, UnansweredAttempt,
 };
 use wrack_history::served::{Backlog, Demand, Pacing, Patience, Unstarted};
 use wrack_history::stack::{Act, FaultBacktrace, Frame, Hit, MissingFrames, Passed, Stack};
@@ -19,15 +19,19 @@ pub(super) trait Field: Sized {
 
 /// A struct is a list of these fields, in this order.
 macro_rules! structs {
-    ($($type:ident { $($field:ident),+ })+) => {$(
+    ($($type:ident { $($field:ident),+ $(; $added:ident)? })+) => {$(
         impl Field for $type {
             fn write(&self) -> Value {
-                Value::list([$(self.$field.write()),+])
+                Value::list([$(self.$field.write(),)+ $(self.$added.write())?])
             }
 
             fn read(value: &Value) -> Option<Self> {
-                let [$($field,)+ ..] = value.as_list()? else { return None };
-                Some(Self { $($field: Field::read($field)?),+ })
+                let mut values = value.as_list()?.iter();
+                Some(Self {
+                    $($field: Field::read(values.next()?)?,)+
+                    // Earlier releases did not write the field after the semicolon.
+                    $($added: values.next().and_then(Field::read).unwrap_or_default(),)?
+                })
             }
         }
     )+};
@@ -36,9 +40,10 @@ macro_rules! structs {
 structs! {
     Assertion { name, place, is_situation, is_required, is_reached }
     Errors { class, title, lines, count, last_ns }
-    Exit { status, reason, lines }
+    Exit { status, reason, lines; is_reason_recognised }
     Frame { function, file, line, code, is_own }
-    Mention { subject, to, text, is_repeated, is_error }
+    Mention { subject, to, text, is_repeated, is_error; request }
+    MentionedRequest { group, is_http, idempotency_key, is_deduplicated }
     Outage { operation, since_ns, failed_probes, failed_ns, error, is_answered, is_over }
     Patience { timeout_ns, deadline_ns }
     Row { invariant, values, names }

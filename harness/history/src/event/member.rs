@@ -28,8 +28,11 @@ pub enum MemberEvent {
 pub struct Exit {
     /// Its code or signal.
     pub status: ExitStatus,
-    /// The line of its log that most likely tells why; empty if it wrote none.
+    /// The line of its log that most likely says why; empty if no line does.
     pub reason: SmolStr,
+    /// Whether the reason has the format of a crash report or an exception. Otherwise it may be there by chance.
+    #[serde(default)]
+    pub is_reason_recognised: bool,
     /// The last lines of its log.
     pub lines: Vec<SmolStr>,
 }

@@ -89,10 +89,26 @@ pub struct Mention {
     pub to: Option<NodeIndex>,
     /// The part of it that contains the value.
     pub text: SmolStr,
-    /// Whether the node has sent the same request to that receiver before.
+    /// Whether the receiver got the same request before, possibly with another idempotency key.
     pub is_repeated: bool,
     /// Whether it lacks the value, and is the error that the node logged right after its last mention.
     pub is_error: bool,
+    /// Present if it is a request that may change something.
+    #[serde(default)]
+    pub request: Option<MentionedRequest>,
+}
+
+/// How a request relates to the other requests with the same value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MentionedRequest {
+    /// Requests that ask one receiver for the same change have the same number.
+    pub group: u32,
+    /// Wrack looks for idempotency keys only in HTTP requests.
+    pub is_http: bool,
+    /// Its key, if it has one where the receiver expects it.
+    pub idempotency_key: Option<SmolStr>,
+    /// Whether it repeats a key to a mock, which executes each key only once.
+    pub is_deduplicated: bool,
 }
 
 /// What a program has written about one of its assertions.

@@ -1,23 +1,21 @@
 //! Tells how a process ended: its signal or exit code, and the lines of its log that show why.
 
+mod fatal_error;
+
 use std::process::ExitStatus;
 
 use wrack_history::SmolStr;
 use wrack_history::event::{self, Exit};
+
+use fatal_error::Reason;
 
 /// The number of last lines that are kept.
 const LINES: usize = 8;
 /// The number of lines that are kept from an earlier reason on.
 const LINES_OF_REASON: usize = 3;
 const CHARS_MAX: usize = 400;
-/// Words by which programs announce their end, the surest first. They only choose what is shown.
-const ALARMS: [&[&str]; 2] =
-    [&["abort", "assert", "corrupt", "fatal", "panic"], &["error", "exception"]];
-
-/// Levels of lines that announce no end, although they may list settings such as `corrupt-check`.
-const CALM: [&str; 5] = ["\"info\"", "=info ", " info ", "[info]", "[note]"];
-/// The level is among so many first characters of a line.
-const HEAD_CHARS: usize = 64;
+/// Signals that kill a process without warning, so that its last line is there by chance.
+const SUDDEN_SIGNALS: [&str; 6] = ["SIGBUS", "SIGFPE", "SIGILL", "SIGKILL", "SIGPIPE", "SIGSEGV"];
 
 /// The lines of a process that are not empty.
 pub(crate) struct LogTail {
@@ -28,32 +26,41 @@ pub(crate) struct LogTail {
 
 impl LogTail {
     pub fn exit(&self, status: ExitStatus) -> Exit {
-        let reason = self.reason().map(|at| clipped(&self.lines[at])).unwrap_or_default();
-        Exit { status: exit_status(status), reason, lines: self.shown() }
+        let status = exit_status(status);
+        let is_sudden = status.signal.as_deref().is_some_and(|name| SUDDEN_SIGNALS.contains(&name));
+        let reason =
+            if is_sudden { self.find_recent(fatal_error::find_for_signal) } else { self.reason() };
+        Exit {
+            status,
+            lines: self.shown_with(reason.as_ref()),
+            is_reason_recognised: reason.as_ref().is_some_and(|reason| reason.is_recognised),
+            reason: reason.map(|reason| clipped(&reason.text)).unwrap_or_default(),
+        }
     }
 
     /// The last few lines, after those of an earlier reason.
     pub fn shown(&self) -> Vec<SmolStr> {
+        self.shown_with(self.reason().as_ref())
+    }
+
+    fn shown_with(&self, reason: Option<&Reason>) -> Vec<SmolStr> {
         let last = self.lines.len().saturating_sub(LINES);
         let earlier = |at: usize| at.min(last)..(at + LINES_OF_REASON).min(last);
-        let earlier = self.reason().map_or(0..0, earlier);
+        let earlier = reason.map_or(0..0, |reason| earlier(reason.index));
         let gap = (!earlier.is_empty() && earlier.end < last).then(|| "…".to_owned());
         let shown = self.lines[earlier].iter().chain(&gap).chain(&self.lines[last..]);
         shown.map(|line| clipped(line)).collect()
     }
 
-    /// The place of the line that most likely tells why. Many programs dump their stacks after it.
-    fn reason(&self) -> Option<usize> {
+    /// The fatal error, or else the last line.
+    fn reason(&self) -> Option<Reason> {
         let last = self.lines.len().checked_sub(1)?;
-        let has = |at: &usize, alarms: &[&str]| {
-            let line = self.lines[*at].to_lowercase();
-            let head = String::from_iter(line.chars().take(HEAD_CHARS));
-            alarms.iter().any(|word| line.contains(word))
-                && !CALM.iter().any(|level| head.contains(level))
-        };
-        let recent = self.lines.len() - self.recent..=last;
-        let first = ALARMS.iter().find_map(|alarms| recent.clone().find(|at| has(at, alarms)));
-        Some(first.filter(|_| !has(&last, &ALARMS.concat())).unwrap_or(last))
+        self.find_recent(fatal_error::find).or_else(|| Some(Reason::guessed(&self.lines, last)))
+    }
+
+    fn find_recent(&self, find: fn(&[String]) -> Option<Reason>) -> Option<Reason> {
+        let first = self.lines.len() - self.recent;
+        find(&self.lines[first..]).map(|reason| Reason { index: first + reason.index, ..reason })
     }
 }
 
@@ -101,6 +108,13 @@ mod tests {
         check(dump, 14, "PANIC", "PANIC a b … 1 2 3 4 5 6 7 8");
         check(dump, 11, "8", "1 2 3 4 5 6 7 8");
         check("fatal 1 2 3 4 5 6 7 8", 9, "fatal", "fatal 1 2 3 4 5 6 7 8");
+    }
+
+    #[test]
+    fn a_handled_error_does_not_explain_a_segmentation_fault() {
+        let tail = LogTail { lines: vec!["error: no cache".into()], recent: 1 };
+        let exit = tail.exit(ExitStatus::from_raw(11));
+        assert_eq!((exit.reason.as_str(), exit.lines.len()), ("", 1));
     }
 
     #[test]

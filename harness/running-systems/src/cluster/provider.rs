@@ -22,14 +22,11 @@ use wrack_driver::Doubt;
 use wrack_history::event::Note;
 use wrack_scenario::system::{self, KeyPlace, matches};
 
-use crate::clients::response;
-use crate::clients::values::{parsed, text};
 use crate::faults::relay::Inner;
+use crate::http_call::{self, HttpCall};
 
 /// The paths at which a provider tells what it has recorded begin with this.
 pub(crate) const OWN: &str = "/wrack/";
-/// Parts of the names of header fields with an idempotency key: that of the draft, of PayPal, and of OASIS.
-const KEY_FIELDS: [&str; 3] = ["idempotency", "paypal-request-id", "repeatability-request-id"];
 const BODY_BYTES_MAX: usize = 16 << 20;
 
 pub(crate) struct Provider {
@@ -134,8 +131,8 @@ impl Provider {
             return recorded(calls, request)
                 .unwrap_or_else(|why| refusal(StatusCode::BAD_REQUEST, &why));
         }
-        let mut call = Call::from_request(request, format!("{}_{}", self.name, calls.len() + 1));
-        call.key = self.key(request, &call).filter(|key| !key.is_empty());
+        let id = format!("{}_{}", self.name, calls.len() + 1);
+        let mut call = Call::from_request(request, id, self.described.idempotency_key.as_ref());
         if let Some(first) = calls.iter_mut().find(|first| call.repeats(first)) {
             if first.body != call.body {
                 return refusal(
@@ -160,22 +157,6 @@ impl Provider {
         success(body, remark)
     }
 
-    fn key(&self, request: &Request<Bytes>, call: &Call) -> Option<String> {
-        let field = match &self.described.idempotency_key {
-            Some(KeyPlace::Body(path)) => return call.field(path),
-            Some(KeyPlace::Query(name)) => {
-                let mut query = form_urlencoded::parse(request.uri().query()?.as_bytes());
-                return query.find(|(known, _)| known == name).map(|(_, key)| key.into());
-            }
-            Some(KeyPlace::Header(name)) => request.headers().get(name)?,
-            None => {
-                let is_key = |name: &str| KEY_FIELDS.iter().any(|part| name.contains(part));
-                request.headers().iter().find(|(name, _)| is_key(name.as_str()))?.1
-            }
-        };
-        Some(String::from_utf8_lossy(field.as_bytes()).into())
-    }
-
     /// The most specific of `answers`. Otherwise a change gets its own fields with its id, and a `GET` of an id that answer again.
     fn body_for(&self, call: &Call, earlier: &[Call]) -> Option<String> {
         let Call { id, method, path, body, .. } = call;
@@ -194,24 +175,18 @@ impl Provider {
 }
 
 impl Call {
-    fn from_request(request: &Request<Bytes>, id: String) -> Self {
-        let bytes = request.body();
-        let kind = request.headers().get(CONTENT_TYPE).map(|kind| kind.as_bytes());
-        let is_form =
-            kind.is_some_and(|kind| kind.starts_with(b"application/x-www-form-urlencoded"));
-        // Several clients call any body a form.
-        let body = match parsed(&String::from_utf8_lossy(bytes)) {
-            Json::String(_) if is_form => {
-                form_urlencoded::parse(bytes).map(|(name, value)| (name, parsed(&value))).collect()
-            }
-            body => body,
-        };
+    fn from_request(request: &Request<Bytes>, id: String, key_place: Option<&KeyPlace>) -> Self {
+        let headers = request.headers().iter().map(|(name, value)| {
+            (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into())
+        });
+        let query = request.uri().query().unwrap_or_default();
+        let call = HttpCall::new(query, headers.collect(), request.body());
         Self {
             id,
             method: request.method().to_string(),
             path: request.uri().path().to_owned(),
-            key: None,
-            body,
+            key: call.key(key_place),
+            body: call.body,
             attempts: 1,
             answer: String::new(),
         }
@@ -220,12 +195,6 @@ impl Call {
     fn repeats(&self, first: &Self) -> bool {
         self.key.is_some()
             && (&self.key, &self.method, &self.path) == (&first.key, &first.method, &first.path)
-    }
-
-    /// The value at a path in its body.
-    fn field(&self, path: &str) -> Option<String> {
-        let body = response::Response { body: Some(self.body.clone()), ..Default::default() };
-        body.at(path).filter(|value| !value.is_null()).map(|value| text(&value))
     }
 }
 
@@ -244,8 +213,9 @@ fn recorded(calls: &[Call], request: &Request<Bytes>) -> Result<Answer, String> 
         Vec::from_iter(calls.iter().filter(|call| matches(&pattern, &call.method, &call.path)));
     if let Some(field) = repeated {
         let mut counts = BTreeMap::<_, u64>::new();
-        let subject =
-            |call: &Call| Some((call.method.clone(), call.path.clone(), call.field(&field)?));
+        let subject = |call: &Call| {
+            Some((call.method.clone(), call.path.clone(), http_call::field(&call.body, &field)?))
+        };
         calls
             .iter()
             .filter_map(|call| subject(call))
@@ -269,7 +239,8 @@ fn refusal(status: StatusCode, why: &str) -> Answer {
 
 #[cfg(test)]
 mod tests {
-    use super::{Json, Provider, Request, json, parsed, system};
+    use super::{Json, Provider, Request, json, system};
+    use crate::clients::values::parsed;
 
     #[test]
     fn a_key_makes_a_call_happen_once_and_questions_find_the_others() {

@@ -18,6 +18,7 @@ use crate::clients::requests::{found, holds};
 use crate::clients::response::HEADER;
 use crate::clients::values::Values;
 use crate::context::SystemContext;
+use crate::http_call::{repeated_field, value_at};
 use crate::observe::rows;
 use crate::observe::settling::pause_ns;
 use crate::shared::{Quiet, Shared};
@@ -206,6 +207,10 @@ impl<'a> Sampler<'a> {
         };
         let is_count = first.is_number() || only.is_number() && counts(query);
         let row = first.get(0).unwrap_or(&first);
+        // The id and the key of a duplicate call lead to only one of the calls.
+        let shared =
+            repeated_field(&query.request).and_then(|field| value_at(&row["body"], &field));
+        let row = shared.as_ref().unwrap_or(row);
         self.row = (query.condition.is_none() && !is_count).then(|| rows::of_json(name, row));
         Ok((!is_kept).then(|| format!("the query found {}", shown(only))))
     }

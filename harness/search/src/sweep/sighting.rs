@@ -146,8 +146,8 @@ pub(super) fn exit_name(run: &Run, node: NodeIndex, exit: &Exit) -> SmolStr {
 }
 
 /// The status and the error, without words that differ between runs: times, ids, paths and quoted values.
-fn ending(Exit { status, reason, .. }: &Exit) -> String {
-    if !OF_ERRORS.iter().any(|word| reason.to_lowercase().contains(word)) {
+fn ending(Exit { status, reason, is_reason_recognised, .. }: &Exit) -> String {
+    if !is_reason_recognised && !OF_ERRORS.iter().any(|word| reason.to_lowercase().contains(word)) {
         return status.to_string();
     }
     let varies = |word: &str| word.contains(|c: char| c.is_ascii_digit() || "/'\"".contains(c));
@@ -167,6 +167,7 @@ mod tests {
             let exit = Exit {
                 status: wrack_history::event::ExitStatus::from_code(1),
                 reason: reason.into(),
+                is_reason_recognised: false,
                 lines: Vec::new(),
             };
             assert_eq!(ending(&exit), expected);

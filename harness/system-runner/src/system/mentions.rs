@@ -3,6 +3,8 @@
 //! A number such as 7 occurs everywhere. So those places come first where it follows a word of the invariant, as in
 //! `"order": 7` or `/orders/7`.
 
+mod requests;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -13,10 +15,13 @@ use wrack_plain_text::text::{self, clip, counted};
 use wrack_plain_text::trail::{self, SHOWN_MAX};
 use wrack_runner::Record;
 use wrack_runner::clients::final_sessions;
+use wrack_running_systems::http_call::repeated_field;
 use wrack_scenario::System;
+use wrack_scenario::system::Provider;
 use wrack_wire::{Message, messages};
 
 use super::log_errors;
+use requests::Request;
 
 const LOSSES_MAX: usize = 32;
 /// What happens within this time probably belongs together.
@@ -38,6 +43,42 @@ struct Wanted {
     time: RangeInclusive<u64>,
     /// The member that was asked.
     asked: NodeIndex,
+    /// The field by which that member, a mock, was asked for duplicates.
+    repeated_field: Option<String>,
+}
+
+impl Wanted {
+    /// `None` unless the message may change something.
+    fn request<'a>(&self, system: &System, message: &'a Message) -> Option<Request<'a>> {
+        let to = message.to.filter(|_| may_change(message))?;
+        let field = self.repeated_field.as_deref().filter(|_| to == self.asked);
+        Some(Request::new(message, mock(system, to), field))
+    }
+
+    /// Like [`is_labelled`]. In a call to a mock only the repeated field counts, however it is encoded.
+    fn matches(&self, system: &System, message: &Message, value: &str) -> Option<bool> {
+        if self.repeated_field.is_some()
+            && message.to == Some(self.asked)
+            && let Some(subject) = self.request(system, message).and_then(|request| request.subject)
+        {
+            return places(&subject, value).next().map(|_| true);
+        }
+        is_labelled(message, value, &self.labels)
+    }
+
+    /// Whether the member that was asked got one request with a labelled value several times, and no other.
+    fn is_one_repeated_request(&self, system: &System, matches: &[(bool, &Message)]) -> bool {
+        let received = matches
+            .iter()
+            .filter(|(is_labelled, message)| *is_labelled && message.to == Some(self.asked));
+        let requests =
+            Vec::from_iter(received.filter_map(|(_, message)| self.request(system, message)));
+        requests.len() > 1 && requests.iter().all(|request| request.repeats(&requests[0]))
+    }
+}
+
+fn mock(system: &System, node: NodeIndex) -> Option<&Provider> {
+    system.kinds.iter().find(|kind| kind.members.contains(&node.into()))?.provider.as_ref()
 }
 
 /// Adds the mentions of each broken invariant, and of the first lost elements, to the events.
@@ -46,16 +87,20 @@ pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut
     let all_wanted = Vec::from_iter(all_wanted.into_iter().flatten());
     let all = if all_wanted.is_empty() { Vec::new() } else { candidates(system, record) };
     for wanted @ Wanted { subject, labels, .. } in &all_wanted {
-        let Some(Chosen { value, messages, left_out }) = choose(&all, wanted) else { continue };
-        let mut sent = BTreeSet::new();
+        let Some(Chosen { value, messages, left_out }) = choose(system, &all, wanted) else {
+            continue;
+        };
+        let mut requests = Vec::new();
         let mut add = |ns, node, mention| {
             let kind = EventKind::Mention(Mention { subject: subject.clone(), ..mention });
             record.events.push(Event { ns, node, kind });
         };
-        for message @ Message { ns, from, to, start, body, .. } in messages.iter().copied() {
+        for message @ Message { ns, from, to, .. } in messages.iter().copied() {
             let text = excerpt(&message.masked(&record.redactor, value), value, labels).into();
-            let is_repeated = may_change(message) && !sent.insert((to, start, body));
-            add(*ns, *from, Mention { to: *to, text, is_repeated, ..Mention::default() });
+            let request = wanted.request(system, message);
+            let mention = request.as_ref().map(|request| request.mention(&requests));
+            add(*ns, *from, Mention { to: *to, text, ..mention.unwrap_or_default() });
+            requests.extend(request);
         }
         if let Some((node, error)) = error_at_end(&messages, &record.logs) {
             let text = clip(&error.title, 2 * AROUND_CHARS).into();
@@ -71,6 +116,7 @@ pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut
 fn rows(system: &System, record: &Record) -> Vec<Wanted> {
     let wanted = |event: &Event| {
         let EventKind::Row(row) = &event.kind else { return None };
+        let invariant = system.invariants.iter().find(|invariant| invariant.name == row.invariant);
         Some(Wanted {
             labels: labels(system, row),
             subject: row.invariant.clone(),
@@ -78,6 +124,8 @@ fn rows(system: &System, record: &Record) -> Vec<Wanted> {
             needs_label: false,
             time: 0..=event.ns,
             asked: event.node,
+            repeated_field: invariant
+                .and_then(|invariant| repeated_field(&invariant.query.request)),
         })
     };
     record.events.iter().filter_map(wanted).collect()
@@ -100,6 +148,7 @@ fn losses(system: &System, judgements: &[Judgement], record: &Record) -> Vec<Wan
             needs_label: true,
             time: add.invoke.ns..=u64::MAX,
             asked: entry(system, record, add),
+            repeated_field: None,
         }
     };
     adds.into_values().take(LOSSES_MAX).map(wanted).collect()
@@ -123,10 +172,7 @@ fn error_at_end(messages: &[&Message], logs: &[LogLine]) -> Option<(NodeIndex, l
 fn candidates(system: &System, record: &Record) -> Vec<Message> {
     let mut all = messages(&record.samples.transfers);
     // The relay of a provider has added the plain text of what is encrypted.
-    let has_tls = |node: NodeIndex| {
-        let kind = system.kinds.iter().find(|kind| kind.members.contains(&node.into()));
-        kind.and_then(|kind| kind.provider.as_ref()).is_some_and(|provider| provider.has_tls)
-    };
+    let has_tls = |node| mock(system, node).is_some_and(|mock| mock.has_tls);
     all.retain(|one| !one.start.is_empty() || !(has_tls(one.from) || one.to.is_some_and(has_tls)));
     let first_client = system.nodes.len() as NodeIndex;
     if record.samples.transfers.is_empty() {
@@ -188,16 +234,18 @@ struct Chosen<'a> {
 
 /// The messages with the first value of the row that has a label somewhere, or else that occurs at all. Where the value
 /// has a label, it counts without one only at about the same time. If there are many, those to the member that was asked
-/// are preferred.
-fn choose<'a>(all: &'a [Message], wanted: &'a Wanted) -> Option<Chosen<'a>> {
+/// are preferred. A value that leads to a duplicate request beats all others.
+fn choose<'a>(system: &System, all: &'a [Message], wanted: &'a Wanted) -> Option<Chosen<'a>> {
     let Wanted { values, labels, time, asked, needs_label, .. } = wanted;
     let matches = values.iter().map(|value| {
         let within = all.iter().filter(|one| time.contains(&one.ns));
-        let with = within.filter_map(|one| Some((is_labelled(one, value, labels)?, one)));
+        let with = within.filter_map(|one| Some((wanted.matches(system, one, value)?, one)));
         (value.as_str(), Vec::from_iter(with))
     });
     let matches = matches.filter(|(_, with)| !with.is_empty());
-    let (value, mut with) = matches.min_by_key(|(_, with)| with.iter().all(|(is_it, _)| !is_it))?;
+    let (value, mut with) = matches.min_by_key(|(_, with)| {
+        (!wanted.is_one_repeated_request(system, with), with.iter().all(|(is_it, _)| !is_it))
+    })?;
     let count = with.len();
     let sure = Vec::from_iter(with.iter().filter(|(is_it, _)| *is_it).map(|(_, one)| one.ns));
     let is_near = |ns: u64| sure.iter().any(|sure_ns| sure_ns.abs_diff(ns) <= NEAR_NS);

@@ -1,6 +1,8 @@
 //! The rules for a running system that follow a value through its messages and logs.
 
-use wrack_history::event::{Event, Mention};
+use std::collections::BTreeSet;
+
+use wrack_history::event::{Event, Mention, MentionedRequest};
 use wrack_history::picture::AnchorKind;
 use wrack_history::{Fact, NodeIndex};
 use wrack_plain_text::text::{clip, moment};
@@ -12,6 +14,7 @@ use crate::narrator::cause::context::{AnomalyContext, Sentence};
 /// The number of the last traces of a value that are told.
 const TRACES_MAX: usize = 2;
 const LABEL_CHARS_MAX: usize = 45;
+const KEY_CHARS_MAX: usize = 80;
 
 /// Tells of a request with the value that a member has received more than once, and of the stops that the anomaly needs.
 /// For an invariant, the member is the one that it asks.
@@ -22,18 +25,54 @@ pub fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
         "ASSERT" => one.to == context.anomaly.nodes.first().copied(),
         _ => is_doubled,
     };
-    let (_, again) = all.iter().find(|(_, one)| one.is_repeated && is_it(one))?;
-    let same = all.iter().filter(|(_, one)| (one.to, &one.text) == (again.to, &again.text));
-    let to = context.name(again.to?);
-    let sends = same.map(|(sent, mention)| {
-        let (from, at) = (context.name(sent.node), moment(sent.ns));
-        anchored(sent, mention, format!("{from} sent the request to {to} at {at}"))
+    let sends = all.iter().filter(|(_, mention)| is_it(mention)).filter_map(|(event, mention)| {
+        Some(SentRequest { event, mention, request: mention.request.as_ref()? })
     });
-    let mut own = Explanation::from_steps(sends);
-    let (count, text) = (own.sentences.len(), &again.text);
-    (count > 1).then_some(())?;
-    own.summary = Some(format!("{to} received the same request {count} times: {text}"));
+    let mut sends = Vec::from_iter(sends);
+    let mut groups = BTreeSet::new();
+    let again = *sends
+        .iter()
+        .find(|sent| !groups.insert(sent.request.group) && !sent.request.is_deduplicated)?;
+    sends.retain(|sent| sent.request.group == again.request.group);
+    let to = context.name(again.mention.to?);
+    let are_equal = sends[1..].iter().all(|sent| sent.mention.is_repeated);
+    let steps = sends.iter().map(|SentRequest { event, mention, request }| {
+        let from = context.name(event.node);
+        let mut words = format!("{from} sent the request to {to} at {}", moment(event.ns));
+        if let Some(key) = &request.idempotency_key {
+            words += &format!(" with the idempotency key {}", clip(key, KEY_CHARS_MAX));
+        }
+        if !are_equal {
+            words += &format!(": {}", mention.text);
+        }
+        anchored(event, mention, words)
+    });
+    let count = sends.len();
+    let what = if are_equal {
+        format!("the same request {count} times")
+    } else {
+        format!("{count} requests for the same change")
+    };
+    let keys = BTreeSet::from_iter(sends.iter().map(|sent| sent.request.idempotency_key.as_ref()));
+    let how = match Vec::from_iter(&keys)[..] {
+        [None] => "",
+        [Some(_)] => ", with the same idempotency key",
+        [None, ..] => ", not always with an idempotency key",
+        _ => ", with different idempotency keys",
+    };
+    let summary = format!("{to} received {what}{how}: {}", again.mention.text);
+    let mut own = Explanation::new(summary, steps);
+    if again.request.is_http && keys.iter().all(Option::is_none) {
+        own.remarks.push("Wrack found no idempotency key in these requests".into());
+    }
     Some(own.and(members::harm(context, &members::hits(context))))
+}
+
+#[derive(Clone, Copy)]
+struct SentRequest<'a> {
+    event: &'a Event,
+    mention: &'a Mention,
+    request: &'a MentionedRequest,
 }
 
 /// Tells where a whole trail ends among the members, the error that followed, and the stops that the anomaly needs.

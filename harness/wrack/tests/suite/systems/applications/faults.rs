@@ -108,3 +108,21 @@ fn a_swarm_aims_faults_of_http_at_the_provider() {
     let Some(shop) = Shop::new("own", &format!("{ORDERS}{PROVIDER}{swarm}")) else { return };
     shop.expect("sweep ./case.toml --seeds 0..4 --jobs 1", 1, &["assertions in"]);
 }
+
+#[test]
+fn a_duplicate_shows_both_requests_and_their_idempotency_keys() {
+    let fault = "kind = 'http-failure'\ntarget = 'pay'\naction = 'lose'\nshare = '100%'";
+    let Some(shop) = shop(PROVIDER, fault) else { return };
+    shop.write("retries.py", include_str!("retries.py"));
+    shop.edit("command = '", "command = 'python3 -S {here}/retries.py new-key ");
+    shop.edit("repeated=order", "repeated=to");
+    let cause = "cause: pay received the same request 2 times, with different idempotency keys";
+    shop.expect(
+        RUN,
+        1,
+        &[cause, "with the idempotency key first-", "with the idempotency key second-"],
+    );
+    shop.edit("new-key", "new-body");
+    let cause = "cause: pay received 2 requests for the same change: ";
+    shop.expect(RUN, 1, &[cause, "attempt=first", "attempt=second", "found no idempotency key"]);
+}
