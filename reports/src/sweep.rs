@@ -120,6 +120,8 @@ pub struct SweepFinding {
     pub title: String,
     /// Whether the scenario expects it.
     pub expected: bool,
+    /// Whether the sweep was told to spend no reruns on it.
+    pub skipped: bool,
     /// The seeds, ascending.
     pub seeds: Vec<Seed>,
     /// The number of all seeds of its scenario and variant.

@@ -25,6 +25,7 @@ use wrack_runner::{Case, RunRequest, Sampling, excerpt, swarm};
 use wrack_scenario::{Alerting, Objective, Scenario};
 use wrack_sim::TraceLevel;
 
+use crate::narrator::cause::budget::{self, Budget};
 use crate::narrator::cause::conditions::{self, Conditions};
 use crate::narrator::{Timeline, cause, messages, story};
 
@@ -35,6 +36,14 @@ const STORIES_MAX: usize = 3;
 /// The charts, stories and causes of a run. Without a second run, only objectives and gauges have charts, from what the result keeps.
 pub fn draw(case: Case<'_>, run: &Run) -> Picture {
     draw_with(case, run, |run, case| cause::find_all(run, case, &|| false))
+}
+
+/// Like [`draw`], but the causes of a costly run get only the reruns that the budget grants.
+pub fn draw_within(case: Case<'_>, run: &Run, budget: &Budget<'_>) -> Picture {
+    if !case.design.abilities.is_costly {
+        return draw(case, run);
+    }
+    draw_with(case, run, |run, case| budget::find_all(run, case, budget))
 }
 
 /// Like [`draw`]. For a run of a real program, it also returns what [`conditions::find_all`] does, which takes more runs.

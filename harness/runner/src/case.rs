@@ -1,5 +1,8 @@
 //! A case: a variant of a scenario, with its design.
 
+use std::fmt::Debug;
+use std::sync::Arc;
+
 use wrack_coverage::FunctionCoverage;
 use wrack_history::figure::Figure;
 use wrack_history::{Run, Seed};
@@ -7,7 +10,7 @@ use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::TraceLevel;
 
 use crate::catalogue::DesignEntry;
-use crate::judge::promises;
+use crate::judge::{JudgedRecord, promises};
 use crate::request::RunRequest;
 use crate::result::{command, describe_with_figures, is_cut_short};
 use crate::states::Moment;
@@ -38,6 +41,14 @@ pub struct Reached {
     pub logs: Vec<(String, String)>,
     /// Whether the run exceeded its budget before the load ended.
     pub is_cut_short: bool,
+    /// The findings that [`Case::execute_unconfirmed`] has left for [`Case::confirm`].
+    pub unconfirmed: Option<Arc<dyn Unconfirmed>>,
+}
+
+/// The findings of a run that continued from a snapshot. The restore itself could have caused them.
+pub trait Unconfirmed: Debug + Send + Sync {
+    /// Repeats the run's request from a cold start, and returns the record that counts.
+    fn confirm(&self, request: &RunRequest<'_>) -> JudgedRecord;
 }
 
 impl Case<'_> {
@@ -46,6 +57,34 @@ impl Case<'_> {
     /// # Panics
     /// If this build does not include the engine. The command line rejects such engines.
     pub fn execute(self, seed: u64, purpose: Purpose) -> (Run, Reached) {
+        let (run, reached) = self.execute_unconfirmed(seed, purpose);
+        match &reached.unconfirmed {
+            Some(findings) => self.confirm(seed, purpose, findings.as_ref()),
+            None => (run, reached),
+        }
+    }
+
+    /// Like [`Self::execute`], but the caller decides whether findings after a restore are worth a cold start.
+    pub fn execute_unconfirmed(self, seed: u64, purpose: Purpose) -> (Run, Reached) {
+        self.execute_with(seed, purpose, &|request| request.execute_and_judge())
+    }
+
+    /// Repeats the run that had these findings from a cold start.
+    pub fn confirm(
+        self,
+        seed: u64,
+        purpose: Purpose,
+        findings: &dyn Unconfirmed,
+    ) -> (Run, Reached) {
+        self.execute_with(seed, purpose, &|request| findings.confirm(request))
+    }
+
+    fn execute_with(
+        self,
+        seed: u64,
+        purpose: Purpose,
+        execute: &dyn Fn(&RunRequest<'_>) -> JudgedRecord,
+    ) -> (Run, Reached) {
         let scenario = &swarm::draw(self.scenario, self.design, seed);
         let looked_for = self.variant.anomaly.as_ref().is_none_or(|code| code == early::CODE);
         let is_promised =
@@ -67,15 +106,16 @@ impl Case<'_> {
                 && is_promised(),
             ..RunRequest::new(Case { scenario, ..self }, seed)
         };
-        let mut judged = request.execute_and_judge();
+        let mut judged = execute(&request);
         if judged.record.ended_early && !judged.record.is_void() && !judged.is_invalid() {
             let whole = if request.figures { Purpose::Sweep } else { Purpose::Result };
             return self.execute(seed, whole);
         }
-        let Samples { states, functions, logs, .. } = std::mem::take(&mut judged.record.samples);
+        let Samples { states, functions, logs, unconfirmed, .. } =
+            std::mem::take(&mut judged.record.samples);
         let is_cut_short = is_cut_short(&judged.record);
         let (run, figures) = describe_with_figures(&request, judged);
-        (run, Reached { states, functions, figures, logs, is_cut_short })
+        (run, Reached { states, functions, figures, logs, is_cut_short, unconfirmed })
     }
 
     /// Short for [`Purpose::Result`].

@@ -38,7 +38,7 @@ mod waiver;
 pub mod watch;
 
 pub use budget::lack_of_memory;
-pub use case::{Case, Purpose, Reached};
+pub use case::{Case, Purpose, Reached, Unconfirmed};
 pub use catalogue::{Catalogue, Own};
 pub use judge::STATES_MAX;
 pub use record::{Record, modelled};

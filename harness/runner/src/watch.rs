@@ -1,9 +1,12 @@
 //! Watches the facts of a run as they occur, since most of them are not kept.
 
+use std::sync::Arc;
+
 use wrack_checkers::{Invariant, Judge};
 use wrack_history::{Fact, FactRecord, History, Judgement, Settings, SmolStr};
 use wrack_sim::Observer;
 
+use crate::Unconfirmed;
 use crate::judge::promises;
 use crate::request::RunRequest;
 use crate::states::{Moment, States};
@@ -23,6 +26,8 @@ pub struct Samples {
     pub transfers: Vec<wrack_driver::Transfer>,
     /// The names and texts of the logs of its members, if a run in virtual time was traced.
     pub logs: Vec<(String, String)>,
+    /// Present if the run has a finding after it continued from a snapshot.
+    pub unconfirmed: Option<Arc<dyn Unconfirmed>>,
 }
 
 /// The guarantees that are judged fact by fact, and the samples that a request asks for.

@@ -12,11 +12,12 @@ mod shared_case;
 use std::borrow::Cow;
 use std::convert::identity;
 use std::ops::Range;
+use std::sync::Arc;
 
-use wrack_history::{Seed, Verdict};
-use wrack_runner::{Case, Purpose, result};
+use wrack_history::{Run, Seed, Verdict};
+use wrack_runner::{Case, Purpose, Reached, result};
 
-use crate::sweep::{SweepRecord, Tally, Traffic};
+use crate::sweep::{KnownFindings, SweepRecord, Tally, Traffic};
 pub use executed::{Executed, NOT_REPEATED};
 pub use planned_group::PlannedGroup;
 pub use queue::{Interruption, Queue, Task};
@@ -35,13 +36,22 @@ pub struct Plan {
     pub measures_traffic: bool,
     /// The index of the group in a sweep.
     pub group: u32,
+    /// A run with only these findings is not confirmed from a cold start.
+    pub known: Arc<KnownFindings>,
 }
 
 impl Plan {
     /// Plans ordinary runs with these seeds.
     pub fn new(case: Case<'_>, seeds: Range<u64>) -> Self {
         let case = SharedCase::of(case);
-        Self { case, seeds, purpose: Purpose::Result, measures_traffic: false, group: 0 }
+        Self {
+            case,
+            seeds,
+            purpose: Purpose::Result,
+            measures_traffic: false,
+            group: 0,
+            known: Arc::default(),
+        }
     }
 
     /// An empty tally for the records of these runs.
@@ -78,7 +88,25 @@ impl Plan {
         } else {
             case.scenario.branched(seed)
         };
-        let (run, reached) = Case { scenario: &scenario, ..case }.execute(seed.first, self.purpose);
+        let case = Case { scenario: &scenario, ..case };
+        let (run, mut reached) = case.execute_unconfirmed(seed.first, self.purpose);
+        let unconfirmed = reached.unconfirmed.take();
+        let first = self.record(case, run, reached);
+        let Some(findings) = unconfirmed.filter(|_| !self.known.covers(&first.record)) else {
+            return first;
+        };
+        let (run, reached) = case.confirm(seed.first, self.purpose, findings.as_ref());
+        let mut cold = self.record(case, run, reached);
+        // The cold run is traced and so has more detail, but records must not depend on which seeds were confirmed.
+        if cold.record.trace_hash == first.record.trace_hash
+            && cold.record.guarantees == first.record.guarantees
+        {
+            cold.record = first.record;
+        }
+        cold
+    }
+
+    fn record(&self, case: Case<'_>, run: Run, reached: Reached) -> Executed {
         let may_be_partial = self.purpose == Purpose::EarlySweep && run.verdict == Verdict::Invalid;
         let has_traffic =
             self.measures_traffic && case.variant.anomaly.is_none() && !may_be_partial;
@@ -89,7 +117,7 @@ impl Plan {
             figures: reached.figures,
             cut_short: reached.is_cut_short,
             traffic: has_traffic.then(|| Traffic::of(&run)),
-            ..SweepRecord::new(&run, &scenario, self.purpose)
+            ..SweepRecord::new(&run, case.scenario, self.purpose)
         };
         Executed { record, run, logs: reached.logs }
     }

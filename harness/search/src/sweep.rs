@@ -12,6 +12,7 @@ pub mod exits;
 mod figures;
 mod findings;
 mod kinds;
+mod known;
 mod record;
 pub mod recoveries;
 mod sighting;
@@ -38,6 +39,7 @@ use figures::Figures;
 pub use findings::{Finding, Sightings};
 use kinds::Kinds;
 pub use kinds::Signature;
+pub use known::{KnownFinding, KnownFindings};
 pub use record::{SweepRecord, Unexpected};
 pub use sighting::{Breach, Family, Sighting, Size};
 pub use traffic::{Durations, Traffic};
@@ -207,6 +209,12 @@ impl Tally {
     /// Sets whether a guide chose the seeds.
     pub fn guided(self, guided: bool) -> Self {
         Self { guided, ..self }
+    }
+
+    /// Lists these findings as skipped. They count for the result like any others.
+    pub fn skipping(mut self, skipped: KnownFindings) -> Self {
+        self.sightings.skipped = skipped;
+        self
     }
 
     /// Requires the coverage of a swarm from any number of seeds, as the report of a sweep does.

@@ -3,6 +3,8 @@
 mod confirm;
 mod leftovers;
 
+use std::sync::Arc;
+
 use wrack_history::event::EventKind;
 use wrack_runner::RunRequest;
 use wrack_runner::judge::{JudgedRecord, judge_record};
@@ -14,12 +16,12 @@ use crate::system::{self, SystemRecord};
 
 pub(crate) fn execute_and_judge(request: &RunRequest<'_>) -> JudgedRecord {
     let repeats_anomaly = request.trace == TraceLevel::Hash && !request.is_one_of_many;
-    let (judged, report) = execute(request, repeats_anomaly);
+    let (mut judged, report) = execute(request, repeats_anomaly);
     if let Some(report @ Report { snapshot: Some(_), .. }) = report
         && !request.is_trial
         && !confirm::findings(&judged).is_empty()
     {
-        return confirm::from_cold_start(request, &judged, report);
+        judged.record.samples.unconfirmed = Some(Arc::new(confirm::Restored::new(&judged, report)));
     }
     judged
 }

@@ -23,6 +23,7 @@ mod trace;
 mod transfer;
 pub(crate) mod witness;
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -62,6 +63,15 @@ const FIRST_GROUP: u64 = 16;
 const BRANCH_NEEDS_NS: u64 = SECOND / 2;
 
 static CPU_NS: AtomicU64 = AtomicU64::new(0);
+
+thread_local! {
+    static THREAD_CPU_NS: Cell<u64> = const { Cell::new(0) };
+}
+
+/// The part of [`cpu_time`] that was spent on this thread's runs.
+pub fn thread_cpu_time() -> Duration {
+    Duration::from_nanos(THREAD_CPU_NS.get())
+}
 
 /// The processor time of all supervisors that have ended, with their programs.
 pub fn cpu_time() -> Duration {
@@ -193,6 +203,7 @@ fn perform<T: DeserializeOwned>(
         };
         let report = report.map_err(|why| Refusal::NoVirtualTime(why.to_string()))?;
         CPU_NS.fetch_add(report.cpu_ns, Ordering::Relaxed);
+        THREAD_CPU_NS.set(THREAD_CPU_NS.get() + report.cpu_ns);
         if let Some(found) = report.found_loop {
             loops.push(found);
         } else if report.linked.clone().is_some_and(|program| wanted.insert(program)) {

@@ -78,6 +78,11 @@ impl Log {
         })
     }
 
+    /// The plan, including what it has inherited from the sweep that it resumes.
+    pub fn plan(&self) -> &Plan {
+        &self.plan
+    }
+
     /// Adds the stored runs to the tallies and orders. If a killed process left an incomplete last line, it is removed.
     pub fn resume(
         &mut self,
@@ -137,7 +142,7 @@ impl Log {
 pub struct Stored {
     folder: PathBuf,
     plan: Plan,
-    tallies: Vec<Tally>,
+    pub tallies: Vec<Tally>,
 }
 
 impl Stored {

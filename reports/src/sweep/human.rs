@@ -17,6 +17,7 @@ pub fn findings(sweep: &Sweep, folder: &Path) -> Document {
     let mut document = Document::default();
     for (index, finding) in sweep.findings.iter().enumerate() {
         let status = match finding {
+            SweepFinding { skipped: true, .. } => Line::styled(Tone::Doubt, "skipped"),
             SweepFinding { exit_lines: Some(_), .. } => Line::styled(Tone::Doubt, "no anomaly"),
             SweepFinding { expected: true, .. } => Line::styled(Tone::Good, "expected"),
             _ => Line::styled(Tone::Bad, "unexpected"),

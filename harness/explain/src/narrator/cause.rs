@@ -12,6 +12,7 @@
 mod account;
 mod bisection;
 mod blame;
+pub mod budget;
 pub mod conditions;
 mod confirm;
 mod context;

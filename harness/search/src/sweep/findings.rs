@@ -3,6 +3,7 @@
 //! 1. Each [`Breach`] is a finding. The operations do not matter: one loss shows as `add read` and as `read add`.
 //! 2. A breach that mostly comes in the same place as a more frequent one is a part of that: one bug often breaks several guarantees.
 //! 3. A finding is split if no one [`Family`] of faults precedes it in all its seeds, because then no one fault explains them.
+//! 4. Skipped anomalies are grouped separately, so that a new finding never becomes a part of a skipped one.
 //!
 //! Limits: bugs behind one guarantee that the same family exposes are one finding, and so are all of them if one needs no fault.
 //! A bug that two families expose independently is two.
@@ -13,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use wrack_history::{Seed, SmolStr};
 
+use super::known::{KnownFinding, KnownFindings};
 use super::sighting::{Breach, Family, Sighting, Size};
 
 /// What is probably one bug, in the runs of one scenario and variant.
@@ -28,6 +30,9 @@ pub struct Finding {
     pub is_split: bool,
     /// Whether the scenario expects the anomaly, or lists it as a consequence.
     pub expected: bool,
+    /// Whether the sweep was told to spend no reruns on it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub skipped: bool,
     /// The seeds, in order.
     pub seeds: Vec<Seed>,
     /// The seed with the fewest faults before the anomaly, and then the fewest operations.
@@ -59,12 +64,13 @@ impl Finding {
         let mut seeds = BTreeSet::new();
         let by_size = seen.iter().map(|one| &one.seed).filter(|seed| seeds.insert(*seed));
         let by_size = Vec::from_iter(by_size.cloned());
-        let Seen { seed, sighting } = seen[0];
+        let Seen { seed, sighting, is_skipped } = seen[0];
         let is_common = |family: &&Family| seen.iter().all(|it| it.sighting.after.contains(family));
         Self {
             breach: sighting.breach.clone(),
             after: sighting.after.iter().filter(is_common).copied().collect(),
             is_split: false,
+            skipped: *is_skipped,
             expected,
             seeds: seeds.into_iter().cloned().collect(),
             smallest: seed.clone(),
@@ -79,6 +85,7 @@ impl Finding {
 struct Seen {
     seed: Seed,
     sighting: Sighting,
+    is_skipped: bool,
 }
 
 /// All that has shown one breach.
@@ -127,18 +134,21 @@ pub struct Sightings {
     /// The code that the scenario expects, and all codes that it allows.
     wanted: SmolStr,
     expected: BTreeSet<SmolStr>,
-    evidence: BTreeMap<Breach, Evidence>,
+    pub(super) skipped: KnownFindings,
+    /// By breach, and by whether it is skipped.
+    evidence: BTreeMap<(Breach, bool), Evidence>,
 }
 
 impl Sightings {
     pub(super) fn new(wanted: &str, expected: BTreeSet<SmolStr>) -> Self {
-        Self { wanted: wanted.into(), expected, evidence: BTreeMap::new() }
+        Self { wanted: wanted.into(), expected, ..Self::default() }
     }
 
     pub(super) fn add(&mut self, sighting: Sighting, seed: &Seed) {
-        let evidence = self.evidence.entry(sighting.breach.clone()).or_default();
+        let is_skipped = self.skipped.has(&sighting);
+        let evidence = self.evidence.entry((sighting.breach.clone(), is_skipped)).or_default();
         evidence.afters.insert(sighting.after.clone());
-        evidence.seen.push(Seen { seed: seed.clone(), sighting });
+        evidence.seen.push(Seen { seed: seed.clone(), sighting, is_skipped });
     }
 
     /// Whether no run had an anomaly.
@@ -146,9 +156,31 @@ impl Sightings {
         self.evidence.is_empty()
     }
 
+    /// The findings that the sweep skips.
+    pub fn skipped(&self) -> &KnownFindings {
+        &self.skipped
+    }
+
+    /// The patterns by which a later sweep recognises these findings, apart from the skipped ones.
+    pub fn patterns(&self) -> Vec<KnownFinding> {
+        let findings = self.evidence.values().flat_map(Evidence::split);
+        let mut patterns = Vec::new();
+        for Finding { breach, after, .. } in findings.filter(|finding| !finding.skipped) {
+            let pattern = |after| KnownFinding::Anomaly { breach: breach.clone(), after };
+            if after.is_empty() {
+                patterns.push(pattern(BTreeSet::new()));
+            }
+            // Any of the families that always preceded the finding can be its trigger.
+            patterns.extend(after.into_iter().map(|family| pattern([family].into())));
+        }
+        patterns
+    }
+
     /// Whether a sighting would add a breach, or split one.
-    pub fn is_new(&self, Sighting { breach, after, .. }: &Sighting) -> bool {
-        let Some(Evidence { afters, .. }) = self.evidence.get(breach) else { return true };
+    pub fn is_new(&self, sighting: &Sighting) -> bool {
+        let Sighting { breach, after, .. } = sighting;
+        let key = (breach.clone(), self.skipped.has(sighting));
+        let Some(Evidence { afters, .. }) = self.evidence.get(&key) else { return true };
         let with_it = afters.iter().chain([after]).cloned().collect();
         !self.expected.contains(&breach.code) && needed(&with_it).len() > needed(afters).len()
     }
@@ -168,11 +200,11 @@ impl Sightings {
     /// The findings, those of the most frequent breach first. An expected anomaly is one bug by declaration, with all that follows it.
     pub fn findings(&self) -> Vec<Finding> {
         let mut all = Vec::from_iter(&self.evidence);
-        all.sort_by_cached_key(|(breach, evidence)| {
+        all.sort_by_cached_key(|((breach, _), evidence)| {
             (breach.code != self.wanted, Reverse(evidence.seeds(|_| true).len()))
         });
         let mut findings: Vec<Finding> = Vec::new();
-        for (breach, evidence) in all {
+        for ((breach, _), evidence) in all {
             let own = Finding::from_sightings(
                 evidence.seen.iter().collect(),
                 self.expected.contains(&breach.code),
@@ -184,12 +216,18 @@ impl Sightings {
                 None => findings.extend(evidence.split()),
             }
         }
+        for finding in &mut findings {
+            let counterpart = (finding.breach.clone(), !finding.skipped);
+            finding.is_split |=
+                !finding.after.is_empty() && self.evidence.contains_key(&counterpart);
+        }
         findings
     }
 }
 
 fn comes_with(own: &Finding, evidence: &Evidence, lead: &Finding) -> bool {
-    let is_apart = own.breach.stands_alone() || lead.breach.stands_alone();
+    let is_apart =
+        own.breach.stands_alone() || lead.breach.stands_alone() || own.skipped != lead.skipped;
     if is_apart || own.expected != lead.expected || own.breach.code == lead.breach.code {
         return false;
     }
@@ -248,6 +286,45 @@ mod tests {
             (2, sighting("LIN", &[], &["ASSERT"])),
         ];
         check(&seen, &["LIN+LOST [1, 2]", "ASSERT [2]", "ASSERT [1]", "DUP [1]"]);
+    }
+
+    #[test]
+    fn a_skipped_finding_hides_no_other() {
+        let mut earlier = Sightings::default();
+        earlier.add(sighting("LOST", &[Restart], &[]), &1.into());
+        let skipped = KnownFindings(earlier.patterns().into_iter().collect());
+        let mut all = Sightings { skipped, ..Sightings::default() };
+        all.add(sighting("LOST", &[Restart, Clock], &["MONO"]), &1.into());
+        for other in [sighting("LOST", &[Clock], &[]), sighting("MONO", &[Restart], &["LOST"])] {
+            assert!(all.is_new(&other) && !all.skipped.has(&other));
+            all.add(other, &2.into());
+        }
+        let findings = all.findings();
+        let skipped = findings.iter().find(|finding| finding.skipped).unwrap();
+        assert!(skipped.with.is_empty() && skipped.seeds == [1.into()]);
+        assert!(!all.skipped.has(&sighting("LOST", &[], &[])));
+    }
+
+    /// Otherwise, a sweep could announce a finding that no cold start has confirmed.
+    #[test]
+    fn a_known_anomaly_is_never_new_whatever_other_jobs_add_meanwhile() {
+        let of_bits = |bits: usize| {
+            let chosen = (0..3).filter(|bit| bits >> bit & 1 == 1);
+            sighting(
+                "LOST",
+                &Vec::from_iter(chosen.map(|bit| [Restart, Disruption, Clock][bit])),
+                &[],
+            )
+        };
+        for bits in 0..1 << 12 {
+            let [first, second, third, last] = [0, 3, 6, 9].map(|shift| of_bits(bits >> shift));
+            let known = KnownFindings([KnownFinding::from(&first)].into());
+            let mut all = Sightings::default();
+            for earlier in [first, second, third] {
+                all.add(earlier, &1.into());
+            }
+            assert!(!(known.has(&last) && all.is_new(&last)), "{all:?} {last:?}");
+        }
     }
 
     #[test]

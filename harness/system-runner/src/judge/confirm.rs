@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use wrack_history::Verdict;
 use wrack_history::event::{EventKind, ExitPolicy};
-use wrack_runner::RunRequest;
+use wrack_history::{SmolStr, Verdict};
 use wrack_runner::judge::JudgedRecord;
+use wrack_runner::{RunRequest, Unconfirmed};
 use wrack_sim::TraceLevel;
 use wrack_virtual_time::Report;
 
@@ -14,34 +14,50 @@ use crate::supervised::{discard_snapshots, distrust_snapshots, note_outdated_sna
 use crate::system::subject;
 
 /// A broken guarantee with its code, or a member that has exited by itself, unless its description accepts that.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Finding<'a> {
-    Anomaly(&'a str),
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Finding {
+    Anomaly(SmolStr),
     Exit(u16),
 }
 
-pub(super) fn findings(judged: &JudgedRecord) -> BTreeSet<Finding<'_>> {
+pub(super) fn findings(judged: &JudgedRecord) -> BTreeSet<Finding> {
     let broken = judged.judgements.iter().filter(|one| one.verdict == Verdict::Invalid);
     let events = &judged.record.events;
     let exited = events.iter().filter(|event| event.exit().is_some()).map(|event| event.node);
     let exits = exited.filter(|member| ExitPolicy::of(*member, events) != ExitPolicy::Accepted);
-    broken.map(|one| Finding::Anomaly(&one.code)).chain(exits.map(Finding::Exit)).collect()
+    broken.map(|one| Finding::Anomaly(one.code.clone())).chain(exits.map(Finding::Exit)).collect()
+}
+
+/// What a cold start has to reproduce.
+#[derive(Debug)]
+pub(super) struct Restored {
+    findings: BTreeSet<Finding>,
+    trace_hash: u64,
+    report: Report,
+}
+
+impl Restored {
+    pub fn new(judged: &JudgedRecord, report: Report) -> Self {
+        Self { findings: findings(judged), trace_hash: judged.record.recording.trace_hash, report }
+    }
+}
+
+impl Unconfirmed for Restored {
+    fn confirm(&self, request: &RunRequest<'_>) -> JudgedRecord {
+        from_cold_start(request, self)
+    }
 }
 
 /// Returns the run from a cold start. If that differs, a second one tells whether the snapshot is the reason.
 /// It is traced, so that its cause and its logs need no further cold start.
-pub(super) fn from_cold_start(
-    request: &RunRequest<'_>,
-    restored: &JudgedRecord,
-    report: Report,
-) -> JudgedRecord {
+fn from_cold_start(request: &RunRequest<'_>, restored: &Restored) -> JudgedRecord {
     let traced = RunRequest { is_one_of_many: false, trace: TraceLevel::Texts, ..*request };
     let run = || execute(&traced, false).0;
     let hash = |judged: &JudgedRecord| judged.record.recording.trace_hash;
     let mut cold = run();
-    let is_confirmed = findings(restored).is_subset(&findings(&cold));
-    if is_confirmed && hash(restored) == hash(&cold) {
-        cold.record.note([EventKind::Note(witness::matched(&report).into())]);
+    let is_confirmed = restored.findings.is_subset(&findings(&cold));
+    if is_confirmed && restored.trace_hash == hash(&cold) {
+        cold.record.note([EventKind::Note(witness::matched(&restored.report).into())]);
         return cold;
     }
     let seed = request.scenario.whole_seed(request.seed);
@@ -49,7 +65,7 @@ pub(super) fn from_cold_start(
         true => format!("seed {seed} took another course after a restore than from a cold start"),
         false => format!("seed {seed} had a finding only after a restore, which does not count"),
     };
-    let why = match report.spoiled {
+    let why = match &restored.report.spoiled {
         Some(change) => format!("{difference}; {change}"),
         None if hash(&run()) != hash(&cold) => {
             format!("{difference}: the system is NOT deterministic, two cold starts differ too")

@@ -97,10 +97,21 @@ pub struct Sweep {
     #[arg(long, value_name = "A..B", value_parser = seeds)]
     #[arg(help_heading = "Search")]
     pub seeds: Option<Range<u64>>,
-    /// Time limit, in real time: 10m. That is the default for systems in virtual time, unless --seeds is given
+    /// Time limit, in real time: 10m. That is the default for systems in virtual time, unless --seeds or --cpu-limit is given
     #[arg(long, value_name = "TIME", value_parser = time)]
     #[arg(help_heading = "Search")]
     pub time_limit: Option<Duration>,
+    /// Limit on the CPU time of all jobs together, including the programs under test: 5m
+    ///
+    /// Unlike --time-limit, it buys about the same search on a busy machine and with any number of jobs.
+    #[arg(long, value_name = "TIME", value_parser = time, help_heading = "Search")]
+    pub cpu_limit: Option<Duration>,
+    /// Search past known findings: an earlier sweep's folder, a gate baseline, or a guarantee. Can be repeated
+    ///
+    /// Skipped findings are not confirmed or explained, and do not stop --until-found. They are still listed, and their
+    /// seeds still fail.
+    #[arg(long, value_name = "KNOWN", help_heading = "Search")]
+    pub skip: Vec<PathBuf>,
     /// End the sweep at its first unexpected anomaly or exit of a member
     ///
     /// The finding is stored with its logs and its cause. With --resume, it must be of a new kind.
@@ -210,6 +221,9 @@ pub struct Gate {
     /// Time limit of the general search of a system, in real time: 10m. Without --seeds, the search uses all of it
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub time_limit: Option<Duration>,
+    /// Like --time-limit, but in CPU time of all jobs together, including the programs under test
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    pub cpu_limit: Option<Duration>,
     #[command(flatten)]
     pub jobs: Jobs,
     #[command(flatten)]

@@ -1,6 +1,6 @@
 //! `wrack gate`: runs scenarios, and compares the results with a policy and a baseline.
 
-mod names;
+pub(super) mod names;
 mod parts;
 mod search;
 mod sources;

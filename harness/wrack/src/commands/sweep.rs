@@ -1,18 +1,22 @@
 //! `wrack sweep`: runs many seeds on all cores, and stores each run when it ends.
 
 mod advice;
+mod budget;
 mod examples;
 mod findings;
 mod grid;
+mod resume;
+mod skip;
 
 use std::collections::VecDeque;
 use std::path::Path;
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
 use wrack_history::ScenarioKind;
 use wrack_plain_text::text::counted;
-use wrack_runner::{Case, Catalogue, Purpose, engines};
+use wrack_runner::{Case, Catalogue, Purpose, engines, parallel};
 use wrack_search::pipeline::{self, Executed};
 use wrack_search::sweep::{GroupReport, SweepRecord, Tally};
 
@@ -25,6 +29,7 @@ use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::{lock_folder, print};
 use crate::sweeps::{self, Log, Plan, SeedOrder, View};
+use budget::CauseBudget;
 use examples::Examples;
 pub use examples::{store, with_logs_in};
 use grid::{Placed, Settings};
@@ -56,26 +61,30 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     if plan.grid.is_none() {
         plan.contexts = contexts;
     }
+    plan.skipped = skip::read(&options.skip, &cases, &designs.names())?;
     lock_folder(&options.out)?;
-    let mut work = Work::begin(Terms {
+    let terms = Terms {
         runs: plan.runs(),
         time_limit,
+        cpu_limit: options.cpu_limit,
         // One for each group, because they take turns.
         runs_min: cases.len() as u64,
         logs_progress: true,
         is_costly,
         ..Terms::default()
-    });
+    };
+    let budget = CauseBudget::new(&terms, parallel::threads() as u32, options.until_found);
+    let mut work = Work::begin(terms);
     if options.replace {
         sweeps::replace(&options.out, &plan, options.resume)?;
     }
     smoke_test_all(&cases, options, &mut work)?;
-    let mut store = Store {
-        log: Log::open(&options.out, &plan, options.resume)?,
-        tallies: plan.tallies(),
-        examples: Examples::new(options),
-    };
-    let mut schedule = Schedule::new(&cases, &plan, options, time_limit.is_some());
+    let log = Log::open(&options.out, &plan, options.resume)?;
+    let plan = log.plan().clone();
+    let mut store =
+        Store { log, tallies: plan.tallies(), examples: Examples::new(options, budget) };
+    let is_limited = time_limit.or(options.cpu_limit).is_some();
+    let mut schedule = Schedule::new(&cases, &plan, options, is_limited);
     store.log.resume(&plan, &mut store.tallies, &mut schedule.orders)?;
     work.resume(store.tallies.iter().map(Tally::seeds).sum());
     store.keep_all(work.tasks("no result yet", schedule))?;
@@ -124,10 +133,16 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
         let why = match () {
             () if is_interrupted => "interrupted",
             () if is_found => "stopped at a finding",
+            () if time_limit.is_none() && is_limited => "CPU limit reached",
             () => "time limit reached",
         };
         let runs = work::runs_of(tallies.iter().map(Tally::seeds).sum(), plan.runs());
-        let line = format!("{why} after {runs}: continue with --resume\n");
+        let mut line = format!("{why} after {runs}: continue with --resume\n");
+        // The settings of a system can contain secrets.
+        let may_echo = plan.systems.is_empty() || options.set.axes()?.is_empty();
+        if is_found && may_echo {
+            line += &format!("  search past it: {}\n", resume::command());
+        }
         if json { err!("{line}") } else { print(line)? }
     }
     Ok(if is_interrupted { Exit::Interrupted } else { exit })
@@ -159,7 +174,7 @@ fn flags_without_effect(cases: &[Case<'_>], options: &cli::Sweep) -> Vec<&'stati
 
 /// The limit of the command line. A thousand costly runs would take hours, so they have one by default.
 fn time_limit(options: &cli::Sweep, is_costly: bool) -> Option<Duration> {
-    if !is_costly || options.seeds.is_some() || options.time_limit.is_some() {
+    if !is_costly || options.seeds.is_some() || options.time_limit.or(options.cpu_limit).is_some() {
         return options.time_limit;
     }
     let limit = counted(TIME_LIMIT_IF_COSTLY.as_secs() / 60, "minutes");
@@ -269,6 +284,7 @@ impl<'a> Schedule<'a> {
         };
         let group = |(index, case): (usize, &Case<'_>)| pipeline::Plan {
             group: index as u32,
+            known: plan.skipped_in(index).into(),
             purpose,
             // Guided seeds are not a random sample, so a baseline says nothing about their metrics.
             measures_traffic: !options.guided
@@ -346,26 +362,39 @@ impl Store<'_> {
         runs: &mut Runs<'_, '_>,
     ) -> Result<(), Failure> {
         let group = record.group as usize;
-        let exits = Vec::from_iter(
-            record.exits.0.iter().filter(|one| !self.tallies[group].exits().has(one)),
-        );
-        if let Some(run) = run.as_ref().filter(|_| !exits.is_empty()) {
-            self.examples.add_exits((runs.tasks.cases[group], &run.run), &exits, runs.work)?;
-        }
-        let known = self.tallies[group].sightings();
-        let is_new = !exits.is_empty() || record.sightings.iter().any(|one| known.is_new(one));
-        // In a comparison, a missed SLO is part of the answer.
-        let is_first_miss = runs.tasks.plan.grid.is_none()
-            && sweeps::findings::is_first_miss(&self.tallies[group], &record);
-        if let Some(run) = run.filter(|_| is_new || is_first_miss) {
-            let may_break = |code: &str| runs.tasks.plan.may_break(group, code);
-            self.examples.add((runs.tasks.cases[group], *run), known, may_break, runs.work)?;
+        if let Some(run) = run {
+            self.offer_example(*run, runs)?;
+            Arc::make_mut(&mut runs.tasks.groups[group].known).learn(&record);
         }
         self.log.add(&record)?;
         self.log.flush()?;
         self.tallies[group].add(&record);
         runs.tasks.orders[group].learn(&record);
         Ok(())
+    }
+
+    /// Stores a run if it is the first of its kind, and has it explained unless that kind is skipped.
+    fn offer_example(&mut self, example: Executed, runs: &mut Runs<'_, '_>) -> Result<(), Failure> {
+        let record = &example.record;
+        let group = record.group as usize;
+        let case = runs.tasks.cases[group];
+        let tally = &self.tallies[group];
+        let known = tally.sightings();
+        let mut exits = Vec::from_iter(&record.exits.0);
+        exits.retain(|exit| !tally.exits().has(exit) && !known.skipped().has_exit(exit));
+        if !exits.is_empty() {
+            self.examples.add_exits((case, &example.run), &exits, runs.work)?;
+        }
+        let new = Vec::from_iter(record.sightings.iter().filter(|sighting| known.is_new(sighting)));
+        let has_new_anomaly = new.iter().any(|sighting| !known.skipped().has(sighting));
+        // In a comparison, a missed SLO is part of the answer.
+        let is_first_miss =
+            runs.tasks.plan.grid.is_none() && sweeps::findings::is_first_miss(tally, record);
+        if has_new_anomaly || !exits.is_empty() || is_first_miss {
+            let may_break = |code: &str| runs.tasks.plan.may_break(group, code);
+            return self.examples.add((case, example), known, may_break, runs.work);
+        }
+        if new.is_empty() { Ok(()) } else { self.examples.add_skipped(case, example) }
     }
 
     /// The end of the line of progress.

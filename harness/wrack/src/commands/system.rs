@@ -73,6 +73,13 @@ pub fn supervised_cpu_time() -> Duration {
     if_built!(wrack_system_runner::supervised::cpu_time()).unwrap_or_default()
 }
 
+/// The CPU time of this thread, and of the runs in virtual time that it has completed.
+pub fn thread_cpu_time() -> Duration {
+    let supervised: Duration =
+        if_built!(wrack_system_runner::supervised::thread_cpu_time()).unwrap_or_default();
+    supervised + cpu_time::ThreadTime::now().as_duration()
+}
+
 /// Lines about the snapshots that runs in virtual time could not use. Verbose ones also tell what they have used.
 pub fn snapshots(is_verbose: bool) -> String {
     if_built!(wrack_system_runner::supervised::snapshots(is_verbose)).unwrap_or_default()

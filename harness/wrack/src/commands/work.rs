@@ -48,6 +48,8 @@ pub struct Terms {
     pub runs_before: u64,
     /// No run begins after this time. Those that are under way still count.
     pub time_limit: Option<Duration>,
+    /// The same for the CPU time that is [`Spent`].
+    pub cpu_limit: Option<Duration>,
     /// The number of runs that are done in spite of the time limit.
     pub runs_min: u64,
     /// Whether a pipe or a file gets lines of progress, too.

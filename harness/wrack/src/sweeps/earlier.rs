@@ -32,6 +32,7 @@ pub(super) fn continued(plan: &Plan, earlier: &Plan) -> Result<Plan, String> {
         return Err("it has other scenarios, seeds or options, or another version of Wrack".into());
     }
     let mut plan = plan.clone();
+    plan.inherit_skipped(earlier);
     let Some((now, then)) = plan.provenance.as_mut().zip(earlier.provenance.as_ref()) else {
         return Err("it comes from an older Wrack, which did not record what it tested".into());
     };

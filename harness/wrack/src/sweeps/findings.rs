@@ -8,12 +8,14 @@ use wrack_plain_text::{cause, summary, text};
 use wrack_reports::{SweepExample, SweepFinding};
 use wrack_search::group::GroupSummary;
 use wrack_search::sweep::exits::ExitTally;
-use wrack_search::sweep::{Finding, GroupReport, Report, Sighting, SweepRecord, Tally};
+use wrack_search::sweep::{
+    Finding, GroupReport, KnownFindings, Report, Sighting, SweepRecord, Tally,
+};
 
 use super::Plan;
 use crate::results;
 
-/// Unexpected findings come first, and then the most frequent.
+/// Unexpected findings come first and skipped ones last. Within each class, the most frequent comes first.
 pub fn all(folder: &Path, report: &Report, plan: &Plan) -> Vec<SweepFinding> {
     let mut all = Vec::new();
     for (index, group) in report.groups.iter().enumerate() {
@@ -22,12 +24,23 @@ pub fn all(folder: &Path, report: &Report, plan: &Plan) -> Vec<SweepFinding> {
         all.extend(group.findings.iter().map(|finding| SweepFinding {
             expected: finding.expected
                 || is_permitted(finding) && finding.with.iter().all(is_permitted),
-            ..told(folder, group, finding)
+            ..told(folder, group, finding, &plan.skipped_in(index))
         }));
-        all.extend(group.exits.0.iter().map(|exit| of_exit(group, exit)));
+        let skipped = plan.skipped_in(index);
+        all.extend(
+            group.exits.0.iter().map(|exit| SweepFinding {
+                skipped: skipped.has_exit(exit),
+                ..of_exit(group, exit)
+            }),
+        );
     }
     all.sort_by_key(|finding| {
-        (finding.expected, finding.exit_lines.is_some(), Reverse(finding.seeds.len()))
+        (
+            finding.skipped,
+            finding.expected,
+            finding.exit_lines.is_some(),
+            Reverse(finding.seeds.len()),
+        )
     });
     all
 }
@@ -72,27 +85,34 @@ pub fn title(finding: &Finding) -> String {
     title
 }
 
-fn told(folder: &Path, group: &GroupReport, finding: &Finding) -> SweepFinding {
+fn told(
+    folder: &Path,
+    group: &GroupReport,
+    finding: &Finding,
+    skipped: &KnownFindings,
+) -> SweepFinding {
     let GroupSummary { scenario, variant, seeds, .. } = &group.summary;
-    let read = |finding| {
-        let result = stored(&[folder], &group.summary, finding)?;
-        Some((results::read(&folder.join(&result)).ok()?, result))
+    let read = |seed: &Seed| {
+        let result = result_of(&group.summary, seed);
+        let path = Some(folder.join(&result)).filter(|path| path.is_dir())?;
+        Some((results::read(&path).ok()?, result))
     };
-    let own = read(finding);
-    let any_run = || group.findings.iter().find_map(read);
+    let mut stored = finding.by_size.iter().filter_map(read).peekable();
+    let any_run = || group.findings.iter().flat_map(|other| &other.by_size).find_map(read);
     let command = |(run, _): &(Run, String)| command(run, &finding.smallest);
     SweepFinding {
         scenario: scenario.clone(),
         variant: variant.clone(),
         title: title(finding),
         expected: finding.expected,
+        skipped: finding.skipped,
         seeds: finding.seeds.clone(),
         seeds_run: *seeds,
         with: finding.with.iter().map(|other| companion(other, finding)).collect(),
         smallest: smallest(finding),
         exit_lines: None,
-        command: own.as_ref().and_then(command).or_else(|| command(&any_run()?)),
-        example: own.and_then(|(run, result)| example(&run, result, finding)),
+        command: stored.peek().and_then(command).or_else(|| command(&any_run()?)),
+        example: best(stored.filter_map(|(run, result)| example(&run, result, finding, skipped))),
     }
 }
 
@@ -135,8 +155,27 @@ fn command(run: &Run, seed: &Seed) -> Option<String> {
     Some(format!("{before} --seed {seed}{after}"))
 }
 
-fn example(run: &Run, result: String, finding: &Finding) -> Option<SweepExample> {
-    let fitting = Sighting::all(run).into_iter().filter(|(_, sighting)| finding.fits(sighting));
+/// The first example whose trigger is known, or else the first. A run that was stored for another finding had no reruns for this one.
+fn best(mut examples: impl Iterator<Item = SweepExample>) -> Option<SweepExample> {
+    let has_trigger = |example: &SweepExample| {
+        example.cause.as_ref().is_some_and(|cause| cause.trigger.is_some())
+    };
+    let first = examples.next()?;
+    if has_trigger(&first) {
+        return Some(first);
+    }
+    examples.find(has_trigger).or(Some(first))
+}
+
+fn example(
+    run: &Run,
+    result: String,
+    finding: &Finding,
+    skipped: &KnownFindings,
+) -> Option<SweepExample> {
+    let fits =
+        |sighting: &Sighting| finding.fits(sighting) && skipped.has(sighting) == finding.skipped;
+    let fitting = Sighting::all(run).into_iter().filter(|(_, sighting)| fits(sighting));
     let (anomaly, _) = fitting.min_by_key(|(_, sighting)| sighting.size)?;
     Some(SweepExample {
         other_seed: Some(run.whole_seed()).filter(|seed| *seed != finding.smallest),

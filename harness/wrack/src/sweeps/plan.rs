@@ -12,7 +12,7 @@ use wrack_runner::{Case, result};
 use wrack_search::guide::Guide;
 use wrack_search::pipeline::PlannedGroup;
 use wrack_search::sweep::comparison::Grid;
-use wrack_search::sweep::{SweepRecord, Tally};
+use wrack_search::sweep::{KnownFindings, SweepRecord, Tally};
 
 use super::provenance::Provenance;
 use super::system::SweptSystem;
@@ -55,6 +55,9 @@ pub struct Plan {
     /// The hashes of what the runs have tested. Plans of earlier versions have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provenance: Option<Provenance>,
+    /// The findings to skip, by group index. They affect no record.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub skipped: BTreeMap<usize, KnownFindings>,
 }
 
 /// The part of the seeds that one of several processes runs. In JSON: `[number, count]`.
@@ -92,7 +95,7 @@ impl Plan {
     ) -> Self {
         let usual = if grid.is_some() { SEEDS_OF_COMPARISON } else { SEEDS };
         // With a time limit and without a range of seeds, the number of runs is unlimited.
-        let endless = time_limit.is_some().then_some(0..SEED_END);
+        let endless = time_limit.or(options.cpu_limit).is_some().then_some(0..SEED_END);
         Self {
             format: FORMAT,
             wrack_version: env!("CARGO_PKG_VERSION").into(),
@@ -105,6 +108,7 @@ impl Plan {
             grid,
             provenance: Some(Provenance::of(cases, &options.scenarios.paths)),
             contexts: Vec::new(),
+            skipped: BTreeMap::new(),
             commands: cases.iter().map(|case| result::command(*case, None)).collect(),
             systems: cases
                 .iter()
@@ -123,17 +127,31 @@ impl Plan {
                 contexts: self.contexts.clone(),
                 systems: self.systems.clone(),
                 provenance: self.provenance.clone(),
+                skipped: self.skipped.clone(),
                 ..other.clone()
             }
     }
 
-    /// Adds the hashes of another shard.
+    /// The findings that a group skips.
+    pub fn skipped_in(&self, group: usize) -> KnownFindings {
+        self.skipped.get(&group).cloned().unwrap_or_default()
+    }
+
+    /// Also skips what another part of the same sweep has skipped, because that part has not confirmed it.
+    pub(super) fn inherit_skipped(&mut self, other: &Self) {
+        for (group, findings) in &other.skipped {
+            self.skipped.entry(*group).or_default().0.extend(findings.0.iter().cloned());
+        }
+    }
+
+    /// Adds the hashes and the skipped findings of another shard.
     ///
     /// Errors: how the shards differ.
     pub(super) fn join(&mut self, shard: &Self) -> Result<(), String> {
         if !self.has_runs_of(shard) {
             return Err("it has another version of Wrack, other scenarios, seeds or options".into());
         }
+        self.inherit_skipped(shard);
         let digests =
             |plan: &Self| Vec::from_iter(plan.systems.values().map(|system| system.digest.clone()));
         if shard.provenance.is_none() && digests(self) != digests(shard) {
@@ -218,6 +236,7 @@ impl Plan {
             group
                 .tally()
                 .requiring_coverage()
+                .skipping(self.skipped_in(index))
                 .run_by(self.commands.get(index).cloned())
                 // Chosen seeds, like the single seed of a scenario file, do not represent the share of all seeds.
                 .guided(self.guided || group.seed.is_some())

@@ -94,7 +94,8 @@ impl View<'_> {
 pub(super) fn next(sweep: &Sweep, folder: &Path) -> Document {
     let mut document = Document::from(Line::styled(Tone::Strong, "next"));
     document.push(Line::from("  report  ").verbatim(folder.join("report.html").display()));
-    if let Some(example) = sweep.findings.iter().find_map(|finding| finding.example.as_ref()) {
+    let mut findings = sweep.findings.iter().filter(|finding| !finding.skipped);
+    if let Some(example) = findings.find_map(|finding| finding.example.as_ref()) {
         let result = shell::word(folder.join(&example.result).display());
         document.push(
             Line::from("  shrink  ").verbatim(format!("{} shrink {result}", shell::program())),

@@ -22,6 +22,7 @@ struct Findings<'a> {
 impl Findings<'_> {
     fn mark(&self, finding: &SweepFinding) -> Mark {
         match finding {
+            SweepFinding { skipped: true, .. } => Mark::doubt("skipped"),
             SweepFinding { exit_lines: Some(_), .. } => Mark::doubt("no anomaly"),
             SweepFinding { expected: true, .. } => Mark::good("expected"),
             _ => Mark::bad("unexpected"),

@@ -73,9 +73,9 @@ impl<'a> Trials<'a> {
     }
 
     fn judged(&mut self, trial: &Trial, runs_max: usize) -> Option<&Judged> {
-        let has_time =
-            self.may_run && self.shown.len() < self.earlier + runs_max && !(self.is_over)();
-        if has_time && !self.shown.contains_key(trial) {
+        let has_runs_left = self.may_run && self.shown.len() < self.earlier + runs_max;
+        // A budget counts the reruns that it grants, so it is asked last.
+        if has_runs_left && !self.shown.contains_key(trial) && !(self.is_over)() {
             self.shown.insert(trial.clone(), Judged::from_run(&self.run(trial)));
         }
         self.shown.get(trial)

@@ -8,16 +8,17 @@ use std::collections::BTreeSet;
 use wrack_explain::narrator::cause::conditions::Conditions;
 use wrack_explain::picture;
 use wrack_history::event::EventKind;
-use wrack_history::{Anomaly, Run, SmolStr};
+use wrack_history::{Anomaly, Catalogue, Run, SmolStr};
 use wrack_plain_text::{cause, stack, text};
 use wrack_runner::Case;
 use wrack_runner::fault_profile::{Family, FaultProfile, FindingName};
-use wrack_search::sweep::{Breach, Sighting};
+use wrack_search::sweep::{Breach, KnownFinding, Sighting};
 
 use super::sources::{self, Location};
 
 /// The innermost function is often a helper that many others call.
 const FUNCTIONS_MAX: usize = 2;
+const WITHOUT_FAULT: &str = "without a fault";
 
 /// An unexpected anomaly of one run.
 pub struct Named {
@@ -54,7 +55,7 @@ pub fn name(Breach { code, name }: &Breach, conditions: &Conditions) -> String {
     let Some(faults) = &conditions.faults else { return format!("{what} with an unknown cause") };
     let faults = BTreeSet::from_iter(faults.iter().map(|kind| family(kind).to_owned()));
     let when = match faults.is_empty() {
-        true => "without a fault".into(),
+        true => WITHOUT_FAULT.into(),
         false => format!("after {}", text::list(&Vec::from_iter(faults))),
     };
     let frames = conditions
@@ -70,6 +71,29 @@ pub fn name(Breach { code, name }: &Breach, conditions: &Conditions) -> String {
         true => format!("{what} {when}"),
         false => format!("{what} {when}, in {}", functions.join(" from ")),
     }
+}
+
+/// The pattern for an anomaly in a baseline, whose format stores only the [`name`]. A sweep cannot tell functions apart
+/// without reruns, so they are ignored. `None` if the cause was unknown.
+pub fn pattern(name: &str, catalogue: &Catalogue) -> Option<KnownFinding> {
+    let Some((code, rest)) = name.split_once(' ') else {
+        return Some(KnownFinding::Guarantee(name.into()));
+    };
+    let (name, conditions) = match rest.strip_prefix('\'') {
+        Some(quoted) => quoted.rsplit_once("' ")?,
+        None => ("", rest),
+    };
+    let breach = Breach { code: code.into(), name: name.into() };
+    let when = conditions.split(", in ").next()?;
+    if when == WITHOUT_FAULT {
+        return Some(KnownFinding::Anomaly { breach, after: BTreeSet::new() });
+    }
+    let family_of = |phrase: &str| {
+        let fault = catalogue.faults.iter().find(|fault| family(fault.name) == phrase);
+        FaultProfile::of_kind(fault.map_or(phrase, |fault| fault.name)).family
+    };
+    let phrases = when.strip_prefix("after ")?.split(", ").flat_map(|part| part.split(" and "));
+    Some(KnownFinding::Anomaly { breach, after: phrases.map(family_of).collect() })
 }
 
 /// Faults that expose the same bugs have the same words.
@@ -110,7 +134,26 @@ fn location(
 
 #[cfg(test)]
 mod tests {
-    use super::family;
+    use super::*;
+
+    #[test]
+    fn a_name_in_a_baseline_gives_back_its_breach_and_fault_families() {
+        let catalogue = wrack_runner::Catalogue::builtin().names();
+        let mut kinds = vec![vec![], vec!["drift", "loss", "power-failure"], vec!["my-own"]];
+        kinds.extend(["crash", "disk-full", "pause", "clock-step"].map(|kind| vec![kind]));
+        for assertion in ["", "users' carts are paid after a restart, in full"] {
+            let breach = Breach { code: "ASSERT".into(), name: assertion.into() };
+            assert_eq!(pattern(&name(&breach, &Conditions::default()), &catalogue), None);
+            for kinds in &kinds {
+                let faults = Some(kinds.iter().map(SmolStr::new).collect());
+                let name = name(&breach, &Conditions { faults, ..Conditions::default() });
+                let after = kinds.iter().map(|kind| FaultProfile::of_kind(kind).family).collect();
+                let expected = Some(KnownFinding::Anomaly { breach: breach.clone(), after });
+                assert_eq!(pattern(&name, &catalogue), expected);
+                assert_eq!(pattern(&format!("{name}, in save from pay"), &catalogue), expected);
+            }
+        }
+    }
 
     #[test]
     fn faults_keep_the_names_that_baselines_store() {

@@ -77,6 +77,9 @@ impl Parts {
             () if options.time_limit.is_some() && !searches => {
                 "--time-limit is for the general search of a system: give --system and no scenario"
             }
+            () if options.cpu_limit.is_some() && !searches => {
+                "--cpu-limit is for the general search of a system: give --system and no scenario"
+            }
             () if only_judges && options.seeds.is_some() => {
                 "a sweep has its own seeds: leave out --seeds"
             }

@@ -52,6 +52,7 @@ impl Job<'_> {
         let terms = Terms {
             runs,
             time_limit,
+            cpu_limit: self.options.cpu_limit,
             runs_min: 1,
             logs_progress: true,
             is_costly: true,
@@ -98,7 +99,7 @@ impl Job<'_> {
         let Range { start, end } = self.seeds();
         match () {
             () if self.options.seeds.is_some() => start..end,
-            () if self.options.time_limit.is_some() => start..SEED_END,
+            () if self.options.time_limit.or(self.options.cpu_limit).is_some() => start..SEED_END,
             () if self.policy.seeds == Policy::default().seeds => start..end.max(round),
             () => start..end,
         }

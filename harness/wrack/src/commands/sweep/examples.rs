@@ -1,12 +1,15 @@
 //! The first run of each finding is announced and stored at once, and explained beside the search. The smallest follows at the end.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use wrack_explain::narrator::cause::budget::Budget;
 use wrack_explain::picture;
+use wrack_history::event::{Event, EventKind};
 use wrack_history::{Anomaly, Run, Seed};
 use wrack_plain_text::document::{Document, Line};
 use wrack_plain_text::{cause, human, text};
@@ -14,9 +17,10 @@ use wrack_runner::{Case, Purpose, parallel};
 use wrack_scenario::Abilities;
 use wrack_search::pipeline::{Executed, NOT_REPEATED, Plan};
 use wrack_search::sweep::exits::ExitTally;
-use wrack_search::sweep::{Sighting, Sightings, Tally};
+use wrack_search::sweep::{KnownFinding, KnownFindings, Sighting, Sightings, Tally};
 use wrack_sim::TraceLevel;
 
+use super::budget::CauseBudget;
 use super::findings::Finding;
 use crate::cli;
 use crate::commands::work::{Queue, SharedCase, Task, Work, unless_interrupted};
@@ -26,9 +30,11 @@ use crate::results;
 
 /// A file that exists while costly runs are explained. A benchmark of the search leaves that time out.
 const MARKER: &str = "explaining";
+const SKIPPED: &str = "the sweep skipped this finding, so it did not confirm or explain this run";
 
 pub struct Examples<'a> {
     options: &'a cli::Sweep,
+    budget: CauseBudget,
     /// The examples that are being explained, and then those that wait for that, in the order of `awaited`.
     explained: Queue<Explained>,
     waiting: VecDeque<Task<Explained>>,
@@ -63,17 +69,32 @@ enum Explained {
     NotRepeated(Executed),
 }
 
-impl Explained {
-    fn whole(case: Case<'_>, mut example: Executed) -> Self {
-        example.run.picture = picture::draw(case, &example.run);
-        Self::Whole(example)
+/// The anomalies of an example that get reruns, and the budget for these.
+struct Analysis {
+    wanted: KnownFindings,
+    skipped: KnownFindings,
+    budget: CauseBudget,
+}
+
+impl Analysis {
+    fn explain(self, case: Case<'_>, mut example: Executed) -> Explained {
+        let is_wanted = |(_, sighting)| self.wanted.has(&sighting) && !self.skipped.has(&sighting);
+        let wanted = Vec::from_iter(Sighting::all(&example.run).into_iter().map(is_wanted));
+        let meter = RefCell::new(self.budget.meter());
+        let budget = Budget {
+            wanted: &wanted,
+            grant_rerun: &|| meter.borrow_mut().grant_rerun(),
+            command: &case.command(&example.run.whole_seed()),
+        };
+        example.run.picture = picture::draw_within(case, &example.run, &budget);
+        Explained::Whole(example)
     }
 }
 
 impl<'a> Examples<'a> {
-    pub fn new(options: &'a cli::Sweep) -> Self {
+    pub fn new(options: &'a cli::Sweep, budget: CauseBudget) -> Self {
         let (waiting, awaited, has_found, rank) = Default::default();
-        Self { options, explained: Queue::serial(), waiting, awaited, has_found, rank }
+        Self { options, budget, explained: Queue::serial(), waiting, awaited, has_found, rank }
     }
 
     /// Takes a run with a new exit or SLO miss, or with anomalies that are new beside the `known` ones. Guarantees that
@@ -86,7 +107,8 @@ impl<'a> Examples<'a> {
         work: &mut Work,
     ) -> Result<(), Failure> {
         let run = &example.run;
-        let mut new = new_anomalies(run, known);
+        let (mut new, sightings): (Vec<_>, Vec<_>) = new_anomalies(run, known).into_iter().unzip();
+        let analysis = self.analysis(sightings.iter().map(KnownFinding::from).collect(), known);
         let mut rank = if new.is_empty() { Rank::WithoutAnomaly } else { Rank::Expected };
         new.retain(|anomaly| !may_break(&anomaly.code) && run.foreign.contains(&anomaly.code));
         let announced = new.first().copied().cloned();
@@ -107,9 +129,34 @@ impl<'a> Examples<'a> {
             }
             let _ = std::fs::File::create(self.options.out.join(MARKER));
         }
-        self.waiting.push_back(self.explanation(case, example));
+        self.waiting.push_back(self.explanation(case, example, analysis));
         self.awaited.push_back(awaited);
         Ok(())
+    }
+
+    /// Stores the first run of a skipped finding without a cause. Reports and the gate need one result of each finding.
+    pub fn add_skipped(&self, case: Case<'_>, mut example: Executed) -> Result<(), Failure> {
+        if self.is_partial(case) {
+            let scenario = &case.scenario.branched(&example.run.whole_seed());
+            example = whole_run(Case { scenario, ..case }, example.run.seed);
+        }
+        if case.design.abilities.is_costly && example.logs.is_empty() {
+            let kind = EventKind::Note(SKIPPED.into());
+            example.run.events.push(Event { ns: example.run.phases.end_ns, node: 0, kind });
+        }
+        store(&mut example, &self.options.out).map(drop)
+    }
+
+    fn is_partial(&self, case: Case<'_>) -> bool {
+        self.options.stop_early && !case.design.abilities.is_costly
+    }
+
+    fn analysis(&self, wanted: BTreeSet<KnownFinding>, known: &Sightings) -> Analysis {
+        Analysis {
+            wanted: KnownFindings(wanted),
+            skipped: known.skipped().clone(),
+            budget: self.budget.clone(),
+        }
     }
 
     /// Announces exits that are findings, and that no earlier run has shown.
@@ -137,17 +184,23 @@ impl<'a> Examples<'a> {
         let folder = self.options.out.join(&case.scenario.name).join(case.variant.variant.as_str());
         let is_stored = |seed: &Seed| folder.join(seed.file_name()).is_dir();
         let mut findings = tally.sightings().findings();
-        findings.retain(|finding| !may_break(&finding.breach.code));
+        findings.retain(|finding| !finding.skipped && !may_break(&finding.breach.code));
         findings.retain(|finding| match is_costly {
             true => !finding.seeds.iter().any(is_stored),
             false => repeats && !is_stored(&finding.smallest),
         });
-        for seed in BTreeSet::from_iter(findings.into_iter().map(|finding| finding.smallest)) {
+        let mut by_seed = BTreeMap::<_, BTreeSet<_>>::new();
+        for finding in findings {
+            let wanted = KnownFinding::Anomaly { breach: finding.breach, after: finding.after };
+            by_seed.entry(finding.smallest).or_default().insert(wanted);
+        }
+        for (seed, wanted) in by_seed {
+            let analysis = self.analysis(wanted, tally.sightings());
             self.awaited.push_back(Awaited::new(case, &seed));
             let scenario = case.scenario.branched(&seed);
             let shared = SharedCase::of(Case { scenario: &scenario, ..case });
             self.waiting.push_back(
-                shared.task(move |case| Explained::whole(case, whole_run(case, seed.first))),
+                shared.task(move |case| analysis.explain(case, whole_run(case, seed.first))),
             );
         }
     }
@@ -214,14 +267,19 @@ impl<'a> Examples<'a> {
     }
 
     /// The task of making a run as complete as that of `wrack run`, with the logs of its members.
-    fn explanation(&self, case: Case<'_>, mut first: Executed) -> Task<Explained> {
-        let is_partial = self.options.stop_early && !case.design.abilities.is_costly;
+    fn explanation(
+        &self,
+        case: Case<'_>,
+        mut first: Executed,
+        analysis: Analysis,
+    ) -> Task<Explained> {
+        let is_partial = self.is_partial(case);
         let scenario = case.scenario.branched(&first.run.whole_seed());
         SharedCase::of(Case { scenario: &scenario, ..case }).task(move |case| {
             if case.design.abilities.is_costly && !first.confirm(case) {
                 return Explained::NotRepeated(first);
             }
-            Explained::whole(case, if is_partial { whole_run(case, first.run.seed) } else { first })
+            analysis.explain(case, if is_partial { whole_run(case, first.run.seed) } else { first })
         })
     }
 }
@@ -239,11 +297,12 @@ impl Awaited {
     }
 }
 
-/// The first new anomaly of each breach, in order of time.
-fn new_anomalies<'a>(run: &'a Run, known: &Sightings) -> Vec<&'a Anomaly> {
+/// The first new anomaly of each breach, in order of time and without the skipped ones.
+fn new_anomalies<'a>(run: &'a Run, known: &Sightings) -> Vec<(&'a Anomaly, Sighting)> {
     let (mut all, mut seen) = (Sighting::all(run), BTreeSet::new());
+    all.retain(|(_, sighting)| !known.skipped().has(sighting));
     all.retain(|(_, sighting)| known.is_new(sighting) && seen.insert(sighting.breach.clone()));
-    all.into_iter().map(|(anomaly, _)| anomaly).collect()
+    all
 }
 
 /// A run that was stopped early can have other anomalies than the whole one.

@@ -31,6 +31,7 @@ pub struct Progress {
     /// The CPU time of this process and of its children at the start. Under `cargo run`, they include the build.
     own_before: Duration,
     children_before: Duration,
+    supervised_before: Duration,
     /// The runs of this command.
     pub runs: u64,
     is_terminal: bool,
@@ -45,6 +46,7 @@ impl Progress {
             began: now(),
             own_before: cpu_time::ProcessTime::now().as_duration(),
             children_before: of_children().unwrap_or_default(),
+            supervised_before: supervised_cpu_time(),
             runs: 0,
             is_terminal: stderr().is_terminal(),
             shown: None,
@@ -53,16 +55,25 @@ impl Progress {
 
     pub fn spent(&self) -> Spent {
         let seconds = |time: Duration| time.as_millis() as f64 / 1_000.0;
+        Spent {
+            runs: self.runs,
+            seconds: seconds(self.began.elapsed()),
+            cpu_seconds: seconds(self.cpu_time()),
+        }
+    }
+
+    fn cpu_time(&self) -> Duration {
         // The kernel does not count the members of a supervisor among the children, and other children have no supervisor.
         let children = of_children().unwrap_or_default().saturating_sub(self.children_before);
         let own = cpu_time::ProcessTime::now().as_duration().saturating_sub(self.own_before);
-        let cpu = own + children.max(supervised_cpu_time());
-        Spent { runs: self.runs, seconds: seconds(self.began.elapsed()), cpu_seconds: seconds(cpu) }
+        own + children.max(supervised_cpu_time().saturating_sub(self.supervised_before))
     }
 
     pub fn is_time_over(&self) -> bool {
-        self.runs >= self.terms.runs_min
-            && self.terms.time_limit.is_some_and(|limit| self.began.elapsed() >= limit)
+        let Terms { time_limit, cpu_limit, runs_min, .. } = self.terms;
+        self.runs >= runs_min
+            && (time_limit.is_some_and(|limit| self.began.elapsed() >= limit)
+                || cpu_limit.is_some_and(|limit| self.cpu_time() >= limit))
     }
 
     pub fn done(&self) -> String {
@@ -89,6 +100,13 @@ impl Progress {
         };
         let mut parts = vec![self.done(), pace];
         parts.extend(self.seconds_left(rate).map(|seconds| format!("{seconds} s left")));
+        if let Some(limit) = self.terms.cpu_limit {
+            parts.push(format!(
+                "{} of {} CPU seconds used",
+                self.cpu_time().as_secs(),
+                limit.as_secs_f64()
+            ));
+        }
         parts.extend((!self.terms.is_secret).then(|| status.into()));
         let line = parts.join(", ");
         let _ = match self.is_terminal {
@@ -102,7 +120,9 @@ impl Progress {
         let Terms { time_limit, runs, runs_before, .. } = self.terms;
         let of_limit = time_limit.map(|limit| limit.saturating_sub(self.began.elapsed()).as_secs());
         let runs_left = runs.map(|all| all.saturating_sub(runs_before + self.runs));
-        let of_runs = runs_left.filter(|_| self.runs > 0).map(|left| (left as f64 / rate) as u64);
+        let of_runs = runs_left
+            .filter(|_| self.runs > 0 && self.terms.cpu_limit.is_none())
+            .map(|left| (left as f64 / rate) as u64);
         of_limit.into_iter().chain(of_runs).min()
     }
 

@@ -1,5 +1,6 @@
 //! Running systems in virtual time: the page `docs/concepts/virtual-time.md`, and what the supervisor promises.
 
+mod budget;
 mod causes;
 mod debugger;
 mod disks;
@@ -7,7 +8,9 @@ mod functions;
 mod gate;
 mod kernel;
 mod operators;
+mod outages;
 mod power;
+mod processors;
 mod races;
 mod regressions;
 mod relay;
