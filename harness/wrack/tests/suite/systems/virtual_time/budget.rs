@@ -42,8 +42,7 @@ fn only_a_new_finding_costs_a_cold_start_and_records_do_not_show_which() {
     }
     let folder = &corrupting("pass");
     sweep(folder, "--seeds 0..2 --out first", "explained: faults, seed 0");
-    // The snapshot, the confirmation of seed 0, and a new snapshot because the confirmation changed this file.
-    assert_eq!(read(folder, "starts").len(), 3);
+    assert_eq!(read(folder, "starts").len(), 2, "one for the snapshot, and one for seed 0");
 
     let ran = sweep(
         folder,
