@@ -22,6 +22,8 @@ WARNED = 76
 
 RESULT = re.compile(r"^test result: \w+\. (\d+) passed;", re.MULTILINE)
 FAILED = re.compile(r"^test (.+) \.\.\. FAILED$", re.MULTILINE)
+# The start of a failed assertion's message, which is far above the summary in a long log.
+PANIC = re.compile(r"^thread '(.+?)'.* panicked at (.+(?:\n.+){0,6})", re.MULTILINE)
 IGNORED = re.compile(r"^test (.+) \.\.\. ignored(?:, (.*))?$", re.MULTILINE)
 # Written by the crate wrack-skip. Rust's harness counts such a test as passed.
 NOT_RUN = re.compile(r"^not run( \(optional\))?: (.+)$", re.MULTILINE)
@@ -47,6 +49,7 @@ class Tally:
 
     passed: int = 0
     failed: list[str] = field(default_factory=list)
+    panics: list[str] = field(default_factory=list)
     skipped: list[str] = field(default_factory=list)
     optional: list[str] = field(default_factory=list)
     retried: list[str] = field(default_factory=list)
@@ -74,6 +77,9 @@ class Tally:
         not_run = NOT_RUN.findall(step.log)
         self.passed += passed - len(not_run)
         self.failed += failed
+        for test, message in PANIC.findall(step.log):
+            if test in failed:
+                self.panics += [line[:300] for line in message.splitlines()]
         for optional, line in not_run:
             (self.optional if optional else self.skipped).append(line)
         for test, reason in IGNORED.findall(step.log):
@@ -110,6 +116,7 @@ def main(folder: Path) -> int:
         ("with warnings, which is a failure with --ci", tally.warned),
         ("skipped, because optional data are missing", tally.optional),
         ("skipped, which is a failure with CI=true", tally.skipped + tally.advice),
+        ("messages of the failed tests", tally.panics),
         ("failed", tally.failed),
     ]:
         if lines:

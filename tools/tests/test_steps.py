@@ -41,6 +41,12 @@ class Steps(unittest.TestCase):
         steps = f"cargo() {{ echo '{output}'; return 101; }}; step a cargo"
         self.check(steps, (1, 1), "failed:\n  x::y\n", "1 passed, 1 failed, 0 skipped")
 
+    def test_the_message_of_a_failed_test_is_repeated(self):
+        output = "test x::y ... FAILED\nthread 'x::y' (7) panicked at x.rs:3:5:\n17 timeouts\n"
+        steps = f'cargo() {{ echo "{output}"; return 101; }}; step a cargo'
+        shown = "failed tests:\n  x.rs:3:5:\n  17 timeouts\n"
+        self.check(steps, (1, 1), shown, "0 passed, 1 failed, 0 skipped")
+
     def test_a_filter_that_selects_nothing_is_a_failure(self):
         steps = "step a echo 'test result: ok. 0 passed; 0 failed; 0 ignored'"
         self.check(steps, (1, 1), "a: no test ran", "0 passed, 1 failed, 0 skipped")

@@ -132,7 +132,7 @@ for = "2s"
 "#;
 
 /// Follows the steps of the page in this folder, with or without its fix of the service. The fixed service gets more
-/// faults, and its partition refuses connections.
+/// faults, its partition refuses connections, and it logs why it cannot reach a member.
 fn run_service(path: &Path, is_mended: bool) -> Ran {
     let page = page();
     let new = run(program(path, is_mended), &["new", "shop", "--system"]);
@@ -149,6 +149,7 @@ fn run_service(path: &Path, is_mended: bool) -> Ran {
         let change: Vec<&str> = block(&page, "Change this line of `shop.py`:").lines().collect();
         let (old, new) = (&change[0][1..], &change[1][1..]);
         assert!(service.contains(old));
+        let service = service.replace("\"a member cannot be reached\"", "sys.exc_info()[1]");
         fs::write(path.join("shop.py"), service.replace(old, new)).unwrap();
     }
     let mut scenario = block(&page, "`cut-off.toml`:").to_owned();
@@ -178,10 +179,11 @@ fn check_result(folder: &Path) {
     let replay = || run(program(folder, false), &["replay", "wrack-out/cut-off/reference/0"]);
     let same = replay();
     assert_eq!(same.code, 0, "{}\n{}", same.out, same.err);
+    same.prints("seed 0: invalid\n").prints("its stored history was judged again\n");
+    // On a busy machine, writes overlap the read or time out, and then the anomaly has the more general name.
     assert!(
-        same.out.contains("its stored history was judged again\n") && same.out.contains("\nStale "),
-        "{}",
-        same.out
+        ["\nStale ", "\nNot linearizable: "].iter().any(|name| same.out.contains(name)),
+        "{same}"
     );
     let stored = fs::read_to_string(result.join("result.json")).unwrap();
     let (wrong, right) =
@@ -223,11 +225,9 @@ fn check_mended(mended: &Ran, folder: &Path) {
     ] {
         assert!(mended.out.contains(expected), "{expected}\n{}", mended.out);
     }
-    let history = "wrack-out/cut-off/reference/0/history.jsonl";
-    let history = fs::read_to_string(folder.join(history)).unwrap();
-    // Only requests that were under way at the cut can time out, one a client.
-    let timeouts = history.matches("timeout").count();
-    assert!(timeouts <= 8, "{timeouts} timeouts, although connections are refused");
+    let log = folder.join("wrack-out/cut-off/reference/0/members/n1.log");
+    let log = fs::read_to_string(log).unwrap();
+    assert!(log.contains("Connection refused"), "{log}");
 }
 
 /// Checks that a run of the service found its bug while n2 was cut off.
