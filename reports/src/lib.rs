@@ -70,6 +70,7 @@ pub use sides::markdown as sides_markdown;
 pub use sweep::comparison::human::human as comparison_human;
 pub use sweep::figures::{csv as sweep_csv, human as figures_human};
 pub use sweep::human::findings as sweep_findings;
+pub use sweep::outages::outages_human;
 pub use sweep::{
     Sweep, SweepChange, SweepExample, SweepFinding, SweepGroup, SweepObjective, SweepStatus,
 };

@@ -3,6 +3,7 @@
 pub(crate) mod comparison;
 pub(crate) mod figures;
 pub(crate) mod human;
+pub(crate) mod outages;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -10,6 +11,7 @@ use std::ops::Range;
 use wrack_history::comparison::Comparison;
 use wrack_history::figure::MetricSummary;
 use wrack_history::gameday::Standing;
+use wrack_history::outage_matrix::OutageCount;
 use wrack_history::picture::CauseAccount;
 use wrack_history::{Seed, SmolStr};
 
@@ -66,6 +68,8 @@ pub struct SweepGroup {
     pub at_most_per_million: Option<u64>,
     /// Situations and cells of a swarm, each with the number of seeds that reached it.
     pub coverage: BTreeMap<SmolStr, u64>,
+    /// The outage matrix of a running system.
+    pub outages: Vec<OutageCount>,
     /// The situations that no seed reached.
     pub unreached: Vec<String>,
     /// The kinds of faults that had an effect in no seed.

@@ -109,6 +109,7 @@ fn described(system: &System) -> String {
         ", has_tls: false",
         ", idempotency_key: None",
         ", date: None",
+        ", processors: None",
         ", compose_names: None",
         ", container: None",
         ", own: {}",

@@ -115,6 +115,7 @@ impl Part {
             | FaultKind::RelayDown
             | FaultKind::Restore => Some(Self::Host),
             FaultKind::Bandwidth
+            | FaultKind::ConnectionReset
             | FaultKind::DnsFailure
             | FaultKind::Duplicate
             | FaultKind::GreyLink

@@ -166,6 +166,9 @@ pub enum NodeEffect {
     },
     /// An operator's action that neither stops nor isolates a node.
     Action(ActionEffect),
+    ConnectionReset {
+        share: u32,
+    },
 }
 
 /// What a fault does to the messages of its links. Each variant has the name of its fault.

@@ -52,6 +52,7 @@ fault_kinds! {
     Byzantine = "byzantine",
     ClockStep = "clock-step",
     ClockUncertainty = "clock-uncertainty",
+    ConnectionReset = "connection-reset",
     Crash = "crash",
     Deploy = "deploy",
     DiskError = "disk-error",

@@ -37,6 +37,7 @@ pub mod metric;
 pub mod monitoring;
 pub mod objective_chart;
 pub mod operation;
+pub mod outage_matrix;
 pub mod picture;
 pub mod refusal;
 pub mod region;

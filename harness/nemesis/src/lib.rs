@@ -16,6 +16,7 @@ mod bus_outage;
 mod byzantine;
 mod clock_step;
 mod clock_uncertainty;
+mod connection_reset;
 mod crash;
 mod deploy;
 mod disk_error;
@@ -92,6 +93,7 @@ pub fn entry(kind: FaultKind) -> &'static FaultEntry {
         FaultKind::Byzantine => &byzantine::ENTRY,
         FaultKind::ClockStep => &clock_step::ENTRY,
         FaultKind::ClockUncertainty => &clock_uncertainty::ENTRY,
+        FaultKind::ConnectionReset => &connection_reset::ENTRY,
         FaultKind::Crash => &crash::ENTRY,
         FaultKind::Deploy => &deploy::ENTRY,
         FaultKind::DiskError => &disk_error::ENTRY,

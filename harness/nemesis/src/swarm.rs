@@ -20,7 +20,7 @@ use wrack_history::{ScheduledFault, Settings, SmolStr, Swarm};
 use wrack_sim::chance::{Digest, Purpose, Stream};
 
 use kind::KindSampler;
-pub use theme::{Action, OwnFault, Theme, last_restart};
+pub use theme::{Action, OwnFault, PlannedOutage, Theme, last_restart};
 
 /// Ids of drawn faults start here, above those in scenario files.
 const FIRST_ID: u32 = 1_000_000;
@@ -54,6 +54,8 @@ pub struct Conditions<'a> {
     pub theme: Option<(Theme, u64)>,
     /// What an operator does in [`Theme::Operators`].
     pub actions: &'a [Action],
+    /// What happens in [`Theme::Outage`].
+    pub outage: Option<&'a PlannedOutage>,
     /// The beginning of the time for which faults are drawn. It is 0, or where the run branches.
     pub from_ns: u64,
     /// The end of the fault phase.
@@ -201,6 +203,7 @@ mod tests {
             has_programs: false,
             theme: None,
             actions: &[],
+            outage: None,
             from_ns: 0,
             faults_ns: FAULTS_NS,
             seed: 0,

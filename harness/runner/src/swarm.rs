@@ -3,6 +3,8 @@
 pub(crate) mod limits;
 mod load;
 mod operators;
+mod order;
+mod outages;
 mod stalls;
 mod systems;
 mod vary;
@@ -13,14 +15,18 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{Branch, Fact, Run, ScenarioKind, ScheduledFault, SmolStr, When};
+use wrack_history::outage_matrix::OutageCase;
+use wrack_history::{Branch, Fact, Run, ScenarioKind, ScheduledFault, SmolStr, Swarm, When};
 use wrack_nemesis::swarm::{Conditions, Theme, stream};
-use wrack_scenario::{Load, Scenario};
+use wrack_scenario::{Load, Scenario, System};
 
 use crate::catalogue::DesignEntry;
 use crate::judge::applies;
 
 use load::SeedTheme;
+use order::{ThemeOrder, Turn};
+use outages::OutagePlan;
+pub use outages::tried_outages;
 pub use vary::limits_exceeded;
 
 /// The number of occurrences of a fault that are reserved for each branch of a run.
@@ -84,10 +90,15 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
     }
     let system = scenario.system().filter(|system| system.programs.is_none());
     let (mut swarm, mut theme) = (Cow::Borrowed(swarm), None);
+    let order = system.map(|system| ThemeOrder::new(&drawn, system, &swarm));
+    let mut outage = None;
     if one_of("", "vary").chance(scenario.vary_per_million) {
         drawn.vary_per_million = 1_000_000;
-        if let Some(system) = system {
-            let seed_theme = SeedTheme::from_seed(seed, &load::cycle(&drawn, &swarm));
+        if let Some((system, order)) = system.zip(order.as_ref()) {
+            let seed_theme = order.theme(seed);
+            if seed_theme.theme == Theme::Outage {
+                outage = Some(order.plan.outage(seed_theme.turn.planned_step(), seed));
+            }
             theme = Some(seed_theme);
             swarm = Cow::Owned(load::draw(&mut drawn, (&swarm, system), entry, (seed, seed_theme)));
         } else {
@@ -98,11 +109,11 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
         // The regions have placed exactly these clients, so `vary` leaves their number alone. The reader has checked the loads.
         drawn.workload.clients = scenario.workload.clients;
     }
-    let (actions, turn) = match system.zip(theme) {
-        Some((system, SeedTheme { theme: Theme::Operators, .. })) => {
-            let cycle = load::cycle(&drawn, &swarm);
-            operators::draw(&mut drawn, (&swarm, system), &cycle, seed)
-        }
+    let (actions, turn) = match (system.zip(order), theme) {
+        (
+            Some((system, order)),
+            Some(SeedTheme { theme: Theme::Operators, turn: Turn::Cycle(position), .. }),
+        ) => operators::draw(&mut drawn, (&swarm, system), &order.cycle, position, seed),
         _ => (Vec::new(), theme.map_or(0, |one| one.cycles)),
     };
     if actions.first().is_some_and(|action| action.has_many_restarts(turn)) {
@@ -130,6 +141,7 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
             has_programs: system.is_some(),
             theme: theme.map(|one| (one.theme, turn)),
             actions: &actions,
+            outage: outage.as_ref(),
             from_ns: branch.at_ns,
             faults_ns: drawn.phases.faults_ns,
             seed: branch.seed,
@@ -153,12 +165,18 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
     Cow::Owned(drawn)
 }
 
-/// What the seeds of a scenario are about, in the order of their turns. Empty unless it varies the runs of a system.
+/// The system and the swarm of a scenario whose seeds have themes.
+fn themed_system(scenario: &Scenario) -> Option<(&System, &Swarm)> {
+    let system = scenario.system().filter(|system| system.programs.is_none());
+    system.zip(scenario.swarm.as_ref()).filter(|_| scenario.vary_per_million > 0)
+}
+
+/// The themes of the first seeds, until every theme and every planned outage has had its turn. Empty unless the scenario
+/// varies the runs of a system.
 pub fn themes(scenario: &Scenario) -> Vec<&'static str> {
-    let has_themes = scenario.vary_per_million > 0
-        && scenario.system().is_some_and(|system| system.programs.is_none());
-    let swarm = scenario.swarm.iter().filter(|_| has_themes);
-    swarm.flat_map(|swarm| load::cycle(scenario, swarm)).map(Theme::name).collect()
+    let Some((system, swarm)) = themed_system(scenario) else { return Vec::new() };
+    let order = ThemeOrder::new(scenario, system, swarm);
+    (0..order.first_round()).map(|seed| order.theme(seed).theme.name()).collect()
 }
 
 /// What the runs of a group can reach, and what they must reach.
@@ -172,6 +190,9 @@ pub struct Coverage {
     pub situations_required: BTreeSet<SmolStr>,
     /// Kinds of faults that must have an effect in at least one seed.
     pub faults_required: BTreeSet<SmolStr>,
+    /// The outages that the search of a system plans to try.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outages: Vec<OutageCase>,
 }
 
 impl Coverage {
@@ -186,7 +207,9 @@ impl Coverage {
             let roles = design.roles.iter().flat_map(|role| [(*role, false), (*role, true)]);
             roles.map(move |(role, beside)| cell(kind, role, beside))
         });
+        let plan = themed_system(scenario).map(|(system, swarm)| OutagePlan::new(system, swarm));
         Self {
+            outages: plan.map(|plan| plan.cases()).unwrap_or_default(),
             situations: situations.collect(),
             cells: cells.collect(),
             situations_required: drawn.iter().flat_map(|swarm| swarm.reach.clone()).collect(),

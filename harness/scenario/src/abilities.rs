@@ -68,6 +68,8 @@ pub enum Isolation {
     OfRun,
 }
 
+/// A connection is reset while a response is in flight.
+pub const CONNECTION_RESET: &str = FaultKind::ConnectionReset.name();
 /// Names do not resolve.
 pub const DNS_FAILURE: &str = FaultKind::DnsFailure.name();
 /// Answers are lost, and requests beyond a quota refused.

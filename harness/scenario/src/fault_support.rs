@@ -50,7 +50,9 @@ fn support(kind: FaultKind) -> (FaultLayer, Searched) {
             (FaultLayer::SystemCall, Searched::Always)
         }
         FaultKind::DiskError => (FaultLayer::SystemCall, Searched::IfTolerated),
-        FaultKind::IdlePeriod => (FaultLayer::SystemCall, Searched::IfListed),
+        FaultKind::ConnectionReset | FaultKind::IdlePeriod => {
+            (FaultLayer::SystemCall, Searched::IfListed)
+        }
         // No system can be expected to survive a disk that lies.
         FaultKind::LyingDisk => (FaultLayer::SystemCall, Searched::Never),
         FaultKind::Backup
@@ -97,6 +99,11 @@ impl Searched {
     pub(crate) fn faults(self) -> impl Iterator<Item = &'static str> {
         names().filter(move |fault| self.includes(fault))
     }
+}
+
+/// Whether a system file may define its own fault under this built-in name. Such files are older than the built-in fault.
+pub(crate) fn can_be_redefined(fault: &str) -> bool {
+    FaultLayer::Application.includes(fault) || fault == FaultKind::ConnectionReset.name()
 }
 
 fn names() -> impl Iterator<Item = &'static str> {

@@ -36,6 +36,7 @@ mod parse_error;
 pub mod placeholder;
 mod playlist;
 mod policy;
+mod processors;
 mod reader;
 pub mod regression;
 pub mod scenario;

@@ -245,7 +245,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     if let Some(programs) = system.as_ref().and_then(|subject| subject.system.programs.as_ref()) {
         programs.adapt(&mut load.workload, &mut guarantees);
     }
-    let scenario = Scenario {
+    let mut scenario = Scenario {
         name: String::new(),
         path: String::new(),
         kind: ScenarioKind::File,
@@ -301,6 +301,9 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         minimum,
         budget,
     };
+    if let Some(revision) = scenario.revision {
+        scenario.use_processors_of(revision);
+    }
     findings.report_all(checks::size::judge(&scenario, size_span));
     findings.report_all(checks::guarantee::judge(&scenario, &scope, &codes, workload_span));
     Some(scenario)

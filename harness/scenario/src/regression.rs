@@ -19,6 +19,8 @@ pub struct Regression {
     pub rate: Option<Rate>,
     /// Whether variations may make short faults longer. A general search could have drawn those, too.
     pub stretches: bool,
+    /// The default number of processors when the bug was found, if today's default differs.
+    pub processors: Option<u32>,
     /// The call sites of its failpoints.
     pub sites: Vec<CallSite>,
     /// What runs in the place of the exact run.

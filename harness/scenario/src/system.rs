@@ -41,7 +41,9 @@ use crate::reader::{File, read_overridden};
 use crate::secret::Secrets;
 use crate::sections;
 
-pub use crate::abilities::{DNS_FAILURE, EXTERNAL_API, GRACEFUL_STOP, HTTP_FAILURE, IDLE_PERIOD};
+pub use crate::abilities::{
+    CONNECTION_RESET, DNS_FAILURE, EXTERNAL_API, GRACEFUL_STOP, HTTP_FAILURE, IDLE_PERIOD,
+};
 pub(crate) use client::uses;
 pub use client::{
     ACKNOWLEDGE, Access, Call, Carrier, Condition, ISOLATIONS, Invariant, LEADER, LOGIN, Leader,
@@ -169,6 +171,8 @@ pub struct System {
     pub is_supervised: bool,
     /// The wall clock at its start in virtual time, if it states one.
     pub date: Option<Date>,
+    /// The number of processors that each host has in virtual time, if it states one.
+    pub processors: Option<u32>,
     /// The names of its compose project.
     pub compose_names: Option<ComposeNames>,
     /// The names of its members.
@@ -323,7 +327,7 @@ impl System {
             controls: Vec::from_iter(
                 FaultLayer::Application
                     .faults()
-                    .chain([IDLE_PERIOD])
+                    .chain([CONNECTION_RESET, IDLE_PERIOD])
                     .map(|name| NamedDoc::new(name, "")),
             )
             .leak(),

@@ -115,6 +115,7 @@ fn needs(Story { scenario, run, code }: &Story<'_>, catalogue: &Catalogue) -> Re
         anomaly: catalogue.guarantee(code).map(|info| info.code.into()),
         assertion: anomaly.and_then(|anomaly| asserted::name(run, anomaly)).cloned(),
         stretches: scenario.regression.stretches && !scenario.faults.is_empty(),
+        processors: scenario.regression.processors,
         sites: sites.of(scenario),
         ..Regression::default()
     }

@@ -13,6 +13,7 @@ mod figures;
 mod findings;
 mod kinds;
 mod known;
+mod outages;
 mod record;
 pub mod recoveries;
 mod sighting;
@@ -25,6 +26,7 @@ use wrack_coverage::{CoverageTally, Summary};
 use wrack_history::comparison::Comparison;
 use wrack_history::figure::MetricSummary;
 use wrack_history::gameday::Standing;
+use wrack_history::outage_matrix::OutageCount;
 use wrack_history::{Seed, SmolStr};
 use wrack_runner::swarm::{self, Coverage};
 
@@ -83,6 +85,9 @@ pub struct GroupReport {
     /// Cells of a swarm, and the number of seeds that reached them.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub cells: BTreeMap<SmolStr, u64>,
+    /// The planned outages of a running system, and the number of seeds that tried them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub outages: Vec<OutageCount>,
     /// The errors of a running system.
     #[serde(skip_serializing_if = "SweepErrors::is_empty")]
     pub errors: SweepErrors,
@@ -152,6 +157,7 @@ pub struct Tally {
     sometimes: BTreeMap<SmolStr, u64>,
     /// The number of seeds that reached each cell.
     cells: BTreeMap<SmolStr, u64>,
+    outages: Vec<OutageCount>,
     /// Whether each kind of fault has had an effect.
     faults: BTreeMap<SmolStr, bool>,
     failed_commands: BTreeSet<SmolStr>,
@@ -191,6 +197,7 @@ impl Tally {
             simulated_ns: 0,
             sometimes: never(&coverage.situations),
             cells: never(&coverage.cells),
+            outages: outages::untried(&coverage.outages),
             errors: SweepErrors::default(),
             exits: SweepExits::default(),
             late_recoveries: LateRecoveries::default(),
@@ -258,6 +265,7 @@ impl Tally {
         self.exits.add(&record.exits);
         self.late_recoveries.add(record.late_recovery_ns, &record.seed);
         self.places.add(&record.places);
+        outages::count(&mut self.outages, record);
         for cell in &record.cells {
             *self.cells.entry(cell.clone()).or_default() += 1;
             self.faults.insert(swarm::kind_of(cell).into(), true);
@@ -420,6 +428,7 @@ pub fn report(tallies: &[Tally]) -> Report {
             simulated_ns: tally.simulated_ns,
             sometimes: tally.sometimes.clone(),
             cells: tally.cells.clone(),
+            outages: tally.outages.clone(),
             errors: tally.errors.clone(),
             exits: tally.exits.clone(),
             late_recoveries: tally.late_recoveries.clone(),

@@ -289,6 +289,7 @@ fn input(
     let setup = Setup {
         seed: if startup.is_some() { finish(!group_of(seed)) } else { seed },
         date_ns: subject(request).system.date.unwrap_or_default().0.cast_unsigned() * SECOND,
+        processors: scenario.processors(),
         takes_snapshot: script.is_some(),
         straced: strace::members(scenario, &subject(request).system)?,
         members: scenario.nodes.clone(),

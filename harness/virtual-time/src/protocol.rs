@@ -22,6 +22,8 @@ pub struct Setup {
     pub seed: u64,
     /// The wall clock at the start, in nanoseconds since 1970.
     pub date_ns: u64,
+    /// The number of processors that programs see, from 1 to 64.
+    pub processors: u32,
     /// Whether the start serves several resume configs, from a snapshot.
     pub takes_snapshot: bool,
     /// The members whose system calls the report contains as text.
@@ -263,6 +265,8 @@ pub enum Request {
     /// The answer is a `Vec<Trapped>` of the hosts that traps have paused since the last such
     /// request.
     Trapped,
+    /// Replaces this share of the responses to or from a member by resets, in millionths. `None` ends that.
+    ResetConnections(FaultHandle, NodeId, Option<u32>),
 }
 
 /// A host that a trap has hit. It is paused, and the director does the rest.

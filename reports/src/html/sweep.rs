@@ -4,6 +4,7 @@ mod comparison;
 mod figures;
 mod findings;
 mod objectives;
+mod outages;
 mod unreached;
 
 use askama::Template;
@@ -119,6 +120,7 @@ fn main_panels(sweep: &Sweep) -> Vec<Panel> {
         objectives::panel(sweep),
         findings::changes(sweep),
         figures::panel(sweep),
+        outages::panel(sweep),
         Some(unreached::panel(sweep)),
         Some(groups(sweep).folded()),
         Some(Panel::new("seed-map", "Seed map", Audience::OnCall, map(sweep)).folded()),

@@ -10,9 +10,10 @@ use wrack_sim::client::SURGE;
 
 use crate::failpoint::{POWER_FAILURE, STALL};
 pub(super) use script::draw;
-pub use script::{Action, OwnFault, last_restart};
+pub use script::{Action, OwnFault, PlannedOutage, last_restart};
 
 const CLOCK_STEP: &str = FaultKind::ClockStep.name();
+const CONNECTION_RESET: &str = FaultKind::ConnectionReset.name();
 pub(super) const CRASH: &str = FaultKind::Crash.name();
 pub(super) const FAILPOINT: &str = FaultKind::Failpoint.name();
 const GRACEFUL_STOP: &str = FaultKind::GracefulStop.name();
@@ -51,16 +52,21 @@ pub enum Theme {
     IdlePeriods,
     /// Thousands of changes, while a member is away if there are several. It then fails at each new place.
     Burst,
-    /// A member or a majority is away for most of a long run, while many clients keep asking.
-    LongOutage,
+    /// A service is down, briefly and then for most of a long run, while many clients keep asking.
+    Outage,
+    /// Connections between members are reset while a response is in flight.
+    LostResponses,
+    /// A thread stalls at a known place, the other threads go on, and then the member fails.
+    DuringStall,
     /// An action that the description offers, with failures in it. Only the cycles of such systems get it.
     Operators,
 }
 
 /// The order in which seeds take the themes. A theme that more bugs need occurs twice.
-const CYCLE: [Theme; 20] = [
+const CYCLE: [Theme; 23] = [
     Theme::AfterAnswer,
     Theme::Races,
+    Theme::LostResponses,
     Theme::Chance,
     Theme::AtPlaces(POWER_FAILURE),
     Theme::LeaderCutOff,
@@ -78,7 +84,9 @@ const CYCLE: [Theme; 20] = [
     Theme::ClockSteps,
     Theme::IdlePeriods,
     Theme::Burst,
-    Theme::LongOutage,
+    Theme::DuringStall,
+    Theme::Outage,
+    Theme::Outage,
 ];
 
 impl Theme {
@@ -88,7 +96,9 @@ impl Theme {
         let has = |kind: &str| swarm.faults.iter().any(|name| name == kind);
         let can_fail = has(CRASH) || has(POWER_FAILURE);
         let can_act = |theme: &Self| match *theme {
-            Self::Races | Self::Chance | Self::Operators => true,
+            Self::Races | Self::Chance | Self::Operators | Self::Outage => true,
+            Self::LostResponses => members > 1 && has(CONNECTION_RESET),
+            Self::DuringStall => can_fail && has(FAILPOINT),
             Self::AfterAnswer | Self::InRecovery => can_fail,
             Self::AtPlaces(action) => has(FAILPOINT) && (action == STALL || has(action)),
             Self::ConnectionsBreak => has(PARTITION),
@@ -97,7 +107,7 @@ impl Theme {
             Self::IdlePeriods => has(IDLE_PERIOD),
             Self::Burst => has(SURGE),
             Self::LeaderCutOff => members > 1 && has(PARTITION),
-            Self::LeaderPauses | Self::LongOutage => members > 1 && has(PAUSE),
+            Self::LeaderPauses => members > 1 && has(PAUSE),
             Self::LeadersFail | Self::MemberLags => members > 1 && can_fail,
         };
         let times = |theme| 1 + usize::from(has_transactions && theme == Self::Races);
@@ -122,7 +132,9 @@ impl Theme {
             Self::ClockSteps => "clock steps",
             Self::IdlePeriods => "idle periods",
             Self::Burst => "a burst of changes",
-            Self::LongOutage => "a long outage",
+            Self::Outage => "outages",
+            Self::LostResponses => "lost responses",
+            Self::DuringStall => "failures during a stall",
             Self::Operators => "actions of an operator",
         }
     }
@@ -139,7 +151,8 @@ mod tests {
     use crate::swarm::Conditions;
     use crate::swarm::tests::{FAULTS_NS, with_conditions};
 
-    const KINDS: [&str; 9] = [
+    const KINDS: [&str; 10] = [
+        CONNECTION_RESET,
         CLOCK_STEP,
         IDLE_PERIOD,
         SURGE,
@@ -170,7 +183,10 @@ mod tests {
             let themes = with_conditions(&SYSTEM, &kinds, |swarm, _| Theme::cycle(swarm, 3, false));
             for (theme, turn) in themes.into_iter().flat_map(|it| (0..8).map(move |n| (it, n))) {
                 let faults = drawn(&kinds, theme, turn);
-                assert!(!faults.is_empty() || matches!(theme, Theme::Chance | Theme::Races));
+                assert!(
+                    !faults.is_empty()
+                        || matches!(theme, Theme::Chance | Theme::Outage | Theme::Races)
+                );
                 let ids = BTreeSet::from_iter(faults.iter().map(|one| one.id));
                 assert_eq!(ids.len(), faults.len());
                 for ScheduledFault { fault, when, lasts_ns, .. } in &faults {

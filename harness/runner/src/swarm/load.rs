@@ -9,12 +9,13 @@ use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::load::Workload;
 use wrack_history::setting::Delay;
 use wrack_history::{ScheduledFault, Setting, Swarm};
-use wrack_nemesis::swarm::{Theme, stream};
+use wrack_nemesis::swarm::{PlannedOutage, Theme, stream};
 use wrack_scenario::system::PREPARE;
 use wrack_scenario::{Pace, Scenario, System};
 use wrack_sim::Stream;
 use wrack_workloads::generations::{WRITES_PER_KEY, writes_per_key};
 
+use super::order::Turn;
 use super::vary::one_of;
 use crate::catalogue::DesignEntry;
 
@@ -25,6 +26,8 @@ const FULL_SPEED: u64 = 2_000;
 /// The same of a sparse load, and its probability beside the actions of an operator.
 const SPARSE_SPEED: u64 = 5;
 const SPARSE_PER_MILLION: u32 = 333_333;
+/// Operations per second during an outage: enough to fill a pool of hundreds of connections.
+const OUTAGE_SPEED: u64 = 10;
 const MANY_CLIENTS: u32 = 16;
 const KILO: u64 = 1_000;
 /// The probability that latencies vary widely: in most runs, and in those that look for races.
@@ -43,6 +46,7 @@ const RESTART_AFTER_ACTION_PER_MILLION: u32 = 666_666;
 #[derive(Clone, Copy)]
 pub(super) struct SeedTheme {
     pub theme: Theme,
+    pub turn: Turn,
     /// The number of cycles of themes before it.
     pub cycles: u64,
     /// How often the length of its run is doubled.
@@ -50,22 +54,39 @@ pub(super) struct SeedTheme {
 }
 
 impl SeedTheme {
-    pub fn from_seed(seed: u64, cycle: &[Theme]) -> Self {
-        let (cycles, position) = (seed / cycle.len() as u64, seed % cycle.len() as u64);
+    pub fn new(turn: Turn, cycle: &[Theme]) -> Self {
+        let Turn::Cycle(number) = turn else {
+            return Self { theme: Theme::Outage, turn, cycles: 0, level: 0 };
+        };
+        let cycles = number / cycle.len() as u64;
+        let position = number % cycle.len() as u64;
         // The position keeps neighbours from being long together.
         let level = if cycles == 0 { 0 } else { (cycles + position).trailing_ones().min(HALVINGS) };
-        Self { theme: cycle[position as usize], cycles, level }
+        Self { theme: cycle[position as usize], turn, cycles, level }
+    }
+
+    /// The length of its fault phase, given the length in the scenario.
+    fn phase_ns(self, scenario_ns: u64) -> u64 {
+        if self.theme == Theme::Outage {
+            // Some later outages also outlast timeouts of one and two minutes.
+            return PlannedOutage::phase_ns(scenario_ns) << self.level.div_ceil(2);
+        }
+        scenario_ns >> self.halvings()
     }
 
     fn halvings(self) -> u32 {
         let most = match self.theme {
             Theme::Races => return HALVINGS + 1 - self.level.min(2),
             Theme::InRecovery | Theme::ConnectionsBreak => HALVINGS,
-            Theme::Burst | Theme::LongOutage => return 0,
+            Theme::Burst => return 0,
+            // Clients may wait for seconds before they reconnect.
+            Theme::LostResponses => return u32::from(self.level < 2),
             Theme::ClockSteps if self.cycles % 2 == 1 => return 1,
             Theme::Operators => return u32::from(self.level < 3),
             Theme::ClockSteps | Theme::IdlePeriods => return HALVINGS - 1 - self.level.min(1),
-            Theme::AfterAnswer | Theme::AtPlaces(_) | Theme::Chance => HALVINGS - 1,
+            Theme::AfterAnswer | Theme::AtPlaces(_) | Theme::Chance | Theme::DuringStall => {
+                HALVINGS - 1
+            }
             // Systems wait for seconds before they replace a leader.
             _ => HALVINGS - 2,
         };
@@ -73,16 +94,8 @@ impl SeedTheme {
     }
 }
 
-/// The themes that the seeds of a scenario take in turn.
-pub(super) fn cycle(scenario: &Scenario, swarm: &Swarm) -> Vec<Theme> {
-    let members = scenario.system().map_or(0, |system| system.first_members().len());
-    let mut cycle = Theme::cycle(swarm, members, objects(scenario).is_some());
-    super::operators::insert(&mut cycle, scenario, swarm);
-    cycle
-}
-
 /// The number of objects, if the operations are transactions.
-fn objects(scenario: &Scenario) -> Option<i64> {
+pub(super) fn objects(scenario: &Scenario) -> Option<i64> {
     scenario.workload.settings.integer("objects")
 }
 
@@ -95,7 +108,7 @@ pub(super) fn draw(
 ) -> Swarm {
     let stream = &mut stream(seed, "course", 0);
     if scenario.faults.is_empty() && scenario.operations.is_none() {
-        scenario.phases.faults_ns >>= seed_theme.halvings();
+        scenario.phases.faults_ns = seed_theme.phase_ns(scenario.phases.faults_ns);
         let is_racing = seed_theme.theme == Theme::Races;
         let load = &mut LoadDraw { scenario, system, is_racing, stream };
         load.clients(seed_theme);
@@ -103,7 +116,7 @@ pub(super) fn draw(
         load.keys(entry);
         match seed_theme.theme {
             Theme::Burst => load.burst(entry, seed_theme),
-            Theme::LongOutage => load.many_readers(),
+            Theme::Outage => load.many_readers(),
             Theme::Operators if seed_theme.cycles > 0 => load.perhaps_sparse(),
             _ => {}
         }
@@ -113,6 +126,7 @@ pub(super) fn draw(
     let absent_per_million = match seed_theme.theme {
         Theme::Chance => swarm.absent_per_million,
         Theme::Races | Theme::Burst | Theme::Operators => never,
+        Theme::Outage | Theme::LostResponses if seed_theme.cycles == 0 => never,
         _ => one_of(stream, [never, never, never, seldom]),
     };
     Swarm { absent_per_million, ..swarm.clone() }
@@ -161,7 +175,7 @@ impl LoadDraw<'_> {
         workload.rate_per_kilosecond = match theme {
             Theme::Races => FULL_SPEED * KILO,
             Theme::MemberLags | Theme::ConnectionsBreak => per_kilosecond(4 * operations),
-            Theme::Restarts => per_kilosecond(2 * operations),
+            Theme::Restarts | Theme::LostResponses => per_kilosecond(2 * operations),
             _ => per_kilosecond(operations),
         }
         .max(20 * KILO);
@@ -175,6 +189,7 @@ impl LoadDraw<'_> {
     fn many_readers(&mut self) {
         let workload = &mut self.scenario.workload;
         workload.clients = workload.clients.max(MANY_CLIENTS);
+        workload.rate_per_kilosecond = OUTAGE_SPEED * KILO;
         let reads =
             workload.mix.iter_mut().filter(|(name, _)| wrack_sequential::only_observes(name));
         reads.for_each(|(_, weight)| *weight *= 4);
@@ -322,11 +337,13 @@ mod tests {
             let cycle = vec![Theme::InRecovery; size];
             let mut time = [0; HALVINGS as usize + 1];
             for seed in (size..).step_by(size).take(32) {
-                let seed_theme = SeedTheme::from_seed(seed as u64, &cycle);
+                let seed_theme = SeedTheme::new(Turn::Cycle(seed as u64), &cycle);
                 time[seed_theme.level as usize] += 16 >> seed_theme.halvings();
             }
             assert_eq!(time, [16, 16, 16, 16, 32]);
-            assert!((0..size as u64).all(|seed| SeedTheme::from_seed(seed, &cycle).level == 0));
+            assert!(
+                (0..size as u64).all(|seed| SeedTheme::new(Turn::Cycle(seed), &cycle).level == 0)
+            );
         }
     }
 }

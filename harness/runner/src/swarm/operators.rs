@@ -29,12 +29,13 @@ pub(super) fn draw(
     scenario: &mut Scenario,
     (swarm, system): (&Swarm, &System),
     cycle: &[Theme],
+    position: u64,
     seed: u64,
 ) -> (Vec<Action>, u64) {
     let count =
         |themes: &[Theme]| themes.iter().filter(|one| **one == Theme::Operators).count() as u64;
     let size = cycle.len() as u64;
-    let turn = seed / size * count(cycle) + count(&cycle[..(seed % size) as usize]);
+    let turn = position / size * count(cycle) + count(&cycle[..(position % size) as usize]);
     let mut names = offered(scenario, system, swarm);
     let (round, position) = (turn / names.len() as u64, turn % names.len() as u64);
     let mut choice = Choice { system, swarm, stream: stream(seed, "operator", 0) };

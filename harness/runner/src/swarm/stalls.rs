@@ -19,7 +19,7 @@ pub(super) fn share(scenario: &Scenario, theme: Option<Theme>, seed: u64) -> Opt
                 0
             }
             Some(Theme::Races | Theme::Restarts | Theme::AtPlaces("stall")) => OFTEN,
-            Some(Theme::Burst) => 0,
+            Some(Theme::Burst | Theme::Outage) => 0,
             Some(_) => one_of(&mut stream(seed, "stalls", 0), [0, 0, SELDOM, OFTEN]),
             None => [0, OFTEN][(seed % 2) as usize],
         })

@@ -8,7 +8,8 @@ use wrack_history::history::NemesisEvent;
 use wrack_history::{Fact, FaultKind, SmolStr};
 use wrack_isolated_hosts::Disk;
 use wrack_scenario::system::{
-    BACKGROUND, DNS_FAILURE, GRACEFUL_STOP, JOIN, LEAVE, OPERATION, ROLLBACK, UPGRADE, WITHHOLD,
+    BACKGROUND, CONNECTION_RESET, DNS_FAILURE, GRACEFUL_STOP, JOIN, LEAVE, OPERATION, ROLLBACK,
+    UPGRADE, WITHHOLD,
 };
 use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::disk::Damage;
@@ -73,6 +74,13 @@ impl Testbed {
             GRACEFUL_STOP if control.is_over => self.heal_stop(fault, member),
             GRACEFUL_STOP => {
                 self.begin_stop(fault, member, control.settings.duration("grace").unwrap_or(0));
+            }
+            CONNECTION_RESET => {
+                self.links.entry(fault).or_default();
+                self.count();
+                let share = control.settings.per_million("share").filter(|_| is_injected);
+                self.inject(node, &Request::ResetConnections(fault, node, share));
+                return false;
             }
             DNS_FAILURE => {
                 if let Err(error) = self.hide_names(fault, member, is_injected) {

@@ -50,6 +50,9 @@ struct Regression {
     variations: Option<u32>,
     /// Whether variations may make short faults up to four times as long.
     stretch: Option<bool>,
+    /// The number of processors with which the bug was found, unless the system file sets one.
+    #[schemars(range(min = 1, max = 64))]
+    processors: Option<u32>,
     /// The call sites of the failpoints.
     site: Option<Vec<CallSite>>,
     /// The number of a variation that runs in the place of the exact run.

@@ -35,6 +35,9 @@ pub(super) struct System {
     faults: Option<BTreeMap<String, Commands>>,
     /// A command that runs once, on the host of the first member, before clients send operations.
     setup: Option<PlainWords>,
+    /// The number of processors that programs see in virtual time; 2 if absent.
+    #[schemars(range(min = 1, max = 64))]
+    processors: Option<u32>,
     /// The longest time that the start may take; 60s if absent, and 3m with `compose`.
     starts_within: Option<Duration>,
     /// The longest time for which final reads wait for acknowledged changes. If absent, 5m in virtual time and 30s in real

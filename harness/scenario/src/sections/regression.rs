@@ -20,6 +20,7 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Regression {
         assertion: fields.read("assertion", text),
         rate: rate(&mut fields),
         stretches: fields.read("stretch", value::flag).unwrap_or(false),
+        processors: fields.read("processors", crate::processors::read),
         sites: fields.list("site").into_iter().filter_map(site).collect(),
         variation: variation(&mut fields, scope),
     };

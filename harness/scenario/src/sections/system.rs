@@ -22,7 +22,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::{FaultKind, SmolStr};
 
 use crate::diagnostic::Span;
-use crate::fault_support::FaultLayer;
+use crate::fault_support::can_be_redefined;
 use crate::fields::{Fields, Item};
 use crate::parse_error::ParseError;
 use crate::placeholder::{ENCODED, Piece, pieces};
@@ -130,7 +130,8 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     fields.read(COPY_OF, value::words);
     let is_supervised =
         fields.read("time", |item| is_virtual(item, members.is_empty())).unwrap_or(false);
-    let heading = System { here, date: fields.read("date", date), ..heading };
+    let processors = fields.read("processors", crate::processors::read);
+    let heading = System { here, date: fields.read("date", date), processors, ..heading };
     let services = services(&mut fields, &heading.here())?;
     let mut names = names(&mut fields, &services);
     let secrets = secrets(&mut fields, services.secrets.clone(), &mut names);
@@ -338,7 +339,7 @@ fn faults(
     let mut section = fields.section("faults");
     let mut faults = BTreeMap::new();
     for (name, span, item) in section.entries() {
-        let may_replace = COMMANDED.contains(&name) || FaultLayer::Application.includes(name);
+        let may_replace = COMMANDED.contains(&name) || can_be_redefined(name);
         if !may_replace
             && (catalogue.fault(name).is_some()
                 || name == UPGRADE

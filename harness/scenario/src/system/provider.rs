@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wrack_history::FaultKind;
 
-use super::{DNS_FAILURE, EXTERNAL_API, HTTP_FAILURE, Kind, System};
-use crate::fault_support::FaultLayer;
+use super::{CONNECTION_RESET, DNS_FAILURE, EXTERNAL_API, HTTP_FAILURE, Kind, System};
+use crate::fault_support::can_be_redefined;
 
 /// A server of Wrack in the place of an outside API.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,10 +89,9 @@ impl System {
     /// Whether a drawn fault of this kind can act, unless it is one that each system can have.
     pub fn can_draw(&self, fault: &str) -> bool {
         match fault {
-            _ if FaultLayer::Application.includes(fault) && self.faults.contains_key(fault) => {
-                false
-            }
+            _ if can_be_redefined(fault) && self.faults.contains_key(fault) => false,
             EXTERNAL_API | HTTP_FAILURE => !self.called_by_http().is_empty(),
+            CONNECTION_RESET => self.nodes.len() > 1 && self.programs.is_none(),
             DNS_FAILURE => self.kinds.len() > 1,
             // No fault affects the host of the tests, or its links.
             _ if self.has_only_tests() => {

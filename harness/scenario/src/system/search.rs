@@ -24,6 +24,10 @@ impl SearchLimits {
     /// Whether faults of this kind may be drawn.
     pub fn allows(&self, kind: &str) -> bool {
         let has = |kinds: &Vec<SmolStr>| kinds.iter().any(|listed| listed == kind);
+        // A file that rules out partitions does not expect its connections to break, unless it asks for that.
+        if kind == FaultKind::ConnectionReset.name() && self.faults.is_none() {
+            return !has(&self.without) && self.allows(FaultKind::Partition.name());
+        }
         // A failpoint only decides the moment of another fault, or stalls a thread.
         !has(&self.without)
             && (kind == FaultKind::Failpoint.name() || self.faults.as_ref().is_none_or(has))

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use wrack_coverage::FunctionCoverage;
 use wrack_history::event::late_recovery_ns;
 use wrack_history::figure::Figure;
+use wrack_history::outage_matrix::OutageCase;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::{Run, Seed, SmolStr, Verdict};
 use wrack_plain_text::asserted;
@@ -94,6 +95,9 @@ pub struct SweepRecord {
     /// Cells of a swarm that were reached.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub cells: BTreeSet<SmolStr>,
+    /// The cells of the outage matrix that it tried.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub outages: BTreeSet<OutageCase>,
     /// The kinds of its faults, and whether any of each kind had an effect.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub faults: BTreeMap<SmolStr, bool>,
@@ -213,6 +217,7 @@ impl SweepRecord {
             late_recovery_ns: late_recovery_ns(&run.history, &run.events),
             places: SweepCallSites::from_events(&run.events),
             cells: if scenario.swarm.is_some() { swarm::cells(run) } else { BTreeSet::new() },
+            outages: swarm::tried_outages(scenario, &run.faults),
             faults: effects(run),
             failed_commands: failed_commands(run),
             ok_operations: run.counts.ok,

@@ -8,6 +8,7 @@ mod diversion;
 mod options;
 mod ports;
 mod readiness_proxy;
+mod resets;
 mod socket;
 mod tables;
 mod tcp;
@@ -78,6 +79,8 @@ enum DeliveryOutcome {
     Held(RuleId),
     /// The sender's connection is reset.
     Refused,
+    /// Both ends of the connection are reset.
+    Reset,
 }
 
 #[derive(Clone)]
@@ -158,6 +161,7 @@ pub struct Net {
     servers: usize,
     stations: Vec<Station>,
     refusing: Vec<RuleId>,
+    resets: resets::Resets,
     pub touched: Touched,
     events: BTreeMap<Due, Box<Event>>,
     planned: u64,
@@ -228,6 +232,7 @@ impl Net {
             servers: 0,
             stations: vec![Station::default()],
             refusing: Vec::new(),
+            resets: resets::Resets::default(),
             touched: BTreeMap::new(),
             events: BTreeMap::new(),
             planned: 0,
@@ -394,7 +399,12 @@ impl Net {
                 let reset = Packet { link, addresses, payload, ..packet };
                 self.plan(now + REFUSAL_NS, Event::Refusal(reset));
             }
-            (DeliveryOutcome::Lost | DeliveryOutcome::Refused, _) => {}
+            (DeliveryOutcome::Reset, Payload::Segment(segment)) => {
+                let payload = Payload::Segment(segment.as_reset());
+                self.send(Packet { payload, ..packet }, now);
+                self.suffer(DeliveryOutcome::Refused, packet, now);
+            }
+            (DeliveryOutcome::Lost | DeliveryOutcome::Refused | DeliveryOutcome::Reset, _) => {}
         }
     }
 
@@ -456,7 +466,8 @@ impl Net {
         if from == to {
             return DeliveryOutcome::Arrives(vec![now]);
         }
-        let delivery = self.obstacle(link, packet).unwrap_or_else(|| {
+        let obstacle = self.obstacle(link, packet).or_else(|| self.reset_response(packet));
+        let delivery = obstacle.unwrap_or_else(|| {
             let routed = self.links.route_packet(
                 now,
                 (node_of(from), node_of(to)),

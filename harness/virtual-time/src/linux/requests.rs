@@ -116,6 +116,9 @@ impl Machine {
             Request::End => self.note_last_stacks(),
             Request::Divert(node, port) => self.net.divert(host_of(node), port),
             Request::Refuse(rule) => self.net.refuse(rule),
+            Request::ResetConnections(fault, node, share) => {
+                self.net.set_resets(fault, host_of(node), share, now)
+            }
             Request::RemoveRule(rule) => self.net.remove_rule(rule, now),
             Request::Pause(node, clock_stops) => {
                 self.note_hit(host_of(node), Hit::Pause);

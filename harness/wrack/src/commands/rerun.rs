@@ -91,6 +91,7 @@ impl Rerun {
         {
             scenario.stalls_per_million.get_or_insert(0);
         }
+        scenario.use_processors_of(result.revision);
         scenario.regression.stretches |=
             scenario.kind == ScenarioKind::Search && scenario.system().is_some();
         let design = designs.of(&scenario);

@@ -128,6 +128,7 @@ fn group_data(group: &GroupReport) -> SweepGroup {
         unknown: group.unknown.clone(),
         at_most_per_million: group.at_most.map(|share| (share * 1_000_000.0).ceil() as u64),
         coverage: sometimes.clone().into_iter().chain(cells.clone()).collect(),
+        outages: group.outages.clone(),
         unreached: never(sometimes).collect(),
         ineffective: ineffective.iter().map(SmolStr::to_string).collect(),
         unreached_cells: never(cells).filter(had_effect).collect(),

@@ -44,6 +44,7 @@ impl View<'_> {
                 Some(advice) => body.append(advice.as_str()),
                 None => body.append(gaps(group)),
             }
+            body.append(indented(wrack_reports::outages_human(&group.outages)));
             let is_measurement = advice.is_none() && report.groups.len() <= WHOLE_TABLES_MAX;
             let has_objectives = !group.summary.objectives.is_empty();
             body.append(figures(group, self.is_verbose || is_measurement && !has_objectives));

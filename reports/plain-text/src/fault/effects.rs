@@ -41,6 +41,9 @@ impl Wording {
             NodeEffect::IdlePeriod { length_ns } => {
                 format!("{} without requests", wrack_history::duration::format(*length_ns))
             }
+            NodeEffect::ConnectionReset { share: part } => {
+                format!("up to {} of responses to or from {nodes} lost in a reset", share(part))
+            }
             NodeEffect::DnsFailure => format!("DNS lookups of {nodes} fail"),
             NodeEffect::DownstreamFailure { share: part } => {
                 format!("{} of requests to {nodes} fail", share(part))

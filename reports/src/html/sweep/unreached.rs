@@ -3,7 +3,7 @@
 use askama::Template;
 
 use crate::html::panel::{Audience, Panel};
-use crate::sweep::{Sweep, SweepGroup};
+use crate::sweep::{Sweep, SweepGroup, outages};
 use crate::text;
 
 /// Maximum number of names in a list. The folded panels have more.
@@ -47,6 +47,7 @@ pub(super) fn panel(sweep: &Sweep) -> Panel {
 fn gaps(group: &SweepGroup) -> Vec<Gap> {
     let gaps = [
         gap("Situations", group.unreached.iter().cloned()),
+        gap("Outages", outages::untested(&group.outages)),
         gap("Faults without effect", group.ineffective.iter().cloned()),
         gap("Faults by role", group.unreached_cells.iter().cloned()),
         gap("Call sites", group.places.first().cloned()),

@@ -1,7 +1,9 @@
 //! Draws the faults of each theme. A run pays for the start of its system, so it repeats its incident while it lasts.
 
 mod burst;
+mod moments;
 mod operators;
+mod outage;
 mod restarts;
 mod times;
 
@@ -21,6 +23,7 @@ use crate::swarm::incident::{cut_off, ordinary, successor};
 use crate::swarm::{Conditions, SHORTEST_NS, log_uniform, probability, stream};
 
 pub use operators::{Action, OwnFault};
+pub use outage::PlannedOutage;
 pub use restarts::last_restart;
 
 const SLOW_DISK: &str = FaultKind::SlowDisk.name();
@@ -60,7 +63,9 @@ pub(in crate::swarm) fn draw(
         Theme::Restarts => script.restarts(turn),
         Theme::ClockSteps if turn % 2 == 1 => script.lasting_clock_step(),
         Theme::ClockSteps => script.clock_steps(),
-        Theme::LongOutage => script.long_outage(turn),
+        Theme::Outage => script.outage(),
+        Theme::LostResponses => script.lost_responses(),
+        Theme::DuringStall => script.during_stalls(turn),
         Theme::IdlePeriods => script.idle_periods(),
         Theme::Burst => script.burst(turn),
         Theme::Operators => script.operators(turn),
@@ -343,7 +348,8 @@ impl Script<'_> {
     }
 
     fn fail(&mut self, span: Span, Failure { kind, victims }: Failure) {
-        let count = if victims == Target::Count(1) { 1 } else { self.conditions.nodes.len() };
+        let is_single = matches!(victims, Target::Count(1) | Target::Node(_));
+        let count = if is_single { 1 } else { self.conditions.nodes.len() };
         let lucky = Setting::PerMillion(TailChance::among(count).lucky_per_million);
         let lucky = (kind == POWER_FAILURE).then_some(("lucky", lucky));
         self.add(kind, span, [("target", Setting::Target(victims))].into_iter().chain(lucky));

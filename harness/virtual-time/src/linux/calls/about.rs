@@ -1,4 +1,4 @@
-//! What programs learn about their machine: it has one processor, 8 GiB of memory, and no load.
+//! What programs learn about their machine: it has a fixed number of processors, 8 GiB of memory, and no load.
 //! Its randomness comes from the seed.
 
 use std::mem::offset_of;
@@ -15,6 +15,25 @@ use crate::linux::host::Clock;
 
 pub const MEMORY_KIB: u64 = 8 << 20;
 pub const FREE_KIB: u64 = MEMORY_KIB / 2;
+
+impl Caller<'_> {
+    /// The number of processors that the caller sees. Threads still take turns, and all of them run on processor 0.
+    pub(super) fn processors(&self) -> u32 {
+        if self.is_wrack() { 1 } else { self.machine.setup.processors }
+    }
+
+    pub(super) fn processor_mask(&self) -> u64 {
+        u64::MAX >> (u64::BITS - self.processors())
+    }
+
+    /// The processors in the list format of cpuset(7).
+    pub(super) fn processor_list(&self) -> String {
+        match self.processors() {
+            1 => "0".into(),
+            count => format!("0-{}", count - 1),
+        }
+    }
+}
 
 /// Answers a call that has nothing to do on this machine.
 pub fn succeed<A>(_: &mut Caller<'_>, _: A) -> Outcome {
@@ -42,7 +61,7 @@ pub fn core(_: &mut Caller<'_>, call: Describe) -> Outcome {
 
 pub fn affinity(caller: &mut Caller<'_>, call: Describe) -> Outcome {
     caller.find_thread(call.who).ok_or(Errno::SRCH)?;
-    let first_core = 1_u64.to_ne_bytes();
+    let allowed = caller.processor_mask().to_ne_bytes();
     // A description may pin a program to any core of the user's machine.
     let is_any_chosen = || {
         let mask = call.answer.bytes(size_of::<libc::cpu_set_t>().min(call.length as usize));
@@ -50,8 +69,8 @@ pub fn affinity(caller: &mut Caller<'_>, call: Describe) -> Outcome {
     };
     match call.number {
         Sysno::sched_setaffinity if is_any_chosen()? => DONE,
-        Sysno::sched_getaffinity if call.length >= first_core.len() as u64 => {
-            call.answer.put(&first_core).map(|()| Step::Return(first_core.len() as i64))
+        Sysno::sched_getaffinity if call.length >= allowed.len() as u64 => {
+            call.answer.put(&allowed).map(|()| Step::Return(allowed.len() as i64))
         }
         _ => Err(Errno::INVAL),
     }

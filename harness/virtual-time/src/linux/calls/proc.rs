@@ -32,8 +32,8 @@ const LINKS_MAX: usize = 4;
 const LIBRARIES: [&str; 3] = ["/usr/", "/lib/", "/opt/"];
 /// The same holds for these folders of package managers, wherever they are.
 const PACKAGES: [&str; 3] = ["/node_modules/", "/site-packages/", "/lib/python3"];
-/// The last of the folders of `/sys` that programs see. Some count the processors by their folders.
-const PROCESSOR: &str = "/sys/devices/system/cpu/cpu0";
+/// Programs see only the folders of `/sys` that lead here, and one folder for each processor below it.
+const PROCESSORS: &str = "/sys/devices/system/cpu";
 const TEXT_BYTES_USUAL: usize = 4_096;
 /// The text that a thread has got at its `open` serves for a read within this time.
 const FRESH_NS: u64 = 3 * MICROSECOND;
@@ -184,9 +184,14 @@ fn plain(path: &Path) -> PathBuf {
 fn text_of(caller: &mut Caller<'_>, path: &str) -> Text {
     match path.split('/').skip(1).collect::<Vec<_>>()[..] {
         ["sys", "devices", "system", "cpu", "online" | "possible" | "present"] => {
-            Ok(Some("0\n".into()))
+            Ok(Some(caller.processor_list() + "\n"))
         }
-        ["sys", ..] if Path::new(PROCESSOR).starts_with(path) => Ok(None),
+        ["sys", "devices", "system", "cpu", name]
+            if (0..caller.processors()).any(|number| name == format!("cpu{number}")) =>
+        {
+            Ok(None)
+        }
+        ["sys", ..] if Path::new(PROCESSORS).starts_with(path) => Ok(None),
         ["sys", ..] => Err(Errno::NOENT),
         ["proc", id, ref rest @ ..] if id.parse::<i32>().is_ok() => {
             process::text_of(caller, id, rest)

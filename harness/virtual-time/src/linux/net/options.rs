@@ -100,7 +100,7 @@ pub fn treatment((level, name): Name) -> Treatment {
         (IPPROTO_TCP, libc::TCP_FASTOPEN_CONNECT | libc::TCP_FASTOPEN_NO_COOKIE)
         | (IPPROTO_UDP, libc::UDP_GRO)
         | (IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT) => Flag,
-        // Harmless: a host has one processor, and its network has no routers and damages nothing.
+        // Harmless: a host runs one thread at a time, and its network has no routers and damages nothing.
         (SOL_SOCKET, libc::SO_INCOMING_CPU) | (IPPROTO_IPV6, libc::IPV6_ADDR_PREFERENCES) => ANY,
         (SOL_SOCKET, libc::SO_DONTROUTE | libc::SO_NO_CHECK | libc::SO_DEBUG)
         | (SOL_SOCKET, libc::SO_BSDCOMPAT) => Flag,

@@ -71,7 +71,7 @@ fn turns(themes: &[&str], seeds: u64) -> String {
     let names = Vec::from_iter(themes.iter().copied().filter(|name| seen.insert(*name))).join(", ");
     match themes.len() {
         count if seeds < count as u64 => {
-            format!("too few seeds: run {count} consecutive seeds to cover {names}")
+            format!("too few seeds: run the seeds 0..{count} to cover {names}")
         }
         _ => format!("themes: {names}"),
     }

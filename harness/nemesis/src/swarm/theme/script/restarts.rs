@@ -1,4 +1,4 @@
-//! Plain restarts and outages: of each member under load, and of all at the end of a run.
+//! Plain restarts: of each member under load, and of all at the end of a run.
 
 use wrack_history::duration::{MILLISECOND as MS, SECOND};
 use wrack_history::{ScheduledFault, Setting, Swarm, Target, When};
@@ -6,7 +6,7 @@ use wrack_history::{ScheduledFault, Setting, Swarm, Target, When};
 use super::{Script, Span};
 use crate::failpoint::{POWER_FAILURE, STALL};
 use crate::swarm::incident::ordinary;
-use crate::swarm::theme::{CRASH, GRACEFUL_STOP, IDLE_PERIOD, PARTITION, PAUSE};
+use crate::swarm::theme::{CRASH, GRACEFUL_STOP, IDLE_PERIOD};
 use crate::swarm::{IDS_PER_KIND, SHORTEST_NS, probability, stream};
 
 /// The most members that restart in a run. The next turn continues with the others.
@@ -44,20 +44,6 @@ impl Script<'_> {
                 }
             }
         }
-    }
-
-    /// Timeouts of many seconds expire, pools and queues fill, and retries reach their limits.
-    pub(super) fn long_outage(&mut self, turn: u64) {
-        let nodes = self.conditions.nodes;
-        let target = match self.conditions.design.roles {
-            [] => Target::Node(nodes[(turn % nodes.len() as u64) as usize].clone()),
-            _ => Target::Majority,
-        };
-        let mut kinds = vec![PAUSE, PAUSE, PARTITION, CRASH];
-        kinds.retain(|kind| self.has(kind));
-        let kind = self.stream.pick(&kinds).expect("the theme needs pauses");
-        let span = Span { at_ns: self.phase_ns / 16, lasts_ns: self.share(self.phase_ns, 70..=90) };
-        self.add(kind, span, [("target", Setting::Target(target))]);
     }
 }
 

@@ -40,15 +40,20 @@ pub fn text_of(caller: &mut Caller<'_>, name: &[&str]) -> Text {
     Ok(Some(match *name {
         ["stat"] => {
             let booted = caller.read(Clock::Wall).saturating_sub(caller.read(Clock::Monotonic));
-            let (booted, idle) = (booted / SECOND, format!("0 0 0 {ticks} 0 0 0 0 0 0"));
+            let booted = booted / SECOND;
+            let idle = |ticks: u64| format!("0 0 0 {ticks} 0 0 0 0 0 0\n");
+            let total = idle(ticks * u64::from(caller.processors()));
+            let each: String = (0..caller.processors())
+                .map(|number| format!("cpu{number} {}", idle(ticks)))
+                .collect();
             format!(
-                "cpu  {idle}\ncpu0 {idle}\nintr 0\nctxt 0\nbtime {booted}\nprocesses 1\n\
+                "cpu  {total}{each}intr 0\nctxt 0\nbtime {booted}\nprocesses 1\n\
                  procs_running 1\nprocs_blocked 0\n"
             )
         }
         ["loadavg"] => "0.00 0.00 0.00 1/1 1\n".into(),
         ["uptime"] => format!("{0}.{1:02} {0}.{1:02}\n", ticks / 100, ticks % 100),
-        ["cpuinfo"] => "processor\t: 0\nmodel name\t: Wrack\ncpu MHz\t\t: 1000.000\n\n".into(),
+        ["cpuinfo"] => (0..caller.processors()).map(processor_info).collect(),
         ["meminfo"] => {
             let sizes =
                 [("MemTotal", MEMORY_KIB), ("MemFree", FREE_KIB), ("MemAvailable", FREE_KIB)];
@@ -71,6 +76,10 @@ pub fn text_of(caller: &mut Caller<'_>, name: &[&str]) -> Text {
         [first, ..] if ABSENT.split(' ').any(|name| name == first) => return Err(Errno::NOENT),
         _ => return Ok(None),
     }))
+}
+
+fn processor_info(number: u32) -> String {
+    format!("processor\t: {number}\nmodel name\t: Wrack\ncpu MHz\t\t: 1000.000\n\n")
 }
 
 pub fn network_table(caller: &mut Caller<'_>, name: &str) -> Text {

@@ -20,8 +20,7 @@ const STATUS_LINES: &str = "Name Umask State Tgid Ngid Pid PPid TracerPid Uid Gi
                             NStgid NSpid NSpgid NSsid VmPeak VmSize VmLck VmHWM VmRSS RssAnon \
                             RssFile RssShmem VmData VmStk VmExe VmLib VmSwap Threads SigPnd ShdPnd \
                             SigBlk SigIgn SigCgt CapInh CapPrm CapEff CapAmb NoNewPrivs";
-const STATUS_END: &str = "Seccomp:\t0\nCpus_allowed:\t1\nCpus_allowed_list:\t0\nMems_allowed:\t1\n\
-                          Mems_allowed_list:\t0\nvoluntary_ctxt_switches:\t0\n\
+const STATUS_END: &str = "Mems_allowed:\t1\nMems_allowed_list:\t0\nvoluntary_ctxt_switches:\t0\n\
                           nonvoluntary_ctxt_switches:\t0\n";
 /// The command line of the first process of a host, whose own names the user's folders.
 const FIRST_PROCESS: &str = "wrack-host\0";
@@ -143,7 +142,12 @@ fn status(caller: &Caller<'_>, subject: &Subject, real: &str) -> String {
         };
         Some(format!("{name}:\t{value}\n"))
     };
-    real.lines().filter_map(line).chain([STATUS_END.into()]).collect()
+    let end = format!(
+        "Seccomp:\t0\nCpus_allowed:\t{:x}\nCpus_allowed_list:\t{}\n{STATUS_END}",
+        caller.processor_mask(),
+        caller.processor_list()
+    );
+    real.lines().filter_map(line).chain([end]).collect()
 }
 
 /// Translates ids by the text of a `uid_map` or a `gid_map`.

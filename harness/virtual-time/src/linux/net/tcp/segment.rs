@@ -70,6 +70,11 @@ impl Segment {
         })
     }
 
+    /// A reset that the receiver accepts in place of this segment.
+    pub fn as_reset(&self) -> Self {
+        Self { content: Content::Reset, ..*self }
+    }
+
     pub fn data(&self) -> Option<&[u8]> {
         if let Content::Data(bytes) = &self.content { Some(bytes) } else { None }
     }

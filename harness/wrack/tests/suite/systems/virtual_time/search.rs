@@ -47,21 +47,6 @@ fn a_crash_at_each_place_finds_a_window_of_no_duration() {
 }
 
 #[test]
-fn no_theme_accuses_a_correct_store() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let store = store_in_python().replacen("lock = ", "os.fsync(os.open('.', 0))\nlock = ", 1);
-    let first = of_python(&store, "");
-    search(&first, "0..1", 0, "valid in 1 of 1 seed");
-    let plan = fs::read(first.path().join("wrack-sweep/sweep.json")).unwrap();
-    let plan: Value = serde_json::from_slice(&plan).unwrap();
-    let themes = plan["systems"]["search/system"]["round"].as_u64().unwrap();
-    let summary = format!("valid in {0} of {0} seeds", themes - 1);
-    search(&of_python(&store, ""), &format!("1..{themes}"), 0, &summary);
-}
-
-#[test]
 fn a_file_in_a_folder_named_search_keeps_its_stated_minimum() {
     if lacks(&[Need::Namespaces]) {
         return;

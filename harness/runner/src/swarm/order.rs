@@ -1,0 +1,78 @@
+//! Gives each seed of a system's search its theme. Only the number of the seed decides, so seeds and shards are independent.
+//!
+//! Seeds go through a cycle of themes for ever. At the beginning, every second seed takes a step of the outage plan instead.
+
+use wrack_history::Swarm;
+use wrack_nemesis::swarm::Theme;
+use wrack_scenario::{Scenario, System};
+
+use super::load::{SeedTheme, objects};
+use super::outages::OutagePlan;
+
+/// The first two themes are the cheapest, and find the most common bugs.
+const FIRST_OUTAGE_SEED: u64 = 2;
+
+pub(super) struct ThemeOrder<'a> {
+    pub cycle: Vec<Theme>,
+    pub plan: OutagePlan<'a>,
+}
+
+/// Where a seed is in the order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Turn {
+    /// This step of the outage plan.
+    Planned(u64),
+    /// This position in the endless repetition of the cycle.
+    Cycle(u64),
+}
+
+impl Turn {
+    fn of(seed: u64, planned_seeds: u64) -> Self {
+        let Some(offset) = seed.checked_sub(FIRST_OUTAGE_SEED) else { return Self::Cycle(seed) };
+        if offset.is_multiple_of(2) && offset / 2 < planned_seeds {
+            return Self::Planned(offset / 2);
+        }
+        Self::Cycle(seed - offset.div_ceil(2).min(planned_seeds))
+    }
+
+    pub fn planned_step(self) -> Option<u64> {
+        if let Self::Planned(step) = self { Some(step) } else { None }
+    }
+}
+
+impl<'a> ThemeOrder<'a> {
+    pub fn new(scenario: &Scenario, system: &'a System, swarm: &Swarm) -> Self {
+        let plan = OutagePlan::new(system, swarm);
+        let mut cycle =
+            Theme::cycle(swarm, system.first_members().len(), objects(scenario).is_some());
+        cycle.retain(|theme| *theme != Theme::Outage || plan.seeds() > 0);
+        super::operators::insert(&mut cycle, scenario, swarm);
+        Self { cycle, plan }
+    }
+
+    pub fn theme(&self, seed: u64) -> SeedTheme {
+        SeedTheme::new(Turn::of(seed, self.plan.seeds()), &self.cycle)
+    }
+
+    /// The number of seeds, counted from 0, that cover the plan and one cycle.
+    pub fn first_round(&self) -> u64 {
+        let planned = self.plan.seeds();
+        (self.cycle.len() as u64 + planned).max(FIRST_OUTAGE_SEED + 2 * planned - 1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Turn;
+
+    #[test]
+    fn seeds_take_each_step_and_each_position_once_and_in_order() {
+        for planned in 0..40 {
+            let (steps, positions): (Vec<_>, Vec<_>) = (0..100)
+                .map(|seed| Turn::of(seed, planned))
+                .partition(|turn| turn.planned_step().is_some());
+            assert_eq!(steps, Vec::from_iter((0..planned).map(Turn::Planned)));
+            assert_eq!(positions, Vec::from_iter((0..100 - planned).map(Turn::Cycle)));
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! The number of processors that programs see in virtual time.
+
+use crate::Scenario;
+use crate::fields::Item;
+use crate::parse_error::ParseError;
+use crate::value;
+
+/// The smallest number with which runtimes start parallel workers. Each further thread makes a run more expensive.
+const DEFAULT: u32 = 2;
+/// The affinity mask has one word.
+const MAX: i64 = 64;
+/// The last revision of the engine in which every host had one processor.
+const SINGLE_PROCESSOR_REVISION: u32 = 22;
+
+pub(crate) fn read(item: &Item) -> Result<u32, ParseError> {
+    Ok(value::whole(item, 1, MAX)? as u32)
+}
+
+impl Scenario {
+    /// The number of processors that each host of its system has in virtual time.
+    pub fn processors(&self) -> u32 {
+        let stated = self.system().and_then(|system| system.processors);
+        stated.or(self.regression.processors).unwrap_or(DEFAULT)
+    }
+
+    /// Uses the default of this revision, so that a stored or kept run has the same threads again.
+    pub fn use_processors_of(&mut self, revision: u32) {
+        if revision <= SINGLE_PROCESSOR_REVISION && self.subject.is_some() {
+            self.regression.processors.get_or_insert(1);
+        }
+    }
+}
