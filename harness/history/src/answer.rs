@@ -5,7 +5,7 @@
 //!
 //! Clients record the difference as an error code. Stored histories contain these codes, so they must not change.
 
-use crate::{Moment, Operation};
+use crate::{History, Moment, Operation};
 
 /// A retry was declined, and an earlier attempt may have taken effect.
 pub const DECLINED_ON_RETRY: &str = "refused, but an earlier attempt may have had an effect";
@@ -24,6 +24,20 @@ pub const SHED: &str = "shed by the operator";
 /// The client of a running system skipped a cas, because it had no value to expect.
 pub const NOTHING_TO_COMPARE: &str = "the client has not observed a value yet";
 
+/// Precedes the message with which a client program reported a cas mismatch as `fail`.
+pub const MISMATCH: &str = "the cas did not match: ";
+/// Precedes such a message if it cannot be distinguished from the program's errors.
+pub const MISMATCH_OR_ERROR: &str = "a cas mismatch or an error: ";
+
+/// Selects the operations that count towards availability, latency and recovery.
+///
+/// If mismatches look like errors, no cas counts: keeping only the successful ones would inflate availability.
+pub fn measurable(history: &History) -> impl Fn(&Operation) -> bool + use<> {
+    let excludes_cas =
+        history.operations.iter().any(|operation| has_code(operation, MISMATCH_OR_ERROR));
+    move |operation| was_tried(operation) && !(excludes_cas && operation.function == "cas")
+}
+
 /// Whether the client tried the operation. One that it skipped says nothing about the service.
 pub fn was_tried(operation: &Operation) -> bool {
     error(operation) != Some(NOTHING_TO_COMPARE)
@@ -35,6 +49,7 @@ pub fn was_tried(operation: &Operation) -> bool {
 pub fn is_served(operation: &Operation) -> bool {
     operation.complete != Moment::NEVER
         && (operation.is_ok()
+            || has_code(operation, MISMATCH)
             || matches!(error(operation), Some(DECLINED_ON_RETRY | DECLINED_AFTER_SILENCE)))
 }
 
@@ -47,6 +62,10 @@ pub fn is_given_up(operation: &Operation) -> bool {
     // An operation with several steps adds a remark after the code, and database clients put the host before it.
     let code = error.split_once(',').map_or(error, |(code, _)| code);
     matches!(code, TIMEOUT | CALL_TIMEOUT) || code.ends_with(CONNECT_TIMEOUT)
+}
+
+fn has_code(operation: &Operation, code: &str) -> bool {
+    !operation.is_ok() && error(operation).is_some_and(|error| error.starts_with(code))
 }
 
 fn error(operation: &Operation) -> Option<&str> {

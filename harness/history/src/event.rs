@@ -79,6 +79,11 @@ pub enum EventKind {
     },
     /// The final reads waited for acknowledged changes.
     Settling(Settling),
+    /// The members disagreed on the key of this final read, and no answer changed in the time that they had to converge.
+    Stuck {
+        /// The id of the read.
+        operation: u64,
+    },
     /// The member had errors that are alike. The event has the time of the first one.
     Errors(Errors),
     /// A subscription of a watcher has ended.

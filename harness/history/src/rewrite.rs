@@ -55,6 +55,7 @@ impl Rewrite for Note {
             | Self::RacesNotSearched { code: text } => text.rewrite(change),
             Self::NoIdempotencyKey { mock, field } => rewrite!(change: mock, field),
             Self::CpuidNotTrapped
+            | Self::CasNotMeasured
             | Self::OneMemberServesReads
             | Self::EpochWentBack { times: _, before: _, after: _ } => {}
         }
@@ -135,6 +136,7 @@ impl Rewrite for Event {
             | EventKind::Results { function: _, count: _ }
             | EventKind::Level { name: _, holds: _ }
             | EventKind::Settling(_)
+            | EventKind::Stuck { operation: _ }
             | EventKind::ExitPolicy(_)
             | EventKind::Finished
             | EventKind::Unanswered(_)

@@ -6,6 +6,7 @@ use wrack_checkers::profile::End;
 use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
 use wrack_driver::Doubt;
 use wrack_history::catalogue::{DesignInfo, defaults};
+use wrack_history::event::EventKind;
 use wrack_history::{Judgement, Settings, SmolStr, Verdict};
 use wrack_scenario::{Scenario, nearest};
 
@@ -154,12 +155,16 @@ pub fn judge(
     let excuses_outage =
         |doubt: &&Doubt| doubt.spoils_times() || matches!(doubt, Doubt::Unfinished(_));
     let spoiled = record.doubts.iter().find(excuses_outage).map(Doubt::to_string);
+    // Their keys have a final state, even if other keys or members have none.
+    let has_stuck_replicas =
+        record.events.iter().any(|event| matches!(event.kind, EventKind::Stuck { .. }));
     let judge = |(code, settings): &(SmolStr, Settings)| {
         let Judge::Evidence(judge) = own.guarantee(code)?.judge else {
             return record.watched.iter().find(|watched| watched.code == *code).cloned();
         };
         let obstacle = match wrack_checkers::profile(code).end {
             End::Any => spoiled.as_deref().filter(|_| code == "LIVE"),
+            _ if code == "CONV" && has_stuck_replicas => None,
             _ if !record.is_settled => Some(PENDING),
             End::Still if !is_still => Some(OVERLAPPED),
             _ => None,

@@ -15,6 +15,7 @@ use wrack_sim::NodeId;
 
 use crate::Workload;
 use crate::clients::kept::Kept;
+use crate::clients::mismatches::Mismatches;
 use crate::clients::read_fields::ReadFields;
 use crate::clients::standbys::Standbys;
 use crate::cluster::log::UnmaskedLogs;
@@ -67,6 +68,7 @@ pub(crate) struct Inner {
     pub around_keys: Arc<OnceLock<[String; 2]>>,
     roster: Arc<Mutex<Roster>>,
     kept: Arc<Mutex<Kept>>,
+    mismatches: Arc<Mutex<Mismatches>>,
     read_fields: Arc<Mutex<ReadFields>>,
     standbys: Arc<Mutex<Standbys>>,
 }
@@ -129,6 +131,7 @@ impl SystemContext {
             around_keys: Arc::default(),
             roster: Arc::new(Roster::new(system).into()),
             kept: Arc::default(),
+            mismatches: Arc::default(),
             read_fields: Arc::default(),
             standbys: Arc::default(),
         }))
@@ -287,6 +290,10 @@ impl SystemContext {
     /// What the operations of the run have kept.
     pub fn kept(&self) -> MutexGuard<'_, Kept> {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn mismatches(&self) -> MutexGuard<'_, Mismatches> {
+        self.mismatches.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn read_fields(&self) -> MutexGuard<'_, ReadFields> {

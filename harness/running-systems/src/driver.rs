@@ -361,6 +361,12 @@ impl Driver for RunningSystem {
         self.testbed.doubts.extend(unserved);
         let waited = self.wait.finish(&self.testbed.shared);
         let read = self.readers.as_mut().map_or(Ok(()), Readers::read);
+        // Replicas may need a member that the scenario keeps down.
+        let is_healed = self.testbed.shared.unfinished.get().is_none()
+            && (0..self.testbed.context.names.len()).all(|member| self.testbed.is_free(member));
+        if let Some(readers) = self.readers.as_ref().filter(|_| is_healed && read.is_ok()) {
+            self.wait.record_stuck(readers);
+        }
         self.subscribers.finish(&self.testbed);
         self.run_while(|system| !system.subscribers.have_finished());
         if self.testbed.restarts.patience.liveness_ns.is_some() {
@@ -439,6 +445,12 @@ impl Driver for RunningSystem {
         let known =
             Circumstances { workload: &context.workload, smoke_results: &results, quiet_ns };
         damaged_reads::mark(&mut recording, &mut shared.tally(), &known);
+        let mismatches = context.mismatches().mark(&mut recording.history, |key| context.key(key));
+        events.extend(mismatches.map(|note| Event {
+            ns: end_ns,
+            node: 0,
+            kind: EventKind::Note(note),
+        }));
         events.extend(shared.tally().events(end_ns));
         events.extend(net.note().map(|kind| Event { ns: end_ns, node: 0, kind }));
         log::mask_received_secrets(&context);

@@ -25,6 +25,7 @@ pub fn title(note: &Note) -> String {
             format!("the system file does not explain {count} answers, so their outcome is unknown")
         }
         Note::RacesNotSearched { .. } => "not searched for races in memory".into(),
+        Note::CasNotMeasured => "availability, latency and recovery time exclude `cas`".into(),
         Note::OneMemberServesReads => "convergence was not checked".into(),
     }
 }
@@ -46,6 +47,11 @@ pub fn details(note: &Note) -> Option<String> {
         }
         Note::UnexplainedAnswers { first, .. } => format!("the first is {first}"),
         Note::RacesNotSearched { code } => code.to_string(),
+        Note::CasNotMeasured => {
+            "the client program reports a mismatch as `fail`, and Wrack cannot \
+            distinguish that from an error; answer `{\"ok\": false}` instead"
+                .into()
+        }
         Note::OneMemberServesReads => "only one member serves reads".into(),
     })
 }

@@ -19,7 +19,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
 use wrack_history::setting::percent;
 use wrack_history::setting::percent_beside;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, duration};
+use wrack_history::{Anomaly, Judgement, Operation, Settings, answer, duration};
 
 use crate::explanation::PROOF;
 use crate::profile::Profile;
@@ -77,7 +77,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement.bound = Some(format!("{} from {} on", percent(share), duration::format(within)));
     let from_ns = evidence.phases.heal_ns.saturating_add(within);
     let asked = from_ns..evidence.phases.quiet_end_ns;
-    let offered = evidence.history.operations.iter();
+    let is_measurable = answer::measurable(evidence.history);
+    let offered = evidence.history.operations.iter().filter(|operation| is_measurable(operation));
     let offered: Vec<&Operation> =
         offered.filter(|operation| asked.contains(&operation.invoke.ns)).collect();
     judgement.examine("operations", offered.len() as u64);
@@ -90,8 +91,11 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             ),
         );
     }
-    let failed: Vec<u64> =
-        offered.iter().filter(|operation| !operation.is_ok()).map(|one| one.id).collect();
+    let failed: Vec<u64> = offered
+        .iter()
+        .filter(|operation| !answer::is_served(operation))
+        .map(|one| one.id)
+        .collect();
     let ok = offered.len() - failed.len();
     let served = (ok as u64 * 1_000_000 / offered.len() as u64) as u32;
     judgement.observed = Some(percent_beside(served.into(), share.into()));

@@ -15,23 +15,35 @@
 //! completed and after a pause.
 //!
 //! The result is unknown if an operation with unknown outcome may have taken effect between two
-//! reads and so explains their difference.
+//! reads and so explains their difference. That does not apply to replicas that have stopped changing.
 //!
 //! Source: Vogels, "Eventually consistent", 2009; Shapiro et al., CRDTs, 2011.
 
-use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, duration};
-use wrack_sequential::may_change;
+mod in_flight;
 
+use std::cell::LazyCell;
+
+use rustc_hash::FxHashSet;
+use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::event::EventKind;
+use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, duration};
+
+use self::in_flight::{InFlight, first_applied};
 use crate::explanation::PROOF;
 use crate::phrase::binding;
 use crate::profile::{End, Profile};
 use crate::support::anomaly::named_key;
 use crate::support::contrast::contrast;
 use crate::support::final_reads::{changes_over, settled_reads};
+use crate::support::register::is_ok_read;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
 use crate::support::words::{done_at, of};
 use crate::{Evidence, Guarantee, Judge};
+
+/// In a recorded history, replicas are stuck if they return the same different states for this long without a fault.
+const STUCK_NS: u64 = 30 * duration::SECOND;
+/// The number of final reads of a key that are compared with all the others.
+const COMPARED_MAX: usize = 8;
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -62,7 +74,14 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let mut settled = settled_reads(evidence);
     let (mut tally, mut sizes) = (Tally::default(), Sizes::new("time to converge", "ns"));
-    let (mut compared, mut diverged) = (0, 0);
+    let mut compared = 0;
+    let mut diverged = 0;
+    let applied = LazyCell::new(|| first_applied(evidence));
+    let stuck =
+        FxHashSet::from_iter(evidence.derived.events.iter().filter_map(|event| match event.kind {
+            EventKind::Stuck { operation } => Some(operation),
+            _ => None,
+        }));
     for (&key, operations) in evidence.by_key() {
         let mut reads = settled.remove(key).unwrap_or_default();
         // A read of a log from an offset returns only a part of it.
@@ -75,33 +94,37 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         let several = reads.iter().any(|read| read.process != first.process);
         compared += u64::from(several);
         let value = state(evidence, &first.result);
-        let differs = |read: &&&Operation| state(evidence, &read.result) != value;
-        let other = others.iter().find(differs).copied();
-        let explained = other.is_some_and(|other| in_doubt(evidence, operations, [first, other]));
-        for read in &reads {
-            tally.look(read, other.is_some() && !explained);
+        if others.iter().all(|read| state(evidence, &read.result) == value) {
+            reads.iter().for_each(|read| tally.look(read, false));
+            sizes.record(first, took(evidence, operations, &value));
+            continue;
         }
-        match other {
-            None => sizes.record(first, took(evidence, operations, &value)),
-            Some(_) if explained => {
-                let key = of(first);
-                judgement.doubt(format!(
-                    "final reads{key} differ, but an operation with unknown outcome may explain it"
-                ));
-            }
-            Some(other) => {
-                diverged += 1;
-                judgement.keep_first(anomaly(first, other));
-            }
+        let in_flight = InFlight::new(evidence, operations, &applied);
+        let is_stuck = |pair: [&Operation; 2]| {
+            pair.iter().all(|read| stuck.contains(&read.id))
+                || stayed_apart(evidence, operations, pair)
+        };
+        let violation = differing_pairs(evidence, &reads)
+            .find(|pair| !in_flight.may_explain(*pair) || is_stuck(*pair));
+        reads.iter().for_each(|read| tally.look(read, violation.is_some()));
+        if let Some(pair) = violation {
+            diverged += 1;
+            judgement.keep_first(anomaly(pair, is_stuck(pair)));
+        } else {
+            let key = of(first);
+            judgement.doubt(format!(
+                "final reads{key} differ, but an operation with unknown outcome may explain it"
+            ));
         }
     }
     if compared == 0 {
         judgement.doubt("no key was read by two clients after all writes had finished");
     }
-    judgement.observed = Some(match diverged {
-        0 => format!("converged after {} at most", duration::short(sizes.max())),
-        diverged => format!("{diverged} diverged"),
-    });
+    judgement.observed = match judgement.verdict {
+        Verdict::Valid => Some(format!("converged after {} at most", duration::short(sizes.max()))),
+        Verdict::Invalid => Some(format!("{diverged} diverged")),
+        Verdict::Unknown => None,
+    };
     sizes.tell(&mut judgement);
     tally.tell(&mut judgement);
     judgement
@@ -130,21 +153,32 @@ fn sorted(value: &Value) -> Vec<&Value> {
     elements
 }
 
-/// Whether operations with unknown outcome may explain the difference between two reads.
-fn in_doubt(evidence: &Evidence<'_>, operations: &[&Operation], reads: [&Operation; 2]) -> bool {
-    let doubtful =
-        || operations.iter().filter(|one| one.outcome == Outcome::Info && may_change(one));
-    if !evidence.is_set() {
-        return doubtful().next().is_some();
+fn differing_pairs<'a>(
+    evidence: &Evidence<'_>,
+    reads: &[&'a Operation],
+) -> impl Iterator<Item = [&'a Operation; 2]> {
+    let firsts = reads.iter().enumerate().take(COMPARED_MAX);
+    let pairs =
+        firsts.flat_map(|(index, one)| reads[index + 1..].iter().map(|other| [*one, *other]));
+    pairs.filter(|[one, other]| state(evidence, &one.result) != state(evidence, &other.result))
+}
+
+/// Whether the processes of two reads in a recorded history kept reading these results for [`STUCK_NS`].
+fn stayed_apart(evidence: &Evidence<'_>, operations: &[&Operation], pair: [&Operation; 2]) -> bool {
+    let Evidence { phases, history, .. } = evidence;
+    let has_active_fault = phases.heal_ns == 0 && !history.nemesis.is_empty();
+    if phases.quiet_end_ns != 0 || has_active_fault {
+        return false;
     }
-    let [one, other] = reads.map(|read| state(evidence, &read.result));
-    let explains = |element: &Value| doubtful().any(|change| change.argument == *element);
-    let missing = |from: &[&Value], of: &[&Value]| {
-        of.iter()
-            .filter(|element| from.binary_search(element).is_err())
-            .all(|element| explains(element))
-    };
-    missing(&one, &other) && missing(&other, &one)
+    let [one_ns, other_ns] = pair.map(|last| {
+        let value = state(evidence, &last.result);
+        let own =
+            operations.iter().rev().filter(|read| read.process == last.process && is_ok_read(read));
+        let unchanged = own.take_while(|read| state(evidence, &read.result) == value);
+        unchanged.last().unwrap_or(&last).complete.ns
+    });
+    let since_ns = one_ns.max(other_ns).max(phases.heal_ns);
+    pair.iter().all(|read| read.invoke.ns.saturating_sub(since_ns) >= STUCK_NS)
 }
 
 /// The time from the last change to the last read that returned another value, in nanoseconds.
@@ -161,14 +195,15 @@ fn took(evidence: &Evidence<'_>, operations: &[&Operation], value: &[&Value]) ->
     last.map_or(0, |read| read.complete.ns.saturating_sub(begin))
 }
 
-fn anomaly(one: &Operation, other: &Operation) -> Anomaly {
+fn anomaly([one, other]: [&Operation; 2], is_stuck: bool) -> Anomaly {
     let mut operations = vec![one.id, other.id];
     operations.sort_unstable();
     let [value, other_value] = contrast(&one.result, &other.result);
+    let lasting = if is_stuck { ", and both replicas had stopped changing" } else { "" };
     Anomaly {
         explanation: format!(
             "Replicas diverged: after all writes had finished, process {} read {}, but process {} \
-             read {other_value}{PROOF}the reads ended at {} and {}",
+             read {other_value}{PROOF}the reads ended at {} and {}{lasting}",
             one.process,
             binding(&one.key, &value),
             other.process,
@@ -184,6 +219,8 @@ fn anomaly(one: &Operation, other: &Operation) -> Anomaly {
 
 #[cfg(test)]
 mod tests {
+    use wrack_history::Verdict;
+
     use super::GUARANTEE;
 
     #[test]
@@ -254,5 +291,59 @@ mod tests {
         GUARANTEE
             .on("register", "p1 write k 2 10..20\n p1 read  k - 21..22 2")
             .doubts("no key was read by two clients after all writes had finished");
+    }
+
+    /// A model, a change, and the state without it and with it.
+    const CHANGES: [[&str; 4]; 4] = [
+        ["register", "write", "1", "2"],
+        ["set", "add", "[1]", "[1,2]"],
+        ["list", "append", "[1]", "[1,2]"],
+        ["counter", "add", "1", "3"],
+    ];
+
+    #[test]
+    fn an_unknown_outcome_does_not_excuse_replicas_that_stay_apart() {
+        for [model, change, old, new] in CHANGES {
+            let judge = |earlier: &str| {
+                let history = format!(
+                    "p3 {change} k 2 10..?
+                     p1 read k - 20..21 {old}
+                     p2 read k - 22..23 {earlier}
+                     p1 read k - 40000..40001 {old}
+                     p2 read k - 40002..40003 {new}"
+                );
+                GUARANTEE.on(model, &history).judge()
+            };
+            assert_eq!(judge(new).verdict, Verdict::Invalid, "{model}");
+            let landed_late = judge(old);
+            assert_eq!(
+                (landed_late.verdict, landed_late.observed),
+                (Verdict::Unknown, None),
+                "{model}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_change_that_was_read_during_the_load_must_reach_all_replicas() {
+        for [model, change, old, new] in &CHANGES[..3] {
+            let history = format!(
+                "p3 {change} k 2 10..?
+                 p2 read k - 22..23 {new}
+                 p1 read k - 60..61 {old}
+                 p2 read k - 62..63 {new}"
+            );
+            let judgement = GUARANTEE.on(model, &history).phases(1, 50, 70).judge();
+            assert_eq!(judgement.verdict, Verdict::Invalid, "{model}");
+        }
+    }
+
+    #[test]
+    fn an_explained_difference_does_not_hide_a_third_replica() {
+        let history = "p4 add k 2 10..?
+                       p1 read k - 60..61 [1]
+                       p2 read k - 60..61 [1,2]
+                       p3 read k - 60..61 []";
+        assert_eq!(GUARANTEE.on("set", history).judge().verdict, Verdict::Invalid);
     }
 }

@@ -41,6 +41,8 @@ pub enum Note {
     },
     /// All members but one refuse reads, so the final reads cannot compare replicas.
     OneMemberServesReads,
+    /// A client program reports cas mismatches like errors, so the metrics exclude every cas.
+    CasNotMeasured,
 }
 
 /// A member's claim to lead.
@@ -73,6 +75,7 @@ impl Note {
             Self::CpuidNotTrapped => Severity::Detail,
             Self::Info(_) | Self::OneMemberServesReads => Severity::Info,
             Self::NoIdempotencyKey { .. }
+            | Self::CasNotMeasured
             | Self::EpochWentBack { .. }
             | Self::UnexplainedAnswers { .. }
             | Self::RacesNotSearched { .. } => Severity::Warning,
@@ -88,6 +91,7 @@ impl Note {
             Self::EpochWentBack { .. } => "the leader's epoch went back",
             Self::UnexplainedAnswers { .. } => "the system file does not explain",
             Self::RacesNotSearched { .. } => "not searched for races in memory",
+            Self::CasNotMeasured => "cas not measured",
             Self::OneMemberServesReads => "one member serves reads",
         }
     }

@@ -70,7 +70,8 @@ pub fn due(run: &Run) -> impl Iterator<Item = Due<'_>> {
         due.latency_ns.map(|_| Due { count: one.count, ..due })
     });
     let unstarted: Vec<_> = unstarted.collect();
-    let tried = run.history.operations.iter().filter(|one| answer::was_tried(one));
+    let is_measurable = answer::measurable(&run.history);
+    let tried = run.history.operations.iter().filter(move |one| is_measurable(one));
     let started = tried.filter_map(move |one| {
         let late = terms.backlog.and_then(|backlog| backlog.late.get(&one.id));
         let end = if one.complete == Moment::NEVER { one.invoke } else { one.complete };

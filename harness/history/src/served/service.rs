@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::answer::{is_served, was_tried};
+use crate::answer::{is_served, measurable};
 use crate::duration::SECOND;
 use crate::{History, Moment, Operation, Run};
 
@@ -73,13 +73,18 @@ impl<'a> Service<'a> {
         is_selected: impl Fn(&Operation) -> bool,
     ) -> Self {
         let end_ns = if load_end_ns > 0 { load_end_ns } else { history_end_ns(history) };
+        let is_measurable = measurable(history);
         let mut functions = Vec::new();
         let mut requests = Vec::with_capacity(history.operations.len());
         for operation in &history.operations {
             let sent_ns = operation.invoke.ns;
             let is_open = operation.complete == Moment::NEVER;
             let is_cut_off = is_open && sent_ns.saturating_add(STALL_NS) > end_ns;
-            if sent_ns >= end_ns || is_cut_off || !was_tried(operation) || !is_selected(operation) {
+            if sent_ns >= end_ns
+                || is_cut_off
+                || !is_measurable(operation)
+                || !is_selected(operation)
+            {
                 continue;
             }
             let known = functions.iter().position(|name| *name == &operation.function);

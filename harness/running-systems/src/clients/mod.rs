@@ -9,6 +9,7 @@ mod forms;
 mod home;
 pub(crate) mod kept;
 pub(crate) mod malformed;
+pub(crate) mod mismatches;
 pub(crate) mod output;
 pub(crate) mod padding;
 pub(crate) mod program;

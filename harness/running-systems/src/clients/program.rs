@@ -200,7 +200,10 @@ impl Ask for Program {
             Ok(json) => {
                 self.running = Some(running);
                 transcript.note("received", || json.to_string());
-                self.meaning(&json, member, question)
+                let answer = self.meaning(&json, member, question);
+                let key = &self.context.key(key);
+                self.context.mismatches().observe(Question { key, ..question }, &answer);
+                answer
             }
             Err(RecvTimeoutError::Timeout) => {
                 self.running = Some(running);

@@ -18,7 +18,7 @@ use wrack_scenario::system::Access;
 use wrack_sim::client::{ClientPlan, RetryBudget};
 use wrack_sim::{PlannedOperation, Reply, Request};
 
-use crate::clients::ask::{Line, Question};
+use crate::clients::ask::{Answer, Line, Question};
 use crate::clients::client::next_offset;
 use crate::clients::home::SharedHome;
 use crate::clients::kept::{Party, lack};
@@ -199,6 +199,12 @@ impl<'a> Route<'a> {
                 is_unknown || Duration::from_nanos(ns.saturating_sub(sent_ns)) >= within;
             if let Some(shared_home) = &self.home {
                 shared_home.note(member, !was_unanswered, ns);
+            }
+            if let Answer::Refused(text) = &answer
+                && function == "cas"
+                && context.mismatches().recognises(text, &context.key(key))
+            {
+                return ends(Reply::Fail(text.clone()));
             }
             // Another attempt could hide damaged data.
             let is_last = answer.malformed().is_some();

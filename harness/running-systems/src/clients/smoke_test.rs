@@ -50,8 +50,6 @@ const SPREAD: i64 = 1_000;
 const RECORDED_MAX: usize = 3;
 /// The number of characters of a request or a response that the transcript shows.
 const LINE_CHARS_MAX: usize = 400;
-const MISMATCH_AS_FAILURE: &str = "the client program reports a mismatch of `cas` as `fail`, which counts against availability and \
-    recovery: answer `{\"ok\": false}` instead";
 
 /// An operation of the smoke test that belongs into the history.
 #[derive(Clone, Debug)]
@@ -75,6 +73,8 @@ pub(crate) struct SmokeTest<'a> {
     is_own: bool,
     /// Whether another key follows if this one fails.
     is_hasty: bool,
+    /// Whether it is sending a client program a cas that cannot match.
+    provokes_mismatch: bool,
     progress: Progress,
 }
 
@@ -120,6 +120,7 @@ impl<'a> SmokeTest<'a> {
             key: KEYS[0].into(),
             is_own,
             is_hasty: false,
+            provokes_mismatch: false,
             progress,
         }
     }
@@ -252,13 +253,12 @@ impl<'a> SmokeTest<'a> {
             };
             let wanted = (function == "cas").then(|| done.iter().any(is_written));
             let is_program = self.context.system.client.is_program();
+            self.provokes_mismatch = is_program && wanted == Some(false);
             let result =
-                self.attempt(None, change, &|result| as_wanted(result, wanted, is_program))?;
-            match result {
+                self.attempt(None, change, &|result| as_wanted(result, wanted, is_program));
+            self.provokes_mismatch = false;
+            match result? {
                 Ok(result) => done.push((argument.clone(), result)),
-                Err(answer) if self.is_mismatch_of_program(function, &answer) => {
-                    self.progress.notes.push(MISMATCH_AS_FAILURE.into());
-                }
                 Err(_) if self.progress.results.iter().any(|(served, _)| served == function) => {}
                 // Until its first change, a system may still be starting.
                 Err(_) => done.push(self.insist(
@@ -308,12 +308,16 @@ impl<'a> SmokeTest<'a> {
         Ok(())
     }
 
-    /// A client program may report a mismatch as `fail`. Once it has executed a cas, waiting would not change that answer.
-    fn is_mismatch_of_program(&self, function: &str, answer: &Answer) -> bool {
-        self.context.system.client.is_program()
-            && function == "cas"
-            && matches!(answer, Answer::Refused(_))
-            && self.progress.results.iter().any(|(served, _)| served == function)
+    /// A client program may report a mismatch as `fail`. Its answer to a cas that cannot match shows how it does that.
+    fn learn_mismatch(&self, member: usize, answer: Answer) -> Answer {
+        let has_executed_cas = || self.progress.results.iter().any(|(served, _)| served == "cas");
+        match answer {
+            Answer::Refused(text) if self.provokes_mismatch && has_executed_cas() => {
+                self.context.mismatches().learn(&text, &self.context.key(&self.key));
+                Answer::Ok(false.into(), member)
+            }
+            answer => answer,
+        }
     }
 
     fn pause(&mut self) -> Result<(), Refusal> {
@@ -335,10 +339,8 @@ impl<'a> SmokeTest<'a> {
         self.line.transcript = Transcript(Some(Vec::new()));
         let answer = self.members.net.on(self.host, || self.line.ask(member, question));
         let what = format!("{function}{} at {}", spaced(argument), context.names[member]);
-        (
-            answer.unwrap_or_else(|why| Answer::NotSent(why.into())),
-            exchanges(context, &what, &mut self.line.transcript),
-        )
+        let answer = answer.unwrap_or_else(|why| Answer::NotSent(why.into()));
+        (self.learn_mismatch(member, answer), exchanges(context, &what, &mut self.line.transcript))
     }
 
     /// Sends a change that has failed with other values, until it succeeds. Returns its argument and its result.
@@ -477,7 +479,6 @@ impl<'a> SmokeTest<'a> {
                 }
                 Err(why)
                     if is_last
-                        || self.is_mismatch_of_program(function, &answer)
                         || (member.is_some() && self.may_be_standby(&answer))
                         || began.elapsed() > patience
                         || Instant::now() > self.until =>

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use wrack_driver::Doubt;
 use wrack_history::duration::SECOND;
-use wrack_history::event::Settling;
+use wrack_history::event::{EventKind, Settling};
 use wrack_history::{Moment, Operation, Outcome, SmolStr, Value};
 use wrack_sim::NodeId;
 use wrack_sim::node::Completed;
@@ -20,6 +20,7 @@ use crate::clients::client::next_offset;
 use crate::cluster::members::Members;
 use crate::cluster::net::Net;
 use crate::context::SystemContext;
+use crate::observe::divergence::Divergence;
 use crate::observe::server_errors::ServerError;
 use crate::observe::settling::{self, Look, Round};
 use crate::shared::{Quiet, Shared};
@@ -46,6 +47,7 @@ pub(crate) struct Readers {
     drains: bool,
     /// Whether the last look has shown every acknowledged change.
     was_complete: bool,
+    divergence: Divergence,
 }
 
 struct Reader {
@@ -86,6 +88,7 @@ impl Readers {
             parts,
             drains,
             was_complete: false,
+            divergence: Divergence::default(),
             net,
             context,
             shared: Arc::clone(shared),
@@ -125,9 +128,29 @@ impl Readers {
         !self.context.workload.has_replicas_in_clients && self.shared.close_programs()
     }
 
-    /// The time for which they wait until replicas agree, if these must do so only in the end.
+    /// The time for which they wait until replicas agree, if the system promises that.
     pub fn convergence_ns(&self) -> Option<u64> {
         self.context.workload.converges_within_ns
+    }
+
+    /// Whether a change with an unknown outcome may have reached its first replica less than `bound_ns` ago.
+    pub fn may_be_replicating(&self, bound_ns: u64) -> bool {
+        let recorder = self.shared.lock();
+        let operations = recorder.history().operations.iter();
+        let unknown = operations.filter(|one| one.is_info() && wrack_sequential::may_change(one));
+        let mut recent = self.divergence.ages_ns().filter(|(_, age_ns)| *age_ns < bound_ns);
+        recent.any(|(part, _)| unknown.clone().any(|change| change.key == self.parts[part].0))
+    }
+
+    /// Marks the final reads of the keys on which members have disagreed for this long, without any change.
+    pub fn record_stuck(&self, least_ns: u64) {
+        for (part, _) in self.divergence.ages_ns().filter(|(_, age_ns)| *age_ns >= least_ns) {
+            let reads_since = (self.parts.len() - part) as u64;
+            for reader in &self.all {
+                let operation = reader.next.id - reads_since * u64::from(reader.sessions);
+                self.shared.observe(reader.member, EventKind::Stuck { operation });
+            }
+        }
     }
 
     /// Reads every key through every member, and records nothing.
@@ -140,7 +163,7 @@ impl Readers {
     }
 
     /// Whether a read of the last round has failed.
-    fn is_unserved(&self) -> bool {
+    pub fn is_unserved(&self) -> bool {
         self.all.iter().any(|reader| reader.is_unserved)
     }
 
@@ -280,11 +303,16 @@ impl Readers {
             reader.swap_line();
             Ok(answers)
         };
-        thread::scope(|scope| {
+        let round = thread::scope(|scope| {
             let threads =
                 Vec::from_iter(self.all.iter_mut().map(|one| scope.spawn(|| read_all(one))));
-            threads.into_iter().map(|thread| thread.join().expect("it does not panic")).collect()
-        })
+            threads
+                .into_iter()
+                .map(|thread| thread.join().expect("it does not panic"))
+                .collect::<Result<Round, Doubt>>()
+        })?;
+        self.divergence.add(&round, self.shared.now_ns());
+        Ok(round)
     }
 }
 

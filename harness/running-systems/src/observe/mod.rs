@@ -4,6 +4,7 @@
 pub(crate) mod assertions;
 pub(crate) mod commands;
 pub(crate) mod damaged_reads;
+mod divergence;
 pub(crate) mod epochs;
 pub(crate) mod final_reads;
 pub(crate) mod hangs;

@@ -87,12 +87,34 @@ impl Wait {
         }
         match readers.convergence_ns().filter(|_| look.round.iter().flatten().all(Result::is_ok)) {
             Some(bound_ns) if waited_ns < bound_ns => Pending::Bounded,
+            Some(bound_ns)
+                if waited_ns / 2 < bound_ns
+                    && !self.lacks_change()
+                    && readers.may_be_replicating(bound_ns) =>
+            {
+                Pending::Bounded
+            }
             // Replicas that stay apart are the final state, and break their promise.
             Some(_) if readers.look().is_ok_and(|again| again.round == look.round) => {
                 Pending::Nothing
             }
             _ => Pending::Open(doubt),
         }
+    }
+
+    /// Whether an acknowledged change was still missing at the last look.
+    fn lacks_change(&self) -> bool {
+        self.settling.unfinished_ns.is_some() && self.settling.finished_ns.is_none()
+    }
+
+    /// After the final reads, records which of them come from replicas that are stuck.
+    pub fn record_stuck(&self, readers: &Readers) {
+        let Some(bound_ns) = readers.convergence_ns().filter(|_| readers.can_look()) else {
+            return;
+        };
+        // The wait is not extended for a system that has already missed a deadline.
+        let is_overdue = self.lacks_change() || readers.is_unserved();
+        readers.record_stuck(if is_overdue { bound_ns / 2 } else { bound_ns });
     }
 
     fn note(&mut self, look: &Look, began_ns: u64, readers: &mut Readers) {

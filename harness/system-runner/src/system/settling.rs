@@ -28,13 +28,20 @@ pub(super) fn bound_ns(request: &RunRequest<'_>) -> Option<u64> {
     system.settles_within_ns.or(is_awaited.then_some(usual_ns))
 }
 
-/// The time in which replicas must agree; `None` if they need not, or must do so at once.
+/// The time in which replicas must agree; `None` if they need not.
 pub(super) fn convergence_ns(request: &RunRequest<'_>) -> Option<u64> {
-    let (system, promised) =
-        (&super::subject(request).system, promises(request.scenario, request.design));
-    let has = |wanted: &str| promised.iter().any(|(code, _)| code == wanted);
+    let system = &super::subject(request).system;
     let bound_ns = system.settles_within_ns.unwrap_or(super::patience::cheap_wait_ns(system));
-    (has("CONV") && !has("LIN")).then_some(bound_ns)
+    is_promised(request, "CONV").then_some(bound_ns)
+}
+
+/// Whether replicas must agree in the end, but not at once.
+pub(super) fn is_eventually_consistent(request: &RunRequest<'_>) -> bool {
+    is_promised(request, "CONV") && !is_promised(request, "LIN")
+}
+
+fn is_promised(request: &RunRequest<'_>, wanted: &str) -> bool {
+    promises(request.scenario, request.design).iter().any(|(code, _)| code == wanted)
 }
 
 /// Adds the time waited to the anomalies that a longer wait might have avoided.

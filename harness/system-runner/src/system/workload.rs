@@ -105,7 +105,8 @@ pub(super) fn from_request(request: &RunRequest<'_>, system: &System) -> Workloa
         staleness_ns: bounds.max().unwrap_or(0),
         settles_within_ns: super::settling::bound_ns(request),
         converges_within_ns,
-        has_replicas_in_clients: converges_within_ns.is_some() && system.client.is_program(),
+        has_replicas_in_clients: super::settling::is_eventually_consistent(request)
+            && system.client.is_program(),
     }
 }
 

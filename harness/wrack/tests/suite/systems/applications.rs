@@ -2,6 +2,7 @@
 
 mod faults;
 mod own;
+mod replicas;
 mod standbys;
 mod start;
 mod test_suite;

@@ -139,3 +139,15 @@ fn two_members_that_both_lead_and_accept_writes_are_called_a_split_brain() {
     // Without their roles, only the writes show it.
     shop.edit("leader = {", "# {").expect(RUN, 1, &["both accepted writes to", "split brain"]);
 }
+
+#[test]
+fn a_mismatch_that_is_reported_as_a_failure_costs_no_availability() {
+    let Some(shop) = behind_program(2, "421", r#"{"fail": "mismatch"}"#) else { return };
+    shop.edit("20/s", "60/s").edit("1500ms", "4s");
+    let slo = "[[slo]]\nmetric = 'availability'\nat_least = '90%'\n";
+    shop.edit("[system.client]", &format!("{slo}{LEADER}[system.client]"));
+    shop.expect(RUN, 0, &["100%", "counts these requests as served"]);
+    assert!(shop.read(&format!("{RESULT}/history.jsonl")).contains("did not match: mismatch"));
+    shop.edit("\"mismatch\"", "\"not the leader\"");
+    shop.expect(RUN, 0, &["100%", "recovery time exclude `cas`"]);
+}
