@@ -103,7 +103,7 @@ class Project:
         shutil.rmtree(self.folder / "gate", ignore_errors=True)
         code = self.wrack(step, "gate", KEPT, "--jobs", "1", "--out", "gate")
         (case,) = json.loads(self.written(step, "gate/gate.json").read_text())["cases"]
-        names = {finding["name"] for finding in case["findings"]}
+        names = {finding["name"].removesuffix(" (too many)") for finding in case["findings"]}
         has_bug = code == 1 and not names.isdisjoint(codes)
         verdict = Verdict(code, has_bug, is_exact="regression" not in names)
         print(f"{self.folder.name}, {step}: {verdict}", file=sys.stderr)

@@ -55,6 +55,9 @@ pub struct BaselineGroup {
     pub seeds: u64,
     /// Unexpected findings by name, each with the number of seeds that showed it.
     pub findings: BTreeMap<String, u64>,
+    /// Whether its findings list duplicates separately from losses. Earlier releases used one name for both.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub separates_too_many: bool,
     /// Metrics over all seeds.
     pub metrics: BTreeMap<String, Measured>,
     /// Each metric in each seed, in the order of the seeds.
@@ -122,6 +125,7 @@ impl Baseline {
                     meaning: Some(group.meaning.clone()),
                     variant: group.variant.clone(),
                     seeds: group.seeds,
+                    separates_too_many: !findings.is_empty(),
                     findings,
                     metrics: group.metrics.clone(),
                     by_seed: group

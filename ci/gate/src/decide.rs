@@ -10,6 +10,7 @@ use std::cmp::Reverse;
 use wrack_history::gate::{Case, Class, Finding, GATE_FORMAT, Gate, Level};
 use wrack_scenario::regression::Notice;
 use wrack_scenario::{Allowance, Date, Policy};
+use wrack_search::sweep::Breach;
 
 use self::metrics::Comparison;
 use crate::baseline::{Baseline, BaselineGroup};
@@ -234,7 +235,11 @@ fn predates_corrections(known: &Known<'_>, group: &Observed) -> bool {
 fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup>) -> Vec<Finding> {
     let problem = |(name, count): (String, u64)| {
         let allowance = allowance(known.policy, group, &name);
-        let is_it = |old: &String| *old == name || allowance.is_some_and(|one| covers(one, old));
+        let is_it = |old: &String| {
+            let is_same_direction =
+                old.ends_with(Breach::TOO_MANY) == name.ends_with(Breach::TOO_MANY);
+            *old == name || is_same_direction && allowance.is_some_and(|one| covers(one, old))
+        };
         let is_known = baseline.is_some_and(|base| base.findings.keys().any(is_it));
         let is_stricter = group.seen.get(&name).is_some_and(|seen| is_stricter(known, group, seen));
         let (level, class, more) = match (is_known, allowance) {

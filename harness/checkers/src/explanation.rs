@@ -9,6 +9,35 @@ use wrack_history::Anomaly;
 /// Separates the headline from the proof.
 pub(crate) const PROOF: &str = ". Proof: ";
 
+/// Starts the message of a failed assertion that found too much. The released fact has no field for that.
+pub const EXCESS_PREFIX: &str = "too many: ";
+
+pub(crate) const ASSERTION_EXCESS: &str = "Assertion failed (too many)";
+const COUNTER_TOO_HIGH: &str = "Counter too high";
+const TOTAL_TOO_HIGH: &str = "Total too high";
+const EXCESS_KINDS: [&str; 10] = [
+    ASSERTION_EXCESS,
+    COUNTER_TOO_HIGH,
+    TOTAL_TOO_HIGH,
+    "Duplicate audit entry",
+    "Duplicate delivery",
+    "Duplicate element",
+    "Duplicate entry",
+    "Duplicate event",
+    "Duplicated message",
+    "Unexpected element",
+];
+
+/// The kind of a counter value outside a range that ends at `most`.
+pub(crate) fn wrong_counter<T: Ord>(found: T, most: T) -> &'static str {
+    if found > most { COUNTER_TOO_HIGH } else { "Counter too low" }
+}
+
+/// The same for the total of all accounts.
+pub(crate) fn wrong_total(found: i128, most: i128) -> &'static str {
+    if found > most { TOTAL_TOO_HIGH } else { "Total too low" }
+}
+
 /// What kind of anomaly it is: `Stale read`, `Read skew (G-single)`.
 pub fn kind(anomaly: &Anomaly) -> Option<&str> {
     crate::by_code(&anomaly.code)?;
@@ -20,6 +49,13 @@ pub fn kind(anomaly: &Anomaly) -> Option<&str> {
     let is_kind = tail.chars().all(|letter| letter.is_ascii_lowercase())
         && words.chars().all(|letter| letter.is_ascii_alphabetic() || matches!(letter, ' ' | '-'));
     is_kind.then_some(kind)
+}
+
+/// Whether an anomaly shows too much of something, under a guarantee that too little would violate as well.
+///
+/// A duplicate and a loss are usually different bugs, so runs, sweeps and the gate report them separately.
+pub fn is_excess(anomaly: &Anomaly) -> bool {
+    kind(anomaly).is_some_and(|kind| EXCESS_KINDS.contains(&kind))
 }
 
 /// The explanation without its proof.

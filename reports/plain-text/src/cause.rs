@@ -2,6 +2,7 @@
 //!
 //! A run has its causes in its picture. Without one, only its faults are known.
 
+use wrack_checkers::explanation::is_excess;
 use wrack_history::picture::{Cause, CauseAccount, Story};
 use wrack_history::{Anomaly, Run};
 
@@ -82,12 +83,12 @@ pub fn paragraph(CauseAccount { summary, steps, trigger, remarks, .. }: &CauseAc
     Vec::from_iter(all.chain(trigger).chain(remarks).map(String::as_str)).join(" ")
 }
 
-/// The anomalies with one cause, or of one guarantee where no cause is known; each assertion has its own group.
+/// The anomalies with one cause, or of one guarantee where no cause is known; each assertion has its own group, and so do duplicates.
 /// [`summary::first_anomaly`] comes first.
 pub fn grouped(run: &Run) -> Vec<Vec<&Anomaly>> {
     let mut groups: Vec<Vec<&Anomaly>> = Vec::new();
     for anomaly in summary::anomalies(run) {
-        let kind = |one| (of(run, one), asserted::name(run, one));
+        let kind = |one| (of(run, one), asserted::name(run, one), is_excess(one));
         let is_alike = |other| kind(other) == kind(anomaly);
         match groups.iter_mut().find(|group| group[0].code == anomaly.code && is_alike(group[0])) {
             Some(group) => group.push(anomaly),

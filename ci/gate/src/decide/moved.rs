@@ -1,8 +1,11 @@
-//! A scenario whose file was moved or renamed keeps its place in baseline and policy, and so does an objective whose
+//! A scenario whose file was moved or renamed keeps its place in baseline and policy, and so does a finding whose
 //! name has become longer.
+
+use std::collections::BTreeSet;
 
 use wrack_history::gate::{Class, Finding, Level};
 use wrack_scenario::{Allowance, Policy};
+use wrack_search::sweep::Breach;
 
 use super::{Known, plain};
 use crate::baseline::{Baseline, BaselineGroup};
@@ -42,6 +45,12 @@ pub(super) fn follow(
     notes.dedup();
     for group in observed {
         follow_objectives(group, &mut policy, &mut baseline);
+        let mut groups = baseline.groups.iter_mut();
+        if let Some(old) =
+            groups.find(|old| old.scenario == group.scenario && old.variant == group.variant)
+        {
+            follow_excesses(group, &mut policy, old);
+        }
     }
     (policy, Some(baseline), notes)
 }
@@ -70,5 +79,36 @@ fn follow_objectives(group: &Observed, policy: &mut Policy, baseline: &mut Basel
         for (name, count) in std::mem::take(&mut old.findings) {
             old.findings.extend(today(&name).into_iter().map(|name| (name, count)));
         }
+    }
+}
+
+/// In a baseline of an earlier release, `SUM` also stands for `SUM (too many)`. So does an allowance, unless the baseline
+/// shows that it is about a loss.
+fn follow_excesses(group: &Observed, policy: &mut Policy, old: &mut BaselineGroup) {
+    let names = BTreeSet::from_iter(group.seen.keys().chain(old.findings.keys()).cloned());
+    for name in names {
+        let Some(short) = name.strip_suffix(Breach::TOO_MANY) else { continue };
+        let has_both = group.seen.contains_key(short);
+        if let Some(count) = old.findings.get(short).copied() {
+            if old.separates_too_many {
+                continue;
+            }
+            old.findings.insert(name.clone(), count);
+            if !has_both {
+                old.findings.remove(short);
+            }
+        }
+        let position = |finding: &str| {
+            policy.allowed.iter().position(|one| {
+                one.scenario == group.scenario
+                    && one.variant == group.variant
+                    && one.finding == finding
+            })
+        };
+        let (Some(index), None) = (position(short), position(&name)) else { continue };
+        if has_both {
+            policy.allowed.push(policy.allowed[index].clone());
+        }
+        policy.allowed[index].finding = name;
     }
 }

@@ -331,3 +331,33 @@ fn a_running_system_fails_the_gate_for_broken_promises_and_not_for_a_slow_machin
     let broken = Observed { may_differ: true, excuses_times: true, twice: 0, ..bad(&[3]) };
     check(&gate(&default(), None, &[broken]), Level::Failure, Class::New, "n1 read 4");
 }
+
+fn with_excess(mut group: Observed) -> Observed {
+    group.seen.insert("LIN (too many)".into(), seen(&[5]));
+    group
+}
+
+#[test]
+fn an_allowed_loss_does_not_hide_a_duplicate() {
+    let before = baseline(&[bad(&[3])]);
+    for finding in ["LIN", "LIN*"] {
+        let mut policy = allowing();
+        policy.allowed[0].finding = finding.into();
+        let now = gate(&policy, Some(&before), &[with_excess(bad(&[3]))]);
+        check(&now, Level::Failure, Class::New, "n1 read 4");
+    }
+}
+
+#[test]
+fn a_duplicate_that_was_allowed_under_its_earlier_name_stays_allowed() {
+    let text = baseline(&[bad(&[3])]).write().replace("\"separates_too_many\": true,", "");
+    let earlier = Baseline::read(&text).unwrap();
+    let rewritten = baseline(&[with_excess(good())]);
+    for (before, group) in [(&earlier, good()), (&earlier, bad(&[3])), (&rewritten, good())] {
+        let group = with_excess(group);
+        let count = group.seen.len();
+        let now = gate(&allowing(), Some(before), &[group]);
+        check(&now, Level::Warning, Class::Ongoing, "allowed until");
+        assert_eq!(now.all().len(), count);
+    }
+}

@@ -101,14 +101,14 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             let why = expected.contradiction(read);
             judgement.examine("reads", 1);
             tally.look(read, why.is_some());
-            let Some(why) = why else {
+            let Some((kind, why)) = why else {
                 continue;
             };
             wrong += 1;
             let (process, at) = (read.process, done_at(read));
             judgement.keep_first(anomaly_of(
                 read,
-                format!("Wrong balances: process {process} read {why}{} at {at}", within(read)),
+                format!("{kind}: process {process} read {why}{} at {at}", within(read)),
             ));
         }
         totals.extend(expected.total);
@@ -143,7 +143,7 @@ mod tests {
         GUARANTEE
             .on("bank", HISTORY)
             .settings(total)
-            .rejects("Wrong balances: process 1 read a total of 10 instead of 11 at 0.002 s");
+            .rejects("Total too low: process 1 read a total of 10 instead of 11 at 0.002 s");
     }
 
     #[test]
@@ -152,7 +152,7 @@ mod tests {
         GUARANTEE
             .on("bank", "p1 read - - 1..2 [[a,5],[b,2]]")
             .initial(initial)
-            .rejects("Wrong balances: process 1 read a total of 7 instead of 5 at 0.002 s");
+            .rejects("Total too high: process 1 read a total of 7 instead of 5 at 0.002 s");
     }
 
     #[test]
@@ -176,10 +176,10 @@ mod tests {
         GUARANTEE.on("bank", &history("[[a,5],[b,7]]")).accepts();
         GUARANTEE
             .on("bank", &history("[[a,4]]"))
-            .rejects("Wrong balances: process 2 read a total of 4 instead of 5 at 0.011 s");
+            .rejects("Total too low: process 2 read a total of 4 instead of 5 at 0.011 s");
         GUARANTEE
             .on("bank", &history("[[a,5],[b,6]]"))
-            .rejects("Wrong balances: process 2 read a total of 11 instead of 12 at 0.011 s");
+            .rejects("Total too low: process 2 read a total of 11 instead of 12 at 0.011 s");
         GUARANTEE.on("bank", &history("[]")).rejects(
             "Wrong balances: process 2 read no account \"a\", although it existed, at 0.011 s",
         );
@@ -211,7 +211,7 @@ mod tests {
         }
         GUARANTEE
             .on("bank", &history(one, "[[a,9],[n,4]]"))
-            .rejects("Wrong balances: process 1 read a total of 13 instead of 9 at 0.011 s");
+            .rejects("Total too high: process 1 read a total of 13 instead of 9 at 0.011 s");
     }
 
     #[test]
@@ -231,7 +231,9 @@ mod tests {
 
     #[test]
     fn a_read_that_sees_half_a_transfer_is_an_anomaly() {
-        rejected("[[a,7],[b,0]]", "a total of 7 instead of 10");
+        GUARANTEE
+            .on("bank", &format!("{HISTORY}\n p3 read - - 10..11 [[a,7],[b,0]]"))
+            .rejects("Total too low: process 3 read a total of 7 instead of 10 at 0.011 s");
     }
 
     #[test]

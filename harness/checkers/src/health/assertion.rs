@@ -13,6 +13,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::run::TEST_RUNNER;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
+use crate::explanation::{ASSERTION_EXCESS, EXCESS_PREFIX};
 use crate::extent::census;
 use crate::profile::{Needs, Profile};
 use crate::support::words::node;
@@ -44,16 +45,18 @@ pub const PROFILE: Profile = Profile {
 #[derive(Default)]
 struct Assertions {
     facts: u64,
-    seen: BTreeSet<(NodeIndex, SmolStr)>,
+    /// The node and name of each failure, and whether it found too much.
+    seen: BTreeSet<(NodeIndex, SmolStr, bool)>,
     failed: Vec<FactRecord>,
 }
 
 impl Invariant for Assertions {
     fn observe(&mut self, record: &FactRecord) {
         self.facts += 1;
-        let Fact::AssertionFailed { name, .. } = &record.fact else { return };
+        let Fact::AssertionFailed { name, message } = &record.fact else { return };
         census::note_at(record.ns);
-        if self.failed.len() < ANOMALIES_MAX && self.seen.insert((record.node, name.clone())) {
+        let failure = (record.node, name.clone(), message.starts_with(EXCESS_PREFIX));
+        if self.failed.len() < ANOMALIES_MAX && self.seen.insert(failure) {
             self.failed.push(record.clone());
         }
     }
@@ -77,7 +80,11 @@ impl Invariant for Assertions {
                 ("panic", message) => format!("Panic: {node} panicked at {at}: {message}"),
                 (name, "") => format!("Assertion failed: \"{name}\" was false on {node} at {at}"),
                 (name, message) => {
-                    format!("Assertion failed: \"{name}\" was false on {node} at {at}: {message}")
+                    let (kind, message) = match message.strip_prefix(EXCESS_PREFIX) {
+                        Some(rest) => (ASSERTION_EXCESS, rest),
+                        None => ("Assertion failed", message),
+                    };
+                    format!("{kind}: \"{name}\" was false on {node} at {at}: {message}")
                 }
             };
             judgement.contradict(Anomaly {

@@ -20,6 +20,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::counter::adds;
 
+use crate::explanation::wrong_counter;
 use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
 use crate::support::final_reads::settled_reads;
@@ -84,7 +85,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             sizes.record(read, u64::try_from(distance).unwrap_or(u64::MAX));
             wrong += u64::from(distance > 0);
             if distance > 0 {
-                judgement.keep_first(anomaly(read, least, most));
+                judgement.keep_first(anomaly(Bounds { read, least, most }, found));
             }
         }
     }
@@ -97,12 +98,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement
 }
 
-fn anomaly(read: &Operation, least: i128, most: i128) -> Anomaly {
+fn anomaly(Bounds { read, least, most }: Bounds<'_>, found: i128) -> Anomaly {
     let range = match least == most {
         true => least.to_string(),
         false => format!("{least} to {most}"),
     };
-    anomaly_of(read, format!("Wrong count: {}, expected {range}", told(read)))
+    anomaly_of(read, format!("{}: {}, expected {range}", wrong_counter(found, most), told(read)))
 }
 
 /// The smallest and the largest value that a read may return.
@@ -192,7 +193,9 @@ mod tests {
                  p2 add  k 9 31..33 fail
                  p3 read k - 35..36 {read}"
             );
-            let explanation = format!("Wrong count: process 3 read k = {read} at 0.036 s, {why}");
+            let side = if read == 0 { "low" } else { "high" };
+            let explanation =
+                format!("Counter too {side}: process 3 read k = {read} at 0.036 s, {why}");
             GUARANTEE.on("counter", &history).rejects(&explanation);
         };
         rejected(0, "expected 1 to 3");
@@ -209,7 +212,7 @@ mod tests {
         GUARANTEE.on("counter", history).settings(settled).accepts();
         GUARANTEE
             .on("counter", history)
-            .rejects("Wrong count: process 2 read k = 0 at 0.026 s, expected 1");
+            .rejects("Counter too low: process 2 read k = 0 at 0.026 s, expected 1");
     }
 
     proptest! {
@@ -254,5 +257,13 @@ mod tests {
                 prop_assert_eq!(Some(&found.most), sums.iter().max());
             }
         }
+    }
+
+    #[test]
+    fn many_low_reads_do_not_hide_a_high_one() {
+        let read = |ms| format!("p2 read k - {ms}0..{ms}1 {}", if ms == 20 { 2 } else { 0 });
+        let reads = Vec::from_iter((1..30).map(read)).join("\n");
+        let judgement = GUARANTEE.on("counter", &format!("p1 add k 1 1..2\n{reads}")).judge();
+        assert_eq!(judgement.anomalies.iter().position(crate::explanation::is_excess), Some(9));
     }
 }

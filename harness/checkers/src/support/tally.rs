@@ -7,12 +7,14 @@ use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Distribution, Judgement, Operation, Share, SmolStr};
 
 use crate::ANOMALIES_MAX;
+use crate::explanation::is_excess;
 use crate::extent::census;
 pub(crate) use crate::support::anomaly::some_ids;
 use crate::support::words::list;
 
 pub(crate) trait KeepFirst {
     /// Adds an anomaly, and keeps the first [`ANOMALIES_MAX`] in time, in whatever order they are found.
+    /// The only [excess](is_excess) is always kept, and so is the only anomaly that is not one.
     fn keep_first(&mut self, anomaly: Anomaly);
 }
 
@@ -20,6 +22,11 @@ impl KeepFirst for Judgement {
     fn keep_first(&mut self, anomaly: Anomaly) {
         census::note_anomaly(&anomaly);
         self.contradict(anomaly);
+        if let Some(last) = self.anomalies.get(ANOMALIES_MAX).map(is_excess)
+            && self.anomalies[..ANOMALIES_MAX].iter().all(|kept| is_excess(kept) != last)
+        {
+            self.anomalies.remove(ANOMALIES_MAX - 1);
+        }
         self.anomalies.truncate(ANOMALIES_MAX);
     }
 }

@@ -37,6 +37,7 @@ mod wording;
 
 use std::cmp::Reverse;
 
+use wrack_checkers::explanation::is_excess;
 use wrack_history::picture::Cause;
 use wrack_history::{Anomaly, Run, SmolStr};
 use wrack_plain_text::{cause, summary, text, trail};
@@ -149,7 +150,7 @@ fn causes(
         reruns.conclude(&context, &blame);
         let (rule, explanation) = rules::explain(&context);
         let followed = trail::of(run, anomaly).pop().map(|(_, mention)| &mention.subject);
-        let key = (code, rule, blame.faults().to_vec(), followed);
+        let key = (code, is_excess(anomaly), rule, blame.faults().to_vec(), followed);
         if let Some((_, cause)) = causes.iter_mut().find(|(other, _)| *other == key) {
             cause.anomalies.push(place);
             continue;

@@ -3,15 +3,20 @@
 //! One without a bound must hold in each sample, up to the end of the final reads. One with a bound may be false while work
 //! is under way, so it is sampled only after the clients have stopped, until it holds.
 
+mod direction;
+
+use std::collections::BTreeSet;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
+use wrack_checkers::explanation::EXCESS_PREFIX;
 use wrack_history::duration::format;
 use wrack_history::event::{EventKind, Row, Sampled, Settling};
 use wrack_history::{Fact, SmolStr};
-use wrack_scenario::system::{Call, Invariant};
+use wrack_scenario::system::{Call, Condition, Invariant};
 
+use self::direction::Direction;
 use crate::clients::ask::Transcript;
 use crate::clients::protocol::{Connections, ErrorCategory, RequestError, Sending};
 use crate::clients::requests::{found, holds};
@@ -48,13 +53,24 @@ pub(crate) struct Sampler<'a> {
     /// The first row that the last sample has found, and the names of its columns.
     row: Option<Row>,
     columns: Vec<SmolStr>,
+    /// How the last sample differed from the expected result, if they can be compared.
+    directions: BTreeSet<Direction>,
 }
 
 impl<'a> Sampler<'a> {
     pub fn new(context: &'a SystemContext, invariant: &'a Invariant) -> Self {
         let (connections, transcript, row, columns) = Default::default();
         let by = context.system.client.to[0];
-        Self { context, invariant, connections, transcript, by, row, columns }
+        Self {
+            context,
+            invariant,
+            connections,
+            transcript,
+            by,
+            row,
+            columns,
+            directions: BTreeSet::new(),
+        }
     }
 
     /// Takes all samples of a run, and records what they showed.
@@ -65,7 +81,7 @@ impl<'a> Sampler<'a> {
         let mut sampled = Sampled { name: name.clone(), ..Sampled::default() };
         let last = match *within_ns {
             Some(within_ns) => self.until_it_holds(within_ns, shared, &mut sampled),
-            None => self.throughout(shared, &mut sampled),
+            None => self.throughout(shared, &mut sampled, |_| true),
         };
         shared.observe(self.by, EventKind::Sampled(sampled));
         match last {
@@ -76,19 +92,9 @@ impl<'a> Sampler<'a> {
                 ))
             }
             Sample::Broken(found, member) => {
-                let late =
-                    within_ns.map(|ns| format!(", {} after the clients had stopped", format(ns)));
-                let masked = self.context.mask(&found);
-                let message = format!("{masked}{}", late.unwrap_or_default()).into();
-                shared.note(member, Fact::AssertionFailed { name: name.clone(), message });
-                if let Some(mut row) = self.row {
-                    // A trail shows the value that it follows.
-                    row.values.retain(|value| {
-                        let is_hidden = found.contains(&**value) && !masked.contains(&**value);
-                        !is_hidden && self.context.mask(value) == *value
-                    });
-                    row.names.extend(self.columns);
-                    shared.observe(member, EventKind::Row(row));
+                self.report(&found, member, shared);
+                if within_ns.is_none() {
+                    self.watch_other_direction(shared);
                 }
                 Ok(())
             }
@@ -98,12 +104,57 @@ impl<'a> Sampler<'a> {
         }
     }
 
-    /// Returns the first sample that breaks it, or else the one after the final reads.
-    fn throughout(&mut self, shared: &Shared, sampled: &mut Sampled) -> Sample {
+    /// Records the violation that the last sample found, once for each direction.
+    fn report(&mut self, found: &str, member: usize, shared: &Shared) {
+        let Invariant { name, within_ns, .. } = self.invariant;
+        let late = within_ns.map(|ns| format!(", {} after the clients had stopped", format(ns)));
+        let masked = self.context.mask(found);
+        let message = format!("{masked}{}", late.unwrap_or_default());
+        let fail = |prefix: &str| {
+            let message = format!("{prefix}{message}").into();
+            shared.note(member, Fact::AssertionFailed { name: name.clone(), message });
+        };
+        if self.directions != [Direction::TooMany].into() {
+            fail("");
+        }
+        if self.directions.contains(&Direction::TooMany) {
+            fail(EXCESS_PREFIX);
+        }
+        if let Some(mut row) = self.row.take() {
+            // A trail shows the value that it follows.
+            row.values.retain(|value| {
+                let is_hidden = found.contains(&**value) && !masked.contains(&**value);
+                !is_hidden && self.context.mask(value) == *value
+            });
+            row.names.append(&mut self.columns);
+            shared.observe(member, EventKind::Row(row));
+        }
+    }
+
+    /// A sum that is too low must not hide that it is too high later, or the reverse.
+    fn watch_other_direction(&mut self, shared: &Shared) {
+        let Some(known) = self.directions.first().copied() else { return };
+        let is_new =
+            |sampler: &Self| sampler.directions.iter().any(|direction| *direction != known);
+        if let Sample::Broken(found, member) =
+            self.throughout(shared, &mut Sampled::default(), is_new)
+            && is_new(self)
+        {
+            self.report(&found, member, shared);
+        }
+    }
+
+    /// Returns the first sample that breaks it in a new way, or else the one after the final reads.
+    fn throughout(
+        &mut self,
+        shared: &Shared,
+        sampled: &mut Sampled,
+        is_new: impl Fn(&Self) -> bool,
+    ) -> Sample {
         loop {
             let (is_last, due_ns) = (shared.is_read(), self.next_ns(shared));
             let sample = self.count(sampled);
-            if is_last || matches!(sample, Sample::Broken(..)) {
+            if is_last || matches!(sample, Sample::Broken(..)) && is_new(self) {
                 return sample;
             }
             let sampled_ns = shared.now_ns();
@@ -155,6 +206,7 @@ impl<'a> Sampler<'a> {
 
     pub fn sample(&mut self) -> Sample {
         self.row = None;
+        self.directions.clear();
         match self.violation() {
             Ok(None) => Sample::Holds,
             Ok(Some(found)) => Sample::Broken(found, self.by),
@@ -179,6 +231,7 @@ impl<'a> Sampler<'a> {
             let only = unmatched(first, second);
             let row = only.iter().flatten().next().filter(|_| !are_counts);
             self.row = row.map(|row| rows::of_json(name, row));
+            self.directions = direction::of_rows(&only, are_counts);
             return Ok(difference(only));
         }
         let only = match first.as_array().map(Vec::as_slice) {
@@ -189,6 +242,10 @@ impl<'a> Sampler<'a> {
             (Some(condition), _) => {
                 let values =
                     Values { context: self.context, member: self.by, data: &Default::default() };
+                if let Condition::Is(expected) = condition {
+                    self.directions
+                        .extend(direction::of_number(only, &values.plain(expected).into()));
+                }
                 let [whole, only] = [&first, only].map(|json| holds(condition, json, values));
                 whole
                     .max(only)

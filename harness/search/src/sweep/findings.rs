@@ -2,6 +2,7 @@
 //!
 //! 1. Each [`Breach`] is a finding. The operations do not matter: one loss shows as `add read` and as `read add`.
 //! 2. A breach that mostly comes in the same place as a more frequent one is a part of that: one bug often breaks several guarantees.
+//!    A loss and a duplicate are never parts of the same unexpected finding.
 //! 3. A finding is split if no one [`Family`] of faults precedes it in all its seeds, because then no one fault explains them.
 //! 4. Skipped anomalies are grouped separately, so that a new finding never becomes a part of a skipped one.
 //!
@@ -228,11 +229,25 @@ impl Sightings {
 fn comes_with(own: &Finding, evidence: &Evidence, lead: &Finding) -> bool {
     let is_apart =
         own.breach.stands_alone() || lead.breach.stands_alone() || own.skipped != lead.skipped;
-    if is_apart || own.expected != lead.expected || own.breach.code == lead.breach.code {
+    if is_apart || own.expected != lead.expected {
+        return false;
+    }
+    let is_same_direction = own.breach.too_many == lead.breach.too_many;
+    if own.expected {
+        return own.breach.code != lead.breach.code || !is_same_direction;
+    }
+    let mut parts = lead.with.iter().chain([lead]);
+    if own.breach.code == lead.breach.code
+        || parts.any(|part| part.breach.is_opposite_of(&own.breach))
+    {
+        return false;
+    }
+    // A sighting lists only the codes that come with it, which do not show their direction.
+    if !is_same_direction && own.seeds_without(lead) == own.seeds.len() {
         return false;
     }
     let together = evidence.seeds(|sighting| sighting.with.contains(&lead.breach.code));
-    own.expected || 2 * together.len() > own.seeds.len()
+    2 * together.len() > own.seeds.len()
 }
 
 #[cfg(test)]
@@ -243,7 +258,7 @@ mod tests {
     fn sighting(code: &str, after: &[Family], with: &[&str]) -> Sighting {
         let (code, name) = code.split_once(' ').unwrap_or((code, ""));
         Sighting {
-            breach: Breach { code: code.into(), name: name.into() },
+            breach: Breach { code: code.into(), name: name.into(), too_many: Some(false) },
             after: after.iter().copied().collect(),
             size: Size { faults: after.len() as u64, operations: 9 },
             with: with.iter().map(|code| (*code).into()).collect(),
@@ -334,5 +349,18 @@ mod tests {
         let is_new = |code, after| all.is_new(&sighting(code, after, &[]));
         assert!(is_new("LIN", &[Restart]) && is_new("LOST", &[Disruption]));
         assert!(!is_new("LOST", &[Restart]) && !is_new("LOST", &[]));
+    }
+
+    #[test]
+    fn a_loss_does_not_hide_a_duplicate() {
+        let low = sighting("SUM", &[], &[]);
+        let mut high = low.clone();
+        high.breach.too_many = Some(true);
+        assert!(!low.breach.fits(&high.breach));
+        assert!(Breach { too_many: None, ..low.breach.clone() }.fits(&high.breach));
+        check(&[(1, low.clone()), (2, low), (2, high)], &["SUM [1, 2]", "SUM [2]"]);
+        let together = |code| sighting(code, &[], &["DUP", "LIN", "LOST"]);
+        let seen = [(1, "LIN"), (2, "LIN"), (1, "LOST"), (2, "LOST"), (2, "DUP")];
+        check(&seen.map(|(seed, code)| (seed, together(code))), &["LIN+LOST [1, 2]", "DUP [2]"]);
     }
 }

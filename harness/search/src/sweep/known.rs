@@ -58,7 +58,7 @@ impl KnownFindings {
         self.0.iter().any(|known| match known {
             KnownFinding::Guarantee(code) => *code == sighting.breach.code,
             KnownFinding::Anomaly { breach, after } => {
-                *breach == sighting.breach && after.is_subset(&sighting.after)
+                breach.fits(&sighting.breach) && after.is_subset(&sighting.after)
             }
             KnownFinding::Exit(_) => false,
         })

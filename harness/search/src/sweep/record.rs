@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use wrack_checkers::explanation::{headline, is_excess};
 use wrack_coverage::FunctionCoverage;
 use wrack_history::event::late_recovery_ns;
 use wrack_history::figure::Figure;
@@ -16,7 +17,7 @@ use wrack_runner::{Purpose, swarm};
 use wrack_scenario::system::BACKGROUND;
 use wrack_scenario::{Bound, Scenario};
 
-use super::{Caveat, Sighting, Signature, Traffic};
+use super::{Breach, Caveat, Sighting, Signature, Traffic};
 use crate::sweep::call_sites::SweepCallSites;
 use crate::sweep::errors::SweepErrors;
 use crate::sweep::exits::SweepExits;
@@ -125,7 +126,7 @@ pub struct SweepRecord {
 /// An anomaly that the scenario does not expect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unexpected {
-    /// Its code. In the search of a system, the gate appends the cause.
+    /// Its code, and whether it is an excess. In the search of a system, the gate appends the cause.
     pub name: String,
     /// Its explanation.
     pub text: String,
@@ -134,17 +135,24 @@ pub struct Unexpected {
 }
 
 impl Unexpected {
-    /// The first anomaly with each unexpected code.
+    /// The first anomaly with each unexpected code, and the first [excess](is_excess).
     pub fn all_of(run: &Run) -> Vec<Self> {
-        let first = |code: &SmolStr| {
-            let anomaly = run.anomalies().find(|anomaly| anomaly.code == *code)?;
+        let first = |code: &SmolStr, too_many: bool| {
+            let anomaly = run
+                .anomalies()
+                .find(|anomaly| anomaly.code == *code && is_excess(anomaly) == too_many)?;
+            let suffix = if too_many { Breach::TOO_MANY } else { "" };
             Some(Self {
-                name: code.to_string(),
-                text: wrack_checkers::explanation::headline(anomaly).to_owned(),
+                name: format!("{code}{suffix}"),
+                text: headline(anomaly).to_owned(),
                 at_ns: anomaly.at_ns,
             })
         };
-        run.foreign.iter().filter_map(first).collect()
+        run.foreign
+            .iter()
+            .flat_map(|code| [first(code, false), first(code, true)])
+            .flatten()
+            .collect()
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use wrack_checkers::EXIT;
+use wrack_checkers::explanation::is_excess;
 use wrack_explain::narrator::Timeline;
 use wrack_explain::narrator::cause::suspects::{self, Suspect};
 use wrack_history::event::{Event, Exit};
@@ -17,6 +18,8 @@ use super::Signature;
 const ASSERT: &str = "ASSERT";
 /// The last line of a log that has none of these may be there by chance.
 const OF_ERRORS: [&str; 6] = ["assert", "corrupt", "error", "exception", "fatal", "panic"];
+/// The guarantees that report lost data.
+const OF_LOSSES: [&str; 7] = ["CONS", "LOG", "LOST", "MISS", "QUEUE", "SETFULL", "SUM"];
 const NAME_CHARS_MAX: usize = 100;
 
 /// What broke.
@@ -27,13 +30,35 @@ pub struct Breach {
     /// The name of an assertion, or how a kind of member exited; else empty.
     #[serde(default, skip_serializing_if = "str::is_empty")]
     pub name: SmolStr,
+    /// Whether it is an [excess](is_excess), such as a sum that is too high. Earlier versions did not record that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub too_many: Option<bool>,
 }
 
 impl Breach {
+    /// Ends the name of a finding that is an excess. Baselines store it.
+    pub const TOO_MANY: &str = " (too many)";
+
+    /// What distinguishes its name from that of a loss under the same guarantee.
+    pub fn suffix(&self) -> &'static str {
+        if self.too_many == Some(true) { Self::TOO_MANY } else { "" }
+    }
+
+    /// Whether this is a duplicate and the other one a loss, or the reverse.
+    pub(super) fn is_opposite_of(&self, other: &Self) -> bool {
+        [(self, other), (other, self)].into_iter().any(|(excess, loss)| {
+            (excess.too_many == Some(true) || excess.code == "DUP")
+                && loss.too_many == Some(false)
+                && OF_LOSSES.contains(&loss.code.as_str())
+        })
+    }
+
     /// Whether both can be the same. Earlier versions did not record how a member exited.
-    pub(super) fn fits(&self, other: &Self) -> bool {
+    pub fn fits(&self, other: &Self) -> bool {
         let is_unnamed = self.name.is_empty() || other.name.is_empty();
-        self.code == other.code && (is_unnamed || self.name == other.name)
+        let is_same_direction =
+            self.too_many.zip(other.too_many).is_none_or(|(own, other)| own == other);
+        self.code == other.code && is_same_direction && (is_unnamed || self.name == other.name)
     }
 
     /// Each assertion states something else, so it is never the consequence of another breach.
@@ -99,7 +124,12 @@ impl Sighting {
             let (code, name) = signature.kind();
             let with = all.iter().map(|other| other.code.clone()).filter(|other| *other != code);
             let (with, name) = (with.collect(), name.unwrap_or_default());
-            Self { breach: Breach { code, name }, after: [].into(), size: Size::default(), with }
+            Self {
+                breach: Breach { code, name, too_many: None },
+                after: [].into(),
+                size: Size::default(),
+                with,
+            }
         };
         all.iter().map(sighting).collect()
     }
@@ -112,7 +142,11 @@ impl Sighting {
         let with = others.filter(|other| is_in_one_place(anomaly, other));
         let faults = suspects.iter().map(|suspect| &run.faults[suspect.fault]);
         Self {
-            breach: Breach { code: anomaly.code.clone(), name: name.unwrap_or_default() },
+            breach: Breach {
+                code: anomaly.code.clone(),
+                name: name.unwrap_or_default(),
+                too_many: Some(is_excess(anomaly)),
+            },
             after: faults
                 .map(|fault| FaultProfile::of(&fault.kind, &fault.settings).family)
                 .collect(),

@@ -78,6 +78,7 @@ pub fn title(finding: &Finding) -> String {
     if !finding.breach.name.is_empty() {
         title += &format!(": {}", finding.breach.name);
     }
+    title += finding.breach.suffix();
     if finding.is_split {
         let families = Vec::from_iter(finding.after.iter().map(|family| family.words().into()));
         title += &format!(" after {}", text::list(&families));

@@ -51,7 +51,7 @@ fn right_nodes_are_valid_in_all_workloads() {
 fn wrong_answers_are_found() {
     check("-w echo --node-count 1 -- echoes-another-text", 1, "has the text of its request");
     check("-w unique-ids --node-count 2 -- counts-alone", 1, "INVALID: Duplicate ID");
-    check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "INVALID: Wrong count");
+    check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "INVALID: Counter too low");
     check("-w lin-kv --node-count 1 -- swaps-anyway", 1, "INVALID: Stale compare-and-set");
 }
 

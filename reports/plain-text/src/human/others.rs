@@ -1,5 +1,6 @@
 //! The anomalies of a run besides the one in its first line.
 
+use wrack_checkers::explanation::is_excess;
 use wrack_history::{Anomaly, Run};
 
 use super::sections::left_out;
@@ -28,9 +29,10 @@ pub fn anomalies(run: &Run) -> Vec<String> {
             None => finding,
         }
     };
-    // Many early anomalies of one guarantee must not hide another guarantee.
+    // Many early anomalies of one guarantee must not hide another guarantee, nor losses a duplicate.
+    let kind = |anomaly: &Anomaly| (anomaly.code.clone(), is_excess(anomaly));
     let is_repeated = |place: usize| {
-        groups[..place].iter().chain([&first]).any(|other| other[0].code == groups[place][0].code)
+        groups[..place].iter().chain([&first]).any(|other| kind(other[0]) == kind(groups[place][0]))
     };
     let mut shown: Vec<usize> = (0..groups.len()).collect();
     shown.sort_by_cached_key(|place| is_repeated(*place));

@@ -9,6 +9,7 @@ use wrack_history::{Operation, Outcome, Settings, Value};
 use wrack_sequential::bank::as_pairs;
 use wrack_sequential::is_refused;
 
+use crate::explanation::wrong_total;
 use crate::support::words::list;
 
 type Balances = Vec<(Value, i64)>;
@@ -59,11 +60,12 @@ impl<'a> Expected<'a> {
         }
     }
 
-    /// Why a read is wrong. The first read sets what is expected if nothing else does.
-    pub fn contradiction(&mut self, read: &Operation) -> Option<String> {
+    /// The kind of a wrong read, and why it is wrong. The first read sets what is expected if nothing else does.
+    pub fn contradiction(&mut self, read: &Operation) -> Option<(&'static str, String)> {
+        const OTHER: &str = "Wrong balances";
         let found = match balances(&read.result) {
             Ok(found) => found,
-            Err(why) => return Some(why),
+            Err(why) => return Some((OTHER, why)),
         };
         let (names, sum) = (accounts(&found), total(&found));
         let start = *self.total.get_or_insert(sum);
@@ -71,16 +73,21 @@ impl<'a> Expected<'a> {
             names.iter().filter(|name| !self.created.contains_key(name)).cloned().collect()
         });
         if let Some(why) = self.wrong_accounts(read, &found, &names) {
-            return Some(why);
+            return Some((OTHER, why));
         }
         let (least, most) = self.opened_money(read, &names);
         let (least, most) = (start + least, start + most);
         if !(least..=most).contains(&sum) {
             let up_to = if least == most { String::new() } else { format!(" to {most}") };
-            return Some(format!("a total of {sum} instead of {least}{up_to}"));
+            return Some((
+                wrong_total(sum, most),
+                format!("a total of {sum} instead of {least}{up_to}"),
+            ));
         }
         let negative = found.iter().find(|(_, balance)| *balance < 0 && !self.overdraft);
-        negative.map(|(name, balance)| format!("a negative balance of {balance} in account {name}"))
+        negative.map(|(name, balance)| {
+            (OTHER, format!("a negative balance of {balance} in account {name}"))
+        })
     }
 
     fn wrong_accounts(

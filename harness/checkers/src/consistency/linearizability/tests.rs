@@ -243,7 +243,7 @@ fn a_counter_loses_no_add() {
                    p2 add  k 1 15..30
                    p3 read k - 40..50 1";
     GUARANTEE.on("counter", history).rejects(
-        "Wrong count: process 3 read k = 1, but the result should have been at least 2. Proof: 2 \
+        "Counter too low: process 3 read k = 1, but the result should have been at least 2. Proof: 2 \
          increments totalling 2 had already completed",
     );
 }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use wrack_checkers::explanation::is_excess;
 use wrack_history::picture::Cause;
 use wrack_history::stack::{Act, Hit, Stack};
 use wrack_history::{Anomaly, FaultKind, Run, SmolStr};
@@ -44,8 +45,8 @@ pub fn find_all(run: &Run, case: Case<'_>) -> (Vec<Cause>, Vec<Option<Conditions
 struct Collector<'a> {
     trials: Trials<'a>,
     timeline: &'a Timeline<'a>,
-    /// The guarantee, the assertion and the kind of the nearest fault of each anomaly that got runs.
-    tested: BTreeSet<(SmolStr, Option<SmolStr>, Option<SmolStr>)>,
+    /// The guarantee, the direction, the assertion and the kind of the nearest fault of each anomaly that got runs.
+    tested: BTreeSet<(SmolStr, bool, Option<SmolStr>, Option<SmolStr>)>,
     /// Whether the current anomaly is one of them.
     is_tested: bool,
     found: Vec<Option<Conditions>>,
@@ -60,7 +61,12 @@ impl Reruns for Collector<'_> {
         let (run, all) = (self.timeline.run, suspects::find_all(self.timeline, anomaly));
         let near = suspects::likeliest(&all).map(|at| all[at]).filter(|it| it.likelihood.is_near);
         let assertion = asserted::name(run, anomaly).cloned();
-        let key = (anomaly.code.clone(), assertion, near.map(|it| kind(run, it.fault)));
+        let key = (
+            anomaly.code.clone(),
+            is_excess(anomaly),
+            assertion,
+            near.map(|it| kind(run, it.fault)),
+        );
         self.is_tested = self.tested.insert(key);
         if self.is_tested {
             self.trials.renew(&anomaly.code);

@@ -1,5 +1,6 @@
 //! Whether another run of a seed shows the same anomaly. An operation has the same id in all of them.
 
+use wrack_checkers::explanation::is_excess;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Run, SmolStr};
@@ -64,7 +65,8 @@ impl<'a> Identity<'a> {
     }
 
     pub fn is(&self, one: &Trail) -> bool {
-        (&one.anomaly.code, &one.anomaly.key) == (&self.anomaly.code, &self.anomaly.key)
+        self.is_same_kind(one)
+            && one.anomaly.key == self.anomaly.key
             && match (&self.marks[..], self.origin_ns) {
                 (_, None) => true,
                 ([], _) => one.anomaly.nodes == self.anomaly.nodes && self.is_near(one, SAME_NS),
@@ -88,7 +90,13 @@ impl<'a> Identity<'a> {
     }
 
     fn of_its_code<'t>(&self, shown: &'t [Trail]) -> impl Iterator<Item = &'t Trail> {
-        shown.iter().filter(|one| one.anomaly.code == self.anomaly.code)
+        shown.iter().filter(|one| self.is_same_kind(one))
+    }
+
+    /// A run that only loses data does not reproduce a duplicate.
+    fn is_same_kind(&self, other: &Trail) -> bool {
+        other.anomaly.code == self.anomaly.code
+            && is_excess(&other.anomaly) == is_excess(self.anomaly)
     }
 
     fn is_near(&self, other: &Trail, within_ns: u64) -> bool {

@@ -50,7 +50,11 @@ pub fn explain(case: Case<'_>, run: &mut Run) -> Vec<Named> {
 }
 
 /// The name of a breach under these conditions.
-pub fn name(Breach { code, name }: &Breach, conditions: &Conditions) -> String {
+pub fn name(breach: &Breach, conditions: &Conditions) -> String {
+    name_without_direction(breach, conditions) + breach.suffix()
+}
+
+fn name_without_direction(Breach { code, name, .. }: &Breach, conditions: &Conditions) -> String {
     let what = if name.is_empty() { code.to_string() } else { format!("{code} '{name}'") };
     let Some(faults) = &conditions.faults else { return format!("{what} with an unknown cause") };
     let faults = BTreeSet::from_iter(faults.iter().map(|kind| family(kind).to_owned()));
@@ -76,14 +80,18 @@ pub fn name(Breach { code, name }: &Breach, conditions: &Conditions) -> String {
 /// The pattern for an anomaly in a baseline, whose format stores only the [`name`]. A sweep cannot tell functions apart
 /// without reruns, so they are ignored. `None` if the cause was unknown.
 pub fn pattern(name: &str, catalogue: &Catalogue) -> Option<KnownFinding> {
-    let Some((code, rest)) = name.split_once(' ') else {
+    if name == wrack_checkers::EXIT {
         return Some(KnownFinding::Guarantee(name.into()));
-    };
+    }
+    let too_many = Some(name.ends_with(Breach::TOO_MANY));
+    let name = name.trim_end_matches(Breach::TOO_MANY);
+    // A bare code matches after any faults.
+    let (code, rest) = name.split_once(' ').unwrap_or((name, WITHOUT_FAULT));
     let (name, conditions) = match rest.strip_prefix('\'') {
         Some(quoted) => quoted.rsplit_once("' ")?,
         None => ("", rest),
     };
-    let breach = Breach { code: code.into(), name: name.into() };
+    let breach = Breach { code: code.into(), name: name.into(), too_many };
     let when = conditions.split(", in ").next()?;
     if when == WITHOUT_FAULT {
         return Some(KnownFinding::Anomaly { breach, after: BTreeSet::new() });
@@ -142,7 +150,8 @@ mod tests {
         let mut kinds = vec![vec![], vec!["drift", "loss", "power-failure"], vec!["my-own"]];
         kinds.extend(["crash", "disk-full", "pause", "clock-step"].map(|kind| vec![kind]));
         for assertion in ["", "users' carts are paid after a restart, in full"] {
-            let breach = Breach { code: "ASSERT".into(), name: assertion.into() };
+            let breach =
+                Breach { code: "ASSERT".into(), name: assertion.into(), too_many: Some(true) };
             assert_eq!(pattern(&name(&breach, &Conditions::default()), &catalogue), None);
             for kinds in &kinds {
                 let faults = Some(kinds.iter().map(SmolStr::new).collect());

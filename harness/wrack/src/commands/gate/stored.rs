@@ -179,7 +179,7 @@ fn explain(case: Case<'_>, record: SweepRecord, again: Executed) -> Result<Expla
     let now = again.record.sightings;
     let mut gone = Vec::from_iter(record.sightings().into_iter().map(|sighting| sighting.breach));
     gone.retain(|it| {
-        record.foreign.contains(&it.code) && now.iter().all(|other| other.breach != *it)
+        record.foreign.contains(&it.code) && now.iter().all(|other| !other.breach.fits(it))
     });
     gone.dedup();
     let scenario = &case.scenario.branched(&record.seed);

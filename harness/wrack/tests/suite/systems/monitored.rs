@@ -132,7 +132,7 @@ fn with_a_bound_only_settled_reads_are_judged_unless_more_is_promised() {
     project.change("'append-set'", "'payments'").change("add = ", "charge = ");
     let left_out = "left out: counter-bounds for reads before the final ones";
     project.change("'GET /{key}", "'GET /sum/{key}").check(RUN, 0, &["late, not lost", left_out]);
-    project.change("settles_within = '9s'", "").check(RUN, 1, &["Wrong count"]);
+    project.change("settles_within = '9s'", "").check(RUN, 1, &["Counter too low"]);
 }
 
 #[test]

@@ -70,7 +70,7 @@ fn the_planted_bugs_of_the_shop_are_found() {
     if !lacks(&[Need::Namespaces]) {
         check_built_in(&[
             ("charges", "shop-charges", "changes were sent again with the same id"),
-            ("charges", "shop-double-charge", "Wrong count: "),
+            ("charges", "shop-double-charge", "Counter too high: "),
             ("orders", "shop-orders", "valid    no-oversell"),
             ("orders", "shop-oversell", "Oversold: "),
             ("transfers", "shop-transfers", "valid    conservation"),

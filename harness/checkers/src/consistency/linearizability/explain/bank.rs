@@ -6,6 +6,7 @@ use wrack_history::{Operation, Value};
 use wrack_sequential::bank::as_pairs;
 
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::wrong_total;
 use crate::support::words::{count, done_at};
 
 /// The number of accounts whose wrong balance the text mentions.
@@ -117,7 +118,8 @@ impl<'a> Explainer<'a> {
                 return None;
             }
             let text = format!(
-                "Wrong total: {} found {sum} across all accounts instead of {total}",
+                "{}: {} found {sum} across all accounts instead of {total}",
+                wrong_total(sum, total),
                 self.the_read(read),
             );
             explanation(text, [read])

@@ -7,7 +7,7 @@ use wrack_history::{Operation, Outcome};
 use wrack_sequential::counter::is_increment;
 
 use super::{Explainer, Explanation, explanation};
-use crate::explanation::PROOF;
+use crate::explanation::{PROOF, wrong_counter};
 use crate::support::words::{count, done_at};
 
 /// The maximum number of operations that are compared with all others.
@@ -87,8 +87,9 @@ impl<'a> Explainer<'a> {
                 _ => return None,
             };
             let (sum, adds) = bound;
+            let kind = wrong_counter(added, sum);
             let text = format!(
-                "Wrong count: {}, but the result should have been at {side} {}{PROOF}{} totalling \
+                "{kind}: {}, but the result should have been at {side} {}{PROOF}{} totalling \
                  {sum} {words}",
                 self.sentence(own),
                 first.saturating_add(sum).saturating_add(learned.sum - learned.base),
@@ -116,8 +117,9 @@ impl<'a> Explainer<'a> {
             if (least..=most).contains(&learned.base) {
                 return None;
             }
+            let kind = wrong_counter(learned.base, most);
             let text = format!(
-                "Wrong count: {}, although the counter was between {least} and {most}{PROOF}the \
+                "{kind}: {}, although the counter was between {least} and {most}{PROOF}the \
                  result implies a value of {}, but the completed adds total {before}, and those \
                  in flight cannot make up the difference",
                 self.sentence(own),

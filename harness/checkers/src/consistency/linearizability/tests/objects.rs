@@ -160,7 +160,7 @@ fn transfers_keep_the_total_of_all_accounts() {
     assert_eq!(judge("[[a,100],[b,0]]"), "");
     assert_eq!(
         judge("[[a,100],[b,1]]"),
-        "Wrong total: process 1's read of k found 101 across all accounts instead of 100"
+        "Total too high: process 1's read of k found 101 across all accounts instead of 100"
     );
     assert_eq!(
         judge("[[a,101],[b,-1]]"),
