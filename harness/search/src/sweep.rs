@@ -62,8 +62,8 @@ pub struct GroupReport {
     pub failures: Vec<Seed>,
     /// Seeds whose run is inconclusive, in order.
     pub unknown: Vec<Seed>,
-    /// The upper limit for the share of failing seeds, at 95 % confidence. Only if no run failed
-    /// and the seeds were not chosen by a guide.
+    /// The upper limit for the share of failing seeds, at 95 % confidence. Only if no run failed,
+    /// no guide chose the seeds, and no planned outage is untested.
     pub at_most: Option<f64>,
     /// The simulated time, in virtual nanoseconds.
     pub simulated_ns: u64,
@@ -410,6 +410,7 @@ pub fn report(tallies: &[Tally]) -> Report {
     let groups = tallies.iter().map(|tally| {
         let group = &tally.group;
         let is_valid = group.expected == "valid" && group.standing == Standing::AsExpected;
+        let is_fair_sample = !tally.guided && tally.outages.iter().all(|cell| cell.seeds > 0);
         let standing = tally.standing();
         let as_expected = standing == Standing::AsExpected;
         let ineffective = tally.faults.iter().filter(|(_, had_effect)| !**had_effect);
@@ -424,7 +425,7 @@ pub fn report(tallies: &[Tally]) -> Report {
             standing,
             failures: sorted(&tally.failures),
             unknown: sorted(&tally.unknown),
-            at_most: (is_valid && !tally.guided).then(|| at_most(group.verdicts)),
+            at_most: (is_valid && is_fair_sample).then(|| at_most(group.verdicts)),
             simulated_ns: tally.simulated_ns,
             sometimes: tally.sometimes.clone(),
             cells: tally.cells.clone(),

@@ -188,7 +188,10 @@ impl LoadDraw<'_> {
     /// Most requests are reads, because each change without an answer makes the history harder to judge.
     fn many_readers(&mut self) {
         let workload = &mut self.scenario.workload;
-        workload.clients = workload.clients.max(MANY_CLIENTS);
+        // Each client program is a process with its own connections, so more of them would mostly add cost.
+        if !self.system.client.is_program() {
+            workload.clients = workload.clients.max(MANY_CLIENTS);
+        }
         workload.rate_per_kilosecond = OUTAGE_SPEED * KILO;
         let reads =
             workload.mix.iter_mut().filter(|(name, _)| wrack_sequential::only_observes(name));

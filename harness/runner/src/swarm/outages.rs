@@ -20,6 +20,8 @@ struct Service {
     members: Vec<SmolStr>,
     /// The members that the search may hit.
     exposed: Vec<SmolStr>,
+    /// Whether the leader that the system reports is one of several exposed members of this service.
+    has_leader: bool,
 }
 
 impl Service {
@@ -37,7 +39,13 @@ impl Service {
         let mut exposed = members.clone();
         exposed.retain(|member| !system.search.spared.contains(member));
         let name = if kind.name.is_empty() { &system.name } else { &kind.name };
-        Self { name: name.clone(), members, exposed }
+        let serves_all_clients =
+            system.client.to.iter().all(|member| kind.members.contains(member));
+        let has_leader = system.tells_leader()
+            && serves_all_clients
+            && exposed.len() > 1
+            && system.search.spared.is_empty();
+        Self { name: name.clone(), members, exposed, has_leader }
     }
 
     fn majority(&self) -> usize {
@@ -153,7 +161,10 @@ impl<'a> OutagePlan<'a> {
         let is_planned = step.is_some();
         let step = step.map_or_else(|| self.random_step(stream), |step| self.steps[step as usize]);
         let mut down = self.services[step.service].exposed.clone();
-        stream.shuffle(&mut down);
+        // If the system does not report its leader, the member that starts first is the likeliest one.
+        if !is_planned {
+            stream.shuffle(&mut down);
+        }
         down.truncate(step.member_count);
         down.sort();
         let mut late_crashes = Vec::new();
@@ -166,9 +177,9 @@ impl<'a> OutagePlan<'a> {
             // The restart of one member can hide what the crash of another one did.
             late_crashes.truncate(1);
         }
-        let is_one_cluster = self.system.kinds.len() == 1 && self.system.tells_leader();
+        let has_leader = self.services[step.service].has_leader;
         let target = match &down[..] {
-            [_] if is_planned && is_one_cluster && late_crashes.is_empty() => {
+            [_] if is_planned && has_leader && late_crashes.is_empty() => {
                 Target::Role("leader".into())
             }
             [member] => Target::Node(member.clone()),
