@@ -12,7 +12,7 @@ from pathlib import Path
 from threading import Event
 from typing import Any
 
-from known import HERE
+from known import HERE, read
 from packages import CACHE, Failure, install, run_main
 from processor import Meter
 from search import OUTPUT, RUNS, SAMPLE_S, complete_lines, end, program, start
@@ -60,6 +60,7 @@ def seed_range(text: str) -> range:
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="a system; by default all")
+    parser.add_argument("--controls", action="store_true", help="the blind bugs' controls instead")
     for name, kind, default, meaning in (
         ("--wrack", str, "wrack", "the program"),
         ("--seeds", seed_range, "0..50", "the seeds of each system"),
@@ -75,14 +76,29 @@ def parse() -> argparse.Namespace:
     return options
 
 
-def install_chosen(names: list[str], file: Path, cache: Path) -> list[System]:
-    entries = tomllib.loads(file.read_text(encoding="utf-8"))
+def controls() -> dict[str, Any]:
+    """The controls of the blind bugs, as entries of correct.toml."""
+    return {
+        bug.name: {
+            "hard": f"the control of a bug in {bug.program}",
+            "system": bug.control.system,
+            "packages": bug.control.packages,
+        }
+        for bug in read()
+        if bug.is_blind and bug.control
+    }
+
+
+def install_chosen(options: argparse.Namespace) -> list[System]:
+    names = options.names
+    file = options.list.resolve()
+    entries = controls() if options.controls else tomllib.loads(file.read_text(encoding="utf-8"))
     if unknown := [name for name in names if name not in entries]:
         raise Failure(f"there is no system {unknown[0]}: choose from {', '.join(entries)}")
     systems = []
     for name in dict.fromkeys(names or entries):
         entry = entries[name]
-        packages = install(tuple(entry["packages"]), cache)
+        packages = install(tuple(entry["packages"]), options.cache.resolve())
         print(f"{name}: packages in {packages}", file=sys.stderr)
         systems.append(System(name, entry["hard"], file.parent / entry["system"], packages))
     return systems
@@ -113,7 +129,7 @@ def measure(system: System, wrack: Path, seeds: range, results: Path, stop: Even
 def main() -> int:
     options, stop = parse(), Event()
     wrack, results = program(options.wrack), options.results.resolve()
-    systems = install_chosen(options.names, options.list.resolve(), options.cache.resolve())
+    systems = install_chosen(options)
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
     with ThreadPoolExecutor(options.jobs) as pool:
