@@ -63,7 +63,7 @@ pub enum Theme {
 }
 
 /// The order in which seeds take the themes. A theme that more bugs need occurs twice.
-const CYCLE: [Theme; 23] = [
+const CYCLE: [Theme; 22] = [
     Theme::AfterAnswer,
     Theme::Races,
     Theme::LostResponses,
@@ -85,7 +85,6 @@ const CYCLE: [Theme; 23] = [
     Theme::IdlePeriods,
     Theme::Burst,
     Theme::DuringStall,
-    Theme::Outage,
     Theme::Outage,
 ];
 

@@ -12,6 +12,7 @@ use wrack_history::{FaultKind, Setting, SmolStr, Target};
 
 use super::{Script, Span};
 use crate::partition::REFUSE;
+use crate::swarm::incident::cut_off;
 use crate::swarm::theme::CRASH;
 
 /// The length of the fault phase. In the general search, a tick is a second.
@@ -45,6 +46,10 @@ impl Script<'_> {
         let Some(outage) = self.conditions.outage else { return };
         let tick_ns = self.phase_ns / TICKS / MS * MS;
         let mut settings = vec![("target", Setting::Target(outage.target.clone()))];
+        // A leader that is cut off can only serve stale data if some clients still reach it.
+        if outage.fault == FaultKind::Partition && matches!(outage.target, Target::Role(_)) {
+            settings = cut_off(outage.target.clone(), self.conditions, &mut self.stream);
+        }
         if outage.fault == FaultKind::Partition && outage.kind == OutageKind::Refusing {
             settings.push(("mode", Setting::Choice(REFUSE.into())));
         }

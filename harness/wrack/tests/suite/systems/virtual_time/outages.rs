@@ -81,7 +81,7 @@ fn the_first_round_tests_every_outage_and_no_theme_accuses_a_correct_stack() {
     let folder = stack("correct", "", "");
     wrack(
         &folder,
-        "sweep --system system.toml --jobs 1 --seeds 0..31",
+        "sweep --system system.toml --jobs 1 --seeds 0..30",
         0,
         "outages: 14 of 14 tested\n",
     )
