@@ -1,5 +1,5 @@
 //! A scenario whose file was moved or renamed keeps its place in baseline and policy, and so does a finding whose
-//! name has become longer.
+//! name has changed in an upgrade.
 
 use std::collections::BTreeSet;
 
@@ -7,10 +7,13 @@ use wrack_history::gate::{Class, Finding, Level};
 use wrack_scenario::{Allowance, Policy};
 use wrack_search::sweep::Breach;
 
-use super::{Known, plain};
+use super::{Known, allowance, plain};
 use crate::baseline::{Baseline, BaselineGroup};
 use crate::observed::Observed;
 use crate::problem::Problem;
+
+/// The revision of the engine from which an exit is named by its fatal error.
+const EXITS_RENAMED: u32 = 23;
 
 /// Policy and baseline with today's names, and a note for each new name of a scenario.
 ///
@@ -50,6 +53,9 @@ pub(super) fn follow(
             groups.find(|old| old.scenario == group.scenario && old.variant == group.variant)
         {
             follow_excesses(group, &mut policy, old);
+            if baseline.revision < EXITS_RENAMED {
+                follow_exits(group, &mut policy, old);
+            }
         }
     }
     (policy, Some(baseline), notes)
@@ -111,4 +117,27 @@ fn follow_excesses(group: &Observed, policy: &mut Policy, old: &mut BaselineGrou
         }
         policy.allowed[index].finding = name;
     }
+}
+
+/// An exit of the baseline that no seed showed stands for one new exit whose name differs only in the error.
+fn follow_exits(group: &Observed, policy: &mut Policy, old: &mut BaselineGroup) {
+    for name in group.seen.keys().filter(|name| without_error(name).is_some()) {
+        if old.findings.contains_key(name) {
+            continue;
+        }
+        let is_former = |former: &String, _: &mut u64| {
+            !group.seen.contains_key(former) && without_error(former) == without_error(name)
+        };
+        let Some((former, count)) = old.findings.extract_if(.., is_former).next() else { continue };
+        old.findings.insert(name.clone(), count);
+        if let Some(allowed) = allowance(policy, group, &former).cloned() {
+            policy.allowed.push(Allowance { finding: name.clone(), ..allowed });
+        }
+    }
+}
+
+/// The parts around the error in a stored name such as `EXIT 'web exits with code 1, TypeError' after a restart`.
+fn without_error(name: &str) -> Option<(&str, &str)> {
+    let (exit, conditions) = name.strip_prefix("EXIT '")?.rsplit_once("' ")?;
+    Some((exit.split(", ").next()?, conditions))
 }

@@ -361,3 +361,18 @@ fn a_duplicate_that_was_allowed_under_its_earlier_name_stays_allowed() {
         assert_eq!(now.all().len(), count);
     }
 }
+
+#[test]
+fn an_exit_that_was_allowed_under_another_error_stays_allowed_after_the_upgrade() {
+    let name = |exit: &str| format!("EXIT '{exit}' after a restart");
+    let exits = |exit: &str| Observed { seen: [(name(exit), seen(&[3]))].into(), ..bad(&[3]) };
+    let former = "web exits with code 1, Error: lost the cache";
+    let mut policy = allowing();
+    policy.allowed[0].finding = name(former);
+    let mut before = baseline(&[exits(former)]);
+    let level = |before: &Baseline, exit| gate(&policy, Some(before), &[exits(exit)]).level;
+    assert_eq!(level(&before, "web exits with code 1, TypeError"), Level::Warning);
+    assert_eq!(level(&before, "db exits with code 1, TypeError"), Level::Failure);
+    before.revision = 23;
+    assert_eq!(level(&before, "web exits with code 1, TypeError"), Level::Failure);
+}
