@@ -29,7 +29,8 @@ class Handler(BaseHTTPRequestHandler):
         self.send_response_only(forward(key, *value) if function == "add" else 200)
         self.end_headers()
         values = [number for name, number in changes if name == key]
-        results = {"sum": sum(values), "all": values, "drift": [0, -1, 1][min(len(changes) // 9, 2)]}
+        drift = [0, -1, 1][min(len(changes) // 9, 2)]
+        results = {"sum": sum(values), "all": values, "drift": drift}
         self.wfile.write(json.dumps(results.get(function)).encode())
 
 

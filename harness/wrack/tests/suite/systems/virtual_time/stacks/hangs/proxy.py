@@ -1,4 +1,4 @@
-"""An event loop in front of the store. From its 40th request on, it `awaits` or `blocks` for ever."""
+"""An asyncio proxy for the store. From its 40th request on, it `awaits` or `blocks` for ever."""
 
 import asyncio
 import sys
