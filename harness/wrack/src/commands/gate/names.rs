@@ -159,7 +159,9 @@ mod tests {
                 let after = kinds.iter().map(|kind| FaultProfile::of_kind(kind).family).collect();
                 let expected = Some(KnownFinding::Anomaly { breach: breach.clone(), after });
                 assert_eq!(pattern(&name, &catalogue), expected);
-                assert_eq!(pattern(&format!("{name}, in save from pay"), &catalogue), expected);
+                let located =
+                    name.replace(Breach::TOO_MANY, ", in save from pay") + Breach::TOO_MANY;
+                assert_eq!(pattern(&located, &catalogue), expected);
             }
         }
     }
