@@ -17,12 +17,17 @@ pub(super) trait Field: Sized {
     fn read(value: &Value) -> Option<Self>;
 }
 
+/// A field that was added later is left out while it has its default, so an earlier result is written as it was read.
+fn unless_default<T: Field + Default + PartialEq>(field: &T) -> Option<Value> {
+    (*field != T::default()).then(|| field.write())
+}
+
 /// A struct is a list of these fields, in this order.
 macro_rules! structs {
     ($($type:ident { $($field:ident),+ $(; $added:ident)? })+) => {$(
         impl Field for $type {
             fn write(&self) -> Value {
-                Value::list([$(self.$field.write(),)+ $(self.$added.write())?])
+                Value::list([$(self.$field.write()),+].into_iter()$(.chain(unless_default(&self.$added)))?)
             }
 
             fn read(value: &Value) -> Option<Self> {
