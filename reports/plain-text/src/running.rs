@@ -70,7 +70,7 @@ pub fn lasting_refusal(run: &Run) -> Option<String> {
 fn lateness(Settling { unfinished_ns, finished_ns }: Settling) -> Option<String> {
     let waited = text::short_duration(finished_ns.unwrap_or(unfinished_ns?));
     unfinished_ns.map(|_| match finished_ns {
-        Some(_) => format!("late, not lost: the last acknowledged change arrived after {waited}"),
+        Some(_) => format!("late, not lost: the last change arrived after {waited}"),
         None => format!("the final reads waited {waited} for missing changes (`settles_within`)"),
     })
 }

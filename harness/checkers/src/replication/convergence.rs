@@ -82,6 +82,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             EventKind::Stuck { operation } => Some(operation),
             _ => None,
         }));
+    let awaited_until_ns = awaited_until_ns(evidence);
     for (&key, operations) in evidence.by_key() {
         let mut reads = settled.remove(key).unwrap_or_default();
         // A read of a log from an offset returns only a part of it.
@@ -96,7 +97,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         let value = state(evidence, &first.result);
         if others.iter().all(|read| state(evidence, &read.result) == value) {
             reads.iter().for_each(|read| tally.look(read, false));
-            sizes.record(first, took(evidence, operations, &value));
+            sizes.record(first, took(evidence, operations, &value, awaited_until_ns));
             continue;
         }
         let in_flight = InFlight::new(evidence, operations, &applied);
@@ -181,8 +182,21 @@ fn stayed_apart(evidence: &Evidence<'_>, operations: &[&Operation], pair: [&Oper
     pair.iter().all(|read| read.invoke.ns.saturating_sub(since_ns) >= STUCK_NS)
 }
 
-/// The time from the last change to the last read that returned another value, in nanoseconds.
-fn took(evidence: &Evidence<'_>, operations: &[&Operation], value: &[&Value]) -> u64 {
+/// When a running system's wait for late changes ended, if there was one. The history lacks the reads of that wait.
+fn awaited_until_ns(evidence: &Evidence<'_>) -> Option<u64> {
+    evidence.derived.events.iter().find_map(|event| match event.kind {
+        EventKind::Settling(settling) => settling.unfinished_ns.and(Some(event.ns)),
+        _ => None,
+    })
+}
+
+/// The time from the last change to the last read that returned another value, or to the end of that wait, in nanoseconds.
+fn took(
+    evidence: &Evidence<'_>,
+    operations: &[&Operation],
+    value: &[&Value],
+    awaited_until_ns: Option<u64>,
+) -> u64 {
     let over = changes_over(operations);
     let begin = over.map_or(0, |over| over.ns).max(evidence.phases.heal_ns);
     let other = |read: &&&Operation| {
@@ -192,7 +206,8 @@ fn took(evidence: &Evidence<'_>, operations: &[&Operation], value: &[&Value]) ->
             && state(evidence, &read.result) != value
     };
     let last = operations.iter().rev().find(other);
-    last.map_or(0, |read| read.complete.ns.saturating_sub(begin))
+    let end_ns = last.map(|read| read.complete.ns).max(awaited_until_ns);
+    end_ns.map_or(0, |ns| ns.saturating_sub(begin))
 }
 
 fn anomaly([one, other]: [&Operation; 2], is_stuck: bool) -> Anomaly {

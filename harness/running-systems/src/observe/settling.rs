@@ -27,6 +27,8 @@ pub(crate) struct Wait {
     /// Whether missing changes are looked for after each quarter of the wait. A look can cost as much as a second of load.
     is_coarse: bool,
     settling: Settling,
+    /// How long after the end of the clients a look last found that replicas had yet to converge.
+    unconverged_ns: Option<u64>,
     /// When the next look is due.
     due_ns: u64,
     /// When a look last found a member that had yet to recover. Bounds count from there.
@@ -71,7 +73,10 @@ impl Wait {
             Some(false) if readers.close_programs() => due_ns,
             _ if is_held || may_recover => due_ns,
             _ => match self.compare(readers, &look, began_ns - served_ns) {
-                Pending::Bounded => due_ns,
+                Pending::Bounded => {
+                    self.unconverged_ns = Some(began_ns - stopped_ns);
+                    due_ns
+                }
                 other => return other,
             },
         };
@@ -80,7 +85,14 @@ impl Wait {
 
     /// Whether members agree, after they have had this time for it.
     fn compare(&mut self, readers: &mut Readers, look: &Look, waited_ns: u64) -> Pending {
-        let Err(doubt) = readers.compare(look) else { return Pending::Nothing };
+        let looked_ns = readers.shared.now_ns() - readers.shared.quieten().stopped_ns;
+        let Err(doubt) = readers.compare(look) else {
+            if self.unconverged_ns.is_some() && !self.lacks_change() {
+                self.settling =
+                    Settling { unfinished_ns: self.unconverged_ns, finished_ns: Some(looked_ns) };
+            }
+            return Pending::Nothing;
+        };
         if look.is_unserved {
             self.doubt = Some(doubt);
             return Pending::Nothing;

@@ -67,7 +67,7 @@ fn command(mode: &str) -> String {
 fn late_work_is_awaited_and_measured() {
     let slo = "[[slo]]\nmetric = 'settling-time'\nat_most = '5s'\n";
     let Some(project) = Project::new("late", "", slo) else { return };
-    project.check(RUN, 0, &["late, not lost: the last acknowledged change arrived after "]);
+    project.check(RUN, 0, &["late, not lost: the last change arrived after "]);
     project.check(IN_REAL_TIME, 0, &["late, not lost"]);
     project.change("'5s'", "'2s'").check(RUN, 1, &["MISSED: ", "MISSED  settling-time at most 2s"]);
 }
