@@ -2,6 +2,7 @@
 
 mod tried;
 
+use wrack_history::duration::MILLISECOND;
 use wrack_history::outage_matrix::{
     Affected, LONG_NS, Outage, OutageCase, OutageKind, OutageScope,
 };
@@ -12,6 +13,9 @@ use wrack_scenario::system::Kind;
 use wrack_sim::Stream;
 
 pub use tried::tried_outages;
+
+/// A shorter interruption does not count as an outage, because callers may not even notice it.
+const SHORT_NS_MIN: u64 = 250 * MILLISECOND;
 
 /// The members that are started in the same way.
 struct Service {
@@ -136,6 +140,9 @@ impl<'a> OutagePlan<'a> {
         let mut cases = Vec::new();
         for step in &self.steps {
             let bound_ns = self.system.search.fault_bounds_ns.get(step.fault.name());
+            if bound_ns.is_some_and(|ns| *ns < SHORT_NS_MIN) {
+                continue;
+            }
             let can_be_long = bound_ns.is_none_or(|ns| *ns >= LONG_NS);
             let mut outages = vec![Outage::Short(step.kind)];
             if can_be_long {

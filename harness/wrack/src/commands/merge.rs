@@ -59,6 +59,9 @@ pub fn merge(
     if absent > 0 {
         errln!("{absent} runs of the plan are missing: none of these folders contains them");
     }
-    let view = View { format, is_verbose, advice: &|_| None, before_summary: &|| {} };
+    let advice = |group: &sweep::GroupReport| {
+        plan.systems.get(&group.summary.scenario)?.caveats(group.summary.seeds)
+    };
+    let view = View { format, is_verbose, advice: &advice, before_summary: &|| {} };
     sweeps::finish(out, &plan, &tallies, &view)
 }

@@ -37,6 +37,17 @@ impl SweptSystem {
             limits: limits(&system.search).filter(|_| scenario.kind == ScenarioKind::Search),
         })
     }
+
+    /// What a search of this many seeds has left out, indented for a terminal.
+    pub fn caveats(&self, seeds: u64) -> Option<String> {
+        let mut text = String::new();
+        if seeds < self.round {
+            text +=
+                &format!("  too few seeds: run the seeds 0..{} to cover all themes\n", self.round);
+        }
+        text.extend(self.limits.iter().map(|limits| format!("  narrowed: {limits}\n")));
+        Some(text).filter(|text| !text.is_empty())
+    }
 }
 
 pub(super) fn digest(system: &System) -> String {

@@ -10,7 +10,7 @@ use wrack_history::fault_detail::{
 use wrack_history::outage_matrix::{LATE_NS, LONG_NS, Outage, OutageCase, OutageKind};
 use wrack_scenario::Scenario;
 
-use super::Service;
+use super::{SHORT_NS_MIN, Service};
 use crate::swarm::themed_system;
 
 /// The outages among the faults of a run. Empty unless the scenario searches a system.
@@ -25,6 +25,9 @@ pub fn tried_outages(scenario: &Scenario, faults: &[ResolvedFault]) -> BTreeSet<
         let Some(scope) = service.scope(count) else { continue };
         let Some(kind) = outage_kind(fault) else { continue };
         let Some((start_ns, end_ns)) = fault.injected_ns.zip(fault.healed_ns) else { continue };
+        if end_ns < start_ns + SHORT_NS_MIN {
+            continue;
+        }
         let mut add = |outage| cases.insert(OutageCase { scope: scope.clone(), outage });
         add(if end_ns >= start_ns + LONG_NS { Outage::Long(kind) } else { Outage::Short(kind) });
         let is_late_crash = |other: &&ResolvedFault| {

@@ -67,6 +67,9 @@ fn the_first_planned_outage_outlasts_a_callers_patience_and_fills_two_cells() {
     let tested = Value::from_iter(tested.map(|cell| json!([cell["service"], cell["outage"]])));
     assert_eq!(tested, json!([["db", { "short": "refusing" }], ["db", { "long": "refusing" }]]));
     assert_eq!(read(&folder, "wrack-sweep/report.html").matches("not tried</span>").count(), 10);
+    wrack(&folder, "merge wrack-sweep --out merged", 1, "outages: 2 of 12 tested")
+        .prints("narrowed: pause up to 2s")
+        .prints("too few seeds");
 }
 
 #[test]
