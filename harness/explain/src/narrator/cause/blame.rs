@@ -1,5 +1,6 @@
 //! The last sentences of a cause, which name the faults.
 
+use wrack_history::FaultKind;
 use wrack_history::duration::SECOND;
 use wrack_history::fault::failpoints::NEW_PLACE;
 use wrack_plain_text::{cause, fault, text};
@@ -12,6 +13,7 @@ use super::rerun::Seen;
 use super::targets;
 use super::trials::{Doubt, Shown};
 
+const LOST_RESPONSE: &str = "Each reset discards a response that the server has already sent, so check how the caller retries and reconnects";
 const NEW_VERSION: &str =
     "Suspect the new version, although no rerun with different timing has confirmed it";
 
@@ -160,8 +162,11 @@ fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> Vec<String> {
         (Some(_), Some(Seen::Nothing)) => vec![format!("It disappears without {faults}")],
         _ => necessity(context, &faults, shown.breaks_anyway),
     };
+    let is_reset = |at: &usize| context.timeline.run.faults[*at].kind == FaultKind::ConnectionReset;
     let doubt = |doubt| match doubt {
         _ if has_upgrade(context, &shown.needed) => NEW_VERSION,
+        // With other timing, resets hit other responses, so the instance always disappears.
+        Doubt::Timing if shown.needed.iter().any(is_reset) => LOST_RESPONSE,
         Doubt::Timing => {
             "That fault may only affect timing: this instance disappears when later events are timed differently"
         }

@@ -11,6 +11,8 @@ use crate::narrator::Timeline;
 pub(super) fn members(timeline: &Timeline<'_>, at: usize) -> Vec<NodeIndex> {
     let (run, fault) = (timeline.run, &timeline.run.faults[at]);
     match &fault.detail {
+        // A spared member would still be the other end of a connection that is reset.
+        _ if fault.kind == FaultKind::ConnectionReset => Vec::new(),
         FaultDetail::Nodes { members, .. }
             if members.clients.is_empty() && fault.settings.target("target").is_some() =>
         {

@@ -3,7 +3,8 @@
 use wrack_checkers::EXIT;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::fact::Reported;
-use wrack_history::{Fact, FactRecord, TraceEvent, TraceKind};
+use wrack_history::{Fact, FactRecord, FaultKind, TraceEvent, TraceKind};
+use wrack_plain_text::fault;
 use wrack_plain_text::text::{moment, short_duration};
 
 use super::{Explanation, explanation, members, timed};
@@ -35,8 +36,32 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
         let place = hit.stop.place().map(|place| format!(" {place}")).unwrap_or_default();
         format!("{name} failed to recover after {who} {}{place}", hit.stop.verb())
     });
-    let exit = Explanation { summary, ..Explanation::from_steps(timed(context.at_ns, words)) };
+    let mut exit = Explanation { summary, ..Explanation::from_steps(timed(context.at_ns, words)) };
+    let restart = context.timeline.facts.iter().rfind(is_restart);
+    if let Some(index) = restart.and_then(|restart| outage_around(context, restart)) {
+        let outage = fault::in_time(&context.timeline.run.faults[index]);
+        let words =
+            format!("{name} restarted during {outage}, and exited before that outage ended");
+        if context.needed().any(|(needed, _)| needed == index) {
+            exit.summary = Some(words);
+        } else {
+            exit.remarks.push(words);
+        }
+    }
     Some(members::harm(context, &hits).and(exit))
+}
+
+/// The fault that kept another member out of service from this restart until the anomaly.
+fn outage_around(context: &AnomalyContext<'_>, restart: &FactRecord) -> Option<usize> {
+    let run = context.timeline.run;
+    run.faults.iter().position(|fault| {
+        [FaultKind::Crash, FaultKind::Partition, FaultKind::Pause]
+            .iter()
+            .any(|kind| fault.kind == *kind)
+            && !fault.nodes.contains(&run.nodes[usize::from(restart.node)])
+            && fault.injected_ns.is_some_and(|ns| ns < restart.ns)
+            && fault.healed_ns.is_none_or(|ns| ns > context.at_ns)
+    })
 }
 
 /// A resource was created, and never destroyed.
