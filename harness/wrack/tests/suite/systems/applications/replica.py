@@ -17,7 +17,7 @@ def forward(key, value):
         urlopen(f"http://{sys.argv[1]}:8080/copy/{key}/{value}").close()
     except OSError:
         if "repairs" in sys.argv:
-            threading.Timer(4, forward, (key, value)).start()
+            threading.Timer(4.25, forward, (key, value)).start()
         return 500
     return 200
 

@@ -21,11 +21,11 @@ fn changes_with_an_unknown_outcome_must_reach_all_replicas_or_none() {
     let Some(shop) = replicas("counter", COUNTER, PARTITION) else { return };
     shop.expect(RUN, 1, &["Replicas diverged"]);
     shop.edit("{peers}", "{peers} repairs");
-    // The partition ends at 1.3 s, so the last repair comes about 3.3 s after the load.
+    // The last repair comes about 4.25 s after the partition, and 3.6 s after the load.
     shop.expect(
         "run ./case.toml -v",
         0,
-        &["converged after 3.", "the last change arrived after 3."],
+        &["converged after 4.", "the last change arrived after 3."],
     );
 }
 
