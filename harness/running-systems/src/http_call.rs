@@ -7,7 +7,7 @@ use crate::clients::response::Response;
 use crate::clients::values::{parsed, text};
 use crate::cluster::provider::OWN;
 
-/// Parts of the names of header fields with an idempotency key: that of the IETF draft, of PayPal, and of OASIS.
+/// Substrings that identify an idempotency key header, as named by the IETF draft, PayPal and OASIS.
 const KEY_FIELDS: [&str; 3] = ["idempotency", "paypal-request-id", "repeatability-request-id"];
 
 /// The parts of a request that can contain its idempotency key.

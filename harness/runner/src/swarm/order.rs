@@ -1,6 +1,6 @@
 //! Gives each seed of a system's search its theme. Only the number of the seed decides, so seeds and shards are independent.
 //!
-//! Seeds go through a cycle of themes for ever. At the beginning, every few seeds one takes a step of the outage plan instead.
+//! Seeds go through a cycle of themes for ever. The steps of the outage plan are interleaved with the first seeds.
 
 use wrack_history::Swarm;
 use wrack_nemesis::swarm::Theme;

@@ -39,7 +39,7 @@ impl Breach {
     /// Ends the name of a finding that is an excess. Baselines store it.
     pub const TOO_MANY: &str = " (too many)";
 
-    /// What distinguishes its name from that of a loss under the same guarantee.
+    /// The suffix that distinguishes an excess from a loss under the same guarantee.
     pub fn suffix(&self) -> &'static str {
         if self.too_many == Some(true) { Self::TOO_MANY } else { "" }
     }

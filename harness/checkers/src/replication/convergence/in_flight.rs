@@ -18,7 +18,7 @@ pub(super) struct InFlight<'a, 'e> {
 }
 
 impl<'a, 'e> InFlight<'a, 'e> {
-    /// `operations` are those of one key, and `applied` comes from [`first_applied`].
+    /// All `operations` must have the same key, and `applied` comes from [`first_applied`].
     pub fn new(
         evidence: &'a Evidence<'e>,
         operations: &[&'a Operation],
