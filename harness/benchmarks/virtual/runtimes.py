@@ -4,7 +4,7 @@ usage: runtimes.py WRACK FOLDER SEEDS [SYSTEM...]
 
 The first run of each seed is alone, and gives the speed. The second one shares the machine with a
 run on every other core. FOLDER must contain the stores that need a compiler: Store.class, store-go
-and store-tokio, which is the example `store` of wrack-running-systems.
+and store-tokio, which is the example `store` of wrack-cluster-driver.
 """
 
 import collections

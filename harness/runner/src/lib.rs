@@ -4,7 +4,7 @@
 //! [`judge`] turns that into a result with its verdict and objectives. On the simulator, the result
 //! depends only on scenario, variant, seed and revision.
 //!
-//! This crate starts designs and tokio services. `wrack-system-runner` adds real programs, as entries
+//! This crate starts designs and tokio services. `wrack-system-launcher` adds real programs, as entries
 //! of the [`Catalogue`].
 
 mod budget;

@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn the_schema_knows_running_systems() {
+    fn the_schema_knows_cluster_driver() {
         let system = "[system]\ncommand = \"serve {address}\"\n[system.client]\n\
                       url = \"http://{address}\"\nread = { request = \"GET /{key}\" }\n\
                       write = { request = \"PUT /{key}\", body = \"{value}\" }\n";

@@ -57,7 +57,7 @@ impl Catalogue {
     #[cfg(feature = "systems")]
     #[must_use]
     pub fn system(self, system: &wrack_scenario::System) -> Self {
-        Self { inner: wrack_system_runner::register(self.inner, system) }
+        Self { inner: wrack_system_launcher::register(self.inner, system) }
     }
 
     /// Adds a workload; scenarios name it in `[workload]`.

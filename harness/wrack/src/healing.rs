@@ -4,7 +4,7 @@ use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
 
 use wrack_history::shell;
-use wrack_system_runner::healing::{self, ActiveFault, FinalHeal};
+use wrack_system_launcher::healing::{self, ActiveFault, FinalHeal};
 
 use crate::exit::{Exit, Failure};
 

@@ -323,7 +323,7 @@ pub fn main(catalogue: Catalogue) -> std::process::ExitCode {
     #[cfg(feature = "systems")]
     {
         wrack_isolated_hosts::begin();
-        wrack_system_runner::supervised::begin(&catalogue.inner);
+        wrack_system_launcher::supervised::begin(&catalogue.inner);
     }
     let command = || commands::dispatch(&catalogue.inner);
     #[cfg(feature = "systems")]

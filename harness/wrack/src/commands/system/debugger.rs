@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use wrack_history::duration::seconds;
 use wrack_history::{Fact, NodeIndex, Run, SmolStr};
 use wrack_runner::Case;
-use wrack_system_runner::supervised::debugger::{Attachment, Attempt};
+use wrack_system_launcher::supervised::debugger::{Attachment, Attempt};
 
 use super::started;
 use crate::cli;

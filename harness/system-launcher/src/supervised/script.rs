@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use wrack_cluster_driver::Setup;
 use wrack_history::load::Pace;
 use wrack_history::{Branch, ScheduledFault, When};
 use wrack_nemesis::Nemesis;
-use wrack_running_systems::Setup;
 use wrack_scenario::ExplicitOperation;
 use wrack_sim::Controller;
 use wrack_sim::client::SURGE;

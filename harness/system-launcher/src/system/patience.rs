@@ -1,10 +1,10 @@
 //! How long a run waits for a running system to recover. Only a stated bound is a promise.
 
 use wrack_checkers::EXIT;
+use wrack_cluster_driver::Patience;
 use wrack_history::duration::SECOND;
 use wrack_runner::judge::promises;
 use wrack_runner::{RunRequest, phases};
-use wrack_running_systems::Patience;
 use wrack_scenario::System;
 
 /// The waits that are cheap. Leases and the jobs of dead workers expire after a minute or a few, and TCP retransmits

@@ -30,6 +30,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
+use wrack_cluster_driver::Visited;
 use wrack_driver::{Doubt, Refusal};
 use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, Note};
@@ -37,7 +38,6 @@ use wrack_history::rewrite::Rewrite;
 use wrack_history::shell;
 use wrack_runner::states::Moment;
 use wrack_runner::{Case, Record, RunRequest, swarm};
-use wrack_running_systems::Visited;
 use wrack_scenario::{Scenario, Subject};
 use wrack_sim::TraceLevel;
 use wrack_sim::chance::{Digest, finish};

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::{env, fs, process};
 
 use serde::{Deserialize, Serialize};
+use wrack_cluster_driver::{Plan, Startup};
 use wrack_driver::{Refusal, Transfer};
 use wrack_isolated_hosts::Surroundings;
 use wrack_runner::{Case, Catalogue, Record, RunRequest};
-use wrack_running_systems::{Plan, Startup};
 use wrack_scenario::Scenario;
 use wrack_sim::TraceLevel;
 use wrack_virtual_time::{JOB, Report, Request, Setup, ask};
@@ -49,7 +49,7 @@ pub(super) enum Task {
     Run,
     /// The answer is the text of the exchanges.
     SmokeTest { elements: usize },
-    /// The answer is a [`Visited`](wrack_running_systems::Visited).
+    /// The answer is a [`Visited`](wrack_cluster_driver::Visited).
     Visit { at_ns: u64, command: String },
 }
 

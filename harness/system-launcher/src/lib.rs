@@ -15,7 +15,7 @@ pub mod system;
 use wrack_runner::Catalogue;
 use wrack_scenario::System;
 
-pub use wrack_running_systems::healing;
+pub use wrack_cluster_driver::healing;
 
 /// Adds a system to a catalogue, for the scenarios that were [fitted](system::fit()) to it.
 #[must_use]

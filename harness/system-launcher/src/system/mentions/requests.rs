@@ -1,7 +1,7 @@
 //! Finds the requests that ask a member for the same change, with a new idempotency key, the same key or none.
 
+use wrack_cluster_driver::http_call::{self, HttpCall};
 use wrack_history::event::{Mention, MentionedRequest};
-use wrack_running_systems::http_call::{self, HttpCall};
 use wrack_scenario::system::{KeyPlace, Provider};
 use wrack_wire::Message;
 

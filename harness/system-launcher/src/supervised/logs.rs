@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::{fs, io};
 
+use wrack_cluster_driver::with_lines;
 use wrack_history::event::{Event, LogEntry, LogLine, ShortWrite, Stall, StallPoint};
 use wrack_history::rewrite::Rewrite;
 use wrack_history::{NodeIndex, SmolStr};
 use wrack_plain_text::{log, stack};
-use wrack_running_systems::with_lines;
 use wrack_scenario::Secrets;
 use wrack_virtual_time::Report;
 

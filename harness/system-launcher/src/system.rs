@@ -20,6 +20,7 @@ mod workload;
 
 use std::path::PathBuf;
 
+use wrack_cluster_driver::{RunningSystem, Setup, Started, Startup, Visited, log_errors};
 use wrack_driver::{Doubt, Driver, Refusal, Start};
 use wrack_history::event::{EventKind, Note};
 use wrack_history::fault::ResolvedFault;
@@ -28,7 +29,6 @@ use wrack_history::{FaultKind, Target};
 use wrack_runner::clients::{ClientSet, client_plans, names_of};
 use wrack_runner::drive::{add_routes, drive, prepare};
 use wrack_runner::{Case, Record, RunRequest, swarm, timing};
-use wrack_running_systems::{RunningSystem, Setup, Started, Startup, Visited, log_errors};
 use wrack_scenario::system::{BACKGROUND, EXTERNAL_API, HTTP_FAILURE, JOIN, LEAVE};
 use wrack_scenario::{Scenario, Subject, System};
 use wrack_sim::NodeId;

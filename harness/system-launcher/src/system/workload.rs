@@ -1,9 +1,9 @@
 //! Describes the workload of a scenario to the clients of a running system.
 
+use wrack_cluster_driver::{Padding, Workload};
 use wrack_history::{SmolStr, Value};
 use wrack_runner::RunRequest;
 use wrack_runner::clients::keys;
-use wrack_running_systems::{Padding, Workload};
 use wrack_scenario::System;
 use wrack_scenario::system::watch::MODELS_WITH_VALUES;
 use wrack_sim::chance::{Purpose, Stream};

@@ -8,6 +8,7 @@ mod requests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use wrack_cluster_driver::http_call::repeated_field;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{Event, EventKind, LogLine, Mention, Row};
 use wrack_history::{Judgement, NodeIndex, Operation, SmolStr};
@@ -15,7 +16,6 @@ use wrack_plain_text::text::{self, clip, counted};
 use wrack_plain_text::trail::{self, SHOWN_MAX};
 use wrack_runner::Record;
 use wrack_runner::clients::final_sessions;
-use wrack_running_systems::http_call::repeated_field;
 use wrack_scenario::System;
 use wrack_scenario::system::Provider;
 use wrack_wire::{Message, messages};
