@@ -24,8 +24,10 @@ done
 # Benchmarks are built for their lints, and only --all runs them.
 targets=(--lib --bins --tests --examples)
 [ "$ci" != true ] || targets+=(--benches)
-seeds=3 releases=newest left_out=(ci/ci-only-tests.txt ci/slow-tests.txt)
-[ "$ci" != true ] || left_out=(ci/slow-tests.txt)
+seeds=3 releases=newest
+# A Rust test named tier_ci_* needs --ci, and one named tier_all_* needs --all.
+skips=(--skip=tier_all_)
+[ "$ci" = true ] || skips+=(--skip=tier_ci_)
 
 target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
 # The folder for the logs of the steps, the reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.
@@ -69,9 +71,7 @@ no_warnings() {
 }
 
 quick_tests() {
-    local skips
-    mapfile -t skips < <(sed 's/^/--skip=/' "${left_out[@]}")
-    cargo_test --tests -- --exact "${skips[@]}"
+    cargo_test --tests -- "${skips[@]}"
 }
 
 all_tests() {
@@ -162,7 +162,7 @@ if $all; then
     failed || wrack=$(cat "$scratch/program")
     step "all tests, with that program, all cases and debug assertions, seed $first" all_tests
 else
-    step "tests, except the $(cat "${left_out[@]}" | wc -l) in ${left_out[*]}" quick_tests
+    step "tests, with ${skips[*]}" quick_tests
 fi
 step "examples in the documentation" cargo_test --doc
 step "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"

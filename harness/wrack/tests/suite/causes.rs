@@ -35,7 +35,7 @@ fn shown(catalogue: &Catalogue, scenario: &Scenario, variant: &str) -> Run {
 }
 
 #[test]
-fn each_broken_variant_has_a_cause_on_the_page() {
+fn tier_all_each_broken_variant_has_a_cause_on_the_page() {
     let catalogue = Catalogue::builtin();
     let names = catalogue.names();
     let all = scenarios(&names);
@@ -88,7 +88,7 @@ fn each_broken_variant_has_a_cause_on_the_page() {
 }
 
 #[test]
-fn the_faults_that_a_cause_names_survive_shrinking() {
+fn tier_ci_the_faults_that_a_cause_names_survive_shrinking() {
     let catalogue = Catalogue::builtin();
     let names = catalogue.names();
     let all = scenarios(&names);
@@ -185,7 +185,7 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
 
 /// Every twelfth broken variant, or each with `WRACK_ALL_CASES`.
 #[test]
-fn under_the_general_search_a_cause_names_only_faults_that_its_anomaly_needs() {
+fn tier_ci_under_the_general_search_a_cause_names_only_faults_that_its_anomaly_needs() {
     let (each, seeds) =
         if std::env::var_os("WRACK_ALL_CASES").is_some() { (1, 40) } else { (12, 4) };
     let catalogue = Catalogue::builtin();

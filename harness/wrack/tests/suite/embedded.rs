@@ -15,7 +15,7 @@ const NAME: &str = "raft/leader-isolated";
 const RESULT: &str = "wrack-out/raft/leader-isolated/stale_local_read/0";
 
 #[test]
-fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
+fn tier_ci_every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
     let folder = tempfile::tempdir().unwrap();
     let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
     check(&["run", NAME], 0, "using the built-in raft/leader-isolated");
@@ -139,7 +139,7 @@ fn a_copy_runs_with_the_printed_command() {
 }
 
 #[test]
-fn the_run_of_a_built_in_scenario_can_be_repeated_in_any_folder() {
+fn tier_ci_the_run_of_a_built_in_scenario_can_be_repeated_in_any_folder() {
     let (folder, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let words = ["run", NAME, "--variant", "stale_local_read"];
     let printed = "wrack run raft/leader-isolated --variant stale_local_read --seed 0";

@@ -18,7 +18,7 @@ fn result(out: &Path, path: &Path) -> serde_json::Value {
 }
 
 #[test]
-fn isolated_leaders_give_the_expected_verdicts_and_reports_on_every_engine() {
+fn tier_all_isolated_leaders_give_the_expected_verdicts_and_reports_on_every_engine() {
     let path = Path::new("scenarios/raft/leader-isolated.toml");
     for engine in OTHERS {
         let folder = tempfile::tempdir().unwrap();

@@ -45,7 +45,7 @@ fn block<'a>(page: &'a str, line: &str) -> &'a str {
 }
 
 #[test]
-fn the_test_of_a_new_project_finds_its_bug_and_passes_once_it_is_fixed() {
+fn tier_all_the_test_of_a_new_project_finds_its_bug_and_passes_once_it_is_fixed() {
     let folder = tempfile::tempdir().unwrap();
     let wrote = init_my_check(folder.path());
     assert!(wrote.out.contains("cd my-check && cargo wrack sweep my-check"), "{}", wrote.out);

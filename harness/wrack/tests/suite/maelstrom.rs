@@ -74,7 +74,7 @@ fn a_reply_to_a_transaction_has_all_of_its_operations() {
 
 /// Each finding quotes the line that shows it.
 #[test]
-fn violations_of_the_protocol_are_found() {
+fn tier_ci_violations_of_the_protocol_are_found() {
     let line = "\"each line of standard output is a message\" was false on n0 at ";
     check("-w echo --node-count 1 -- prints", 1, line);
     check("-w echo --node-count 1 -- prints", 1, ": got echo: expected value at line 1 column 1");
@@ -157,7 +157,7 @@ fn a_slow_machine_does_not_change_the_verdict() {
 
 /// A node that passes each message on once loses those that a partition stops, with any seed.
 #[test]
-fn a_partition_is_never_survived_by_luck() {
+fn tier_ci_a_partition_is_never_survived_by_luck() {
     for seed in 0..3 {
         let faults = "--nemesis partition --nemesis-interval 1";
         check(
@@ -245,7 +245,7 @@ fn a_node_that_depends_on_more_than_its_messages_is_named() {
 
 /// A clock that jumps to the next message would end the run before they fire, and blame a node that repeats lost messages.
 #[test]
-fn timers_are_found_and_follow_virtual_time() {
+fn tier_ci_timers_are_found_and_follow_virtual_time() {
     let history = |kind: &str, why: &str| {
         let folder = tempfile::tempdir().unwrap();
         test(folder.path(), &format!("-w echo --node-count 1 --time virtual -- {kind}"))
@@ -361,7 +361,7 @@ fn in_real_time_clients_ask_for_as_long_as_nodes_may_recover() {
 
 /// Maelstrom's `--node-count` counts from `n0`.
 #[test]
-fn nodes_that_rely_on_n0_get_it() {
+fn tier_ci_nodes_that_rely_on_n0_get_it() {
     check("-w echo --node-count 2 -- knows-n0", 0, VALID);
     check("-w echo -- knows-n0", 0, VALID);
     check("-w echo --nodes n0,n1 -- knows-n0", 0, VALID);
@@ -412,7 +412,7 @@ fn change(file: &Path, difference: &str) {
 }
 
 #[test]
-fn each_step_of_the_page_works() {
+fn tier_all_each_step_of_the_page_works() {
     let page = fs::read_to_string(root().join("docs/start/maelstrom.md")).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(name);

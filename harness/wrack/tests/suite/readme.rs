@@ -104,7 +104,7 @@ fn the_commands_of_the_first_tutorials_print_what_they_show() {
 }
 
 #[test]
-fn the_commands_for_comparisons_histories_and_game_days_print_what_their_pages_show() {
+fn tier_ci_the_commands_for_comparisons_histories_and_game_days_print_what_their_pages_show() {
     follow(&page("docs/guides/comparisons.md"), 3);
     follow(&page("docs/start/history.md"), 3);
     follow(&page("docs/guides/game-days.md"), 3);
@@ -112,12 +112,12 @@ fn the_commands_for_comparisons_histories_and_game_days_print_what_their_pages_s
 }
 
 #[test]
-fn the_commands_of_the_search_print_what_their_page_shows() {
+fn tier_all_the_commands_of_the_search_print_what_their_page_shows() {
     follow(&page("docs/guides/search-a-design.md"), 3);
 }
 
 #[test]
-fn each_command_works_with_usual_arguments() {
+fn tier_all_each_command_works_with_usual_arguments() {
     follow(USUAL, 20);
 }
 

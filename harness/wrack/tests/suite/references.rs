@@ -51,7 +51,7 @@ fn client_settings_that_a_design_does_not_survive_are_located_errors() {
 }
 
 #[test]
-fn one_inconclusive_seed_does_not_fail_a_reference() {
+fn tier_all_one_inconclusive_seed_does_not_fail_a_reference() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();
     let seeds = "1..2";

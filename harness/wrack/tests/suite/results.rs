@@ -139,7 +139,7 @@ fn a_folder_that_cannot_be_written_is_reported_before_the_first_run() {
 
 /// Kills runs at many moments. Every file that has its final name must be complete.
 #[test]
-fn a_run_that_is_killed_leaves_no_half_written_output() {
+fn tier_ci_a_run_that_is_killed_leaves_no_half_written_output() {
     let folder = tempfile::tempdir().unwrap();
     let path = short_scenario(folder.path(), "short", &[]);
     let whole = folder.path().join("whole");

@@ -64,7 +64,7 @@ fn the_story_of_a_stale_read_is_a_write_and_a_read() {
 }
 
 #[test]
-fn the_story_of_a_split_brain_is_one_pause() {
+fn tier_ci_the_story_of_a_split_brain_is_one_pause() {
     check("single-writer/lease-expires-in-a-pause", "no_fencing", "SPLIT", 3);
 }
 
@@ -89,7 +89,7 @@ fn the_story_of_a_write_skew_is_one_of_transactions() {
 }
 
 #[test]
-fn with_max_runs_the_output_does_not_depend_on_the_number_of_jobs() {
+fn tier_ci_with_max_runs_the_output_does_not_depend_on_the_number_of_jobs() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "outbox/bus-outage", "mark_before_publish", 0);
     let text = |jobs: &str, runs: &str| {
@@ -178,7 +178,7 @@ fn replay_shows_the_stored_history_of_an_older_revision() {
 }
 
 #[test]
-fn a_regression_repeats_the_original_run() {
+fn tier_all_a_regression_repeats_the_original_run() {
     let folder = tempfile::tempdir().unwrap();
     let (scenario, variant) = ("raft/rolling-crashes", "vote_volatile");
     let result = result(folder.path(), scenario, variant, 2);
@@ -216,7 +216,7 @@ fn a_regression_repeats_the_original_run() {
 }
 
 #[test]
-fn parallel_keep_commands_write_separate_files() {
+fn tier_ci_parallel_keep_commands_write_separate_files() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "raft/leader-isolated", "stale_local_read", 0);
     let out = folder.path().join("regressions");
@@ -247,12 +247,12 @@ fn is_kept(scenario: &str, variant: &str, code: &str) {
 }
 
 #[test]
-fn a_run_with_an_objective_for_leadership_can_be_kept() {
+fn tier_ci_a_run_with_an_objective_for_leadership_can_be_kept() {
     is_kept("single-writer/lease-expires-in-a-pause", "no_fencing", "SPLIT");
 }
 
 #[test]
-fn a_run_with_pending_operations_at_its_end_can_be_kept() {
+fn tier_ci_a_run_with_pending_operations_at_its_end_can_be_kept() {
     is_kept("two-phase-commit/coordinator-dies", "volatile_coordinator", "BLOCK");
 }
 

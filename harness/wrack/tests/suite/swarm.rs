@@ -76,7 +76,7 @@ fn a_branch_repeats_the_run_until_its_moment_and_draws_new_faults() {
 
 /// The first run of the general search that shows the bug, when it became likely, and the sweep in plain words.
 #[test]
-fn a_design_is_searched_without_a_scenario() {
+fn tier_ci_a_design_is_searched_without_a_scenario() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("out");
     let sweep = |variant: &str, out: &Path| {

@@ -148,7 +148,7 @@ fn a_sweep_says_why_runs_are_unknown() {
 }
 
 #[test]
-fn a_killed_sweep_can_be_resumed() {
+fn tier_ci_a_killed_sweep_can_be_resumed() {
     let folder = tempfile::tempdir().unwrap();
     let (whole, killed) = (folder.path().join("whole"), folder.path().join("killed"));
     sweep(&whole, "0..200", &[]);
@@ -201,7 +201,7 @@ fn only_an_unexpected_anomaly_is_a_finding() {
 }
 
 #[test]
-fn a_sweep_that_stops_early_finds_the_same_and_stores_complete_runs() {
+fn tier_ci_a_sweep_that_stops_early_finds_the_same_and_stores_complete_runs() {
     let folder = tempfile::tempdir().unwrap();
     let (whole, early) = (folder.path().join("whole"), folder.path().join("early"));
     let scenario = "scenarios/raft/leader-isolated.toml";

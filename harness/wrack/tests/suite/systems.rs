@@ -302,7 +302,7 @@ fn cut_leader_off(system: &str, options: &[&str]) -> Ran {
 }
 
 #[test]
-fn redis_lacks_orders_after_a_dual_write_and_has_all_of_an_outbox() {
+fn tier_ci_redis_lacks_orders_after_a_dual_write_and_has_all_of_an_outbox() {
     if lacks(&[Need::Namespaces, Need::PostgreSql, Need::Redis]) {
         return;
     }
@@ -319,14 +319,14 @@ fn check_etcd(options: &[&str]) {
 }
 
 #[test]
-fn etcd_keeps_its_promise_on_isolated_hosts() {
+fn tier_ci_etcd_keeps_its_promise_on_isolated_hosts() {
     if !lacks(&[Need::Namespaces, Need::Etcd]) {
         check_etcd(&[]);
     }
 }
 
 #[test]
-fn etcd_keeps_its_promise_behind_proxies() {
+fn tier_ci_etcd_keeps_its_promise_behind_proxies() {
     if !lacks(&[Need::Etcd]) {
         check_etcd(&["--no-isolation"]);
     }
@@ -334,7 +334,7 @@ fn etcd_keeps_its_promise_behind_proxies() {
 
 /// Whether Sentinel replaces the primary within the short partition is open, and with that the verdict.
 #[test]
-fn the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
+fn tier_ci_the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
     if lacks(&[Need::Namespaces, Need::Redis, Need::Sentinel]) {
         return;
     }
@@ -504,7 +504,7 @@ fn nothing_is_left_of_an_interrupted_run() {
 
 /// Only some pauses meet the holder of the lock, so the verdict of a single run is open.
 #[test]
-fn members_of_a_running_system_pause_in_place_of_a_failpoint() {
+fn tier_ci_members_of_a_running_system_pause_in_place_of_a_failpoint() {
     if lacks(&[Need::Namespaces, Need::Redis]) {
         return;
     }

@@ -129,7 +129,7 @@ fn many_operations_on_registers() {
 
 /// A checker with obligations to very many versions stops in the end.
 #[test]
-fn many_operations_of_sessions() {
+fn tier_ci_many_operations_of_sessions() {
     for code in ["RYW", "MR", "MW", "WFR"] {
         let mut checker = checker(code, "register", &Settings::default());
         let most = held_of_registers(&mut *checker);

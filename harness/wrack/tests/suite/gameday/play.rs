@@ -189,7 +189,7 @@ fn a_remedy_runs_with_the_seed_of_its_step_and_its_command_repeats_it() {
 
 /// One day with correct designs and one with broken variants, or all days with `WRACK_ALL_CASES`.
 #[test]
-fn no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
+fn tier_ci_no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
     for entry in std::fs::read_dir(root().join("scenarios/gamedays")).unwrap() {
         let (folder, path) = (tempfile::tempdir().unwrap(), entry.unwrap().path());
         let is_sampled = path.ends_with("on-call.toml") || path.ends_with("state-recovery.toml");

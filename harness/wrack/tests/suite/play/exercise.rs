@@ -179,7 +179,7 @@ const EVIDENCE: [(&str, &[&str]); 6] = [
 ];
 
 #[test]
-fn every_built_in_step_has_an_answer_evidence_alerts_and_a_runbook_that_helps() {
+fn tier_ci_every_built_in_step_has_an_answer_evidence_alerts_and_a_runbook_that_helps() {
     let designs = Catalogue::builtin();
     assert_eq!(
         std::fs::read_dir(root().join("scenarios/gamedays")).unwrap().count(),

@@ -106,7 +106,7 @@ fn a_fault_that_waits_for_an_event_ends_when_it_does_in_its_scenario() {
 
 /// Uses a few controls of a sample of the built-in scenarios, which is larger with `WRACK_ALL_CASES`.
 #[test]
-fn the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files() {
+fn tier_ci_the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files() {
     let designs = Catalogue::builtin();
     let all = scenarios(&designs.names()).into_iter().filter(|scenario| scenario.subject.is_none());
     for (number, scenario) in all.enumerate().step_by(if has_all_cases() { 7 } else { 50 }) {

@@ -17,7 +17,7 @@ fn ran(design: &str, workload: &str, rest: &str) -> (String, u64) {
 }
 
 #[test]
-fn ten_times_the_length_gives_about_ten_times_the_history() {
+fn tier_ci_ten_times_the_length_gives_about_ten_times_the_history() {
     for (design, workload, more) in
         [("outbox", "append-set", ""), ("snapshot-store", "transactions-lists", "objects = 2")]
     {

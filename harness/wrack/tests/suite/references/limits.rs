@@ -108,7 +108,7 @@ fn a_copy_that_measures_its_age_needs_a_clock_that_is_not_too_slow() {
 }
 
 #[test]
-fn pbft_tolerates_f_liars_and_no_more() {
+fn tier_ci_pbft_tolerates_f_liars_and_no_more() {
     let pbft = |design, liars: &str| (design, lies(liars, "100ms"));
     for (design, faults) in
         [pbft("pbft", "'replica-1'"), pbft("pbft replicas = 7", "['replica-1', 'replica-4']")]

@@ -23,7 +23,7 @@ fn project(answers: &str) -> Project {
 }
 
 #[test]
-fn damaged_data_is_an_anomaly_of_every_command() {
+fn tier_ci_damaged_data_is_an_anomaly_of_every_command() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

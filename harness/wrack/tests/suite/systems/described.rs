@@ -166,7 +166,7 @@ fn a_server_is_trusted_only_with_its_certificate() {
 }
 
 #[test]
-fn invariants_hold_in_each_sample_or_after_the_clients() {
+fn tier_ci_invariants_hold_in_each_sample_or_after_the_clients() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -11,7 +11,7 @@ use super::{commands, missing, program, run};
 use crate::program::root;
 
 #[test]
-fn a_search_finds_each_bug_of_the_shop_and_none_after_the_fixes() {
+fn tier_all_a_search_finds_each_bug_of_the_shop_and_none_after_the_fixes() {
     let mut seed = 0;
     let shop = fixed_shop(|folder, command, shown| follow(folder, command, shown, &mut seed));
     let Some(shop) = shop else { return };

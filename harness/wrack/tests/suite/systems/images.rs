@@ -197,7 +197,7 @@ fn another_image_or_a_changed_bind_mount_outdates_a_sweep() {
 }
 
 #[test]
-fn a_power_failure_takes_back_what_a_volume_has_not_synced() {
+fn tier_ci_a_power_failure_takes_back_what_a_volume_has_not_synced() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }
@@ -213,7 +213,7 @@ fn a_power_failure_takes_back_what_a_volume_has_not_synced() {
 }
 
 #[test]
-fn a_power_failure_meets_a_bind_of_one_member_and_a_shared_one_makes_the_run_unknown() {
+fn tier_ci_a_power_failure_meets_a_bind_of_one_member_and_a_shared_one_makes_the_run_unknown() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }

@@ -81,7 +81,7 @@ fn an_exit_without_a_fault_is_an_anomaly_even_with_code_0() {
 }
 
 #[test]
-fn a_member_that_exits_after_a_fault_is_restarted_unless_that_is_forbidden() {
+fn tier_ci_a_member_that_exits_after_a_fault_is_restarted_unless_that_is_forbidden() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -118,7 +118,7 @@ fn a_member_that_cannot_stay_up_is_an_anomaly_in_real_time_too() {
 }
 
 #[test]
-fn after_damage_a_member_may_refuse_to_start_but_not_serve_wrong_data() {
+fn tier_ci_after_damage_a_member_may_refuse_to_start_but_not_serve_wrong_data() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -94,7 +94,7 @@ fn the_load_goes_on_while_the_service_hangs() {
 }
 
 #[test]
-fn work_is_lost_only_after_the_bound() {
+fn tier_ci_work_is_lost_only_after_the_bound() {
     let Some(project) = Project::new("never", "", "") else { return };
     project.check(RUN, 1, &["Lost write", "after a wait of 5 min (`settles_within` is 300s)"]);
     project.change("py never", "py late").change("promises", "settles_within = '1s'\npromises");
@@ -157,7 +157,7 @@ fn a_queue_may_deliver_late() {
 }
 
 #[test]
-fn errors_are_reported_and_change_the_verdict_only_if_they_are_forbidden() {
+fn tier_ci_errors_are_reported_and_change_the_verdict_only_if_they_are_forbidden() {
     let pause =
         "[[fault]]\nkind = 'latency'\ndelay = '1ms'\nat = '100ms'\nfor = '800ms'\nmin_effect = 0\n";
     let Some(project) = Project::new("raises", "#", pause) else { return };

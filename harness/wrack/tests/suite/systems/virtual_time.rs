@@ -105,7 +105,7 @@ fn inside(folder: &TempDir, command: &str) -> String {
 }
 
 #[test]
-fn the_page_leads_from_a_service_to_a_kept_regression() {
+fn tier_all_the_page_leads_from_a_service_to_a_kept_regression() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -222,7 +222,7 @@ fn a_variable_logs_the_calls_of_a_member_and_changes_nothing() {
 }
 
 #[test]
-fn only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
+fn tier_ci_only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -236,7 +236,7 @@ fn only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
 }
 
 #[test]
-fn some_seeds_find_a_race_across_one_system_call() {
+fn tier_all_some_seeds_find_a_race_across_one_system_call() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -263,7 +263,7 @@ fn some_seeds_find_a_race_across_one_system_call() {
 }
 
 #[test]
-fn signals_do_not_shorten_a_stall() {
+fn tier_ci_signals_do_not_shorten_a_stall() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -334,7 +334,7 @@ fn a_trap_stops_a_member_before_or_after_its_answer() {
 }
 
 #[test]
-fn a_sleep_follows_a_drift_and_only_a_wait_for_a_time_of_day_follows_a_step() {
+fn tier_ci_a_sleep_follows_a_drift_and_only_a_wait_for_a_time_of_day_follows_a_step() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -445,7 +445,7 @@ fn an_aborted_transaction_of_redis_has_failed() {
 }
 
 #[test]
-fn the_command_line_sets_the_time_of_a_system_inside_a_scenario() {
+fn tier_ci_the_command_line_sets_the_time_of_a_system_inside_a_scenario() {
     if lacks(&[Need::Namespaces, Need::Redis]) {
         return;
     }
@@ -468,7 +468,7 @@ fn the_command_line_sets_the_time_of_a_system_inside_a_scenario() {
 
 /// Nearly every seed shows the bug. Which ones do depends on the programs of the machine.
 #[test]
-fn mariadb_takes_back_what_was_read_unless_it_has_a_binary_log() {
+fn tier_all_mariadb_takes_back_what_was_read_unless_it_has_a_binary_log() {
     if lacks(&[Need::Namespaces, Need::MariaDb]) {
         return;
     }

@@ -93,7 +93,7 @@ fn streams_that_keep_ending_give_no_verdict() {
 }
 
 #[test]
-fn a_client_program_that_hangs_is_named_in_the_cause() {
+fn tier_ci_a_client_program_that_hangs_is_named_in_the_cause() {
     let client = "command = 'python3 -S {here}/watched.py stuck'\nfunctions = ['read', 'write']";
     check(
         &case("none", &[client]).replace("quiet = '1s'", "quiet = '4s'"),

@@ -8,7 +8,7 @@ use super::time::{PREFERRED, retry_in_real_time};
 use super::{program, run};
 
 #[test]
-fn each_workload_tells_a_correct_service_from_one_that_forgets_changes() {
+fn tier_ci_each_workload_tells_a_correct_service_from_one_that_forgets_changes() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -39,7 +39,7 @@ fn each_workload_tells_a_correct_service_from_one_that_forgets_changes() {
 }
 
 #[test]
-fn the_bound_of_a_stale_replica_is_judged() {
+fn tier_ci_the_bound_of_a_stale_replica_is_judged() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -66,7 +66,7 @@ fn check_built_in(cases: &[(&str, &str, &str)]) {
 }
 
 #[test]
-fn the_planted_bugs_of_the_shop_are_found() {
+fn tier_ci_the_planted_bugs_of_the_shop_are_found() {
     if !lacks(&[Need::Namespaces]) {
         check_built_in(&[
             ("charges", "shop-charges", "changes were sent again with the same id"),
@@ -80,7 +80,7 @@ fn the_planted_bugs_of_the_shop_are_found() {
 }
 
 #[test]
-fn databases_keep_their_isolation_level_and_no_higher_one() {
+fn tier_ci_databases_keep_their_isolation_level_and_no_higher_one() {
     let broken = "\n  serializable                       violated";
     if !lacks(&[Need::Namespaces, Need::PostgreSql, Need::MariaDb]) {
         check_built_in(&[

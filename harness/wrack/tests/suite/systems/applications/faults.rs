@@ -58,7 +58,7 @@ fn a_lost_answer_of_a_provider_charges_twice_unless_the_call_has_a_key() {
 }
 
 #[test]
-fn requests_between_members_get_errors_late_answers_and_duplicates() {
+fn tier_ci_requests_between_members_get_errors_late_answers_and_duplicates() {
     let fault = "kind = 'http-failure'\ntarget = 'pay'\nshare = '100%'\nstatus = 502";
     let Some(shop) = shop(MEMBER, fault) else { return };
     for run in TIMES {

@@ -70,7 +70,7 @@ fn services_start_in_their_order_in_real_time_and_their_result_needs_no_compose_
 }
 
 #[test]
-fn a_kept_run_of_services_repeats_for_another_user_in_another_folder() {
+fn tier_ci_a_kept_run_of_services_repeats_for_another_user_in_another_folder() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }

@@ -56,7 +56,7 @@ fn described(keys: &str) -> Project {
 }
 
 #[test]
-fn services_wait_only_for_their_dependencies_and_can_finish() {
+fn tier_ci_services_wait_only_for_their_dependencies_and_can_finish() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }

@@ -160,7 +160,7 @@ fn a_race_needs_no_fault_and_names_the_operations_that_overlapped() {
 }
 
 #[test]
-fn shrunk_and_kept_scenarios_name_the_place_that_a_failpoint_stood_for() {
+fn tier_all_shrunk_and_kept_scenarios_name_the_place_that_a_failpoint_stood_for() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -194,7 +194,7 @@ fn shrunk_and_kept_scenarios_name_the_place_that_a_failpoint_stood_for() {
 }
 
 #[test]
-fn a_lost_update_names_its_two_operations_and_the_line_of_the_stall() {
+fn tier_ci_a_lost_update_names_its_two_operations_and_the_line_of_the_stall() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

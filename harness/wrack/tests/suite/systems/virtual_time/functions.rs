@@ -187,7 +187,7 @@ fn rust_has_the_functions_of_its_own_crate() {
 }
 
 #[test]
-fn a_sweep_of_etcd_names_what_it_has_not_tested() {
+fn tier_ci_a_sweep_of_etcd_names_what_it_has_not_tested() {
     if lacks(&[Need::Namespaces, Need::Etcd]) {
         return;
     }

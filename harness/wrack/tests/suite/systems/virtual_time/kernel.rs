@@ -30,7 +30,7 @@ fn system_calls_behave_alike() {
 }
 
 #[test]
-fn sockets_behave_alike() {
+fn tier_ci_sockets_behave_alike() {
     compare(include_str!("sockets.py"), "ports ends flags edges datagrams tables");
 }
 

@@ -81,7 +81,7 @@ fn a_change_that_is_declined_or_never_succeeds_gives_no_verdict() {
 }
 
 #[test]
-fn a_search_draws_the_upgrade_and_names_what_it_leaves_out() {
+fn tier_ci_a_search_draws_the_upgrade_and_names_what_it_leaves_out() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -92,7 +92,7 @@ fn a_search_draws_the_upgrade_and_names_what_it_leaves_out() {
 }
 
 #[test]
-fn a_search_aims_a_crash_into_an_own_fault() {
+fn tier_all_a_search_aims_a_crash_into_an_own_fault() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

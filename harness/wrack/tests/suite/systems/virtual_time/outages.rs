@@ -73,7 +73,7 @@ fn the_first_planned_outage_outlasts_a_callers_patience_and_fills_two_cells() {
 }
 
 #[test]
-fn the_first_round_tests_every_outage_and_no_theme_accuses_a_correct_stack() {
+fn tier_ci_the_first_round_tests_every_outage_and_no_theme_accuses_a_correct_stack() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

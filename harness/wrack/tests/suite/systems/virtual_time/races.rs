@@ -104,7 +104,7 @@ fn python_loses_updates_only_where_it_can_drop_the_gil() {
 
 /// `WRACK_JAVAS` can name further JVMs.
 #[test]
-fn java_loses_updates_in_interpreted_and_in_compiled_code() {
+fn tier_ci_java_loses_updates_in_interpreted_and_in_compiled_code() {
     if lacks(&[Need::Namespaces, Need::Java]) {
         return;
     }
@@ -132,7 +132,7 @@ fn a_sweep_names_a_runtime_without_support() {
 }
 
 #[test]
-fn the_cause_has_the_line_of_the_stall_and_a_pinned_seed_draws_none() {
+fn tier_ci_the_cause_has_the_line_of_the_stall_and_a_pinned_seed_draws_none() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

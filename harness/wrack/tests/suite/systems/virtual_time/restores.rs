@@ -28,7 +28,7 @@ fn is_valid_and_tells(start: &str, later: &str, told: &str) {
 }
 
 #[test]
-fn a_finding_that_needs_a_restore_is_a_bug_of_wrack() {
+fn tier_ci_a_finding_that_needs_a_restore_is_a_bug_of_wrack() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -53,7 +53,7 @@ fn a_snapshot_that_has_seen_other_files_is_replaced_and_is_no_bug_of_wrack() {
 }
 
 #[test]
-fn a_change_that_no_restore_takes_back_ends_the_snapshot() {
+fn tier_ci_a_change_that_no_restore_takes_back_ends_the_snapshot() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -97,7 +97,7 @@ def change():
 }
 
 #[test]
-fn the_result_of_shrink_fails_from_a_cold_start() {
+fn tier_all_the_result_of_shrink_fails_from_a_cold_start() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

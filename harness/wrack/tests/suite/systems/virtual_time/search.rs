@@ -26,7 +26,7 @@ fn result(folder: &TempDir) -> Value {
 }
 
 #[test]
-fn a_search_finds_an_answer_before_the_sync() {
+fn tier_ci_a_search_finds_an_answer_before_the_sync() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -37,7 +37,7 @@ fn a_search_finds_an_answer_before_the_sync() {
 }
 
 #[test]
-fn a_crash_at_each_place_finds_a_window_of_no_duration() {
+fn tier_ci_a_crash_at_each_place_finds_a_window_of_no_duration() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -91,7 +91,7 @@ fn no_command_shows_a_secret_and_the_run_still_repeats() {
 }
 
 #[test]
-fn a_search_and_its_shrunk_scenario_show_no_secret() {
+fn tier_all_a_search_and_its_shrunk_scenario_show_no_secret() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

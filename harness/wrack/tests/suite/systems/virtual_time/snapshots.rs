@@ -44,7 +44,7 @@ pub(super) fn compare(folder: &TempDir, system: &str, told: &str) {
 pub(super) const SHARED: &str = "3 runs continued from 1 snapshot";
 
 #[test]
-fn all_kinds_of_state_come_back() {
+fn tier_ci_all_kinds_of_state_come_back() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -59,7 +59,7 @@ fn all_kinds_of_state_come_back() {
 }
 
 #[test]
-fn the_order_of_seeds_and_the_number_of_jobs_change_nothing() {
+fn tier_ci_the_order_of_seeds_and_the_number_of_jobs_change_nothing() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -107,7 +107,7 @@ fn fault_at(kind: &str, ms: u64) -> String {
 }
 
 #[test]
-fn runs_with_other_faults_continue_from_their_shared_beginning() {
+fn tier_ci_runs_with_other_faults_continue_from_their_shared_beginning() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -121,7 +121,7 @@ fn runs_with_other_faults_continue_from_their_shared_beginning() {
 }
 
 #[test]
-fn runs_continue_from_the_start_if_their_shared_beginning_cannot_be_saved() {
+fn tier_ci_runs_continue_from_the_start_if_their_shared_beginning_cannot_be_saved() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -138,7 +138,7 @@ fn runs_continue_from_the_start_if_their_shared_beginning_cannot_be_saved() {
 }
 
 #[test]
-fn runs_with_other_operations_continue_from_their_shared_beginning() {
+fn tier_ci_runs_with_other_operations_continue_from_their_shared_beginning() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -161,7 +161,7 @@ fn runs_with_other_operations_continue_from_their_shared_beginning() {
 }
 
 #[test]
-fn what_cannot_be_saved_or_restored_is_named_and_changes_nothing() {
+fn tier_ci_what_cannot_be_saved_or_restored_is_named_and_changes_nothing() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -219,7 +219,7 @@ fn node_comes_back() {
 }
 
 #[test]
-fn java_and_databases_come_back() {
+fn tier_all_java_and_databases_come_back() {
     use Need::{Etcd, Java, MariaDb, Namespaces, PostgreSql, Redis, Sentinel};
     if lacks(&[Namespaces, Java, Redis, Sentinel, Etcd, PostgreSql, MariaDb]) {
         return;
@@ -272,7 +272,7 @@ fn no_snapshot_is_left_when_wrack_is_killed() {
 }
 
 #[test]
-fn a_guided_sweep_branches_and_a_branch_runs_by_itself() {
+fn tier_all_a_guided_sweep_branches_and_a_branch_runs_by_itself() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -55,7 +55,7 @@ fn a_snapshot_saves_a_thread_that_never_stops_spinning() {
 /// It takes 10 s to find a loop, so one sweep shows all: one thread gets through a loop that counts during the start,
 /// and another thread after the restore, with only one further attempt. Then comes a loop that is too long.
 #[test]
-fn a_loop_that_counts_is_preempted_and_one_that_is_too_long_is_named() {
+fn tier_all_a_loop_that_counts_is_preempted_and_one_that_is_too_long_is_named() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

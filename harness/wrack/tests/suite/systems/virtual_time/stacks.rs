@@ -60,7 +60,7 @@ fn check_against_itself(folder: &TempDir, frames: usize) {
 }
 
 #[test]
-fn places_in_c_have_their_lines_and_a_failpoint_crashes_at_one() {
+fn tier_ci_places_in_c_have_their_lines_and_a_failpoint_crashes_at_one() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -39,7 +39,7 @@ fn an_idle_period_advances_all_clocks_by_its_length_and_wakes_sleepers() {
 }
 
 #[test]
-fn a_search_reaches_an_expiry_of_half_an_hour_unless_a_bound_prevents_it() {
+fn tier_ci_a_search_reaches_an_expiry_of_half_an_hour_unless_a_bound_prevents_it() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -52,7 +52,7 @@ fn a_search_reaches_an_expiry_of_half_an_hour_unless_a_bound_prevents_it() {
 }
 
 #[test]
-fn a_burst_and_the_last_restart_show_damage_in_a_long_log() {
+fn tier_ci_a_burst_and_the_last_restart_show_damage_in_a_long_log() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -62,7 +62,7 @@ fn a_slow_attempt_is_counted_and_one_that_hangs_is_an_anomaly() {
 }
 
 #[test]
-fn a_slow_recovery_breaks_only_a_stated_bound() {
+fn tier_ci_a_slow_recovery_breaks_only_a_stated_bound() {
     for mode in ["replays", "lease"] {
         let Some(case) = Case::crashed(mode) else { return };
         case.run(0, "recovered after 4");
@@ -79,7 +79,7 @@ fn a_recovery_that_may_need_the_load_to_stop_is_unknown() {
 }
 
 #[test]
-fn a_function_that_never_works_again_on_a_key_is_an_anomaly() {
+fn tier_ci_a_function_that_never_works_again_on_a_key_is_an_anomaly() {
     let Some(case) = Case::crashed("shard") else { return };
     case.run(1, "read on k0 kept failing");
     case.change("shard", "frozen").run(1, "add on k").prints("status 500");
@@ -143,7 +143,7 @@ fn pages_are_noticed_and_can_be_followed() {
 }
 
 #[test]
-fn client_programs_outlive_the_load_and_read_their_replicas() {
+fn tier_ci_client_programs_outlive_the_load_and_read_their_replicas() {
     let Some(case) = Case::new("plain", "") else { return };
     case.change(
         REQUESTS,
