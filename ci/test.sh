@@ -3,23 +3,50 @@
 #
 # Requires Rust, a C compiler and Python; ci/install.sh unpacks other programs into target/programs. The end of the output
 # lists each test that failed, did not run or repeated a run. With CI=true, a test that did not run is a failure.
-#
-# usage: ci/test.sh [--ci] [--all] [--install]
-#   --ci        adds further cases, released projects and the gate, and fails on warnings; so does CI=true
-#   --all       also adds slow tests that rarely find bugs, and tests the program of the packages
-#   --install   installs missing programs as packages of the system; so does CI=true
 # shellcheck disable=SC2317,SC2329 # `step` calls the functions
 set -euo pipefail
 cd "$(dirname "$0")/.."
+
+usage='usage: ci/test.sh [--ci | --all] [--install] [--list | --step NAME | --test NAME [-- TARGET...]]
+  --ci          add more cases, released projects and the gate, and fail on warnings (also CI=true)
+  --all         also add the slow tests, and test the packaged program
+  --install     install missing programs as system packages (also CI=true)
+  --list        list all steps with their tiers
+  --step NAME   run one step of any tier, after building what it needs
+  --test NAME   run the Rust tests of any tier whose names contain NAME
+  -- TARGET...  build only these Cargo targets for --test, such as "--lib" or "--test suite"'
+
+usage_error() {
+    printf 'error: %s\n\n%s\n' "$1" "$usage" >&2
+    exit 64
+}
+
 ci=${CI:-false} all=false
+mode=tier selection='' test_targets=(--tests)
 export WRACK_INSTALL=${CI:-false}
-for option; do
-    case $option in
+while [ $# -gt 0 ]; do
+    case $1 in
         --ci) ci=true ;;
         --all) ci=true all=true ;;
         --install) WRACK_INSTALL=true ;;
-        *) echo "usage: ci/test.sh [--ci] [--all] [--install]" >&2 && exit 64 ;;
+        --list | --step | --test)
+            [ "$mode" = tier ] || usage_error "use only one of --list, --step and --test"
+            mode=${1#--}
+            if [ "$mode" != list ]; then
+                [[ ${2:-} = [!-]* ]] || usage_error "$1 needs a name"
+                selection=$2
+                shift
+            fi
+            ;;
+        --)
+            [[ $mode = test && $# -gt 1 ]] || usage_error "write --test NAME before --, and Cargo targets after it"
+            test_targets=("${@:2}")
+            break
+            ;;
+        -h | --help) echo "$usage" && exit ;;
+        *) usage_error "unknown option $1" ;;
     esac
+    shift
 done
 # Benchmarks are built for their lints, and only --all runs them.
 targets=(--lib --bins --tests --examples)
@@ -33,8 +60,6 @@ target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-targe
 # The folder for the logs of the steps, the reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.
 artifacts=${ARTIFACTS:-$target/artifacts}
 logs=$artifacts/steps
-# shellcheck source=tools/steps.sh
-source tools/steps.sh
 # shellcheck source=tools/environment.sh
 source tools/environment.sh
 wrack=$target/debug/wrack
@@ -70,12 +95,18 @@ no_warnings() {
     fi
 }
 
-quick_tests() {
-    cargo_test --tests -- "${skips[@]}"
-}
-
-all_tests() {
-    PROPTEST_RNG_SEED=$first with_release cargo_test --tests
+rust_tests() {
+    if $all; then
+        echo "with the packaged program, all cases, debug assertions and PROPTEST_RNG_SEED=$first"
+        export WRACK=$wrack PROPTEST_RNG_SEED=$first
+    fi
+    if [ "$mode" = test ]; then
+        cargo_test "${test_targets[@]}" -- "$selection"
+    elif $all; then
+        cargo_test --tests
+    else
+        cargo_test --tests -- "${skips[@]}"
+    fi
 }
 
 # `cargo fmt` misses templates, and modules that a macro declares.
@@ -140,57 +171,100 @@ real_bugs() {
     grep -q ': 2 of 2\.$' "$scratch/bugs.md"
 }
 
-step "programs that the tests need" bash ci/install.sh "$@"
+# Calls a function for each step, in order, with: NAME TIER NEEDS DESCRIPTION COMMAND...
+# A step needs only the `source`, the test `build`, or also the `program` under test, which --all builds separately.
+each_step() {
+    local visit=$1
+    "$visit" format default source "formatting" lint formatting
+    "$visit" python default source "lints of Python" lint bash tools/lint-scripts.sh python
+    "$visit" shell default source "lints of shell scripts" lint bash tools/lint-scripts.sh shell
+    "$visit" javascript default source "lints of JavaScript" lint bash tools/lint-scripts.sh javascript
+    "$visit" licences default source "licences and sources of dependencies" bash tools/audit.sh licences
+    "$visit" advisories default source "advisories of dependencies" lint bash tools/audit.sh advisories
+    "$visit" tools default source "tests of this script and its tools" python3 -B -m unittest discover -s tools/tests
+    "$visit" build default source "build of program and tests" build_all
+    "$visit" clippy default build "lints of Rust" lint no_warnings
+    "$visit" dist all source "build of the program for packages" build_release
+    "$visit" tests default program "unit and integration tests" rust_tests
+    "$visit" doctests default build "examples in the documentation" cargo_test --doc
+    "$visit" api default build "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
+    "$visit" browser default program "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
+
+    "$visit" no-fsync ci build "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
+    "$visit" releases ci build "examples and new projects of releases: $releases" python3 -B tools/promise/projects.py "$releases" "${build[@]}"
+    "$visit" gate ci program "gate: all variants over $seeds seeds, one of them twice" gate
+    "$visit" references ci program "reference designs with other clients and networks, seed $first" \
+        "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"
+    "$visit" systems ci program "etcd and an HTTP service on isolated hosts, as an ordinary user" bash tools/systems.sh "$wrack"
+
+    "$visit" rustdoc all source "documentation without warnings" lint env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
+    "$visit" scoreboard all program "scoreboard: broken variants over 20 seeds" scoreboard_is_current
+    "$visit" real-bugs all program "search for two real bugs" real_bugs
+    "$visit" turmoil all program "the same verdicts on simulator and turmoil" with_release bash tools/engines.sh
+    "$visit" more-references all program "reference designs with 50 random seeds" \
+        "$wrack" references --seeds "$((first + 1))..$((first + 51))" --out "$artifacts/references"
+    "$visit" packages all source "packages, installed in an empty folder" packages
+    "$visit" templates all program "templates for CI systems" bash tools/templates.sh "$wrack" "$scratch/templates"
+    "$visit" features all source "each feature of the library alone" bash tools/features.sh
+    "$visit" git-install all source "installation from a Git repository" installs_from_git
+    "$visit" playground all program "playground: the same results in WebAssembly, and its page in a browser" \
+        bash tools/playground-test.sh "$wrack" "$scratch" "$artifacts/playground"
+    "$visit" benchmarks all build "quick benchmarks" cargo_test --bench engine --bench runs -- "gossip/5 nodes|leader isolated"
+    "$visit" madsim all source "madsim: engines, command line, a service, and 13 scenarios with one seed" on_madsim
+    "$visit" prometheus all program "import of exported metrics into Prometheus" bash tools/exports.sh "$wrack" "$scratch"
+    "$visit" shards all program "sweeps with GNU parallel and Slurm, with a killed shard" bash tools/shards.sh "$wrack" "$scratch/shards"
+}
+
+print_step() {
+    printf '%-16s %-8s %s\n' "$1" "$2" "$4"
+}
+
+find_selected_step() {
+    if [ "$1" = "$selection" ]; then selected_tier=$2 selected_needs=$3; fi
+}
+
+should_run() {
+    local name=$1 tier=$2
+    case $mode in
+        tier) [[ $tier = default || ($tier = ci && $ci = true) || $all = true ]] ;;
+        test) [[ $name = tests || ($name = dist && $all = true) ]] ;;
+        step)
+            [[ $name = "$selection" ]] ||
+                [[ $name = build && $selected_needs != source ]] ||
+                [[ $name = dist && $selected_needs = program && $all = true ]]
+            ;;
+    esac
+}
+
+run_step() {
+    local name=$1 tier=$2 description=$4
+    should_run "$name" "$tier" || return 0
+    step "[$name] $description" "${@:5}"
+    case $name in
+        build) if failed; then finish; fi ;;
+        dist) failed || wrack=$(cat "$scratch/program") ;;
+    esac
+}
+
+selected_tier='' selected_needs=''
+case $mode in
+    list) each_step print_step && exit ;;
+    step)
+        each_step find_selected_step
+        [ -n "$selected_tier" ] || usage_error "no step is named $selection; --list shows the names"
+        ;;
+esac
+
+# This deletes the previous logs, so it comes after everything that exits without running a step.
+# shellcheck source=tools/steps.sh
+source tools/steps.sh
+install=(bash ci/install.sh)
+if $all || [ "$selected_tier" = all ]; then install+=(--all); fi
+step "programs that the tests need" "${install[@]}"
 use_programs "$target/programs"
 python=$(python3 -c 'import sys; print(sys.executable)') || { echo "install the package python3" >&2 && exit 1; }
 # Version managers such as pyenv start a script before each Python program, which takes longer than the program.
 [ "$python" = "$(command -v python3)" ] || PATH=$(dirname "$python"):$PATH
 
-step "formatting" lint formatting
-step "lints of Python" lint bash tools/lint-scripts.sh python
-step "lints of shell scripts" lint bash tools/lint-scripts.sh shell
-step "lints of JavaScript" lint bash tools/lint-scripts.sh javascript
-step "licences and sources of dependencies" bash tools/audit.sh licences
-step "advisories of dependencies" lint bash tools/audit.sh advisories
-step "tests of this script and its tools" python3 -B -m unittest discover -s tools/tests
-step "build of program and tests" build_all
-if failed; then finish; fi
-step "lints of Rust" lint no_warnings
-
-if $all; then
-    step "build of the program for packages" build_release
-    failed || wrack=$(cat "$scratch/program")
-    step "all tests, with that program, all cases and debug assertions, seed $first" all_tests
-else
-    step "tests, with ${skips[*]}" quick_tests
-fi
-step "examples in the documentation" cargo_test --doc
-step "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
-step "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
-[ "$ci" = true ] || finish
-
-step "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
-step "examples and new projects of releases: $releases" python3 -B tools/promise/projects.py "$releases" "${build[@]}"
-step "gate: all variants over $seeds seeds, one of them twice" gate
-step "reference designs with other clients and networks, seed $first" \
-    "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"
-step "etcd and an HTTP service on isolated hosts, as an ordinary user" bash tools/systems.sh "$wrack"
-$all || finish
-
-step "documentation without warnings" lint env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
-step "scoreboard: broken variants over 20 seeds" scoreboard_is_current
-step "search for two real bugs" real_bugs
-step "the same verdicts on simulator and turmoil" with_release bash tools/engines.sh
-step "reference designs with 50 random seeds" \
-    "$wrack" references --seeds "$((first + 1))..$((first + 51))" --out "$artifacts/references"
-step "packages, installed in an empty folder" packages
-step "templates for CI systems" bash tools/templates.sh "$wrack" "$scratch/templates"
-step "each feature of the library alone" bash tools/features.sh
-step "installation from a Git repository" installs_from_git
-step "playground: the same results in WebAssembly, and its page in a browser" \
-    bash tools/playground-test.sh "$wrack" "$scratch" "$artifacts/playground"
-step "quick benchmarks" cargo_test --bench engine --bench runs -- "gossip/5 nodes|leader isolated"
-step "madsim: engines, command line, a service, and 13 scenarios with one seed" on_madsim
-step "import of exported metrics into Prometheus" bash tools/exports.sh "$wrack" "$scratch"
-step "sweeps with GNU parallel and Slurm, with a killed shard" bash tools/shards.sh "$wrack" "$scratch/shards"
+each_step run_step
 finish
