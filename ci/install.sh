@@ -38,6 +38,7 @@ fi
 find_missing() {
     local module python=()
     portable=() fixed=()
+    has jq || portable+=(jq)
     has shellcheck || portable+=(shellcheck)
     has /usr/bin/gdb || portable+=(gdb)
     has /usr/bin/javac || portable+=(default-jdk-headless)
@@ -66,7 +67,6 @@ find_missing() {
     [ -d /usr/lib/python3/dist-packages/pytest ] || fixed+=(python3-pytest)
     has prometheus || portable+=(prometheus)
     has parallel || portable+=(parallel)
-    has jq || portable+=(jq)
     has slurmctld || fixed+=(slurm-wlm munge)
     python3 -c 'import ensurepip' 2>/dev/null || fixed+=(python3-venv)
 }
