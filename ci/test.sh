@@ -155,6 +155,13 @@ installs_from_git() {
     cargo tree --manifest-path project/Cargo.toml --depth 1
 }
 
+# The clone is outside the checkout, or Cargo would merge the two copies of .cargo/config.toml. The original TMPDIR keeps
+# socket paths short in the nested test run.
+readme_commands() {
+    command -v redis-sentinel >/dev/null || { echo "install the packages redis-server and redis-sentinel" && exit 77; }
+    TMPDIR=$(dirname "$scratch") python3 -B tools/readme.py .
+}
+
 on_madsim() {
     cargo mad test --locked -p wrack-engines -p wrack --lib --test raft -- --skip on_turmoil
     cargo mad test --locked -p wrack-engines -p wrack --test suite engines::
@@ -213,6 +220,7 @@ each_step() {
     "$visit" madsim all source "madsim: engines, command line, a service, and 13 scenarios with one seed" on_madsim
     "$visit" prometheus all program "import of exported metrics into Prometheus" bash tools/exports.sh "$wrack" "$scratch"
     "$visit" shards all program "sweeps with GNU parallel and Slurm, with a killed shard" bash tools/shards.sh "$wrack" "$scratch/shards"
+    "$visit" readme all source "the README's commands as written, in a fresh clone" readme_commands
 }
 
 print_step() {
