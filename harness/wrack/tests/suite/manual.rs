@@ -200,7 +200,8 @@ fn each_link_leads_to_a_file_and_a_heading_and_the_index_has_each_page() {
     let manual = files(&root().join("docs"), "md");
     let mut pages =
         ["README.md", "CHANGELOG.md", "CONTRIBUTING.md"].map(|name| root().join(name)).to_vec();
-    pages.extend(["ci", "harness"].iter().flat_map(|folder| files(&root().join(folder), "md")));
+    let folders = ["ci", "harness", "models", "scenarios"];
+    pages.extend(folders.iter().flat_map(|folder| files(&root().join(folder), "md")));
     let (mut count, mut broken) = (0, Vec::new());
     for page in pages.iter().chain(&manual) {
         let text = without_code(page);
