@@ -183,7 +183,7 @@
 #![cfg_attr(not(feature = "cli"), doc = "\n[`main`]: #use-the-command-line")]
 #![cfg_attr(not(feature = "service"), doc = "\n[`Service`]: #test-a-tokio-service")]
 
-// This is the only crate that uses the terminal, reads the environment and writes files.
+// Declared first, so that the other modules can use its macros.
 #[cfg(feature = "cli")]
 #[macro_use]
 mod output;
