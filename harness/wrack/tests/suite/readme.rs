@@ -207,3 +207,10 @@ fn the_readme_names_the_commands_that_other_tests_run() {
         assert!(readme.contains(command), "{command}");
     }
 }
+
+#[test]
+fn the_readme_quotes_the_scenario_that_it_runs() {
+    let readme = page("README.md");
+    let excerpt = blocks(&readme).into_iter().find(|block| block.language == "toml").unwrap();
+    assert!(page("docs/start/failover.toml").contains(excerpt.text));
+}
