@@ -56,7 +56,7 @@ pub enum Theme {
     Outage,
     /// Connections between members are reset while a response is in flight.
     LostResponses,
-    /// A thread stalls at a known place, the other threads go on, and then the member fails.
+    /// The disk or one thread stalls, the other threads go on, and then the member fails.
     DuringStall,
     /// An action that the description offers, with failures in it. Only the cycles of such systems get it.
     Operators,

@@ -1,6 +1,6 @@
 //! Draws the shape of a run on a running system, for `vary` of a swarm: its theme, its length and its load.
 //!
-//! Theme and length follow from the number of the seed. Any few seeds in a row therefore have all themes, and most of them are
+//! Theme and length follow from the number of the seed. Consecutive seeds therefore have different themes, and most of them are
 //! short: the lengths of a theme go 1, 2, 1, 4, 1, 2, 1, 8 …, so that each gets the same time (Luby, Sinclair and Zuckerman,
 //! "Optimal speedup of Las Vegas algorithms", 1993).
 
@@ -28,6 +28,8 @@ const SPARSE_SPEED: u64 = 5;
 const SPARSE_PER_MILLION: u32 = 333_333;
 /// Operations per second during an outage: enough to fill a pool of hundreds of connections.
 const OUTAGE_SPEED: u64 = 10;
+/// Operations per second around stalls: enough for tens of requests during each stall.
+const STALL_SPEED: u64 = 100;
 const MANY_CLIENTS: u32 = 16;
 const KILO: u64 = 1_000;
 /// The probability that latencies vary widely: in most runs, and in those that look for races.
@@ -116,7 +118,8 @@ pub(super) fn draw(
         load.keys(entry);
         match seed_theme.theme {
             Theme::Burst => load.burst(entry, seed_theme),
-            Theme::Outage => load.many_readers(),
+            Theme::Outage => load.keep_asking(OUTAGE_SPEED),
+            Theme::DuringStall => load.keep_asking(STALL_SPEED),
             Theme::Operators if seed_theme.cycles > 0 => load.perhaps_sparse(),
             _ => {}
         }
@@ -185,14 +188,15 @@ impl LoadDraw<'_> {
         }
     }
 
+    /// Many clients, so that requests keep arriving while others hang.
     /// Most requests are reads, because each change without an answer makes the history harder to judge.
-    fn many_readers(&mut self) {
+    fn keep_asking(&mut self, per_second: u64) {
         let workload = &mut self.scenario.workload;
         // Each client program is a process with its own connections, so more of them would mostly add cost.
         if !self.system.client.is_program() {
             workload.clients = workload.clients.max(MANY_CLIENTS);
         }
-        workload.rate_per_kilosecond = OUTAGE_SPEED * KILO;
+        workload.rate_per_kilosecond = per_second * KILO;
         let reads =
             workload.mix.iter_mut().filter(|(name, _)| wrack_sequential::only_observes(name));
         reads.for_each(|(_, weight)| *weight *= 4);

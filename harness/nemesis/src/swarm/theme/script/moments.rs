@@ -4,8 +4,8 @@ use wrack_history::duration::MILLISECOND as MS;
 use wrack_history::fault::failpoints::KNOWN_PLACE;
 use wrack_history::{Setting, Target};
 
-use super::{Failure, Script, Span};
-use crate::failpoint::STALL;
+use super::{Failure, SLOW_DISK, Script, Span};
+use crate::failpoint::{POWER_FAILURE, STALL};
 use crate::swarm::SHORTEST_NS;
 use crate::swarm::theme::{CONNECTION_RESET, FAILPOINT};
 
@@ -25,30 +25,44 @@ impl Script<'_> {
         }
     }
 
-    /// Other threads act on the unfinished work of the stalled thread, and the failure ensures that it is never finished.
+    /// Other threads act on work that a stall has left unfinished, and the failure ensures that it is never finished.
     pub(super) fn during_stalls(&mut self, turn: u64) {
-        let nodes = self.conditions.nodes;
-        // Known places are numbered across all members, so about one of this many belongs to the victim.
-        let places = (nodes.len() as u64).min(4);
+        let can_stall_disk = self.has(SLOW_DISK) && self.has(POWER_FAILURE);
+        let thread_stalls = if can_stall_disk { STALL_EPISODES / 2 } else { STALL_EPISODES };
+        let mut number = turn.wrapping_mul(thread_stalls);
         let first_ns = self.phase_ns / 4;
         let length_ns = (self.phase_ns - first_ns) / STALL_EPISODES / MS * MS;
         for episode in 0..STALL_EPISODES {
-            let at_ns = first_ns + episode * length_ns;
-            let member = Target::Node(self.stream.pick(nodes).expect("there are members").clone());
-            let number = turn.wrapping_mul(STALL_EPISODES).wrapping_add(episode);
-            for offset in 0..places {
-                let place = number.wrapping_mul(places).wrapping_add(offset);
-                let settings = [
-                    ("point", Setting::Choice(format!("{KNOWN_PLACE}{place}").into())),
-                    ("action", Setting::Choice(STALL.into())),
-                    ("down", Setting::Duration(length_ns)),
-                    ("target", Setting::Target(member.clone())),
-                ];
-                self.add(FAILPOINT, Span { at_ns, lasts_ns: length_ns / 2 }, settings);
-            }
-            let span = Span { at_ns: at_ns + length_ns / 2, lasts_ns: SHORTEST_NS };
-            let kind = self.failure_kind();
-            self.fail(span, Failure { kind, victims: member });
+            let stall = Span { at_ns: first_ns + episode * length_ns, lasts_ns: length_ns / 2 };
+            let failure = if can_stall_disk && episode.is_multiple_of(2) {
+                // Each sync takes at least half of this delay, so none finishes before the failure.
+                self.slow_syncs(stall, length_ns);
+                Failure { kind: POWER_FAILURE, victims: self.victims() }
+            } else {
+                let victims = self.stall_a_thread(stall, number);
+                number = number.wrapping_add(1);
+                Failure { kind: self.failure_kind(), victims }
+            };
+            self.fail(Span { at_ns: stall.at_ns + stall.lasts_ns, lasts_ns: SHORTEST_NS }, failure);
         }
+    }
+
+    /// Stalls a thread until after the span, and returns its member. Each `number` selects other places.
+    fn stall_a_thread(&mut self, span: Span, number: u64) -> Target {
+        let nodes = self.conditions.nodes;
+        let member = Target::Node(self.stream.pick(nodes).expect("there are members").clone());
+        // Known places are numbered across all members, so about one of this many belongs to the victim.
+        let places = (nodes.len() as u64).min(4);
+        for offset in 0..places {
+            let place = number.wrapping_mul(places).wrapping_add(offset);
+            let settings = [
+                ("point", Setting::Choice(format!("{KNOWN_PLACE}{place}").into())),
+                ("action", Setting::Choice(STALL.into())),
+                ("down", Setting::Duration(2 * span.lasts_ns)),
+                ("target", Setting::Target(member.clone())),
+            ];
+            self.add(FAILPOINT, span, settings);
+        }
+        member
     }
 }
