@@ -24,6 +24,7 @@ mod timing;
 
 use std::collections::BTreeSet;
 
+use wrack_checkers::explanation::is_excess;
 use wrack_explain::narrator::story;
 use wrack_explain::resolve;
 use wrack_history::duration::MILLISECOND;
@@ -194,6 +195,8 @@ struct Shrinker<'a> {
     design: &'a DesignEntry,
     catalogue: &'a Catalogue,
     goal: Goal,
+    /// Whether the original anomaly shows too much of something.
+    is_excess: bool,
     /// Anomalies that were unexpected in the original run.
     foreign: BTreeSet<SmolStr>,
     budget: &'a Budget<'a>,
@@ -229,9 +232,9 @@ impl<'a> Shrinker<'a> {
         let variant = variants.find(|variant| variant.variant == goal.variant);
         let variant = variant.ok_or(NoStory::NotReproduced)?;
         let run = Case { scenario, design, variant }.traced(goal.seed, TraceLevel::Events);
-        if !run.anomalies().any(|anomaly| anomaly.code == goal.code) {
-            return Err(NoStory::NotReproduced);
-        }
+        let anomalies = run.anomalies().filter(|anomaly| anomaly.code == goal.code);
+        let first = anomalies.min_by_key(|anomaly| anomaly.at_ns.unwrap_or(u64::MAX));
+        let is_excess = is_excess(first.ok_or(NoStory::NotReproduced)?);
         let best = explicit(scenario, variant, &run);
         let codes = |scenario: &Scenario, variant: &Expectation| {
             codes(Case { scenario, design, variant }, goal.seed)
@@ -244,6 +247,7 @@ impl<'a> Shrinker<'a> {
             design,
             catalogue,
             goal: goal.clone(),
+            is_excess,
             foreign: run.foreign.iter().cloned().collect(),
             budget,
             reference: reference.filter(|(_, shown)| !shown.contains(&goal.code)),
@@ -261,7 +265,7 @@ impl<'a> Shrinker<'a> {
         if self.design.abilities.is_costly {
             self.run = self.case(&self.best).traced(self.goal.seed, TraceLevel::Texts);
         }
-        self.run.anomalies().any(|anomaly| anomaly.code == self.goal.code)
+        self.run.anomalies().any(|anomaly| self.is_goal(anomaly))
     }
 
     fn finish(mut self) -> Shrunk {
@@ -342,7 +346,7 @@ impl<'a> Shrinker<'a> {
     }
 
     fn anomaly(&self) -> &Anomaly {
-        let same = |anomaly: &&Anomaly| anomaly.code == self.goal.code;
+        let same = |anomaly: &&Anomaly| self.is_goal(anomaly);
         self.run.anomalies().find(same).expect("the best shows the anomaly")
     }
 
@@ -380,7 +384,7 @@ impl<'a> Shrinker<'a> {
         let (case, seed) = (self.case(&read), self.goal.seed);
         let purpose = if self.confirms_each { Purpose::Sweep } else { Purpose::Trial };
         let (run, _) = case.execute(seed, purpose);
-        let shows = run.anomalies().any(|anomaly| anomaly.code == self.goal.code);
+        let shows = run.anomalies().any(|anomaly| self.is_goal(anomaly));
         // In a short run of a system, the final reads show what later changes had covered.
         let is_uncovered =
             |code| self.design.abilities.is_costly && !wrack_checkers::profile(code).is_liveness;
@@ -391,6 +395,13 @@ impl<'a> Shrinker<'a> {
 }
 
 impl Shrinker<'_> {
+    /// A duplicate must not turn into a loss, which is usually another bug. If the reference design passes, the variant
+    /// has only one bug, and either symptom will do.
+    fn is_goal(&self, anomaly: &Anomaly) -> bool {
+        anomaly.code == self.goal.code
+            && (self.reference.is_some() || is_excess(anomaly) == self.is_excess)
+    }
+
     /// The variant in a smaller scenario, which contains only this variant.
     fn case<'b>(&'b self, scenario: &'b Scenario) -> Case<'b> {
         Case { scenario, design: self.design, variant: &scenario.variants[0] }
