@@ -1,6 +1,7 @@
 //! The trail of a value through a running system: the messages and the lines of logs that contain it. Wrack follows the row
 //! that broke an invariant, an element that was lost, and a message that a queue has lost or doubled.
 
+use wrack_checkers::explanation::is_excess;
 use wrack_history::event::{Event, EventKind, Mention};
 use wrack_history::{Anomaly, History, Operation, Run, SmolStr};
 
@@ -28,10 +29,17 @@ pub fn subject(add: &Operation) -> SmolStr {
     format!("{} {}", add.function, add.argument).into()
 }
 
+/// The subject of the two requests that may explain why a read of a key shows too much.
+pub fn retry_subject(anomaly: &Anomaly) -> Option<SmolStr> {
+    let key = anomaly.key.as_ref()?;
+    is_excess(anomaly).then(|| format!("a retried change to {key}").into())
+}
+
 /// The trail of what an anomaly is about, in order of time.
 pub fn of<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<(&'a Event, &'a Mention)> {
     let change = || followed(&run.history, anomaly).map(subject);
-    let subject = asserted::name(run, anomaly).cloned().or_else(change);
+    let subject =
+        asserted::name(run, anomaly).cloned().or_else(change).or_else(|| retry_subject(anomaly));
     subject.map(|subject| mentions(run, &subject)).unwrap_or_default()
 }
 

@@ -4,6 +4,7 @@
 //! `"order": 7` or `/orders/7`.
 
 mod requests;
+mod resent;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -11,7 +12,7 @@ use std::ops::RangeInclusive;
 use wrack_cluster_driver::http_call::repeated_field;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{Event, EventKind, LogLine, Mention, Row};
-use wrack_history::{Judgement, NodeIndex, Operation, SmolStr};
+use wrack_history::{Anomaly, Judgement, NodeIndex, Operation, SmolStr};
 use wrack_plain_text::text::{self, clip, counted};
 use wrack_plain_text::trail::{self, SHOWN_MAX};
 use wrack_runner::Record;
@@ -81,11 +82,19 @@ fn mock(system: &System, node: NodeIndex) -> Option<&Provider> {
     system.kinds.iter().find(|kind| kind.members.contains(&node.into()))?.provider.as_ref()
 }
 
-/// Adds the mentions of each broken invariant, and of the first lost elements, to the events.
+/// Adds the mentions of each broken invariant, of the first lost elements and of retried changes to the events.
 pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut Record) {
     let all_wanted = [rows(system, record), losses(system, judgements, record)];
     let all_wanted = Vec::from_iter(all_wanted.into_iter().flatten());
-    let all = if all_wanted.is_empty() { Vec::new() } else { candidates(system, record) };
+    let excesses = first_excesses(judgements, record);
+    if all_wanted.is_empty() && excesses.is_empty() {
+        return;
+    }
+    let all = candidates(system, record);
+    for (subject, anomaly) in excesses {
+        let mentions = retry_mentions(system, record, &all, anomaly, &subject);
+        record.events.extend(mentions.into_iter().flatten());
+    }
     for wanted @ Wanted { subject, labels, .. } in &all_wanted {
         let Some(Chosen { value, messages, left_out }) = choose(system, &all, wanted) else {
             continue;
@@ -110,6 +119,64 @@ pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut
         let note = || format!("not shown for \"{subject}\": {more} with {value}");
         record.note((left_out > 0 && !wanted.needs_label).then(|| EventKind::Note(note().into())));
     }
+}
+
+/// For each key, the first anomaly that shows too much and has no value to follow.
+fn first_excesses<'a>(
+    judgements: &'a [Judgement],
+    record: &Record,
+) -> BTreeMap<SmolStr, &'a Anomaly> {
+    let mut anomalies =
+        Vec::from_iter(judgements.iter().flat_map(|judgement| &judgement.anomalies));
+    anomalies.retain(|anomaly| trail::followed(&record.recording.history, anomaly).is_none());
+    anomalies.sort_by_key(|anomaly| anomaly.at_ns);
+    let mut first = BTreeMap::new();
+    for anomaly in anomalies {
+        if let Some(subject) = trail::retry_subject(anomaly) {
+            first.entry(subject).or_insert(anomaly);
+        }
+    }
+    first
+}
+
+/// Both requests of the last retry before an excess.
+fn retry_mentions(
+    system: &System,
+    record: &Record,
+    all: &[Message],
+    anomaly: &Anomaly,
+    subject: &SmolStr,
+) -> Option<[Event; 2]> {
+    let key = anomaly.key.as_ref()?;
+    let history = &record.recording.history;
+    let named = anomaly.operations.iter().filter_map(|id| history.operation(*id));
+    let is_counter = named.clone().any(|read| read.result.as_integer().is_some());
+    let seen_ns = named.filter(|read| read.is_ok()).map(|read| read.complete.ns).max()?;
+    let mut operations = Vec::from_iter(&history.operations);
+    operations.retain(|operation| operation.key == *key && operation.invoke.ns <= seen_ns);
+    let mut suspects = operations.clone();
+    suspects.retain(|change| {
+        !wrack_sequential::only_observes(&change.function)
+            && (is_counter || anomaly.operations.contains(&change.id))
+    });
+    // Replicas of one service resend messages to each other all the time.
+    let service =
+        |node: NodeIndex| system.kinds.iter().position(|kind| kind.members.contains(&node.into()));
+    let requests = Vec::from_iter(all.iter().filter(|message| {
+        message.ns <= seen_ns
+            && message.to.is_some_and(|to| service(to) != service(message.from))
+            && may_change(message)
+            && resent::contains(message, key)
+    }));
+    let mut earlier = Vec::new();
+    Some(resent::last_retry(&requests, &operations, &suspects)?.map(|message| {
+        let request = Request::new(message, None, None);
+        let text = excerpt(&message.masked(&record.redactor, key), key, &BTreeSet::new()).into();
+        let mention =
+            Mention { subject: subject.clone(), to: message.to, text, ..request.mention(&earlier) };
+        earlier.push(request);
+        Event { ns: message.ns, node: message.from, kind: EventKind::Mention(mention) }
+    }))
 }
 
 /// The first row of each broken invariant.

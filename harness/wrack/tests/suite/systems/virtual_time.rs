@@ -15,6 +15,7 @@ mod races;
 mod regressions;
 mod relay;
 mod restores;
+mod retries;
 mod search;
 mod secrets;
 mod shortcuts;

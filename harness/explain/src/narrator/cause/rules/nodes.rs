@@ -24,7 +24,8 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
         one.node == node && one.ns <= context.at_ns && matches!(one.fact, Fact::Booted { .. })
     };
     let (name, at) = (context.name(node), moment(context.at_ns));
-    let words = match context.timeline.facts.iter().rfind(is_restart) {
+    let restart = context.timeline.facts.iter().rfind(is_restart);
+    let words = match restart {
         Some(restart) => {
             format!("{name} exited at {at}, after its restart at {}", moment(restart.ns))
         }
@@ -37,7 +38,6 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
         format!("{name} failed to recover after {who} {}{place}", hit.stop.verb())
     });
     let mut exit = Explanation { summary, ..Explanation::from_steps(timed(context.at_ns, words)) };
-    let restart = context.timeline.facts.iter().rfind(is_restart);
     if let Some(index) = restart.and_then(|restart| outage_around(context, restart)) {
         let outage = fault::in_time(&context.timeline.run.faults[index]);
         let words =

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use wrack_checkers::explanation::is_excess;
 use wrack_history::event::{Event, Mention, MentionedRequest};
 use wrack_history::picture::AnchorKind;
 use wrack_history::{Fact, NodeIndex};
@@ -20,7 +21,8 @@ const KEY_CHARS_MAX: usize = 80;
 /// For an invariant, the member is the one that it asks.
 pub fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let all = trail::of(context.timeline.run, context.anomaly);
-    let is_doubled = context.named.iter().filter(|one| one.function == "receive").count() > 1;
+    let is_doubled = is_excess(context.anomaly)
+        || context.named.iter().filter(|one| one.function == "receive").count() > 1;
     let is_it = |one: &Mention| match context.anomaly.code.as_str() {
         "ASSERT" => one.to == context.anomaly.nodes.first().copied(),
         _ => is_doubled,

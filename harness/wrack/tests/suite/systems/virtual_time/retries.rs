@@ -1,0 +1,77 @@
+//! The causes of a service that mishandles its dependency: an unsafe retry, and a start without any retry.
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use super::super::needs::{Need, lacks};
+use super::{RESULT, RUN, check, project};
+
+const SYSTEM: &str = "[system]
+time = 'virtual'
+promises = ['counter-bounds']
+[system.kinds.web]
+nodes = 1
+after = 'db'
+restart = 'no'
+command = 'python3 -S {here}/store.py web'
+[system.kinds.db]
+nodes = 1
+command = 'python3 -S {here}/store.py db'
+ready = 'tcp://{address}:8080'
+[system.client]
+to = 'web'
+url = 'http://{address}:8080'
+read = { request = 'GET /{key}' }
+increment = { request = 'POST /{key}/{amount}' }
+";
+const RESETS: &str =
+    "{ kind = 'connection-reset', target = 'db', at = '500ms', for = '1s', share = '40%' }";
+
+fn counter(faults: &str) -> TempDir {
+    let folder = project(SYSTEM, include_str!("retries/counter.py"), "");
+    let scenario = format!(
+        "title = 't'\nstory = 's'\nhypothesis = 'h'\nfault = [{faults}]\n\
+         [workload]\nname = 'counter'\nclients = 2\nkeys = 1\nrate = '20/s'\n\
+         [phases]\nfaults = '3s'\nquiet = '1s'\n"
+    );
+    fs::write(folder.path().join("faults.toml"), scenario).unwrap();
+    folder
+}
+
+#[test]
+fn a_duplicated_increment_shows_both_requests() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let ran =
+        check(counter(RESETS).path(), &RUN, 1, "db received the same request 2 times: POST /k0/");
+    assert_eq!(ran.out.matches("web sent the request to db at").count(), 2, "{}", ran.out);
+    assert!(!ran.out.contains("only affect timing"), "{}", ran.out);
+}
+
+#[test]
+fn tier_all_a_duplicate_does_not_shrink_to_a_loss() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = counter(&format!(
+        "{RESETS}, {{ kind = 'crash', target = 'db', at = '2s', for = '100ms' }}"
+    ));
+    check(folder.path(), &[&RUN[..], &["-v"]].concat(), 1, "Counter too high")
+        .prints("Counter too low");
+    let shrunk = check(folder.path(), &["shrink", RESULT], 0, "Counter too high");
+    assert!(!shrunk.out.contains("Counter too low"), "{}", shrunk.out);
+}
+
+#[test]
+fn an_exit_at_the_start_names_the_outage_of_the_dependency() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = counter(
+        "{ kind = 'pause', target = 'db', at = '500ms', for = '2s' }, \
+         { kind = 'crash', target = 'web', at = '1s', for = '100ms' }",
+    );
+    check(folder.path(), &RUN, 1, "cause: web restarted during the pause of db");
+}
