@@ -291,6 +291,11 @@ impl Tally {
         self.group.absent
     }
 
+    /// The planned outages of a system, with the number of seeds that have tested each.
+    pub fn outages(&self) -> &[OutageCount] {
+        &self.outages
+    }
+
     /// The results so far.
     pub fn group(&self) -> &Group {
         &self.group

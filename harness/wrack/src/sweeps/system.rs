@@ -20,7 +20,7 @@ pub struct SweptSystem {
     pub digest: String,
     /// The file that describes it, from the working folder if it is below that.
     pub file: Option<String>,
-    /// The number of seeds in a row that try all themes.
+    /// The number of seeds, counted from 0, that try all themes and planned outages.
     pub round: u64,
     /// What `[system.search]` has kept from a general search.
     pub limits: Option<String>,
@@ -38,13 +38,15 @@ impl SweptSystem {
         })
     }
 
+    pub fn too_few_seeds(&self, seeds: u64) -> Option<String> {
+        (seeds < self.round)
+            .then(|| format!("too few seeds: run the seeds 0..{} to try all themes", self.round))
+    }
+
     /// What a search of this many seeds has left out, indented for a terminal.
     pub fn caveats(&self, seeds: u64) -> Option<String> {
         let mut text = String::new();
-        if seeds < self.round {
-            text +=
-                &format!("  too few seeds: run the seeds 0..{} to cover all themes\n", self.round);
-        }
+        text.extend(self.too_few_seeds(seeds).map(|warning| format!("  {warning}\n")));
         text.extend(self.limits.iter().map(|limits| format!("  narrowed: {limits}\n")));
         Some(text).filter(|text| !text.is_empty())
     }
@@ -69,7 +71,7 @@ fn file(scenario: &Scenario) -> Option<String> {
 }
 
 /// What `[system.search]` has kept from the search, if anything.
-pub fn limits(limits: &SearchLimits) -> Option<String> {
+fn limits(limits: &SearchLimits) -> Option<String> {
     let spared = Vec::from_iter(limits.spared.iter().cloned());
     let lists = [
         ("only", limits.faults.as_ref()),

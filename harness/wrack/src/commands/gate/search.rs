@@ -6,7 +6,6 @@ use std::path::Path;
 
 use wrack_gate::{Context, Observed, Observer};
 use wrack_history::seed::SEED_END;
-use wrack_plain_text::text::counted;
 use wrack_runner::swarm::themes;
 use wrack_runner::{Case, Purpose, result};
 use wrack_scenario::Policy;
@@ -129,15 +128,24 @@ impl Job<'_> {
 }
 
 /// After the last run, says what the search has left out. A search has no file, so its findings point to the system file.
-pub fn add_system(observer: &mut Observer, SweptSystem { file, round, limits, .. }: &SweptSystem) {
-    if let Some(file) = file {
+pub fn add_system(observer: &mut Observer, system: &SweptSystem) {
+    if let Some(file) = &system.file {
         observer.observed.path.clone_from(file);
     }
-    observer.observed.limits.clone_from(limits);
-    if observer.tally.seeds() < *round && !observer.observed.pins_seed {
-        let ran = counted(observer.tally.seeds(), "seeds");
-        let text =
-            format!("{ran} ran, but it takes {round} in a row to try all themes of the search");
-        observer.warn("seeds", text);
+    observer.observed.limits.clone_from(&system.limits);
+    if observer.observed.pins_seed {
+        return;
+    }
+    if let Some(text) = system.too_few_seeds(observer.tally.seeds()) {
+        return observer.warn("seeds", text);
+    }
+    let outages = observer.tally.outages();
+    if outages.iter().any(|cell| cell.seeds == 0)
+        && let Some(tested) = wrack_reports::outages_human(outages)
+    {
+        observer.warn(
+            "seeds",
+            format!("{tested}; the planned outages are in the seeds 0..{}", system.round),
+        );
     }
 }

@@ -9,7 +9,7 @@ use wrack_runner::Case;
 use wrack_runner::swarm::themes;
 use wrack_search::sweep::GroupReport;
 
-use crate::sweeps::system::limits;
+use crate::sweeps::system::SweptSystem;
 
 /// Names in a list are cut off after this number.
 const NAMES_MAX: usize = 8;
@@ -36,10 +36,13 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
         } else {
             format!("{} with randomised loads", named(workloads))
         };
-        format!("  tried: {load}; {faults}\n  {}\n", turns(&themes, group.summary.seeds))
+        format!("  tried: {load}; {faults}\n")
     };
-    if let Some(limits) = scenario.system().and_then(|system| limits(&system.search)) {
-        let _ = writeln!(text, "  narrowed: {limits}");
+    if let Some(system) = SweptSystem::of(scenario) {
+        if !themes.is_empty() && system.too_few_seeds(group.summary.seeds).is_none() {
+            let _ = writeln!(text, "  themes: {}", distinct(&themes).join(", "));
+        }
+        text.extend(system.caveats(group.summary.seeds));
     }
     if scenario.vary_per_million > 0 && themes.is_empty() {
         let share = percent(scenario.vary_per_million);
@@ -65,16 +68,9 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
     text
 }
 
-/// Names the themes, and warns if there were too few seeds for all.
-fn turns(themes: &[&str], seeds: u64) -> String {
+fn distinct<'a>(names: &[&'a str]) -> Vec<&'a str> {
     let mut seen = BTreeSet::new();
-    let names = Vec::from_iter(themes.iter().copied().filter(|name| seen.insert(*name))).join(", ");
-    match themes.len() {
-        count if seeds < count as u64 => {
-            format!("too few seeds: run the seeds 0..{count} to cover {names}")
-        }
-        _ => format!("themes: {names}"),
-    }
+    names.iter().copied().filter(|name| seen.insert(*name)).collect()
 }
 
 /// What the design could declare.

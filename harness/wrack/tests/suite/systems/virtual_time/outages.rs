@@ -92,6 +92,20 @@ fn tier_ci_the_first_round_tests_every_outage_and_no_theme_accuses_a_correct_sta
 }
 
 #[test]
+fn tier_all_a_gate_that_starts_after_the_planned_outages_warns() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = stack("correct", "[system.search]\nfaults = ['pause']\n", "");
+    wrack(
+        &folder,
+        "gate --system system.toml --jobs 1 --seeds 5..14",
+        0,
+        "the planned outages are in the seeds 0..",
+    );
+}
+
+#[test]
 fn a_reset_loses_the_response_and_the_next_one_waits_for_a_reconnect() {
     if lacks(&[Need::Namespaces]) {
         return;
