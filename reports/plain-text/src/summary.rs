@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_checkers::explanation;
+use wrack_checkers::{LOST_WRITES, explanation};
 use wrack_history::history::Counts;
 use wrack_history::run::{FINAL_READER, TEST_RUNNER};
 use wrack_history::verdict::Counterexample;
@@ -77,8 +77,10 @@ fn examined(judgement: &Judgement) -> String {
 
 /// `1,480 reads on 5 keys`. Keys always come last.
 pub fn examined_counts(judgement: &Judgement) -> String {
-    let things =
-        judgement.examined.iter().filter(|(what, _)| *what != "keys" && *what != BROKEN_KEYS);
+    let things = judgement
+        .examined
+        .iter()
+        .filter(|(what, _)| !["keys", BROKEN_KEYS, LOST_WRITES].contains(&what.as_str()));
     let things: Vec<String> = things.map(|(what, number)| text::counted(*number, what)).collect();
     match judgement.examined.get("keys") {
         Some(keys) if things.is_empty() => text::counted(*keys, "keys"),
