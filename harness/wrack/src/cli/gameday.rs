@@ -15,7 +15,7 @@ pub enum Gameday {
     /// The day ends early if a check fails or a stop condition holds; the output lists the steps that did not run.
     /// On a running system, each step is run once.
     Run(GamedayRun),
-    /// Write the post-mortem from the results of `run`: figures, charts, timeline and actions
+    /// Write the post-mortem from the results of `run`: metrics, charts, timeline and actions
     Postmortem(GamedayPage),
 }
 

@@ -10,7 +10,7 @@ pub struct Overrides {
     /// Replace a setting of the scenario or its system: design.lease=5s, fault.0.for=10s, alternative=NAME
     ///
     /// The value is written as in the file; a text needs no quotes. A sweep compares several values for one or two keys:
-    /// design.lease=1s,2s,5s. A comparison has at most 256 points.
+    /// design.lease=1s,2s,5s. A comparison has at most 256 configurations.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     axes: Vec<Axis>,
 }

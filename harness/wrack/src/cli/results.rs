@@ -138,7 +138,7 @@ pub enum ExportKind {
     Otlp,
     /// A dashboard for the metrics
     Grafana,
-    /// The objectives of the scenario, in the form that the key `openslo` of a scenario reads
+    /// The scenario's SLOs, in the form that the key `openslo` of a scenario reads
     Openslo,
     /// The operations as a table
     Csv,

@@ -228,7 +228,7 @@ pub struct Gate {
     pub jobs: Jobs,
     #[command(flatten)]
     pub running: Running,
-    /// Fail if a running system misses an objective or is slower than its baseline
+    /// Fail if a running system misses an SLO or is slower than its baseline
     ///
     /// By default these are warnings, because the machine can be the cause.
     #[arg(long, help_heading = "What passes")]

@@ -134,7 +134,7 @@ fn the_galleries_are_those_of_the_catalogue() {
 const METRICS: &str = "\
 # Metrics
 
-An [`[[slo]]`](../slos.md) sets a limit on one of these metrics. [Objectives](../../concepts/objectives.md) explains how
+An [`[[slo]]`](../slos.md) sets a limit on one of these metrics. [Measurements](../measurements.md) explains how
 operations and faults are counted. The gate also compares [a few more](../gate.md#policy).
 
 | metric | limit | definition |
