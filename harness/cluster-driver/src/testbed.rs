@@ -53,6 +53,8 @@ pub(crate) struct Testbed {
     pub paused: Vec<BTreeSet<FaultHandle>>,
     /// Faults whose effects the network or the supervisor counts, and for each the number that was already taken from there.
     pub links: BTreeMap<FaultHandle, u64>,
+    /// The faults in `links` that reset connections.
+    pub resets: BTreeSet<FaultHandle>,
     /// Active pauses, and for each the time up to which its milliseconds were counted.
     pub pauses: BTreeMap<FaultHandle, u64>,
     /// Disks that faults fill up, and for each the time up to which its milliseconds were counted.
@@ -104,6 +106,7 @@ impl Testbed {
             down: vec![BTreeSet::new(); count],
             paused: vec![BTreeSet::new(); count],
             links: BTreeMap::new(),
+            resets: BTreeSet::new(),
             pauses: BTreeMap::new(),
             full: BTreeMap::new(),
             wrong: BTreeMap::new(),
@@ -170,9 +173,10 @@ impl Testbed {
         for (fault, before) in &mut self.links {
             let touched = self.net.touched(*fault);
             let fresh = touched - std::mem::replace(before, touched);
-            // Lost data stays lost and a command's partition stays in place, even if no operation is in flight.
+            // Lost data and connections stay lost, and a command's partition stays in place, even if no operation is in flight.
             let is_commanded = self.context.is_given() && !self.context.system.is_proxied();
-            let lasts = is_commanded || self.damages.loses_syncs(*fault);
+            let lasts =
+                is_commanded || self.resets.contains(fault) || self.damages.loses_syncs(*fault);
             self.shared.record(|recorder, now| {
                 if lasts {
                     recorder.touch_span(*fault, fresh, (now, now));
