@@ -6,6 +6,7 @@ mod missed;
 pub mod outcome;
 mod split;
 
+use wrack_checkers::explanation::is_excess;
 use wrack_history::Operation;
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
@@ -108,8 +109,15 @@ fn out_of_touch(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<Str
         .then_some(())?;
     let last = timeline.heard(reader.node, 0..=reader.sent_ns).rfind(|one| one.peer == writer.node);
     let last_ns = last.map(|one| one.ns).filter(|ns| *ns < writer.asked_ns)?;
+    let is_writer_at_fault =
+        timeline.answered_alone(&writer) && !timeline.consulted(&reader).is_empty();
     let [reader, writer] = [reader.node, writer.node].map(|node| context.name(node));
     let (read, change, last) = (request(read), request(change), moment(last_ns));
+    if is_writer_at_fault {
+        return Some(format!(
+            "{writer} acknowledged {change} without waiting for another member, and {reader} had not heard from {writer} since {last}"
+        ));
+    }
     Some(format!(
         "{reader} answered {read} although it had not heard from {writer} since {last}, before {writer} accepted {change}"
     ))
@@ -130,7 +138,12 @@ fn overlaps(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<String>
         let is_unseen = |it: &Operation| {
             it.function == "write" && context.read.is_some_and(|read| read.result != it.argument)
         };
-        let can_explain = !(is_unseen(one) && is_unseen(other));
+        // Racing increments can lose an update, but do not make a counter too high.
+        let only_adds = [one, other]
+            .iter()
+            .all(|change| change.function == "increment" && change.argument.as_integer() > Some(0));
+        let is_overcount = only_adds && is_excess(context.anomaly);
+        let can_explain = !(is_overcount || is_unseen(one) && is_unseen(other));
         (can_explain && !one.precedes(other) && !other.precedes(one)).then_some(words)
     };
     let all = Vec::from_iter(pairs.filter_map(|pair| overlap(pair.map(|at| all[at]))));
