@@ -29,7 +29,7 @@ pub fn subject(add: &Operation) -> SmolStr {
     format!("{} {}", add.function, add.argument).into()
 }
 
-/// The subject of the two requests that may explain why a read of a key shows too much.
+/// The subject of the repeated requests that may explain why a read of a key shows too much.
 pub fn retry_subject(anomaly: &Anomaly) -> Option<SmolStr> {
     let key = anomaly.key.as_ref()?;
     is_excess(anomaly).then(|| format!("a retried change to {key}").into())

@@ -139,25 +139,31 @@ fn first_excesses<'a>(
     first
 }
 
-/// Both requests of the last retry before an excess.
+/// The attempts of the last request that was retried before an excess.
 fn retry_mentions(
     system: &System,
     record: &Record,
     all: &[Message],
     anomaly: &Anomaly,
     subject: &SmolStr,
-) -> Option<[Event; 2]> {
+) -> Option<Vec<Event>> {
     let key = anomaly.key.as_ref()?;
     let history = &record.recording.history;
     let named = anomaly.operations.iter().filter_map(|id| history.operation(*id));
     let is_counter = named.clone().any(|read| read.result.as_integer().is_some());
+    let elements = Vec::from_iter(named.clone().filter_map(|read| read.result.as_list()));
+    let is_doubled = |change: &Operation| {
+        elements
+            .iter()
+            .any(|list| list.iter().filter(|element| **element == change.argument).count() > 1)
+    };
     let seen_ns = named.filter(|read| read.is_ok()).map(|read| read.complete.ns).max()?;
     let mut operations = Vec::from_iter(&history.operations);
     operations.retain(|operation| operation.key == *key && operation.invoke.ns <= seen_ns);
     let mut suspects = operations.clone();
     suspects.retain(|change| {
         !wrack_sequential::only_observes(&change.function)
-            && (is_counter || anomaly.operations.contains(&change.id))
+            && (is_counter || is_doubled(change) || anomaly.operations.contains(&change.id))
     });
     // Replicas of one service resend messages to each other all the time.
     let service =
@@ -169,14 +175,16 @@ fn retry_mentions(
             && resent::contains(message, key)
     }));
     let mut earlier = Vec::new();
-    Some(resent::last_retry(&requests, &operations, &suspects)?.map(|message| {
+    let attempts = resent::last_retry(&requests, &operations, &suspects)?;
+    let mentions = attempts.into_iter().take(SHOWN_MAX).map(|message| {
         let request = Request::new(message, None, None);
         let text = excerpt(&message.masked(&record.redactor, key), key, &BTreeSet::new()).into();
         let mention =
             Mention { subject: subject.clone(), to: message.to, text, ..request.mention(&earlier) };
         earlier.push(request);
         Event { ns: message.ns, node: message.from, kind: EventKind::Mention(mention) }
-    }))
+    });
+    Some(mentions.collect())
 }
 
 /// The first row of each broken invariant.

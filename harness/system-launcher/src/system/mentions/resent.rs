@@ -1,68 +1,84 @@
 //! Finds the request that was sent twice for one change, when a read shows too much.
 //!
-//! An increment has no unique value to follow, and many increments cause equal requests. Two equal requests therefore
-//! count as a retry only if no other operation can have caused one of them.
+//! An increment has no unique value to follow, and many increments cause equal requests. So each operation is matched
+//! with one request, and only the requests that are left over count as retries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::{Operation, Outcome};
 use wrack_wire::Message;
 
 use super::places;
 
-/// The last two equal requests for one of the `suspects`. All arguments are about one key, and in order of time.
+/// The attempts of the suspect that was retried last. All arguments are about one key, and in order of time.
 pub fn last_retry<'a>(
     requests: &[&'a Message],
     operations: &[&Operation],
     suspects: &[&Operation],
-) -> Option<[&'a Message; 2]> {
+) -> Option<Vec<&'a Message>> {
     let mut by_text = BTreeMap::<_, Vec<&Message>>::new();
     for request in requests {
         by_text.entry((&request.start, &request.body)).or_default().push(request);
     }
-    let retries = by_text.values().filter_map(|copies| {
-        let mut pairs = copies.windows(2).map(|pair| [pair[0], pair[1]]);
-        pairs
-            .rfind(|pair| suspects.iter().any(|change| is_retry(change, *pair, copies, operations)))
+    let mut retries = Vec::new();
+    for copies in by_text.values().filter(|copies| copies.len() > 1) {
+        let origins = possible_origins(copies, operations);
+        for receiver in BTreeSet::from_iter(copies.iter().map(|copy| copy.to)) {
+            let received = copies.iter().copied().filter(|copy| copy.to == receiver);
+            retries.extend(assign(received, &origins).into_iter().filter(|(id, attempts)| {
+                attempts.len() > 1 && suspects.iter().any(|suspect| suspect.id == *id)
+            }));
+        }
+    }
+    retries.into_iter().map(|(_, attempts)| attempts).max_by_key(|attempts| attempts[1].ns)
+}
+
+/// The operations that may have caused these equal requests.
+fn possible_origins<'a>(copies: &[&Message], operations: &[&'a Operation]) -> Vec<&'a Operation> {
+    let mut origins = operations.to_vec();
+    origins.retain(|change| {
+        !change.argument.is_nil() && contains(copies[0], &change.argument.to_string())
     });
-    retries.max_by_key(|[_, second]| second.ns)
+    if origins.is_empty() {
+        return operations.to_vec();
+    }
+    // If most of these changes succeeded without this text, it contains something unique, such as a request ID.
+    if origins.iter().filter(|change| change.is_ok()).count() > 2 * copies.len() {
+        origins.retain(|change| copies.iter().all(|copy| may_cause(change, copy)));
+        origins.truncate(1);
+    }
+    origins
 }
 
-/// `copies` are all requests with this text.
-fn is_retry(
-    change: &Operation,
-    [first, second]: [&Message; 2],
-    copies: &[&Message],
-    operations: &[&Operation],
-) -> bool {
-    let has_same_route = first.from == second.from && first.to == second.to;
-    let has_ended = change.outcome != Outcome::Info && change.complete.ns < second.ns;
-    if !has_same_route || first.ns < change.invoke.ns || has_ended {
-        return false;
+/// The requests of each operation, by its ID. Serving the earliest end first leaves as few requests over as possible.
+fn assign<'a>(
+    requests: impl Iterator<Item = &'a Message>,
+    origins: &[&Operation],
+) -> BTreeMap<u64, Vec<&'a Message>> {
+    let mut attempts = BTreeMap::<u64, Vec<&Message>>::new();
+    for request in requests {
+        let possible = origins.iter().filter(|origin| may_cause(origin, request));
+        let unmatched = possible.clone().filter(|origin| !attempts.contains_key(&origin.id));
+        let likeliest_retry = || {
+            possible.min_by_key(|origin| {
+                (origin.complete.ns < request.ns, attempts[&origin.id].len(), origin.invoke.ns)
+            })
+        };
+        if let Some(origin) = unmatched.min_by_key(|origin| end_ns(origin)).or_else(likeliest_retry)
+        {
+            attempts.entry(origin.id).or_default().push(request);
+        }
     }
-    let argument = change.argument.to_string();
-    let has_argument = contains(first, &argument);
-    let rivals = Vec::from_iter(operations.iter().filter(|other| {
-        let is_alike = other.function == change.function && other.argument == change.argument;
-        other.id != change.id && (is_alike || !has_argument)
-    }));
-    // If most equal changes succeeded without this text, it contains something unique, such as a request ID.
-    let is_unique =
-        has_argument && rivals.iter().filter(|rival| rival.is_ok()).count() > 2 * copies.len();
-    is_unique
-        || rivals
-            .iter()
-            .all(|rival| end_ns(rival, copies) < first.ns || second.ns < rival.invoke.ns)
+    attempts
 }
 
-/// If an operation timed out before its request arrived, that request may still arrive at any time.
-fn end_ns(operation: &Operation, copies: &[&Message]) -> u64 {
-    let in_flight = operation.invoke.ns..=operation.complete.ns;
-    if operation.outcome == Outcome::Info && !copies.iter().any(|copy| in_flight.contains(&copy.ns))
-    {
-        return u64::MAX;
-    }
-    operation.complete.ns
+fn may_cause(operation: &Operation, request: &Message) -> bool {
+    (operation.invoke.ns..=end_ns(operation)).contains(&request.ns)
+}
+
+/// The system may still be working on an operation that has timed out.
+fn end_ns(operation: &Operation) -> u64 {
+    if operation.outcome == Outcome::Info { u64::MAX } else { operation.complete.ns }
 }
 
 pub fn contains(message: &Message, word: &str) -> bool {
@@ -111,13 +127,19 @@ mod tests {
             let changes = Vec::from_iter(changes.map(|((amount, ns), id)| increment(id, amount, ns)));
             let changes = Vec::from_iter(&changes);
             let retry = |requests: &[Message]| {
-                last_retry(&Vec::from_iter(requests), &changes, &changes).map(|pair| pair.map(|request| request.ns))
+                last_retry(&Vec::from_iter(requests), &changes, &changes).map(|attempts| Vec::from_iter(attempts.iter().map(|request| request.ns)))
             };
             let mut requests = Vec::from_iter(changes.iter().map(|change| request(change, 1, style)));
             requests.sort_by_key(|request| request.ns);
             prop_assert_eq!(retry(&requests), None);
             requests.push(request(changes[changes.len() - 1], 5, style));
-            prop_assert_eq!(retry(&requests), Some([301, 305]));
+            prop_assert_eq!(retry(&requests), Some(vec![301, 305]));
+
+            // A retry is also noticed among overlapping changes.
+            requests.pop();
+            requests.push(request(changes[0], 5, style));
+            requests.sort_by_key(|request| request.ns);
+            prop_assert!(style == 2 || retry(&requests).is_some());
         }
     }
 }

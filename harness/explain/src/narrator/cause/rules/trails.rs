@@ -36,6 +36,17 @@ pub fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
         .iter()
         .find(|sent| !groups.insert(sent.request.group) && !sent.request.is_deduplicated)?;
     sends.retain(|sent| sent.request.group == again.request.group);
+    // If the anomaly needs no fault, a retry that a fault may have provoked does not explain it.
+    let follows_fault = context
+        .timeline
+        .run
+        .faults
+        .iter()
+        .any(|fault| fault.injected_ns.is_some_and(|ns| ns <= again.event.ns));
+    let needs_no_fault = context.is_tested && context.needed().next().is_none();
+    if is_retry(context, again.mention) && follows_fault && needs_no_fault {
+        return None;
+    }
     let to = context.name(again.mention.to?);
     let are_equal = sends[1..].iter().all(|sent| sent.mention.is_repeated);
     let steps = sends.iter().map(|SentRequest { event, mention, request }| {
@@ -135,8 +146,15 @@ fn anchored(record: &Event, mention: &Mention, words: String) -> Sentence {
     Sentence::at(record.ns, words).anchor(record.node, kind, clip(&mention.text, LABEL_CHARS_MAX))
 }
 
+/// Whether the message was picked because it was repeated, and not because it contains the anomaly's value.
+fn is_retry(context: &AnomalyContext<'_>, mention: &Mention) -> bool {
+    trail::retry_subject(context.anomaly).as_ref() == Some(&mention.subject)
+}
+
 fn is_inside(context: &AnomalyContext<'_>, one: &Mention) -> bool {
-    !one.is_error && one.to.is_none_or(|to| context.timeline.is_server(to))
+    !one.is_error
+        && !is_retry(context, one)
+        && one.to.is_none_or(|to| context.timeline.is_server(to))
 }
 
 /// `web sent to db at 1.000 s: …`

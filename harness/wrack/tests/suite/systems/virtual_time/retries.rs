@@ -44,10 +44,35 @@ fn a_duplicated_increment_shows_both_requests() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
-    let ran =
-        check(counter(RESETS).path(), &RUN, 1, "db received the same request 2 times: POST /k0/");
+    let folder = counter(RESETS);
+    let ran = check(folder.path(), &RUN, 1, "db received the same request 2 times: POST /k0/");
     assert_eq!(ran.out.matches("web sent the request to db at").count(), 2, "{}", ran.out);
     assert!(!ran.out.contains("only affect timing"), "{}", ran.out);
+
+    // Clients are mostly idle here, and every reset must count anyway.
+    let read = |file| fs::read_to_string(folder.path().join(RESULT).join(file)).unwrap();
+    let result: serde_json::Value = serde_json::from_str(&read("result.json")).unwrap();
+    assert_eq!(
+        result["faults"][0]["effect"],
+        read("members/web.log").matches("reset by peer").count()
+    );
+}
+
+#[test]
+fn tier_ci_a_retry_is_not_blamed_for_an_excess_that_needs_no_fault() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = counter(RESETS);
+    let miscounting = include_str!("retries/counter.py")
+        .replace("% totals[key]", "% (totals[key] + 100 * (totals[key] > 10))");
+    fs::write(folder.path().join("store.py"), miscounting).unwrap();
+    let ran = check(folder.path(), &RUN, 1, "without faults");
+    assert!(
+        !ran.out.contains("the same request") && !ran.out.contains("last trace"),
+        "{}",
+        ran.out
+    );
 }
 
 #[test]

@@ -23,7 +23,8 @@ def forward(request):
 def web(request):
     try:
         return forward(request)
-    except ConnectionResetError:
+    except ConnectionResetError as error:
+        print(error, flush=True)
         return forward(request)
 
 
