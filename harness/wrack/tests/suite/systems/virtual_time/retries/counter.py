@@ -11,7 +11,8 @@ def db(request):
     _, key, *amount = request.split()[1].split(b"/")
     totals[key] += sum(map(int, amount))
     body = b"%d" % totals[key]
-    return b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+    head = b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n" % len(body)
+    return head + body
 
 
 def forward(request):
