@@ -40,5 +40,5 @@ pub use wrack_history::{Value, Verdict};
 mod tests;
 
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/guides/check-in-a-test.md")]
+#[doc = include_str!(concat!("../", env!("CARGO_PKG_README")))]
 struct ManualPage;

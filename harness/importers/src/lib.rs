@@ -95,7 +95,7 @@ pub const ALL: &[&Format] = &[
 ];
 
 /// The page about recording a history in any language, in Markdown.
-pub const RECORDING: &str = include_str!("../RECORDING.md");
+pub const RECORDING: &str = include_str!(concat!("../", env!("CARGO_PKG_README")));
 
 /// The format of this name.
 pub fn by_name(name: &str) -> Option<&'static Format> {

@@ -1,4 +1,4 @@
-//! Checks that the examples in `RECORDING.md` can be read, and that its Python recorder writes a
+//! Checks that the examples in `RECORDING` can be read, and that its Python recorder writes a
 //! valid history.
 
 use std::process::Command;

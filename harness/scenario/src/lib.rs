@@ -11,7 +11,7 @@
 //! the schema are all generated from these tables. Checks that involve several sections are in
 //! `checks`.
 //!
-#![doc = include_str!("../FORMAT.md")]
+#![doc = include_str!(concat!("../", env!("CARGO_PKG_README")))]
 
 mod abilities;
 mod actions;

@@ -11,7 +11,7 @@ use crate::scenario::Scenario;
 
 /// The example of the reference page.
 pub(crate) fn example() -> &'static str {
-    let page = include_str!("../FORMAT.md");
+    let page = include_str!(concat!("../", env!("CARGO_PKG_README")));
     let start = page.find("```toml\n").expect("the page has an example") + "```toml\n".len();
     let length = page[start..].find("```").expect("the example ends");
     &page[start..start + length]
