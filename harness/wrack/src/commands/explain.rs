@@ -11,6 +11,7 @@ use wrack_history::setting::Setting;
 use wrack_history::{Catalogue as Names, shell};
 use wrack_runner::Catalogue;
 use wrack_scenario::Scenario;
+use wrack_scenario::system::{JOIN, LEAVE, UPGRADE, WITHHOLD};
 
 use wrack_plain_text::text;
 
@@ -21,6 +22,26 @@ use crate::source::{self, Source};
 
 /// The name of the page about recording histories.
 const HISTORY: &str = "history";
+
+/// The faults that a system file enables, which the catalogue does not list.
+const OPERATOR_FAULTS: [(&str, &str); 4] = [
+    (
+        UPGRADE,
+        "A rolling upgrade: restarts the members in `target` one by one with the system file's \
+         `upgrade` command. With `rollback`, they return to the old version when the fault ends.",
+    ),
+    (JOIN, "Adds the members in `target` to the cluster, as `join` in the system file describes."),
+    (
+        LEAVE,
+        "Removes the members in `target` from the cluster with the system file's `leave` command.",
+    ),
+    (
+        WITHHOLD,
+        "While this fault lasts, clients do not send `operation`, one of your own operations, to \
+         the members in `target`. A search uses it to hold back an operation until later in the \
+         run. The operation's call sites then stand out as new, so other faults can target them.",
+    ),
+];
 
 /// Prints the description of the entry with this name or code.
 pub fn explain(designs: &Catalogue, name: &str) -> Result<Exit, Failure> {
@@ -120,6 +141,9 @@ fn page_of(catalogue: &Names, is: &dyn Fn(&str) -> bool) -> Option<String> {
     if let Some(format) = wrack_importers::ALL.iter().find(|format| is(format.name)) {
         return Some(format!("{} (format of histories)\n\n{}\n", format.name, wrap(format.doc)));
     }
+    if let Some((name, doc)) = OPERATOR_FAULTS.into_iter().find(|&(name, _)| is(name)) {
+        return Some(format!("{name} (fault for running systems)\n\n{}\n", wrap(doc)));
+    }
     let variants = designs.flat_map(|info| info.variants.iter().map(move |one| (info.name, one)));
     let mut pages: Vec<(&VariantInfo, Vec<&str>)> = Vec::new();
     for (design, variant) in variants.filter(|(_, variant)| is(variant.name)) {
@@ -148,6 +172,7 @@ fn unknown(catalogue: &Names, name: &str) -> Failure {
         variants.chain(design.codes.iter().copied()).chain([design.name])
     }));
     names.extend(catalogue.faults.iter().flat_map(|fault| [fault.name, fault.code]));
+    names.extend(OPERATOR_FAULTS.map(|(name, _)| name));
     names.extend(catalogue.guarantees.iter().map(|guarantee| guarantee.code));
     names.extend(wrack_checkers::names().map(|(name, _)| name));
     names.extend(catalogue.workloads.iter().map(|workload| workload.name));

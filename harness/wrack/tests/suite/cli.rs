@@ -95,6 +95,9 @@ fn tier_ci_everything_in_the_catalogue_can_be_explained() {
     }
     check(&["explain", "exit-codes"], 0, " 65  invalid input file");
     check(&["explain", "X01"], 0, "partition");
+    for name in ["upgrade", "join", "leave", "withhold"] {
+        check(&["explain", name], 0, "(fault for running systems)");
+    }
     check(&["explain", "register"], 0, "register (sequential model)");
     check(&["explain", "P19"], 0, "ReadIndex");
     check(&["explain", "stale_local_read"], 0, "variant of raft)");
