@@ -53,6 +53,8 @@ pub(crate) struct Testbed {
     pub paused: Vec<BTreeSet<FaultHandle>>,
     /// Faults whose effects the network or the supervisor counts, and for each the number that was already taken from there.
     pub links: BTreeMap<FaultHandle, u64>,
+    /// How many operations had ended at the last [`Self::count`].
+    pub ended_operations: u64,
     /// The faults in `links` that reset connections.
     pub resets: BTreeSet<FaultHandle>,
     /// Active pauses, and for each the time up to which its milliseconds were counted.
@@ -106,6 +108,7 @@ impl Testbed {
             down: vec![BTreeSet::new(); count],
             paused: vec![BTreeSet::new(); count],
             links: BTreeMap::new(),
+            ended_operations: 0,
             resets: BTreeSet::new(),
             pauses: BTreeMap::new(),
             full: BTreeMap::new(),
@@ -160,13 +163,16 @@ impl Testbed {
     /// Counts the effects of faults since the last call: affected frames, or milliseconds in which a member was paused, its
     /// disk was full or its clock was wrong.
     pub fn count(&mut self) {
-        self.count_full_disks();
+        let was_busy = self.take_was_busy();
+        self.count_full_disks(was_busy);
         let pauses = self.pauses.iter_mut().map(|(fault, until_ns)| (*fault, until_ns));
         let wrong = self.wrong.iter_mut().map(|((fault, _), until_ns)| (*fault, until_ns));
         for (fault, until_ns) in pauses.chain(wrong) {
             self.shared.record(|recorder, now| {
                 let passed_ms = (now - *until_ns) / MILLISECOND;
-                recorder.touch(fault, passed_ms, now);
+                if was_busy {
+                    recorder.touch_span(fault, passed_ms, (now, now));
+                }
                 *until_ns += passed_ms * MILLISECOND;
             });
         }
@@ -177,14 +183,19 @@ impl Testbed {
             let is_commanded = self.context.is_given() && !self.context.system.is_proxied();
             let lasts =
                 is_commanded || self.resets.contains(fault) || self.damages.loses_syncs(*fault);
-            self.shared.record(|recorder, now| {
-                if lasts {
-                    recorder.touch_span(*fault, fresh, (now, now));
-                } else {
-                    recorder.touch(*fault, fresh, now);
-                }
-            });
+            let effects = if lasts || was_busy { fresh } else { 0 };
+            self.shared.record(|recorder, now| recorder.touch_span(*fault, effects, (now, now)));
         }
+    }
+
+    /// Whether an operation was in flight at any time since the last call. A quick one starts and ends between two calls.
+    fn take_was_busy(&mut self) -> bool {
+        let recorder = self.shared.lock();
+        let started = recorder.history().operations.len() as u64;
+        let ended_before =
+            std::mem::replace(&mut self.ended_operations, started - recorder.open_operations());
+        // A test suite's requests are not recorded as operations.
+        started > ended_before || self.context.system.tests.is_some()
     }
 
     /// Records exits of members, and the commands of faults that failed. Continues restarts, upgrades and clock steps.

@@ -13,7 +13,7 @@ pub(crate) struct Counted {
 }
 
 impl Testbed {
-    pub fn count_full_disks(&mut self) {
+    pub fn count_full_disks(&mut self, was_busy: bool) {
         for ((fault, member), counted) in &mut self.full {
             let is_full = self.members.disk(*member).is_some_and(Disk::is_full);
             let refusals = self.net.touched(*fault);
@@ -22,9 +22,10 @@ impl Testbed {
                 let passed_ms = (now - counted.until_ns) / MILLISECOND;
                 let full_ms = if is_full { passed_ms } else { 0 };
                 // What a write has left out stays missing, so it counts even if no operation is open now.
-                match has_refused {
-                    true => recorder.touch_span(*fault, full_ms.max(1), (counted.until_ns, now)),
-                    false => recorder.touch(*fault, full_ms, now),
+                if has_refused {
+                    recorder.touch_span(*fault, full_ms.max(1), (counted.until_ns, now));
+                } else if was_busy {
+                    recorder.touch_span(*fault, full_ms, (now, now));
                 }
                 counted.until_ns += passed_ms * MILLISECOND;
             });

@@ -58,7 +58,7 @@ impl Testbed {
                     return false;
                 }
             }
-            UPGRADE if context.system.kind_of(member).upgrade.is_none() => {}
+            UPGRADE if context.system.kind_of(member).upgrade.is_none() => return false,
             UPGRADE if control.is_over && control.settings.flag(ROLLBACK) == Some(false) => {
                 self.upgrades.cancel(member)
             }
@@ -380,18 +380,11 @@ impl World for Testbed {
     }
 
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
-        let lasts =
-            control.name == GRACEFUL_STOP || self.context.system.faults.contains_key(control.name);
         self.given.insert((fault, node), control.clone());
         let is_effect = self.tell(fault, node, control);
-        // A stop or a command has changed the member, even if no operation is in flight.
-        self.shared.record(|recorder, now| {
-            if lasts {
-                recorder.touch_span(fault, is_effect.into(), (now, now));
-            } else {
-                recorder.touch(fault, is_effect.into(), now);
-            }
-        });
+        // A stop, an upgrade or a command changes the member, even if no operation is in flight.
+        self.shared
+            .record(|recorder, now| recorder.touch_span(fault, is_effect.into(), (now, now)));
     }
 
     fn end_control(&mut self, fault: FaultHandle, node: NodeId) {

@@ -78,6 +78,20 @@ fn a_fault_on_one_port_leaves_the_other_ports_alone() {
     shop.expect("run ./case.toml --time real --no-isolation", 65, &["`port` of partition needs"]);
 }
 
+#[test]
+fn a_fault_has_an_effect_on_requests_that_are_rare_and_quick() {
+    let fault =
+        "[[fault]]\nkind = 'latency'\ntarget = 'n1'\ndelay = '100us'\nat = '0s'\nfor = '1500ms'";
+    let Some(shop) = store(1, "421", fault) else { return };
+    shop.expect("run ./case.toml -v --set workload.rate=10/s", 0, &["messages delayed"]);
+    let result: serde_json::Value =
+        serde_json::from_str(&shop.read(&format!("{RESULT}/result.json"))).unwrap();
+    let count = |key: &str| result["faults"][0][key].as_u64().unwrap();
+    // Each request needs at least one packet in each direction.
+    assert!(count("operations_open") >= 5, "{}", result["faults"]);
+    assert!(count("effect") >= 2 * count("operations_open"), "{}", result["faults"]);
+}
+
 /// The same store behind a client program that answers a mismatch with this JSON.
 fn behind_program(nodes: u32, standbys: &str, mismatch: &str) -> Option<Shop> {
     let shop = store(nodes, standbys, "")?;
