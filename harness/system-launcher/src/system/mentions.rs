@@ -12,7 +12,7 @@ use std::ops::RangeInclusive;
 use wrack_cluster_driver::http_call::repeated_field;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{Event, EventKind, LogLine, Mention, Row};
-use wrack_history::{Anomaly, Judgement, NodeIndex, Operation, SmolStr};
+use wrack_history::{Judgement, NodeIndex, Operation, SmolStr};
 use wrack_plain_text::text::{self, clip, counted};
 use wrack_plain_text::trail::{self, SHOWN_MAX};
 use wrack_runner::Record;
@@ -86,13 +86,13 @@ fn mock(system: &System, node: NodeIndex) -> Option<&Provider> {
 pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut Record) {
     let all_wanted = [rows(system, record), losses(system, judgements, record)];
     let all_wanted = Vec::from_iter(all_wanted.into_iter().flatten());
-    let excesses = first_excesses(judgements, record);
+    let excesses = resent::first_excesses(judgements, record);
     if all_wanted.is_empty() && excesses.is_empty() {
         return;
     }
     let all = candidates(system, record);
     for (subject, anomaly) in excesses {
-        let mentions = retry_mentions(system, record, &all, anomaly, &subject);
+        let mentions = resent::retry_mentions(system, record, &all, anomaly, &subject);
         record.events.extend(mentions.into_iter().flatten());
     }
     for wanted @ Wanted { subject, labels, .. } in &all_wanted {
@@ -119,72 +119,6 @@ pub(crate) fn add_trails(system: &System, judgements: &[Judgement], record: &mut
         let note = || format!("not shown for \"{subject}\": {more} with {value}");
         record.note((left_out > 0 && !wanted.needs_label).then(|| EventKind::Note(note().into())));
     }
-}
-
-/// For each key, the first anomaly that shows too much and has no value to follow.
-fn first_excesses<'a>(
-    judgements: &'a [Judgement],
-    record: &Record,
-) -> BTreeMap<SmolStr, &'a Anomaly> {
-    let mut anomalies =
-        Vec::from_iter(judgements.iter().flat_map(|judgement| &judgement.anomalies));
-    anomalies.retain(|anomaly| trail::followed(&record.recording.history, anomaly).is_none());
-    anomalies.sort_by_key(|anomaly| anomaly.at_ns);
-    let mut first = BTreeMap::new();
-    for anomaly in anomalies {
-        if let Some(subject) = trail::retry_subject(anomaly) {
-            first.entry(subject).or_insert(anomaly);
-        }
-    }
-    first
-}
-
-/// The attempts of the last request that was retried before an excess.
-fn retry_mentions(
-    system: &System,
-    record: &Record,
-    all: &[Message],
-    anomaly: &Anomaly,
-    subject: &SmolStr,
-) -> Option<Vec<Event>> {
-    let key = anomaly.key.as_ref()?;
-    let history = &record.recording.history;
-    let named = anomaly.operations.iter().filter_map(|id| history.operation(*id));
-    let is_counter = named.clone().any(|read| read.result.as_integer().is_some());
-    let elements = Vec::from_iter(named.clone().filter_map(|read| read.result.as_list()));
-    let is_doubled = |change: &Operation| {
-        elements
-            .iter()
-            .any(|list| list.iter().filter(|element| **element == change.argument).count() > 1)
-    };
-    let seen_ns = named.filter(|read| read.is_ok()).map(|read| read.complete.ns).max()?;
-    let mut operations = Vec::from_iter(&history.operations);
-    operations.retain(|operation| operation.key == *key && operation.invoke.ns <= seen_ns);
-    let mut suspects = operations.clone();
-    suspects.retain(|change| {
-        !wrack_sequential::only_observes(&change.function)
-            && (is_counter || is_doubled(change) || anomaly.operations.contains(&change.id))
-    });
-    // Replicas of one service resend messages to each other all the time.
-    let service =
-        |node: NodeIndex| system.kinds.iter().position(|kind| kind.members.contains(&node.into()));
-    let requests = Vec::from_iter(all.iter().filter(|message| {
-        message.ns <= seen_ns
-            && message.to.is_some_and(|to| service(to) != service(message.from))
-            && may_change(message)
-            && resent::contains(message, key)
-    }));
-    let mut earlier = Vec::new();
-    let attempts = resent::last_retry(&requests, &operations, &suspects)?;
-    let mentions = attempts.into_iter().take(SHOWN_MAX).map(|message| {
-        let request = Request::new(message, None, None);
-        let text = excerpt(&message.masked(&record.redactor, key), key, &BTreeSet::new()).into();
-        let mention =
-            Mention { subject: subject.clone(), to: message.to, text, ..request.mention(&earlier) };
-        earlier.push(request);
-        Event { ns: message.ns, node: message.from, kind: EventKind::Mention(mention) }
-    });
-    Some(mentions.collect())
 }
 
 /// The first row of each broken invariant.

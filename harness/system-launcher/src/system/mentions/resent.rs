@@ -5,13 +5,84 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_history::{Operation, Outcome};
+use wrack_history::event::{Event, EventKind, Mention};
+use wrack_history::{Anomaly, Judgement, NodeIndex, Operation, Outcome, SmolStr};
+use wrack_plain_text::trail::{self, SHOWN_MAX};
+use wrack_runner::Record;
+use wrack_scenario::System;
 use wrack_wire::Message;
 
-use super::places;
+use super::requests::Request;
+use super::{excerpt, may_change, places};
+
+/// For each key, the first anomaly that shows too much and has no value to follow.
+pub fn first_excesses<'a>(
+    judgements: &'a [Judgement],
+    record: &Record,
+) -> BTreeMap<SmolStr, &'a Anomaly> {
+    let mut anomalies =
+        Vec::from_iter(judgements.iter().flat_map(|judgement| &judgement.anomalies));
+    anomalies.retain(|anomaly| trail::followed(&record.recording.history, anomaly).is_none());
+    anomalies.sort_by_key(|anomaly| anomaly.at_ns);
+    let mut first = BTreeMap::new();
+    for anomaly in anomalies {
+        if let Some(subject) = trail::retry_subject(anomaly) {
+            first.entry(subject).or_insert(anomaly);
+        }
+    }
+    first
+}
+
+/// The attempts of the last request that was retried before an excess.
+pub fn retry_mentions(
+    system: &System,
+    record: &Record,
+    all: &[Message],
+    anomaly: &Anomaly,
+    subject: &SmolStr,
+) -> Option<Vec<Event>> {
+    let key = anomaly.key.as_ref()?;
+    let history = &record.recording.history;
+    let named = anomaly.operations.iter().filter_map(|id| history.operation(*id));
+    let is_counter = named.clone().any(|read| read.result.as_integer().is_some());
+    let elements = Vec::from_iter(named.clone().filter_map(|read| read.result.as_list()));
+    let is_doubled = |change: &Operation| {
+        elements
+            .iter()
+            .any(|list| list.iter().filter(|element| **element == change.argument).count() > 1)
+    };
+    let seen_ns = named.filter(|read| read.is_ok()).map(|read| read.complete.ns).max()?;
+    let mut operations = Vec::from_iter(&history.operations);
+    operations.retain(|operation| operation.key == *key && operation.invoke.ns <= seen_ns);
+    let mut suspects = operations.clone();
+    suspects.retain(|change| {
+        !wrack_sequential::only_observes(&change.function)
+            && (is_counter || is_doubled(change) || anomaly.operations.contains(&change.id))
+    });
+    // Replicas of one service resend messages to each other all the time.
+    let service =
+        |node: NodeIndex| system.kinds.iter().position(|kind| kind.members.contains(&node.into()));
+    let requests = Vec::from_iter(all.iter().filter(|message| {
+        message.ns <= seen_ns
+            && message.to.is_some_and(|to| service(to) != service(message.from))
+            && may_change(message)
+            && contains(message, key)
+    }));
+    let mut earlier = Vec::new();
+    let attempts = last_retry(&requests, &operations, &suspects)?;
+    let mentions = attempts.into_iter().take(SHOWN_MAX).map(|message| {
+        let request = Request::new(message, None, None);
+        let text = excerpt(&message.masked(&record.redactor, key), key, &BTreeSet::new()).into();
+        let mention =
+            Mention { subject: subject.clone(), to: message.to, text, ..request.mention(&earlier) };
+        earlier.push(request);
+        Event { ns: message.ns, node: message.from, kind: EventKind::Mention(mention) }
+    });
+    Some(mentions.collect())
+}
 
 /// The attempts of the suspect that was retried last. All arguments are about one key, and in order of time.
-pub fn last_retry<'a>(
+fn last_retry<'a>(
     requests: &[&'a Message],
     operations: &[&Operation],
     suspects: &[&Operation],
@@ -81,7 +152,7 @@ fn end_ns(operation: &Operation) -> u64 {
     if operation.outcome == Outcome::Info { u64::MAX } else { operation.complete.ns }
 }
 
-pub fn contains(message: &Message, word: &str) -> bool {
+fn contains(message: &Message, word: &str) -> bool {
     [&message.start, &message.body].into_iter().any(|text| places(text, word).next().is_some())
 }
 
