@@ -11,7 +11,7 @@ set -euo pipefail
 case ${CARGO_PKG_NAME:-} in
     wrack-design-kit | wrack-engines | wrack-history | wrack-nemesis) level=2 ;;
     wrack-redaction | wrack-sequential | wrack-sim | wrack-symbols | wrack-tracee | wrack-workloads) level=2 ;;
-    wrack-checkers | wrack-designs | wrack-metrics | wrack-runner | wrack-virtual-time) level=z ;;
+    wrack-checkers | wrack-designs | wrack-guarantees | wrack-metrics | wrack-runner | wrack-virtual-time) level=z ;;
     *) level=0 ;;
 esac
 

@@ -21,7 +21,6 @@ mod consistency;
 #[cfg(feature = "all")]
 mod effects;
 mod evidence;
-pub mod explanation;
 #[cfg(feature = "all")]
 pub mod extent;
 #[cfg(feature = "all")]
@@ -34,20 +33,19 @@ mod isolation;
 mod objects;
 #[cfg(feature = "all")]
 pub mod online;
-pub mod phrase;
-pub mod profile;
 #[cfg(feature = "all")]
 mod replication;
 #[cfg(feature = "all")]
 mod sessions;
 mod support;
 
-use std::sync::LazyLock;
-
 use wrack_history::catalogue::{GuaranteeInfo, defaults};
 use wrack_history::{FactRecord, History, Judgement, Operation, Settings, SmolStr};
 
-use self::profile::{Operations, Profile};
+pub use wrack_guarantees::{
+    EXIT, LOST_WRITES, UNVERIFIED_WRITES, WATCH, code_of, explanation, is_transactional,
+    judges_siblings, knows_model, names, phrase, profile,
+};
 
 #[cfg(feature = "all")]
 pub use self::{
@@ -58,12 +56,11 @@ pub use self::{
     consistency::staleness::{StalenessSeries, UNCERTAIN_SUMS, over_time as staleness_over_time},
     consistency::tiers::over_time as tier_over_time,
     consistency::timing::Timing,
-    effects::lost::{LOST_WRITES, UNVERIFIED_WRITES},
     effects::missing::owing_an_effect,
     isolation::anomalies::ANOMALIES,
     isolation::names::level_named,
-    isolation::{Levels, is_transactional, level_names, levels, levels_beside},
-    objects::watch::{WATCH, has_watched_change, is_watch_behind},
+    isolation::{Levels, level_names, levels, levels_beside},
+    objects::watch::{has_watched_change, is_watch_behind},
     replication::replica_value::replica_value,
     sessions::is_one as is_of_sessions,
 };
@@ -96,9 +93,6 @@ mod exhaustive {
 }
 #[cfg(test)]
 extern crate self as wrack_checkers;
-
-/// The code of the guarantee `no-unexpected-exits`.
-pub const EXIT: &str = "EXIT";
 
 /// The number of anomalies of a guarantee that are described. Further ones are only counted.
 const ANOMALIES_MAX: usize = 10;
@@ -151,7 +145,7 @@ impl Guarantee {
     ///
     /// A scenario is judged only by the guarantees that its design or the scenario itself lists.
     pub fn applies(&self, model: &str, functions: &[&str]) -> bool {
-        (profile(self.info.code).applies)(Operations { model, functions })
+        profile(self.info.code).applies_to(model, functions)
     }
 
     /// Judges a completed run. Missing settings take their defaults.
@@ -172,17 +166,13 @@ impl Guarantee {
     }
 }
 
-/// Lists the guarantees with their profiles: modules, and levels of isolation.
+/// Lists the guarantees: modules, and levels of isolation.
 macro_rules! guarantees {
     (@guarantee isolation $level:ident) => { isolation::$level };
     (@guarantee $folder:ident $module:ident) => { $folder::$module::GUARANTEE };
-    (@profile isolation $level:ident) => { isolation::profile(isolation::$level.info.name) };
-    (@profile $folder:ident $module:ident) => { $folder::$module::PROFILE };
     ($($folder:ident :: $entry:ident,)*) => {
         /// Every guarantee, sorted by code.
         pub const ALL: &[Guarantee] = &[$(guarantees!(@guarantee $folder $entry)),*];
-        /// Their profiles, in the same order.
-        static PROFILES: LazyLock<Vec<Profile>> = LazyLock::new(|| vec![$(guarantees!(@profile $folder $entry)),*]);
     };
 }
 
@@ -250,36 +240,6 @@ guarantees![
     sessions::writes_follow_reads,
 ];
 
-/// The profile of the guarantee with this code. One that users define has no name there.
-pub fn profile(code: &str) -> &'static Profile {
-    let place = ALL.binary_search_by_key(&code, |guarantee| guarantee.info.code);
-    place.map_or(&Profile::USUAL, |place| &PROFILES[place])
-}
-
-/// The names and synonyms of all guarantees, each with its code.
-pub fn names() -> impl Iterator<Item = (&'static str, &'static str)> {
-    ALL.iter().zip(PROFILES.iter()).flat_map(|(guarantee, profile)| {
-        let names = std::iter::once(&profile.name).chain(profile.synonyms);
-        names.map(|name| (*name, guarantee.info.code))
-    })
-}
-
-/// The code of the guarantee with this name or synonym; any other text as it is.
-pub fn code_of(name: &str) -> &str {
-    names().find(|(other, _)| *other == name).map_or(name, |(_, code)| code)
-}
-
-/// Whether a guarantee judges registers whose reads return lists of concurrent values.
-#[cfg(feature = "all")]
-pub fn judges_siblings(code: &str) -> bool {
-    is_of_sessions(code) || matches!(code, "CONV" | "DELTA" | "LOST" | "PHANTOM" | "STALE")
-}
-
-/// Whether the checkers know what the operations of a model mean.
-pub fn knows_model(model: &str) -> bool {
-    wrack_sequential::ALL.iter().any(|info| info.name == model)
-}
-
 /// Whether an operation only changes its object, is always permitted, and returned no result.
 pub fn learns_nothing(operation: &Operation) -> bool {
     let changes = matches!(
@@ -342,6 +302,17 @@ mod tests {
         assert!(ALL.is_sorted_by_key(|guarantee| guarantee.info.code));
         assert!(ALL.iter().all(|guarantee| by_code(guarantee.info.code).is_some()));
         assert!(by_code("NONE").is_none());
+    }
+
+    #[test]
+    fn each_guarantee_has_a_profile() {
+        let checked = Vec::from_iter(ALL.iter().map(|guarantee| guarantee.info.code));
+        let profiled =
+            Vec::from_iter(wrack_guarantees::PROFILES.iter().map(|profile| profile.code));
+        assert_eq!(checked, profiled, "update harness/guarantees/src/profiles.rs");
+        for (name, code) in super::level_names() {
+            assert_eq!(super::profile(code).name, name);
+        }
     }
 
     #[test]

@@ -41,7 +41,6 @@ use crate::consistency::timing::Clocks;
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::{call, is_read};
-use crate::profile::{Needs, Profile};
 use crate::support::anomaly::{anomaly_of, named_key};
 use crate::support::changes::{Kind, Objects, Seen, Sight};
 use crate::support::register::is_ok_read;
@@ -62,15 +61,6 @@ pub(crate) const ORDER: ParameterInfo = ParameterInfo::choice(
      also a write that was acknowledged before another one began.",
 );
 
-/// What the profiles of the four session guarantees share.
-pub(crate) const PROFILE: Profile = Profile {
-    needs: Needs::Sessions,
-    compares_clocks: false,
-    applies: |all| all.can_lag(),
-    is_final: true,
-    is_relaxed: true,
-    ..Profile::USUAL
-};
 const ACKNOWLEDGED: &str = "acknowledged";
 
 /// A session guarantee, and the texts for its explanations.

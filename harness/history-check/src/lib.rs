@@ -9,7 +9,7 @@ mod times;
 
 use std::collections::BTreeSet;
 
-use wrack_checkers::extent::Violated;
+use wrack_checkers::extent::{self, Violated};
 use wrack_checkers::{Evidence, Guarantee, Levels, Timing};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::certificate::Linearization;
@@ -182,7 +182,7 @@ fn check_as_read(
         let asked = guarantees.iter().find(|(guarantee, _)| judgement.code == guarantee.info.code);
         let Some((_, settings)) = asked else { continue };
         let violated = Violated { judgement, history: &history, faults: &faults };
-        let mut extent = timing.loosely(|evidence| violated.count(evidence, settings));
+        let mut extent = timing.loosely(|evidence| extent::count(violated, evidence, settings));
         // An uncertain order of operations can hide violations.
         extent.is_complete &= beside.clock_error_ns.is_none();
         extents.push(extent);

@@ -2,7 +2,7 @@
 //!
 //! A run has its causes in its picture. Without one, only its faults are known.
 
-use wrack_checkers::explanation::is_excess;
+use wrack_guarantees::explanation::is_excess;
 use wrack_history::picture::{Cause, CauseAccount, Story};
 use wrack_history::{Anomaly, Run};
 

@@ -1,6 +1,6 @@
 //! What a node holds, in the few words that fit into its box in the cluster view.
 
-use wrack_checkers::phrase;
+use wrack_guarantees::phrase;
 use wrack_history::Run;
 use wrack_history::cluster::{Content, Progress, Reading, Stage};
 

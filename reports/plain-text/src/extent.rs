@@ -1,7 +1,7 @@
 //! How often a guarantee was violated and when, in words.
 
-use wrack_checkers::UNVERIFIED_WRITES;
-use wrack_checkers::extent::Violated;
+use wrack_guarantees::UNVERIFIED_WRITES;
+use wrack_guarantees::extent::Violated;
 use wrack_history::extent::Extent;
 use wrack_history::{FaultKind, Judgement, Run, Verdict};
 
@@ -62,7 +62,7 @@ pub fn sentence(run: &Run) -> Option<String> {
 
 /// Whether the guarantee is about progress, so that its violation is a stretch of time and not a number of errors.
 pub fn is_outage(extent: &Extent) -> bool {
-    wrack_checkers::profile(&extent.code).is_liveness
+    wrack_guarantees::profile(&extent.code).is_liveness
 }
 
 /// What a checker observed. It does not claim that no write was lost, because a later write can hide a loss.

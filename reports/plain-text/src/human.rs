@@ -4,7 +4,7 @@ mod others;
 mod screen;
 mod sections;
 
-use wrack_checkers::UNVERIFIED_WRITES;
+use wrack_guarantees::UNVERIFIED_WRITES;
 use wrack_history::event::Severity;
 use wrack_history::picture::CauseAccount;
 use wrack_history::{Anomaly, Run, Verdict};

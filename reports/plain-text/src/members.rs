@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wrack_checkers::EXIT;
+use wrack_guarantees::EXIT;
 use wrack_history::event::{Event, EventKind, Exit, ExitPolicy, MemberEvent, is_damaged, refusing};
 use wrack_history::{Fact, NodeIndex, Run, SmolStr};
 

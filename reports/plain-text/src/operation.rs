@@ -1,7 +1,7 @@
 //! Operations as clauses, for stories: `client-2: write(7) on k0`.
 
-use wrack_checkers::phrase;
-pub use wrack_checkers::phrase::request;
+use wrack_guarantees::phrase;
+pub use wrack_guarantees::phrase::request;
 use wrack_history::duration::seconds;
 use wrack_history::value::short;
 use wrack_history::{Operation, Outcome, Run};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wrack_checkers::phrase;
+use wrack_guarantees::phrase;
 use wrack_history::event::{Event, EventKind, Note, Settling, Severity, late_recovery_ns};
 use wrack_history::{Run, Verdict};
 

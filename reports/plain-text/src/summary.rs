@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_checkers::{LOST_WRITES, explanation};
+use wrack_guarantees::{LOST_WRITES, explanation};
 use wrack_history::history::Counts;
 use wrack_history::run::{FINAL_READER, TEST_RUNNER};
 use wrack_history::verdict::Counterexample;
@@ -166,7 +166,7 @@ pub fn proof(anomaly: &Anomaly) -> Option<String> {
 
 /// An anomaly of a guarantee in a few words: `not linearizable`.
 pub(crate) fn violation(code: &str) -> &str {
-    match wrack_checkers::profile(code).broken {
+    match wrack_guarantees::profile(code).broken {
         "" => code,
         words => words,
     }

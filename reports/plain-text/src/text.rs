@@ -1,6 +1,6 @@
 //! Formats numbers, names and operations in the same way for all reports.
 
-use wrack_checkers::phrase;
+use wrack_guarantees::phrase;
 pub use wrack_history::duration::{beside as duration_beside, short as short_duration};
 use wrack_history::fault::NO_EFFECT;
 use wrack_history::gameday::Sign;
@@ -187,7 +187,7 @@ pub fn operation(operation: &Operation, with_key: bool) -> String {
 
 /// The name by which people know a guarantee, or else its code: `linearizable`.
 pub fn name_of(code: &str) -> String {
-    match wrack_checkers::profile(code).name {
+    match wrack_guarantees::profile(code).name {
         "" => label(code),
         name => name.into(),
     }
@@ -221,7 +221,7 @@ pub fn sign(sign: &Sign) -> String {
 
 /// The name of a guarantee with its code, where it has both: `linearizable (LIN)`.
 pub fn code_and_name(code: &str) -> String {
-    match wrack_checkers::profile(code).name {
+    match wrack_guarantees::profile(code).name {
         "" => label(code),
         name => format!("{name} ({code})"),
     }

@@ -1,7 +1,7 @@
 //! The trail of a value through a running system: the messages and the lines of logs that contain it. Wrack follows the row
 //! that broke an invariant, an element that was lost, and a message that a queue has lost or doubled.
 
-use wrack_checkers::explanation::is_excess;
+use wrack_guarantees::explanation::is_excess;
 use wrack_history::event::{Event, EventKind, Mention};
 use wrack_history::{Anomaly, History, Operation, Run, SmolStr};
 

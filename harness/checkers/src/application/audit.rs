@@ -19,7 +19,6 @@ use wrack_history::fact::Reported;
 use wrack_history::{Anomaly, FactRecord, Judgement, Settings};
 
 use crate::phrase::request;
-use crate::profile::{End, Needs, Profile};
 use crate::support::tally::KeepFirst;
 use crate::support::words::times;
 use crate::{Evidence, Guarantee, Judge};
@@ -41,15 +40,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "complete-audit-trail",
-    synonyms: &["audit-trail"],
-    broken: "the audit trail is incomplete",
-    needs: Needs::Facts,
-    end: End::Settled,
-    ..Profile::USUAL
 };
 
 /// The numbers in `examined` of the operations with an effect, and of those whose entry is missing or was deleted early.

@@ -25,7 +25,6 @@ use std::collections::BTreeSet;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::{Judgement, Settings, Value};
 
-use crate::profile::{End, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Tally};
 use crate::support::words::{done_at, list, within};
@@ -69,16 +68,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         ],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "conservation",
-    synonyms: &["balanced-books"],
-    broken: "totals do not add up",
-    end: End::Still,
-    applies: |all| all.model == "bank" || all.call("charge") || all.call("buy"),
-    is_around_one: true,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

@@ -21,7 +21,6 @@ use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
 use crate::explanation::PROOF;
-use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
 use crate::{Evidence, Guarantee, Judge};
 
@@ -44,14 +43,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-orphans",
-    synonyms: &["no-leaks"],
-    broken: "a resource without an owner",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 /// The number in `examined` of the resources that were orphans for too long.

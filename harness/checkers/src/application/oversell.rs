@@ -25,7 +25,6 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
 
 use crate::extent::census;
 use crate::phrase::request;
-use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
 use crate::support::effects::by_operation;
 use crate::support::tally::KeepFirst;
@@ -49,13 +48,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-oversell",
-    broken: "oversold",
-    applies: |all| all.call("buy"),
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

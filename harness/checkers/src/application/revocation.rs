@@ -19,7 +19,6 @@ use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Settings, V
 
 use crate::explanation::PROOF;
 use crate::phrase::place;
-use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::KeepFirst;
@@ -45,14 +44,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-access-after-revocation",
-    synonyms: &["revocation"],
-    broken: "access after revocation",
-    applies: |all| all.are_of_sets() && all.call("contains"),
-    ..Profile::USUAL
 };
 
 /// The number in `examined` of the accesses that were allowed later than the bound.

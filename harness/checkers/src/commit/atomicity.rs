@@ -25,7 +25,6 @@ use wrack_sequential::may_change;
 use crate::commit::promised::{Transaction, transactions};
 use crate::explanation::PROOF;
 use crate::phrase::request;
-use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
 use crate::support::words::{done_at, node};
 use crate::{Evidence, Guarantee, Judge};
@@ -46,14 +45,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "atomic-commit",
-    synonyms: &["atomic-commitment"],
-    broken: "not atomic",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

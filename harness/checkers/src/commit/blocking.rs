@@ -23,7 +23,6 @@ use wrack_history::{Anomaly, Judgement, NodeIndex, Settings, duration};
 use crate::commit::promised::{Part, transactions};
 use crate::explanation::PROOF;
 use crate::phrase::request;
-use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
 use crate::support::words::{self};
 use crate::{Evidence, Guarantee, Judge};
@@ -48,14 +47,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "non-blocking",
-    synonyms: &["bounded-in-doubt-time"],
-    broken: "a transaction stays in doubt",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

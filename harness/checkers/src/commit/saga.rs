@@ -25,7 +25,6 @@ use wrack_history::{Anomaly, Fact, Judgement, Operation, Settings, SmolStr, Valu
 
 use crate::application::conservation::books::Books;
 use crate::phrase::request;
-use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::KeepFirst;
 use crate::support::words::list;
@@ -52,9 +51,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
     },
     judge: Judge::Evidence(judge),
 };
-
-pub const PROFILE: Profile =
-    Profile { name: "all-or-nothing", broken: "half done", needs: Needs::Facts, ..Profile::USUAL };
 
 /// What the services have done for one operation.
 #[derive(Default)]

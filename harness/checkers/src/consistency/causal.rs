@@ -42,7 +42,6 @@ use wrack_history::{Anomaly, Judgement, Settings};
 
 use crate::explanation::PROOF;
 use crate::phrase::call;
-use crate::profile::{Needs, Profile};
 use crate::support::anomaly::{anomaly_among, named_key};
 use crate::support::tally::{KeepFirst, Tally};
 use crate::support::unique::Unique;
@@ -76,17 +75,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "causal-consistency",
-    synonyms: &["causally-consistent"],
-    broken: "not causally consistent",
-    needs: Needs::Sessions,
-    compares_clocks: false,
-    applies: |all| all.are_of_registers(),
-    is_relaxed: true,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

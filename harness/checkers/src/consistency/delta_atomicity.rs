@@ -16,7 +16,6 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration;
 
 use crate::consistency::staleness::{REMOVES, StalenessSeries, judge_by};
-use crate::profile::Profile;
 use crate::{Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -50,14 +49,4 @@ pub const GUARANTEE: Guarantee = Guarantee {
     judge: Judge::Evidence(|evidence, settings| {
         judge_by(GUARANTEE.info.code, evidence, settings, &mut StalenessSeries::default())
     }),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "delta-atomicity",
-    synonyms: &["delta-atomic"],
-    broken: "a read is too stale",
-    applies: |all| all.can_lag() || all.model == "kv" && !all.append_texts(),
-    is_final: true,
-    is_relaxed: true,
-    ..Profile::USUAL
 };

@@ -17,7 +17,6 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, duration};
 
 use crate::phrase::call;
-use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::Kind;
 use crate::support::register::{found, is_refused, left};
@@ -42,17 +41,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-unwritten-reads",
-    synonyms: &["no-corrupt-data"],
-    broken: "a read of an unwritten value",
-    needs: Needs::Sessions,
-    applies: |all| all.are_of_sets() || all.are_of_registers(),
-    is_around_one: true,
-    is_final: true,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

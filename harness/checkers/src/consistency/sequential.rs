@@ -33,7 +33,6 @@ use crate::consistency::causal::graph::{Graph, Unit};
 use crate::consistency::causal::{self, Pattern};
 use crate::consistency::linearizability;
 use crate::explanation::PROOF;
-use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_among;
 use crate::support::unique::Unique;
 use crate::support::words::{count, list, sentence};
@@ -60,16 +59,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "sequential-consistency",
-    synonyms: &["sequential", "sequentially-consistent"],
-    broken: "not sequentially consistent",
-    needs: Needs::Sessions,
-    compares_clocks: false,
-    is_relaxed: true,
-    ..Profile::USUAL
 };
 
 /// The bound of configurations per key for the check of linearizability; sufficient for most keys.

@@ -22,7 +22,6 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Judgement, Operation, Settings, duration};
 
 use crate::consistency::timing::Clocks;
-use crate::profile::Profile;
 use crate::support::changes::{Kind, Objects, Seen, Sight};
 use crate::support::tally::KeepFirst;
 use crate::support::versions::{Versioned, versions};
@@ -87,15 +86,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         ],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "bounded-staleness",
-    broken: "a read is too stale",
-    applies: |all| all.can_lag() || all.model == "kv" && !all.append_texts(),
-    is_final: true,
-    is_relaxed: true,
-    ..Profile::USUAL
 };
 
 /// Which adds a remove undoes, if replicas do not record that.

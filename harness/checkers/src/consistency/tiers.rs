@@ -15,7 +15,6 @@ use wrack_sequential::only_observes;
 use crate::consistency::{linearizability, staleness};
 use crate::explanation::extend_headline;
 use crate::extent::census;
-use crate::profile::Profile;
 use crate::{Evidence, Guarantee, Judge, StalenessSeries};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -42,13 +41,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         ],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "consistency-per-tier",
-    broken: "a read is weaker than its tier",
-    applies: |all| all.call("read-bounded") || all.call("read-cached"),
-    ..Profile::USUAL
 };
 
 /// The function of each tier, and the parameter with its bound.

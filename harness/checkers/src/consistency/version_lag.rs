@@ -18,7 +18,6 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings};
 
 use crate::explanation::PROOF;
 use crate::extent::census;
-use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
 use crate::support::versions::{Version, Versioned, versions};
@@ -44,15 +43,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "bounded-version-lag",
-    synonyms: &["k-staleness"],
-    broken: "a read is too many versions behind",
-    needs: Needs::Facts,
-    applies: |all| all.have_versions(),
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

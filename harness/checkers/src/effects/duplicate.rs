@@ -19,7 +19,6 @@ use wrack_sequential::may_change;
 
 use crate::explanation::PROOF;
 use crate::phrase::request;
-use crate::profile::{Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::effects::{Effect, by_operation};
 use crate::support::tally::KeepFirst;
@@ -42,14 +41,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-duplicate-effects",
-    synonyms: &["at-most-once", "idempotent"],
-    broken: "a duplicate effect",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

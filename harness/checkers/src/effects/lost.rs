@@ -50,7 +50,6 @@ use crate::effects::lost_update::Sum;
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::{call, place, request};
-use crate::profile::{End, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::Kind;
 use crate::support::deletes::{is_delete, undone};
@@ -59,7 +58,7 @@ use crate::support::register::left;
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{brief_list, count, done_at, keyed, short};
-use crate::{Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge, LOST_WRITES, UNVERIFIED_WRITES};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -93,22 +92,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
     },
     judge: Judge::Evidence(judge),
 };
-
-pub const PROFILE: Profile = Profile {
-    name: "no-lost-writes",
-    synonyms: &["durability", "durable"],
-    broken: "a lost write",
-    end: End::Settled,
-    applies: |all| !matches!(all.model, "bank" | "rw-register" | "stock") && !all.append_texts(),
-    is_around_one: true,
-    ..Profile::USUAL
-};
-
-/// The number in `examined` of the operations that ended ok and are lost; absent if there are none.
-/// The anomalies name only some of them.
-pub const LOST_WRITES: &str = "lost writes";
-/// The number in `examined` of the acknowledged writes whose loss a run could not have shown; absent if there are none.
-pub const UNVERIFIED_WRITES: &str = "unverified writes";
 
 /// The lost writes of a history, each once, however many reads and recoveries miss it.
 #[derive(Default)]

@@ -26,7 +26,6 @@ use wrack_sequential::counter::is_increment;
 
 use crate::explanation::PROOF;
 use crate::phrase::binding;
-use crate::profile::Profile;
 use crate::support::anomaly::{anomaly_of, named_key};
 use crate::support::effects::by_operation;
 use crate::support::final_reads::final_reads;
@@ -53,18 +52,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-lost-updates",
-    broken: "a lost update",
-    applies: |all| {
-        let adds =
-            all.model == "counter" && all.functions.iter().any(|function| is_increment(function));
-        !all.append_texts() && (adds || all.call("cas"))
-    },
-    is_around_one: true,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

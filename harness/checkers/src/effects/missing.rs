@@ -18,7 +18,6 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 use wrack_sequential::is_acknowledged_change;
 
 use crate::phrase::request;
-use crate::profile::{End, Needs, Profile};
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::KeepFirst;
 use crate::support::words::done_at;
@@ -40,15 +39,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-missing-effects",
-    synonyms: &["at-least-once"],
-    broken: "a missing effect",
-    needs: Needs::Facts,
-    end: End::Still,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

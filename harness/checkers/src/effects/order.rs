@@ -27,7 +27,6 @@ use wrack_history::{
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::place;
-use crate::profile::{Needs, Profile};
 use crate::support::words::{node, request_of};
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -49,14 +48,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Order>::default()),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "order-per-key",
-    synonyms: &["fifo"],
-    broken: "effects are out of order",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 /// A change that took effect at a consumer.

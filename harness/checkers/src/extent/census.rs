@@ -5,6 +5,7 @@
 
 use std::cell::RefCell;
 
+use wrack_guarantees::extent::Violation;
 use wrack_history::{Anomaly, Operation};
 
 thread_local! {
@@ -18,21 +19,6 @@ pub(super) struct Census {
     pub anomalies: Vec<Violation>,
     /// Single violations, from a checker whose anomalies stand for several.
     pub violations: Vec<Violation>,
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Violation {
-    /// `None` if it happened when its operation completed, or at an unknown time.
-    pub ns: Option<u64>,
-    pub operation: Option<u64>,
-    pub is_stale_read: bool,
-}
-
-impl From<&Anomaly> for Violation {
-    fn from(anomaly: &Anomaly) -> Self {
-        let operation = anomaly.operations.first().filter(|_| anomaly.operations.len() == 1);
-        Self { ns: anomaly.at_ns, operation: operation.copied(), is_stale_read: false }
-    }
 }
 
 /// Runs a checker, and returns what it reported on this thread.

@@ -15,7 +15,6 @@ use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, du
 
 use crate::explanation::{ASSERTION_EXCESS, EXCESS_PREFIX};
 use crate::extent::census;
-use crate::profile::{Needs, Profile};
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -32,14 +31,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Assertions>::default()),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "assertions",
-    synonyms: &["invariants"],
-    broken: "an assertion failed",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 #[derive(Default)]

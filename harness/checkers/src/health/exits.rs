@@ -19,7 +19,6 @@ use wrack_history::duration::{SECOND, seconds};
 use wrack_history::event::{Exit, ExitPolicy, MemberEvent, is_damaged, refusing};
 use wrack_history::{Anomaly, Judgement, NemesisEvent, NodeIndex, Settings};
 
-use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
 use crate::support::words::{count, node};
 use crate::{EXIT, Evidence, Guarantee, Judge, doubted};
@@ -47,13 +46,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-unexpected-exits",
-    broken: "an unexpected exit",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 /// The exits of a member, with their times.

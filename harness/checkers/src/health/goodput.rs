@@ -22,7 +22,6 @@ use wrack_history::setting::percent_beside;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, answer, duration};
 
 use crate::explanation::PROOF;
-use crate::profile::Profile;
 use crate::support::words::count;
 use crate::{Evidence, Guarantee, Judge, doubted};
 
@@ -59,14 +58,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         ],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "goodput",
-    synonyms: &["no-retry-storm"],
-    broken: "the service does not recover",
-    is_liveness: true,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

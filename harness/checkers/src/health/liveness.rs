@@ -51,7 +51,6 @@ use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, V
 
 use crate::explanation::PROOF;
 use crate::phrase::place;
-use crate::profile::Profile;
 use crate::support::tally::KeepFirst;
 use crate::support::words::count;
 use crate::{Evidence, Guarantee, Judge, doubted};
@@ -84,14 +83,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "liveness",
-    synonyms: &["progress"],
-    broken: "no progress",
-    is_liveness: true,
-    ..Profile::USUAL
 };
 
 /// The `algorithm` of a judgement whose verdict comes only from a collapse. Older baselines were written without that rule.

@@ -59,7 +59,6 @@ use wrack_history::{Judgement, certificate};
 use crate::{Evidence, Guarantee, Judge};
 use answer::{Answer, shown};
 use level::{ALL, Level};
-pub(crate) use names::profile;
 use observed::observe;
 use transactions::Style;
 
@@ -95,12 +94,6 @@ guarantees! {
     STRONG_SESSION_SERIALIZABLE: StrongSessionSerializable,
     STRONG_SNAPSHOT_ISOLATION: StrongSnapshotIsolation,
     STRICT_SERIALIZABLE: StrictSerializable,
-}
-
-/// Whether the operations of this model are transactions, which are checked against isolation
-/// levels.
-pub fn is_transactional(model: &str) -> bool {
-    Style::of(model).is_some()
 }
 
 /// Whether a guarantee of this code is an isolation level.

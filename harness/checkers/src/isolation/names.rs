@@ -5,25 +5,7 @@
 //! Source: `elle.consistency-model` of jepsen-io/elle.
 
 use super::level::{ALL, Level};
-use crate::profile::{Needs, Profile};
-
-/// Other names of the same definition.
-const SAME: &[(Level, &[&str])] = &[
-    (Level::ReadUncommitted, &["PL-1"]),
-    (Level::ReadCommitted, &["PL-2"]),
-    (Level::ParallelSnapshotIsolation, &["consistent-view", "PL-2+"]),
-    (Level::SnapshotIsolation, &["PL-SI"]),
-    (Level::RepeatableRead, &["PL-2.99"]),
-    (
-        Level::Serializable,
-        &["conflict-serializable", "PL-3", "view-serializable", "1SR", "serializability"],
-    ),
-    (Level::StrongSessionSerializable, &["session-serializable"]),
-    (
-        Level::StrictSerializable,
-        &["strong-serializable", "PL-SS", "external-consistency", "strict-serializability"],
-    ),
-];
+use crate::profile;
 
 /// A level that Wrack does not judge: its names, what it demands, and a level that implies it.
 type Other = (&'static [&'static str], &'static str, Level);
@@ -85,21 +67,6 @@ const OF_OBJECTS: &[(&str, &[&str], Level)] = &[
     ("writes-follow-reads", &["WFR"], Level::Causal),
 ];
 
-/// The profile of the level of this name.
-pub fn profile(name: &'static str) -> Profile {
-    let level = ALL.iter().find(|info| info.name == name).expect("it is a level").level;
-    let synonyms =
-        SAME.iter().find(|(other, _)| *other == level).map_or(&[][..], |(_, names)| names);
-    Profile {
-        name,
-        synonyms,
-        broken: format!("not {name}").leak(),
-        needs: if level.has_real_time() { Needs::Times } else { Needs::Sessions },
-        applies: |all| super::is_transactional(all.model),
-        ..Profile::USUAL
-    }
-}
-
 /// Wrack's name of the level with this name in Wrack, Elle or Adya's thesis; `None` if it is none of
 /// their names. Case, a leading colon, `_` for `-` and British spelling make no difference.
 ///
@@ -108,10 +75,10 @@ pub fn level_named(name: &str) -> Option<Result<&'static str, String>> {
     let name = name.trim_start_matches(':').replace(['_', ' '], "-").to_lowercase();
     let name = name.replace("serialisable", "serializable");
     let is = |other: &&str| other.eq_ignore_ascii_case(&name);
-    let own = ALL.iter().find(|info| is(&info.name)).map(|info| info.level);
-    let same = SAME.iter().find(|(_, names)| names.iter().any(is)).map(|(level, _)| *level);
-    if let Some(level) = own.or(same) {
-        return Some(Ok(level.info().name));
+    let known =
+        ALL.iter().find(|info| is(&info.name) || profile(info.code).synonyms.iter().any(is));
+    if let Some(info) = known {
+        return Some(Ok(info.name));
     }
     let other = OTHERS.iter().find(|(names, ..)| names.iter().any(is));
     let other = other

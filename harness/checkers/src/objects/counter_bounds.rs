@@ -21,7 +21,6 @@ use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::counter::adds;
 
 use crate::explanation::wrong_counter;
-use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
 use crate::support::final_reads::settled_reads;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
@@ -48,14 +47,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "counter-bounds",
-    broken: "a wrong sum",
-    applies: |all| all.model == "counter",
-    is_around_one: true,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

@@ -49,7 +49,6 @@ use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value};
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::call;
-use crate::profile::Profile;
 use crate::support::anomaly::{anomaly_among, last_completion, named_key};
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::Tally;
@@ -77,14 +76,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: terms::PARAMETERS,
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "append-only-log",
-    broken: "the log is inconsistent",
-    applies: |all| all.model == "log",
-    is_around_one: true,
-    ..Profile::USUAL
 };
 
 const ANOMALIES_MAX: usize = 20;

@@ -26,7 +26,6 @@ mod violations;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::{Judgement, Settings};
 
-use crate::profile::Profile;
 use crate::support::tally::KeepFirst;
 use crate::{Evidence, Guarantee, Judge, doubted};
 use messages::{Conventions, Queue};
@@ -69,13 +68,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         ],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "queue-delivery",
-    broken: "a wrong delivery",
-    applies: |all| all.call("publish") || all.call("enqueue"),
-    ..Profile::USUAL
 };
 
 const AT_LEAST_ONCE: &str = "at-least-once";

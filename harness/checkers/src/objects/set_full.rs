@@ -24,7 +24,6 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Judgement, Moment, Operation, Outcome, Settings, Value, duration};
 
 use crate::explanation::PROOF;
-use crate::profile::Profile;
 use crate::support::anomaly::anomaly_of;
 use crate::support::deletes::undone;
 use crate::support::shapes::doubt_misfits;
@@ -55,15 +54,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-lost-elements",
-    synonyms: &["set-full"],
-    broken: "a lost element",
-    applies: |all| all.are_of_sets(),
-    is_around_one: true,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

@@ -15,7 +15,6 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
 
 use crate::explanation::PROOF;
 use crate::extent::census;
-use crate::profile::{Needs, Profile};
 use crate::support::anomaly::named_key;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::words::{done_at, list, of, short, times};
@@ -33,16 +32,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "unique-identifiers",
-    broken: "an identifier is not unique",
-    needs: Needs::Sessions,
-    applies: |all| all.model == "unique-ids",
-    is_around_one: true,
-    is_final: true,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

@@ -23,13 +23,9 @@ use wrack_history::{Judgement, Settings, SmolStr};
 
 use self::changes::Changes;
 use self::feed::Feed;
-use crate::profile::{Needs, Profile};
 use crate::support::tally::KeepFirst;
 use crate::support::words::count;
-use crate::{Evidence, Guarantee, Judge};
-
-/// The code of the guarantee of watches.
-pub const WATCH: &str = "WATCH";
+use crate::{Evidence, Guarantee, Judge, WATCH};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -48,13 +44,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "watch-delivery",
-    broken: "a wrong stream of changes",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

@@ -21,7 +21,6 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Fact, FactRecord, History, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::extent::census;
-use crate::profile::{Needs, Profile};
 use crate::support::words::{node, request_of};
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -39,14 +38,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Agreement>::default()),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "agreement",
-    synonyms: &["consensus"],
-    broken: "no agreement",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 /// A change that a node knows to be chosen.

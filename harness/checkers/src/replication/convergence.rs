@@ -31,7 +31,6 @@ use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, dur
 use self::in_flight::{InFlight, first_applied};
 use crate::explanation::PROOF;
 use crate::phrase::binding;
-use crate::profile::{End, Profile};
 use crate::support::anomaly::named_key;
 use crate::support::contrast::contrast;
 use crate::support::final_reads::{changes_over, settled_reads};
@@ -59,15 +58,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "convergence",
-    synonyms: &["eventual-consistency", "eventually-consistent"],
-    broken: "replicas do not converge",
-    end: End::Still,
-    applies: |all| all.call("read"),
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

@@ -25,7 +25,6 @@ use wrack_history::{
 };
 
 use crate::explanation::PROOF;
-use crate::profile::{Needs, Profile};
 use crate::support::effects::{Effect, by_key};
 use crate::support::tally::Sizes;
 use crate::support::words::{node, short};
@@ -50,15 +49,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "no-drift",
-    synonyms: &["derived-state"],
-    broken: "a copy differs from its source",
-    needs: Needs::Facts,
-    applies: |all| all.have_versions(),
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {

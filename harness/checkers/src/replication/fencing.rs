@@ -20,7 +20,6 @@ use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, du
 
 use crate::explanation::PROOF;
 use crate::extent::census;
-use crate::profile::{Needs, Profile};
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -40,14 +39,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Fencing>::default()),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "fencing",
-    synonyms: &["no-split-brain"],
-    broken: "split brain",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 #[derive(Clone, Copy)]

@@ -16,7 +16,6 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::extent::census;
-use crate::profile::{Needs, Profile};
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
@@ -34,13 +33,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Facts(|| Box::<Monotone>::default()),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "monotonic-versions",
-    broken: "a version went back",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 #[derive(Clone, Copy)]

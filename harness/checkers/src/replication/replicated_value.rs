@@ -34,7 +34,6 @@ use wrack_sequential::is_acknowledged_change;
 
 use crate::explanation::PROOF;
 use crate::phrase::{binding, request};
-use crate::profile::{End, Needs, Profile};
 use crate::replication::deliveries::{Deliveries, Object};
 use crate::support::anomaly::anomaly_of;
 use crate::support::contrast::contrast;
@@ -61,15 +60,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "correct-merges",
-    broken: "a merge is wrong",
-    needs: Needs::Facts,
-    end: End::Still,
-    applies: |all| all.are_of_sets() || all.have_versions() || all.model == "cart",
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

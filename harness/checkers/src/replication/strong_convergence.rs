@@ -18,7 +18,6 @@ use wrack_history::{Anomaly, Fact, FactRecord, Judgement, Settings, SmolStr, dur
 
 use crate::explanation::PROOF;
 use crate::phrase::{binding, place};
-use crate::profile::{Needs, Profile};
 use crate::replication::deliveries::{Deliveries, Updates};
 use crate::replication::replica_value::value_behind;
 use crate::support::anomaly::named_key;
@@ -43,13 +42,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "strong-eventual-consistency",
-    broken: "replicas with the same updates differ",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

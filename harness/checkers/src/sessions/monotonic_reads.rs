@@ -13,7 +13,6 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
-use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::support::words::short;
 use crate::{Guarantee, Judge};
@@ -36,9 +35,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
     },
     judge: Judge::Evidence(|evidence, settings| sessions::judge(evidence, settings, RULE.code)),
 };
-
-pub const PROFILE: Profile =
-    Profile { name: "monotonic-reads", broken: "reads go back in time", ..sessions::PROFILE };
 
 pub(crate) const RULE: Rule = Rule {
     code: "MR",

@@ -15,7 +15,6 @@
 use wrack_history::catalogue::GuaranteeInfo;
 
 use crate::phrase::request;
-use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::support::words::reading;
 use crate::{Guarantee, Judge};
@@ -39,12 +38,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[sessions::ORDER],
     },
     judge: Judge::Evidence(|evidence, settings| sessions::judge(evidence, settings, RULE.code)),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "monotonic-writes",
-    broken: "a session's writes are out of order",
-    ..sessions::PROFILE
 };
 
 pub(crate) const RULE: Rule = Rule {

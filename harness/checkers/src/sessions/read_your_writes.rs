@@ -13,7 +13,6 @@
 use wrack_history::catalogue::GuaranteeInfo;
 
 use crate::phrase::call;
-use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::{Guarantee, Judge};
 
@@ -34,13 +33,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[sessions::ORDER],
     },
     judge: Judge::Evidence(|evidence, settings| sessions::judge(evidence, settings, RULE.code)),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "read-your-writes",
-    synonyms: &["read-my-writes"],
-    broken: "a session misses its own write",
-    ..sessions::PROFILE
 };
 
 pub(crate) const RULE: Rule = Rule {

@@ -17,7 +17,6 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 
-use crate::profile::Profile;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::support::words::reading;
 use crate::{Guarantee, Judge};
@@ -41,12 +40,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[sessions::ORDER],
     },
     judge: Judge::Evidence(|evidence, settings| sessions::judge(evidence, settings, RULE.code)),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "writes-follow-reads",
-    broken: "a write precedes what its session had read",
-    ..sessions::PROFILE
 };
 
 pub(crate) const RULE: Rule = Rule {

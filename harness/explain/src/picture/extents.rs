@@ -1,6 +1,6 @@
 //! Counts all violations of each guarantee that a run breaks.
 
-use wrack_checkers::extent::{Violated, with_fewer_marks};
+use wrack_checkers::extent::{self, Violated, with_fewer_marks};
 use wrack_checkers::{Derived, Evidence};
 use wrack_history::extent::Extent;
 use wrack_history::run::FINAL_READER;
@@ -24,10 +24,8 @@ pub(super) fn count_each(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec
                 .judgements
                 .iter()
                 .find(|judgement| judgement.code == code && !judgement.anomalies.is_empty())?;
-            Some(
-                Violated { judgement, history: &run.history, faults: &run.faults }
-                    .count_each(evidence, &settings),
-            )
+            let violated = Violated { judgement, history: &run.history, faults: &run.faults };
+            Some(extent::count_each(violated, evidence, &settings))
         });
         extents.collect()
     })

@@ -4,7 +4,7 @@
 //! What the designs and workloads of users record and return is not known, so theirs are accepted.
 //! With `beyond_model`, the guarantees of the design itself are accepted for any workload.
 
-use wrack_checkers::profile::Needs;
+use wrack_guarantees::profile::Needs;
 use wrack_history::catalogue::{DesignInfo, WorkloadInfo};
 use wrack_history::load::Workload;
 use wrack_history::{Settings, SmolStr, shell};
@@ -81,7 +81,7 @@ pub(crate) fn judge(
         let refusal = refusal(&|pair| pair.refusal(&promise.code));
         let (why, help) = refusal.filter(|_| !(is_promised && scenario.beyond_model))?;
         let title =
-            format!("`{}` cannot be judged: {why}", wrack_checkers::profile(&promise.code).name);
+            format!("`{}` cannot be judged: {why}", wrack_guarantees::profile(&promise.code).name);
         Some(ParseError::new(span.clone(), title, "no run could show it").help(shell::named(&help)))
     });
     refused.collect()
@@ -89,8 +89,8 @@ pub(crate) fn judge(
 
 /// Whether a built-in guarantee is judged by the values that operations return.
 fn reads_values(code: &str) -> bool {
-    let profile = wrack_checkers::profile(code);
-    let is_built_in = wrack_checkers::by_code(code).is_some();
+    let profile = wrack_guarantees::profile(code);
+    let is_built_in = wrack_guarantees::built_in(code).is_some();
     is_built_in
         && code != "AUTHZ"
         && !profile.is_liveness
@@ -115,7 +115,7 @@ impl<'a> Pair<'a> {
                 || mix.any(|(one, weight)| one == function && *weight > 0)
         };
         let functions = workload.functions.iter().copied().filter(is_called).collect();
-        wrack_checkers::knows_model(workload.model).then_some(Self {
+        wrack_guarantees::knows_model(workload.model).then_some(Self {
             design,
             objects,
             workload,
@@ -132,11 +132,11 @@ impl<'a> Pair<'a> {
     /// Why a guarantee cannot be judged, and what to write instead.
     fn refusal(&self, code: &str) -> Option<(String, String)> {
         let why = self.obstacle(code)?;
-        let others = wrack_checkers::ALL.iter().map(|guarantee| guarantee.info.code);
+        let others = wrack_guarantees::PROFILES.iter().map(|profile| profile.code);
         let others = others
             .filter(|code| self.obstacle(code).is_none() && !self.design.guarantees.contains(code));
         let names: Vec<_> =
-            others.map(|code| format!("`{}`", wrack_checkers::profile(code).name)).collect();
+            others.map(|code| format!("`{}`", wrack_guarantees::profile(code).name)).collect();
         Some((
             why,
             format!("remove it; with this design and workload you can add {}", names.join(", ")),
@@ -154,7 +154,7 @@ impl<'a> Pair<'a> {
             Some(format!("`{design}` does not record what it needs"))
         } else if !reads_values(code) {
             None
-        } else if has_siblings && !wrack_checkers::judges_siblings(code) {
+        } else if has_siblings && !wrack_guarantees::judges_siblings(code) {
             Some(format!("reads of `{design}` return all concurrent values, not one version"))
         } else {
             self.misread().map(|(why, _)| why)
@@ -173,7 +173,8 @@ impl<'a> Pair<'a> {
         };
         Some(
             is_observed
-                && wrack_checkers::by_code(code)?.applies(self.workload.model, &self.functions),
+                && wrack_guarantees::built_in(code)?
+                    .applies_to(self.workload.model, &self.functions),
         )
     }
 
@@ -194,7 +195,8 @@ impl<'a> Pair<'a> {
             // Only a design that promises it gets a final reader for each replica.
             "CONV" => false,
             _ => {
-                wrack_checkers::profile(code).needs != Needs::Facts || ALSO_RECORDED.iter().any(has)
+                wrack_guarantees::profile(code).needs != Needs::Facts
+                    || ALSO_RECORDED.iter().any(has)
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_checkers::{EXIT, WATCH};
+use wrack_guarantees::{EXIT, WATCH};
 use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::{Settings, SmolStr};
 

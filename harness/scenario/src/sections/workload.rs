@@ -137,7 +137,7 @@ fn check_shape(fields: &Fields, section: &WorkloadSection, info: &WorkloadInfo) 
     if shape.hot_per_million.is_none() {
         return;
     }
-    if wrack_checkers::is_transactional(info.model) {
+    if wrack_guarantees::is_transactional(info.model) {
         report(
             "distribution",
             "transactions cannot have a hot key",

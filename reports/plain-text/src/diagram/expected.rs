@@ -3,7 +3,7 @@
 //! Concurrent operations often make several results legal. So a single value is only named if the history allows no other,
 //! and the words fall back to the guarantee's rule where the history proves nothing about the value.
 
-use wrack_checkers::phrase;
+use wrack_guarantees::phrase;
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Run, Value};
 

@@ -1,7 +1,7 @@
 //! The requests and responses of an anomaly's operations, as rows of its diagram.
 
-use wrack_checkers::phrase;
-use wrack_checkers::profile::Needs;
+use wrack_guarantees::phrase;
+use wrack_guarantees::profile::Needs;
 use wrack_history::diagram::{Lane, Row, Shape};
 use wrack_history::value::short;
 use wrack_history::{Anomaly, Moment, NodeIndex, Operation, Outcome, Run, Value};
@@ -61,7 +61,7 @@ pub(super) fn named<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
 
 /// The operation whose response violates the guarantee. `None` if the violation is inside the system, or is a cycle.
 pub fn violating<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Operation> {
-    let profile = wrack_checkers::profile(&anomaly.code);
+    let profile = wrack_guarantees::profile(&anomaly.code);
     let proof = anomaly.counterexample.as_ref();
     if profile.is_liveness || proof.is_some_and(|proof| !proof.cycle.is_empty()) {
         return None;

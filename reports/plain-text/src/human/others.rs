@@ -1,6 +1,6 @@
 //! The anomalies of a run besides the one in its first line.
 
-use wrack_checkers::explanation::is_excess;
+use wrack_guarantees::explanation::is_excess;
 use wrack_history::{Anomaly, Run};
 
 use super::sections::left_out;

@@ -113,7 +113,6 @@ use wrack_sequential::queue::Queue;
 use wrack_sequential::stack::Stack;
 use wrack_sequential::{Model, ModelError, Specification, is_ok_observation};
 
-use crate::profile::Profile;
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 use call::{Answer, Decision, Task, calls};
 use recorded::Recorded;
@@ -139,14 +138,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[],
     },
     judge: Judge::Evidence(judge),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "linearizable",
-    synonyms: &["linearizability", "linearisable", "linearisability"],
-    broken: "not linearizable",
-    is_final: true,
-    ..Profile::USUAL
 };
 
 fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {

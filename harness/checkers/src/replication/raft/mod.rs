@@ -58,7 +58,6 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
-use crate::profile::{Needs, Profile};
 use crate::{Guarantee, Invariant, Judge};
 use elections::Elections;
 use entries::{Entries, Known};
@@ -98,13 +97,6 @@ pub const GUARANTEE: Guarantee = Guarantee {
         )],
     },
     judge: Judge::Facts(|| Box::<Raft>::default()),
-};
-
-pub const PROFILE: Profile = Profile {
-    name: "raft-safety",
-    broken: "Raft is unsafe",
-    needs: Needs::Facts,
-    ..Profile::USUAL
 };
 
 const ANOMALIES_OF_PROPERTY_MAX: usize = 3;

@@ -1,6 +1,6 @@
 //! The extent of a violation, and the mechanism of a missed SLO.
 
-use wrack_checkers::extent::Violated;
+use wrack_checkers::extent::{self, Violated};
 use wrack_checkers::{Evidence, by_code};
 use wrack_history::extent::Extent;
 use wrack_history::{History, Moment, Operation, Outcome, Settings, Value, Verdict, codec};
@@ -105,7 +105,8 @@ fn extent(code: &str, model: &str, history: &History) -> Option<Extent> {
     let evidence = Evidence::of_history(history, model);
     let judgement = &by_code(code).unwrap().judge(&evidence, &Settings::default());
     let violated = Violated { judgement, history, faults: &[] };
-    (judgement.verdict == Verdict::Invalid).then(|| violated.count(&evidence, &Settings::default()))
+    (judgement.verdict == Verdict::Invalid)
+        .then(|| extent::count(violated, &evidence, &Settings::default()))
 }
 
 #[test]

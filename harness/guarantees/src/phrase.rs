@@ -88,13 +88,13 @@ pub fn answer(operation: &Operation) -> String {
 }
 
 /// Whether the result says if an element was in a set, and not if the operation succeeded.
-pub(crate) fn tells_membership(operation: &Operation) -> bool {
+pub fn tells_membership(operation: &Operation) -> bool {
     matches!(operation.function.as_str(), "add" | "remove" | "contains")
         && matches!(operation.result, Value::Bool(_))
 }
 
 /// Whether the operation tried to take the next element, and there was none.
-pub(crate) fn finds_nothing(operation: &Operation) -> bool {
+pub fn finds_nothing(operation: &Operation) -> bool {
     let takes = matches!(operation.function.as_str(), "dequeue" | "pop" | "delete-min" | "receive");
     takes && operation.result.is_nil()
 }
@@ -131,7 +131,7 @@ pub fn steps(operation: &Operation, elements_max: usize) -> Vec<String> {
 }
 
 /// A value. Of a long list it shows the end, where the new elements are: `[… 38, 39]`.
-pub(crate) fn ending(value: &Value, elements_max: usize) -> String {
+pub fn ending(value: &Value, elements_max: usize) -> String {
     match value.as_list().filter(|all| all.len() > elements_max) {
         Some(all) => {
             let last = Vec::from_iter(all[all.len() - elements_max..].iter().map(short));

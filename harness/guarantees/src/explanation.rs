@@ -7,12 +7,13 @@
 use wrack_history::Anomaly;
 
 /// Separates the headline from the proof.
-pub(crate) const PROOF: &str = ". Proof: ";
+pub const PROOF: &str = ". Proof: ";
 
 /// Starts the message of a failed assertion that found too much. The released fact has no field for that.
 pub const EXCESS_PREFIX: &str = "too many: ";
 
-pub(crate) const ASSERTION_EXCESS: &str = "Assertion failed (too many)";
+/// The kind of such an assertion.
+pub const ASSERTION_EXCESS: &str = "Assertion failed (too many)";
 const COUNTER_TOO_HIGH: &str = "Counter too high";
 const TOTAL_TOO_HIGH: &str = "Total too high";
 const EXCESS_KINDS: [&str; 10] = [
@@ -29,18 +30,18 @@ const EXCESS_KINDS: [&str; 10] = [
 ];
 
 /// The kind of a counter value outside a range that ends at `most`.
-pub(crate) fn wrong_counter<T: Ord>(found: T, most: T) -> &'static str {
+pub fn wrong_counter<T: Ord>(found: T, most: T) -> &'static str {
     if found > most { COUNTER_TOO_HIGH } else { "Counter too low" }
 }
 
 /// The same for the total of all accounts.
-pub(crate) fn wrong_total(found: i128, most: i128) -> &'static str {
+pub fn wrong_total(found: i128, most: i128) -> &'static str {
     if found > most { TOTAL_TOO_HIGH } else { "Total too low" }
 }
 
 /// What kind of anomaly it is: `Stale read`, `Read skew (G-single)`.
 pub fn kind(anomaly: &Anomaly) -> Option<&str> {
-    crate::by_code(&anomaly.code)?;
+    crate::built_in(&anomaly.code)?;
     let (kind, _) = anomaly.explanation.split_once(": ")?;
     // Earlier releases began with lower case, or with a name such as `G-single` or `WriteCORead`.
     let first_word = kind.split(' ').next()?;

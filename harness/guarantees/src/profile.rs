@@ -3,6 +3,8 @@
 /// The names of a guarantee, and what it needs.
 #[derive(Clone, Copy)]
 pub struct Profile {
+    /// The code in results: `LIN`.
+    pub code: &'static str,
     /// The name that people know: `linearizable`.
     pub name: &'static str,
     /// Other names that are accepted.
@@ -24,7 +26,7 @@ pub struct Profile {
     /// Whether it allows some of the outdated reads that linearizability forbids.
     pub is_relaxed: bool,
     /// Whether it is meaningful for these operations.
-    pub applies: fn(Operations<'_>) -> bool,
+    pub(crate) applies: fn(Operations<'_>) -> bool,
 }
 
 /// The evidence that a guarantee needs.
@@ -52,6 +54,7 @@ pub enum End {
 impl Profile {
     /// The profile of a guarantee that users define, and the defaults of the others.
     pub const USUAL: Self = Self {
+        code: "",
         name: "",
         synonyms: &[],
         broken: "",
@@ -64,11 +67,16 @@ impl Profile {
         is_relaxed: false,
         applies: |_| true,
     };
+
+    /// Whether the guarantee is meaningful for a history of this model with these functions.
+    pub fn applies_to(&self, model: &str, functions: &[&str]) -> bool {
+        (self.applies)(Operations { model, functions })
+    }
 }
 
 /// The model of a history, and its functions.
 #[derive(Clone, Copy)]
-pub struct Operations<'a> {
+pub(crate) struct Operations<'a> {
     pub(crate) model: &'a str,
     pub(crate) functions: &'a [&'a str],
 }
