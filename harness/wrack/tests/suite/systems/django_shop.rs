@@ -12,16 +12,14 @@ use crate::program::root;
 
 #[test]
 fn tier_all_a_search_finds_each_bug_of_the_shop_and_none_after_the_fixes() {
-    let mut seed = 0;
-    let shop = fixed_shop(|folder, command, shown| follow(folder, command, shown, &mut seed));
-    let Some(shop) = shop else { return };
+    let Some(shop) = fixed_shop(follow) else { return };
     assert_eq!(failing_seeds(shop.path()), [0_u64; 0]);
 }
 
 #[test]
 fn one_seed_of_the_fixed_shop_is_valid() {
     let Some(shop) = fixed_shop(|_, _, _| {}) else { return };
-    let words = ["sweep", "--system", "shop.toml", "--seeds", "0..1", "--out", "swept"];
+    let words = ["sweep", "--system", "shop.toml", "--seeds", "0..1"];
     run(program(shop.path(), true), &words).exits(0).prints("valid in 1 of 1 seed");
     assert_eq!(failing_seeds(shop.path()), [0_u64; 0]);
 }
@@ -32,7 +30,7 @@ fn fixed_shop(step: impl FnMut(&Path, &str, &str)) -> Option<TempDir> {
     if lacks(&[Need::Namespaces, Need::Django, Need::PostgreSql, Need::Redis]) {
         return None;
     }
-    Some(after_tutorial("django-shop", "application.md", 4, step))
+    Some(after_tutorial("django-shop", "application.md", 5, step))
 }
 
 /// A copy of an example after this number of edits in its tutorial.
@@ -76,30 +74,27 @@ fn apply(folder: &Path, diff: &str) {
 }
 
 /// With other versions of the programs, another failing seed of the last sweep can show what the page shows.
-/// `seed` is the one that did so last.
-fn follow(folder: &Path, command: &str, shown: &str, seed: &mut u64) {
+fn follow(folder: &Path, command: &str, shown: &str) {
     let lacking = |command: &str| {
         let ran = run(program(folder, true), &Vec::from_iter(command.split(' ')));
         missing(shown, &ran.out).map(|part| format!("no {part:?} in\n{}{}", ran.out, ran.err))
     };
     if let Some((start, given)) = command.split_once("--seed ") {
-        let (given, flags) = given.split_at(given.find(' ').unwrap_or(given.len()));
-        *seed = given.parse().unwrap();
+        let flags = given.trim_start_matches(|c: char| c.is_ascii_digit());
         let Some(why) = lacking(command) else { return };
         wrack_skip::retry(&format!("`{command}` differs from the page; trying other seeds"));
-        let shows_it = |seed: &u64| lacking(&format!("{start}--seed {seed}{flags}")).is_none();
-        let other = failing_seeds(folder).into_iter().find(shows_it);
-        *seed = other.unwrap_or_else(|| panic!("{command}: {why}"));
-    } else if command.starts_with("sweep") {
-        let _ = fs::remove_dir_all(folder.join("swept"));
-        assert_eq!(lacking(&format!("{command} --out swept")), None);
+        let shows_it = |seed: u64| lacking(&format!("{start}--seed {seed}{flags}")).is_none();
+        assert!(failing_seeds(folder).into_iter().any(shows_it), "{command}: {why}");
+    } else if command.starts_with("shrink") {
+        let seed = failing_seeds(folder)[0];
+        assert_eq!(lacking(&command.replace("reference/0", &format!("reference/{seed}"))), None);
     } else {
-        assert_eq!(lacking(&command.replace("reference/1", &format!("reference/{seed}"))), None);
+        assert_eq!(lacking(command), None);
     }
 }
 
 fn failing_seeds(folder: &Path) -> Vec<u64> {
-    let text = fs::read_to_string(folder.join("swept/runs.jsonl")).unwrap();
+    let text = fs::read_to_string(folder.join("wrack-sweep/runs.jsonl")).unwrap();
     let runs = text.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
     runs.filter(|run| run["verdict"] != "valid").map(|run| run["seed"].as_u64().unwrap()).collect()
 }
