@@ -9,6 +9,7 @@ mod lanes;
 use askama::Template;
 use std::collections::BTreeMap;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Moment, Operation, Run};
 
@@ -178,7 +179,7 @@ fn drawn_bands(axis: &CutAxis, bands: &[Band]) -> Vec<DrawnBand> {
     let mut free = 0.0;
     let mut drawn = Vec::new();
     let mut bands = Vec::from_iter(bands);
-    bands.sort_by_key(|band| band.from_ns);
+    bands.order_by(|band| band.from_ns);
     for band in bands {
         let Some((x, end)) = axis.span(band.from_ns, band.to_ns) else {
             continue;

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use askama::Template;
 use wrack_history::gate::Level;
+use wrack_history::sort::OrderBy;
 
 use crate::gate::{outcomes, result_word};
 use crate::html::frame::{self, Group};
@@ -141,7 +142,7 @@ pub fn page(index: &Index) -> String {
         if rows.is_empty() {
             continue;
         }
-        rows.sort_by_key(|row| (Reverse(row.level), row.details.is_empty()));
+        rows.order_by(|row| (Reverse(row.level), row.details.is_empty()));
         let count = text::count(rows.len() as u64);
         panels.push(Panel::new(id, title, Audience::Debug, Rows { rows }).counted(count));
     }

@@ -8,6 +8,7 @@ pub(crate) mod tests;
 use std::cmp::Reverse;
 
 use wrack_history::gate::{Case, Class, Finding, GATE_FORMAT, Gate, Level};
+use wrack_history::sort::OrderBy;
 use wrack_scenario::regression::Notice;
 use wrack_scenario::{Allowance, Date, Policy};
 use wrack_search::sweep::Breach;
@@ -80,7 +81,7 @@ pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
     let known = &Known { policy: &policy, baseline: baseline.as_ref(), ..*known };
     let cases: Vec<Case> = observed.iter().map(|group| case(known, group)).collect();
     findings.extend(whole(known, observed));
-    findings.sort_by_key(|finding| Reverse(finding.level));
+    findings.order_by(|finding| Reverse(finding.level));
     let levels = cases.iter().map(|case| case.level).chain(findings.iter().map(|one| one.level));
     Gate {
         format: GATE_FORMAT,
@@ -132,7 +133,7 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
     for finding in findings.iter_mut().filter(|one| is_excused(one)) {
         finding.level = finding.level.min(Level::Warning);
     }
-    findings.sort_by_key(|finding| Reverse(finding.level));
+    findings.order_by(|finding| Reverse(finding.level));
     Case {
         scenario: group.scenario.clone(),
         variant: group.variant.clone(),
@@ -275,7 +276,7 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
         Finding { text: finding.text.clone() + &more, seeds: count, ..finding }
     };
     let mut findings = Vec::from_iter(group.findings());
-    findings.sort_by_key(|(name, _)| {
+    findings.order_by(|(name, _)| {
         let seen = group.seen.get(name);
         let first =
             [seen.and_then(|seen| seen.seeds.first().copied()), seen.and_then(|seen| seen.at_ns)];

@@ -34,6 +34,7 @@ pub(crate) mod writes_follow_reads;
 
 use rustc_hash::FxHashSet;
 use wrack_history::catalogue::ParameterInfo;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, duration};
 
 use crate::Evidence;
@@ -198,7 +199,7 @@ fn judge_known(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
     }
     let broken = || timeline.judged().zip(&order.broken).filter_map(|(a, b)| Some((a, (*b)?)));
     let (mut in_time, mut told) = (broken().collect::<Vec<_>>(), FxHashSet::default());
-    in_time.sort_by_key(|(access, _)| access.operation.complete);
+    in_time.order_by(|(access, _)| access.operation.complete);
     for (access, newest) in in_time.into_iter().filter(|(access, _)| told.insert(access.key)) {
         let knowledge = Knowledge {
             origin: timeline.operation(newest.origin),

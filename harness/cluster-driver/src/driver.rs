@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{Event, EventKind};
+use wrack_history::sort::OrderBy;
 use wrack_history::{History, Moment, Operation, SmolStr, Value};
 use wrack_isolated_hosts::Health;
 use wrack_sim::{Controller, NodeId, Observer, Recorder, TraceLevel, Watched, World};
@@ -438,8 +439,8 @@ impl Driver for RunningSystem {
         if recording.history.nemesis.is_empty() {
             doubts.extend(shared.errors().doubts());
         }
-        recording.facts.sort_by_key(|record| record.ns);
-        events.sort_by_key(|event| event.ns);
+        recording.facts.order_by(|record| record.ns);
+        events.order_by(|event| event.ns);
         events.extend(epochs::note(&recording.facts, &context.names));
         prepend(&mut recording.history, smoke_operations);
         let known =

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{ErrorClass, LogLine};
+use wrack_history::sort::OrderBy;
 
 /// Lines that belong together follow each other within this time.
 const TOGETHER_NS: u64 = 100 * MILLISECOND;
@@ -41,7 +42,7 @@ pub fn find<'a>(lines: impl IntoIterator<Item = &'a LogLine>) -> Vec<Found> {
         finder.last_ns = line.ns;
     }
     finder.expire(u64::MAX);
-    finder.found.sort_by_key(|one| one.ns);
+    finder.found.order_by(|one| one.ns);
     finder.found
 }
 

@@ -2,6 +2,7 @@
 
 use wrack_history::objective_chart::{Blame, Curve, ObjectiveChart, Shape};
 use wrack_history::picture::Series;
+use wrack_history::sort::OrderBy;
 
 const PREFIX: &str = "objective.";
 /// More objectives than any scenario has.
@@ -36,7 +37,7 @@ fn add_part(chart: &mut ObjectiveChart, part: &str, points: &[(u64, i64)]) {
     let curve = chart.curve.get_or_insert(Curve { shape, points: Vec::new() });
     let has_values = without_gaps.is_none();
     curve.points.extend(points.iter().map(|&(ns, value)| (ns, has_values.then_some(value))));
-    curve.points.sort_by_key(|(ns, value)| (*ns, value.is_some()));
+    curve.points.order_by(|(ns, value)| (*ns, value.is_some()));
 }
 
 /// The value of the only point is the index of the fault.

@@ -2,6 +2,7 @@
 
 use wrack_history::event::{LogEntry, LogLine, Stall, StallPoint};
 use wrack_history::picture::{Cause, DiskSync, Mark, Message};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Picture, duration};
 use wrack_plain_text::{cause, log};
 
@@ -17,7 +18,7 @@ impl From<Picture> for released::Picture {
         if let Some(space_time) = &mut picture.space_time {
             // What a node reports at the time of a sync follows from it.
             space_time.marks.splice(..0, picture.syncs.iter().map(mark_of_sync));
-            space_time.marks.sort_by_key(|mark| mark.ns);
+            space_time.marks.order_by(|mark| mark.ns);
         }
         Self {
             logs: picture.logs.iter().map(mark_of_line).collect(),

@@ -6,6 +6,7 @@
 //! share had risen before that event, a message, timer or sync since the event before it is named.
 
 use wrack_history::picture::{Causes, Continued, Decisive};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Branch, Fact, Run, SmolStr, TraceEvent, TraceKind};
 use wrack_plain_text::fact::clause;
 use wrack_plain_text::operation::full_invocation;
@@ -57,7 +58,7 @@ pub fn causes(case: Case<'_>, run: &Run, anomaly: &Anomaly) -> Causes {
             decisive.extend(is_named.then_some(event));
         }
     }
-    search.curve.sort_by_key(|one| one.ns);
+    search.curve.order_by(|one| one.ns);
     search.curve.dedup_by_key(|one| one.ns);
     Causes { code: anomaly.code.clone(), curve: search.curve, decisive }
 }

@@ -3,6 +3,7 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::extent::{Extent, Mark};
 use wrack_history::fault::ResolvedFault;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, History, Judgement, Moment, Operation};
 
 use crate::LOST_WRITES;
@@ -79,7 +80,7 @@ impl Violated<'_> {
             }
             extent.outside_faults += u64::from(is_outside);
         }
-        extent.marks.sort_by_key(|mark| (mark.ns, mark.operation));
+        extent.marks.order_by(|mark| (mark.ns, mark.operation));
         extent
     }
 }

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::certificate::{Certificate, FORMAT, Order};
 use wrack_history::check::Recording;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome, SmolStr, Value};
 use wrack_runner::Own;
 use wrack_sequential::Specification;
@@ -180,7 +181,7 @@ impl<'a> Replay<'a> {
 
     fn link_sessions(&mut self) {
         let mut order: Vec<usize> = (0..self.txns.len()).collect();
-        order.sort_by_key(|place| self.txns[*place].operation.invoke.index);
+        order.order_by(|place| self.txns[*place].operation.invoke.index);
         let mut last = BTreeMap::new();
         for place in order {
             let operation = self.txns[place].operation;

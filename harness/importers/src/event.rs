@@ -1,6 +1,7 @@
 //! Events as recorded in a file, and their order.
 
 use smol_str::SmolStr;
+use wrack_history::sort::OrderBy;
 use wrack_history::value::Value;
 
 use super::Stop;
@@ -92,7 +93,7 @@ pub fn arrange(events: &mut [(Place, Event)]) -> Result<Arranged, Stop> {
         indexes.sort_unstable();
         // Several concatenated files can each count from 0.
         if indexes.is_sorted_by(|one, next| one < next) {
-            events.sort_by_key(|(_, event)| event.index);
+            events.order_by(|(_, event)| event.index);
             return Ok(Arranged::ByIndex);
         }
     }
@@ -117,6 +118,6 @@ pub fn arrange(events: &mut [(Place, Event)]) -> Result<Arranged, Stop> {
     if back > forth {
         events.reverse();
     }
-    events.sort_by_key(|(_, event)| time(event));
+    events.order_by(|(_, event)| time(event));
     Ok(Arranged::ByTime)
 }

@@ -9,6 +9,7 @@
 use rustc_hash::FxHashMap;
 use wrack_history::history::History;
 use wrack_history::operation::{Moment, Operation};
+use wrack_history::sort::OrderBy;
 
 use super::{Assumption, assume};
 
@@ -70,9 +71,9 @@ pub fn by_time(history: &mut History, error_ns: u64) -> Vec<usize> {
         };
         moment.index = index as u64;
     }
-    nemesis.sort_by_key(|act| act.at.index);
+    nemesis.order_by(|act| act.at.index);
     let mut order: Vec<usize> = (0..operations.len()).collect();
-    order.sort_by_key(|at| operations[*at].invoke.index);
+    order.order_by(|at| operations[*at].invoke.index);
     let mut sorted: Vec<Option<Operation>> = operations.drain(..).map(Some).collect();
     operations
         .extend(order.iter().map(|at| sorted[*at].take().expect("each position occurs once")));
@@ -110,7 +111,7 @@ fn turns(operations: &[Operation]) -> Vec<[u32; 2]> {
     let key = |at: &usize| (span(&operations[*at]), operations[*at].process);
     let mut order: Vec<usize> = (0..operations.len()).rev().collect();
     // Without any order in the file, an operation that never ends may have been the first.
-    order.sort_by_key(|at| (key(at), ascends && operations[*at].complete != Moment::NEVER));
+    order.order_by(|at| (key(at), ascends && operations[*at].complete != Moment::NEVER));
     let (mut turns, mut first) = (vec![[0; 2]; operations.len()], 0);
     for equal in order.chunk_by(|one, next| key(one) == key(next)) {
         let last = 2 * (first + equal.len()) - 1;
@@ -147,7 +148,7 @@ fn keep_order_of_one(tick: &mut [End]) {
     let Some(one) = going_on.next() else { return };
     if going_on.all(|other| other == one) {
         tick.iter_mut().filter(|end| end.of == one).for_each(|end| end.rank = 1);
-        tick.sort_by_key(|end| (end.rank, end.turn));
+        tick.order_by(|end| (end.rank, end.turn));
     }
 }
 

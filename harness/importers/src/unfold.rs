@@ -2,6 +2,7 @@
 //! event.
 
 use wrack_history::operation::{Moment, Operation};
+use wrack_history::sort::OrderBy;
 use wrack_history::value::Value;
 
 use super::recorder::Recorder;
@@ -21,7 +22,7 @@ pub struct Part {
 /// start and end.
 pub fn put_back(mut parts: Vec<Part>, recorder: &mut Recorder) {
     renumber(&mut parts, recorder);
-    parts.sort_by_key(|part| part.operation.invoke.index);
+    parts.order_by(|part| part.operation.invoke.index);
     let (mut operations, mut places, mut keys) = (Vec::new(), Vec::new(), Vec::new());
     for (id, part) in (0..).zip(parts) {
         operations.push(Operation { id, ..part.operation });

@@ -6,6 +6,7 @@ use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 use wrack_history::load::Environment;
+use wrack_history::sort::OrderBy;
 use wrack_sim::chance::Noise;
 use wrack_sim::network::{FaultHandle, Network, Ports, Routed, RuleId, Stop};
 use wrack_sim::{MessageClass, NodeId};
@@ -204,7 +205,7 @@ impl Fabric {
             .into_iter()
             .partition::<Vec<_>, _>(|(by, _)| *by == rule);
         self.held = held;
-        released.sort_by_key(|(_, flight)| flight.number);
+        released.order_by(|(_, flight)| flight.number);
         for (_, flight) in released {
             let (at_ns, _) = self.network.route(now_ns, flight.from, flight.to);
             self.flights.push(Reverse(Flight { at_ns, ..flight }));

@@ -10,6 +10,7 @@ use std::{fs, io};
 use tempfile::TempDir;
 use wrack_driver::{Doubt, Driver, Refusal, Simulator, Start, Stopped, has_finished};
 use wrack_history::FactRecord;
+use wrack_history::sort::OrderBy;
 use wrack_scenario::{Secrets, System};
 use wrack_sim::chance::Digest;
 use wrack_sim::network::FaultHandle;
@@ -303,7 +304,7 @@ impl Driver for Programs {
         let (hub, end_ns) = (&self.hub, self.engine.now_ns());
         let mut recording = self.engine.finish_typed();
         let mut events = Vec::from_iter(hub.remarks.take().into_values());
-        events.sort_by_key(|event| event.ns);
+        events.order_by(|event| event.ns);
         recording.peer_messages = Some(hub.peer_messages.get());
         // The trace has only the numbers of messages, and their contents must be equal, too.
         recording.trace_hash = Digest::mix([recording.trace_hash, hub.digest.get(), 0]);

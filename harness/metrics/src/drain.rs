@@ -1,6 +1,7 @@
 //! The time that consumers need to catch up after a fault, while new events keep arriving.
 
 use wrack_history::duration::SECOND;
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::text::counted;
 use wrack_scenario::Objective;
 use wrack_scenario::slo::selection::{Faults, TimeSpan};
@@ -31,7 +32,7 @@ pub(super) fn observe(objective: &Objective, sources: &MetricSources<'_>) -> Obs
 pub(super) fn after_faults(objective: &Objective, sources: &MetricSources<'_>) -> Vec<(u64, Wait)> {
     let run = sources.run;
     let mut events = events(sources);
-    events.sort_by_key(|event| event.from_ns);
+    events.order_by(|event| event.from_ns);
     let first_ns = run.faults.iter().filter_map(|fault| fault.injected_ns).min().unwrap_or(0);
     let normal_ns = normal_ns(&events, first_ns);
     let end_ns = run.phases.quiet_end_ns;

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use wrack_history::duration::{SECOND, every};
 use wrack_history::objective_chart::{Curve, Points, Shape};
+use wrack_history::sort::OrderBy;
 
 use super::ages::oldest_ages;
 use super::{Spans, Wait, at_quantile};
@@ -69,7 +70,7 @@ impl Samples {
     /// Sorts the values by their times.
     pub fn new(fold: Fold, values: impl IntoIterator<Item = (u64, u64)>) -> Self {
         let mut values = Vec::from_iter(values);
-        values.sort_by_key(|(ns, _)| *ns);
+        values.order_by(|(ns, _)| *ns);
         Self {
             fold,
             values,

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use wrack_history::Run;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::text::{counted, short_duration};
 use wrack_scenario::slo::selection::{Faults, TimeSpan};
 
@@ -43,7 +44,7 @@ impl Spans {
                 ranges.push(last_ns.saturating_add(*grace_ns)..end_ns);
             }
         }
-        ranges.sort_by_key(|range| range.start);
+        ranges.order_by(|range| range.start);
         let clipped = ranges.iter().map(|range| range.start.max(start_ns)..range.end.min(end_ns));
         let mut merged: Vec<Range<u64>> = Vec::new();
         for range in clipped.filter(|range| !range.is_empty()) {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::fault_detail::{FaultDetail, MemberSet, NodeEffect};
 use wrack_history::run::FINAL_READER;
+use wrack_history::sort::OrderBy;
 use wrack_history::{SmolStr, Target};
 use wrack_sim::design::Reconfigurations;
 use wrack_sim::network::{FaultHandle, LinkRule, NodeSet, RuleId};
@@ -163,7 +164,7 @@ impl FaultContext<'_> {
     pub fn shuffled_servers(&mut self) -> Vec<NodeId> {
         let mut nodes = self.servers();
         self.stream.shuffle(&mut nodes);
-        nodes.sort_by_key(|node| self.world.is_outside(*node));
+        nodes.order_by(|node| self.world.is_outside(*node));
         nodes
     }
 

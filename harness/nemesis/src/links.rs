@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::catalogue::{DefaultSetting, ParameterInfo, ParameterKind};
 use wrack_history::fault_detail::{Direction, FaultDetail, LinkEffect, LinkSet, MessageFilter};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Settings, Target};
 use wrack_sim::NodeId;
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet, RuleId};
@@ -101,7 +102,7 @@ impl Links {
         }
         let mut classes = Vec::from_iter(classes);
         // Held messages are released rule by rule, so rules follow the order of the members.
-        classes.sort_by_key(|(_, members)| members[0]);
+        classes.order_by(|(_, members)| members[0]);
         let mut links = Vec::<(NodeSet, NodeSet)>::new();
         for (to, receivers) in &classes {
             let senders = classes.iter().filter(|(from, _)| is_meant(from, to));

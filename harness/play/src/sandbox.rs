@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use wrack_history::action::{ActionKind, TAKES};
 use wrack_history::catalogue::{Catalogue, Lasting};
 use wrack_history::duration::SECOND;
+use wrack_history::sort::OrderBy;
 use wrack_history::{ScheduledFault, When};
 use wrack_plain_text::text;
 use wrack_reports::play::{self, Head, History, HistoryRow};
@@ -187,7 +188,7 @@ impl Sandbox {
     fn history(&self) -> History {
         let now_ns = self.record.clock.now_ns();
         let mut moves = Vec::from_iter(self.record.moves.iter().enumerate());
-        moves.sort_by_key(|(_, timed)| timed.at_ns);
+        moves.order_by(|(_, timed)| timed.at_ns);
         let row = |(index, timed): (usize, &TimedMove)| {
             let can_end = self.stage.with_end(&self.record.moves, index, now_ns).is_ok();
             let end = can_end.then(|| Command::End { index }.button("End it now", ""));

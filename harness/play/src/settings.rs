@@ -5,6 +5,7 @@ use wrack_history::action::{ActionKind, RATE, VARIANT};
 use wrack_history::catalogue::{DesignInfo, ParameterInfo, ParameterKind};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::setting::Delay;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Run, Setting, Settings};
 use wrack_plain_text::fault::action_setting;
 use wrack_scenario::{Scenario, settable_client_keys, settable_parameters};
@@ -67,7 +68,7 @@ pub(crate) fn at(scenario: &Scenario, run: &Run, node: Option<&str>, ns: u64) ->
     let mut changes = Vec::from_iter(run.faults.iter().filter(|action| {
         is_set(&action.kind) && action.injected_ns.is_some_and(|at_ns| at_ns <= ns)
     }));
-    changes.sort_by_key(|action| action.injected_ns);
+    changes.order_by(|action| action.injected_ns);
     for action in changes {
         let has_node =
             node.is_none_or(|node| action.nodes.iter().any(|restarted| restarted == node));

@@ -6,6 +6,7 @@ use wrack_checkers::Guarantee;
 use wrack_engines::engines;
 use wrack_history::Value;
 use wrack_history::catalogue::{DesignInfo, EngineInfo};
+use wrack_history::sort::OrderBy;
 use wrack_scenario::system::own::OWN;
 use wrack_scenario::{Abilities, Scenario, System, nearest};
 use wrack_sequential::{Model, OwnModel};
@@ -83,7 +84,7 @@ impl Own {
     /// Every workload, built-in and added, sorted by name.
     pub fn workloads(&self) -> Vec<&'static Entry> {
         let mut all: Vec<_> = self.each_workload().collect();
-        all.sort_by_key(|entry| entry.info.name);
+        all.order_by(|entry| entry.info.name);
         all
     }
 
@@ -100,7 +101,7 @@ impl Own {
     /// Every guarantee, built-in and added, sorted by code.
     pub fn guarantees(&self) -> Vec<&'static Guarantee> {
         let mut all: Vec<_> = self.each_guarantee().collect();
-        all.sort_by_key(|guarantee| guarantee.info.code);
+        all.order_by(|guarantee| guarantee.info.code);
         all
     }
 
@@ -281,7 +282,7 @@ impl Catalogue {
     pub fn names(&self) -> wrack_history::Catalogue {
         let own_models = self.own.models.iter().map(|model| model.info);
         let mut models: Vec<_> = wrack_sequential::ALL.iter().copied().chain(own_models).collect();
-        models.sort_by_key(|info| info.name);
+        models.order_by(|info| info.name);
         let (carried, services): (Vec<_>, Vec<_>) =
             self.designs.iter().partition(|entry| entry.abilities.runs_on_any_engine);
         let services = services.iter().map(|entry| (entry.info.name, entry.engine));

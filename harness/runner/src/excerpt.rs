@@ -1,6 +1,7 @@
 //! The part of a run that is kept around an anomaly: time windows, and the log lines nearest to them.
 
 use wrack_history::event::LogLine;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Run};
 use wrack_plain_text::{summary, trail};
 
@@ -77,7 +78,7 @@ fn closest(mut lines: Vec<LogLine>, windows: &[(u64, u64)]) -> Vec<LogLine> {
         lines.into_iter().partition(|line| line.stall().is_some());
     kept.truncate(LINES_MAX);
     kept.extend(stalls.into_iter().take(STALLS_MAX));
-    kept.sort_by_key(|line| line.ns);
+    kept.order_by(|line| line.ns);
     kept
 }
 

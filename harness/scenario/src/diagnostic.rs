@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
+use wrack_history::sort::OrderBy;
 
 use crate::overrides::appended_overrides;
 use crate::parse_error::ParseError;
@@ -54,7 +55,7 @@ pub struct Related {
 impl Diagnostics {
     /// Finds the lines and columns of `mistakes`, and sorts them by position.
     pub(crate) fn new(path: &str, source: &str, mut mistakes: Vec<ParseError>) -> Self {
-        mistakes.sort_by_key(|mistake| (mistake.span.start, mistake.span.end));
+        mistakes.order_by(|mistake| (mistake.span.start, mistake.span.end));
         Self {
             path: path.into(),
             text: source.into(),

@@ -10,6 +10,7 @@
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use wrack_history::SmolStr;
+use wrack_history::sort::OrderBy;
 
 use crate::diagnostic::Span;
 use crate::findings::Findings;
@@ -203,7 +204,7 @@ impl<'a> Fields<'a> {
         let entries = self.table.into_iter().flatten();
         let mut entries: Vec<_> =
             entries.map(|(key, item)| (&**key.get_ref(), key.span(), item)).collect();
-        entries.sort_by_key(|(_, span, _)| span.start);
+        entries.order_by(|(_, span, _)| span.start);
         self.known.extend(entries.iter().map(|(name, ..)| *name));
         entries
     }

@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+use wrack_history::sort::OrderBy;
 use wrack_redaction::{is_searchable, is_word, url_passwords};
 
 use crate::diagnostic::Span;
@@ -39,7 +40,7 @@ pub(crate) fn redact(text: &str) -> Redacted {
     let (document, errors) = DeTable::parse_recoverable(text);
     let mut marked = Vec::new();
     of_table(document.get_ref(), text, &mut marked);
-    marked.sort_by_key(|(span, _)| span.start);
+    marked.order_by(|(span, _)| span.start);
     let mut names = Placeholders::beside(text);
     let mut masks: Vec<(Span, String)> = Vec::new();
     if !errors.is_empty() {
@@ -57,7 +58,7 @@ pub(crate) fn redact(text: &str) -> Redacted {
             masks.push((span.clone(), placeholder));
         }
     }
-    masks.sort_by_key(|(span, _)| span.start);
+    masks.order_by(|(span, _)| span.start);
     let mut out = String::with_capacity(text.len());
     let mut end = 0;
     for (span, placeholder) in masks {
@@ -125,7 +126,7 @@ impl Placeholders {
         let mut mistakes = Vec::new();
         // Longest first: one secret may be part of another.
         let mut names: Vec<_> = self.names.iter().collect();
-        names.sort_by_key(|(secret, _)| std::cmp::Reverse(secret.len()));
+        names.order_by(|(secret, _)| std::cmp::Reverse(secret.len()));
         for (secret, name) in names {
             if !is_searchable(secret) {
                 continue;

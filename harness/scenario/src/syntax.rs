@@ -6,6 +6,7 @@
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, Error};
+use wrack_history::sort::OrderBy;
 
 use crate::diagnostic::Span;
 use crate::parse_error::ParseError;
@@ -20,7 +21,7 @@ pub(crate) struct Syntax {
 /// Parses as much of `text` as possible.
 pub(crate) fn parse(text: &str) -> (Spanned<DeTable<'_>>, Syntax) {
     let (document, mut errors) = DeTable::parse_recoverable(text);
-    errors.sort_by_key(|error| place(error).start);
+    errors.order_by(|error| place(error).start);
     let mut mistakes = errors.iter().map(|error| mistake(error, text)).collect::<Vec<_>>();
     let mut broken = Vec::new();
     for value in long_values(document.get_ref()) {

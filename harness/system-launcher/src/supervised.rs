@@ -36,6 +36,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, Note};
 use wrack_history::rewrite::Rewrite;
 use wrack_history::shell;
+use wrack_history::sort::OrderBy;
 use wrack_runner::states::Moment;
 use wrack_runner::{Case, Record, RunRequest, swarm};
 use wrack_scenario::{Scenario, Subject};
@@ -137,7 +138,7 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
     }
     let servers = request.scenario.nodes.len();
     record.logs.extend(lines.into_iter().filter(|line| usize::from(line.node) < servers));
-    record.logs.sort_by_key(|line| line.ns);
+    record.logs.order_by(|line| line.ns);
     if !report.unmodelled.is_empty() {
         record.doubts.push(Doubt::Unmodelled(report.unmodelled.clone()));
     }

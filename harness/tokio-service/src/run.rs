@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use wrack_clock::{Escape, Machine, Target};
 use wrack_driver::{Doubt, Driver, Refusal, Start, Stopped};
 use wrack_history::event::ErrorClass;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, Setting, SmolStr};
 use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::world::ClockUse;
@@ -318,9 +319,9 @@ impl Driver for Run {
         // The observer of roles is no member of the run.
         let is_member = |node| usize::from(node) < state.names.len();
         state.events.retain(|event| is_member(event.node));
-        state.events.sort_by_key(|event| event.ns);
+        state.events.order_by(|event| event.ns);
         let mut lines = Vec::from_iter(logs.lines.into_iter().filter(|line| is_member(line.node)));
-        lines.sort_by_key(|line| line.ns);
+        lines.order_by(|line| line.ns);
         Stopped {
             doubts: state.doubts.into_iter().collect(),
             events: state.events,

@@ -7,6 +7,7 @@
 use std::io::{Error, ErrorKind, Read, Result};
 use std::path::{Component, Path, PathBuf};
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Catalogue, ScenarioKind, shell, text};
 use wrack_scenario::{Diagnostics, Given, SEARCH, Scenario, nearest, search};
 
@@ -234,7 +235,7 @@ pub fn all() -> Result<Vec<Source>> {
 /// All TOML files below a folder, sorted by name. Hidden files and links to folders are skipped.
 pub fn files(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut entries = std::fs::read_dir(folder)?.collect::<Result<Vec<_>>>()?;
-    entries.sort_by_key(std::fs::DirEntry::file_name);
+    entries.order_by(std::fs::DirEntry::file_name);
     let mut found = Vec::new();
     for entry in entries {
         let path = entry.path();

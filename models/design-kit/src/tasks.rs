@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Wake, Waker};
 
 use smallvec::SmallVec;
+use wrack_history::sort::OrderBy;
 
 use crate::node::Task;
 
@@ -95,7 +96,7 @@ impl<'a> Backlog<'a> {
             if due.is_empty() {
                 return;
             }
-            due.sort_by_key(|entry| entry.alarm.number);
+            due.order_by(|entry| entry.alarm.number);
             due.drain(..).for_each(|entry| self.poll_one(entry));
         }
     }

@@ -2,6 +2,7 @@
 //! a time, and each model defines the order of removal.
 
 use wrack_history::catalogue::ModelInfo;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Value};
 
 use crate::{Effect, Model, ModelError, Values, learned};
@@ -40,7 +41,7 @@ impl<C: Container> Model for C {
         let contents = self.contents();
         let mut inside = contents.initial.clone();
         if C::SORTED {
-            inside.sort_by_key(|number| contents.value(*number).as_integer());
+            inside.order_by(|number| contents.value(*number).as_integer());
         }
         inside
     }

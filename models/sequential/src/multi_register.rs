@@ -8,6 +8,7 @@
 
 use rustc_hash::FxHashMap;
 use wrack_history::catalogue::ModelInfo;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Value};
 
 use crate::values::{number_in, numbered};
@@ -94,7 +95,7 @@ impl Model for MultiRegister {
                 _ => return Err(wrong()),
             }
         }
-        all.sort_by_key(|access| access.register);
+        all.order_by(|access| access.register);
         Ok(if broken { Step::Broken } else { Step::All(all) })
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::event::{ErrorClass, Errors};
 use wrack_history::fault::ResolvedFault;
+use wrack_history::sort::OrderBy;
 use wrack_history::{NodeIndex, Run};
 
 use crate::members::Summary;
@@ -33,7 +34,7 @@ impl Group {
 pub fn groups(run: &Run) -> Vec<Group> {
     let mut all =
         Vec::from_iter(run.events.iter().filter_map(|event| Some((event, event.errors()?))));
-    all.sort_by_key(|(record, _)| record.ns);
+    all.order_by(|(record, _)| record.ns);
     let mut groups = BTreeMap::<_, Group>::new();
     for (record, errors) in all {
         let shape = Errors::shape(errors.class, &errors.title);
@@ -45,7 +46,7 @@ pub fn groups(run: &Run) -> Vec<Group> {
         members.extend((!members.contains(&record.node)).then_some(record.node));
     }
     let mut groups = Vec::from_iter(groups.into_values());
-    groups.sort_by_key(|one| {
+    groups.order_by(|one| {
         (one.follows_fault(run), one.errors.class, Reverse(one.errors.count), one.first_ns)
     });
     groups

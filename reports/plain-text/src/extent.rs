@@ -3,6 +3,7 @@
 use wrack_guarantees::UNVERIFIED_WRITES;
 use wrack_guarantees::extent::Violated;
 use wrack_history::extent::Extent;
+use wrack_history::sort::OrderBy;
 use wrack_history::{FaultKind, Judgement, Run, Verdict};
 
 use crate::{summary, text};
@@ -34,7 +35,7 @@ const NOUNS: [(&str, &str, &str); 19] = [
 pub fn all(run: &Run) -> Vec<Extent> {
     let first = summary::first_anomaly(run).map(|anomaly| &anomaly.code);
     let mut all = Vec::from_iter(run.judgements.iter().filter_map(|judgement| of(run, judgement)));
-    all.sort_by_key(|extent| Some(&extent.code) != first);
+    all.order_by(|extent| Some(&extent.code) != first);
     all
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use wrack_history::event::{Event, MemberEvent};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord};
 
 /// A fact or an event.
@@ -35,7 +36,7 @@ pub fn merge<'a>(
         };
         entries.push(((event.ns, rank), Entry::Event(event)));
     }
-    entries.sort_by_key(|(key, _)| *key);
+    entries.order_by(|(key, _)| *key);
     entries.into_iter().map(|(_, entry)| entry).collect()
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use wrack_guarantees::{LOST_WRITES, explanation};
 use wrack_history::history::Counts;
 use wrack_history::run::{FINAL_READER, TEST_RUNNER};
+use wrack_history::sort::OrderBy;
 use wrack_history::verdict::Counterexample;
 use wrack_history::{Anomaly, Judgement, Run, Verdict, shell};
 
@@ -186,7 +187,7 @@ fn has_test_runner(run: &Run) -> bool {
 /// All anomalies in order of time, beginning with [`first_anomaly`].
 pub fn anomalies(run: &Run) -> Vec<&Anomaly> {
     let mut all: Vec<&Anomaly> = run.anomalies().collect();
-    all.sort_by_key(|anomaly| rank(run, anomaly));
+    all.order_by(|anomaly| rank(run, anomaly));
     all
 }
 

@@ -3,6 +3,7 @@
 
 use wrack_guarantees::explanation::is_excess;
 use wrack_history::event::{Event, EventKind, Mention};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, History, Operation, Run, SmolStr};
 
 use crate::members::Summary;
@@ -69,6 +70,6 @@ fn mentions<'a>(run: &'a Run, subject: &str) -> Vec<(&'a Event, &'a Mention)> {
         _ => None,
     };
     let mut all = Vec::from_iter(run.events.iter().filter_map(mention));
-    all.sort_by_key(|(record, _)| record.ns);
+    all.order_by(|(record, _)| record.ns);
     all
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Moment, Operation, Outcome, Run};
 
 use super::axis::CutAxis;
@@ -72,7 +73,7 @@ pub(super) fn lanes(
         by_process.entry(operation.process).or_default().push(operation);
     }
     let mut by_process = Vec::from_iter(by_process);
-    by_process.sort_by_key(|(_, operations)| operations[0].invoke.ns);
+    by_process.order_by(|(_, operations)| operations[0].invoke.ns);
     let mut y = HEAD;
     let mut lanes = Vec::with_capacity(by_process.len());
     for (process, operations) in by_process {

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::{EventContent, MessageContent};
 use wrack_history::{
     NodeIndex, Operation, Run, SmolStr, TraceEvent, TraceKind, TracedMessage, TypedTrace,
@@ -88,7 +89,7 @@ impl<'a> TraceReader<'a> {
         let (operations, nodes) = (&run.history.operations, run.nodes.len());
         let (causes, open) = (vec![Cause::Unknown; nodes], vec![BTreeMap::new(); nodes]);
         let mut completing = Vec::from_iter(operations);
-        completing.sort_by_key(|operation| std::cmp::Reverse(operation.complete));
+        completing.order_by(|operation| std::cmp::Reverse(operation.complete));
         let mut reader =
             Self { operations, messages, places, causes, open, invoked: 0, completing };
         for (place, event) in trace.events.iter().enumerate() {

@@ -1,6 +1,7 @@
 //! The change log that a team reads: deploys, restores and other changes that somebody made on purpose.
 
 use wrack_history::monitoring::Observation;
+use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::ControlContent;
 use wrack_history::{FaultKind, NodeIndex};
 use wrack_scenario::Change;
@@ -29,7 +30,7 @@ pub(super) fn until(observation: &Observation, of_story: &[Change], until_ns: u6
         }));
     }
     all.retain(|change| change.at_ns < until_ns);
-    all.sort_by_key(|change| std::cmp::Reverse(change.at_ns));
+    all.order_by(|change| std::cmp::Reverse(change.at_ns));
     all
 }
 

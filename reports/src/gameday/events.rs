@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, Run};
 use wrack_plain_text::members;
 use wrack_plain_text::order::{self, Entry};
@@ -43,7 +44,7 @@ pub(super) fn events(context: &RunContext<'_>) -> (Vec<Event>, usize) {
     nodes(context.run, &mut rows);
     let left_out = rows.len().saturating_sub(EVENTS_MAX);
     rows.truncate(EVENTS_MAX);
-    rows.sort_by_key(|row| row.ns);
+    rows.order_by(|row| row.ns);
     (rows, left_out)
 }
 

@@ -6,6 +6,7 @@ use askama::Template;
 use wrack_history::NodeIndex;
 use wrack_history::extent::Mark;
 use wrack_history::monitoring::Observation;
+use wrack_history::sort::OrderBy;
 use wrack_scenario::Change;
 
 use super::changes;
@@ -68,7 +69,7 @@ impl Evidence {
                 ));
             }
         }
-        lines.sort_by_key(|line| std::cmp::Reverse(line.ns));
+        lines.order_by(|line| std::cmp::Reverse(line.ns));
         Self {
             map: SystemMap::plain(observation),
             changes: changes::until(observation, of_story, intervals.end_ns())
@@ -111,7 +112,7 @@ fn sample(observation: &Observation, intervals: Intervals) -> (Vec<Row>, bool) {
         *earlier += 1;
     }
     let rows = candidates.into_values().flat_map(|mut rows| {
-        rows.sort_by_key(|(earlier, level, _)| (*earlier, std::cmp::Reverse(*level)));
+        rows.order_by(|(earlier, level, _)| (*earlier, std::cmp::Reverse(*level)));
         rows.into_iter().take(LINES_MAX.div_ceil(intervals.count)).map(|(.., row)| row)
     });
     let rows = Vec::from_iter(rows);

@@ -9,6 +9,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::event::LogLine;
 use wrack_history::extent::Mark;
 use wrack_history::monitoring::Observation;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
 use wrack_plain_text::operation;
 
@@ -156,7 +157,7 @@ pub(super) fn of_clients(
 ) -> impl Iterator<Item = Entry<'_>> {
     let operations = observation.run.history.operations.iter();
     let mut ended = Vec::from_iter(operations.filter(|request| request.complete.ns < until_ns));
-    ended.sort_by_key(|request| request.complete.index);
+    ended.order_by(|request| request.complete.index);
     let node = clients(observation);
     ended.into_iter().rev().map(move |request| {
         let level = if is_served(request) { Level::Info } else { Level::Warning };
@@ -182,7 +183,7 @@ fn of_hosts(observation: &Observation, until_ns: u64) -> Vec<Entry<'static>> {
     let mut all = Vec::from_iter(
         lost.chain(failed.map(|sync| warning(sync.ns, sync.node, Source::FailedSync))),
     );
-    all.sort_by_key(|entry| entry.ns);
+    all.order_by(|entry| entry.ns);
     all
 }
 

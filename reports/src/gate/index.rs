@@ -1,6 +1,7 @@
 //! A gate's decision as the rows of an index page.
 
 use wrack_history::gate::{Case, Class, Finding, Gate, Level};
+use wrack_history::sort::OrderBy;
 
 use super::{heading, lines};
 use crate::index::{Index, IndexDetail, IndexRow};
@@ -22,7 +23,7 @@ pub fn of(gate: &Gate, has_baseline: bool) -> Index {
 
 fn row(case: &Case, has_baseline: bool) -> IndexRow {
     let mut findings = Vec::from_iter(&case.findings);
-    findings.sort_by_key(|finding| (finding.level.passes(), !is_new(finding)));
+    findings.order_by(|finding| (finding.level.passes(), !is_new(finding)));
     let details = Vec::from_iter(findings.into_iter().map(|finding| detail(Some(case), finding)));
     IndexRow {
         scenario: case.scenario.clone(),

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use wrack_history::duration::SECOND;
+use wrack_history::sort::OrderBy;
 
 use super::scale::Scale;
 use crate::plot::band::Band;
@@ -89,7 +90,7 @@ impl Axis {
 
     pub(crate) fn with_shades(mut self, faults: &[Band]) -> Self {
         let mut faults = Vec::from_iter(faults.iter().filter(|fault| fault.from_ns < self.end));
-        faults.sort_by_key(|fault| fault.from_ns);
+        faults.order_by(|fault| fault.from_ns);
         let is_crowded = faults.len() > NAMED_SHADES_MAX;
         for fault in faults {
             let (x, width) = self.extent(fault.from_ns, fault.to_ns);
@@ -108,7 +109,7 @@ impl Axis {
     pub(crate) fn with_faults(mut self, faults: &[Band], blamed: Option<&str>) -> Self {
         let is_blamed = |fault: &Band| blamed == Some(fault.label.as_str());
         let mut ranked = Vec::from_iter(faults.iter().filter(|fault| fault.from_ns < self.end));
-        ranked.sort_by_key(|fault| !is_blamed(fault));
+        ranked.order_by(|fault| !is_blamed(fault));
         for fault in ranked {
             let x = self.percent(fault.from_ns);
             let width = text_width(&fault.label, NARROW_CHARS);

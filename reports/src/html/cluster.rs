@@ -16,6 +16,7 @@ use std::ops::Range;
 
 use askama::Template;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::sort::OrderBy;
 use wrack_history::{NodeIndex, Run};
 
 use super::context::RunContext;
@@ -124,7 +125,7 @@ fn active_faults(run: &Run) -> Vec<ActiveFault<'_>> {
         let to_ns = fault.healed_ns.unwrap_or(last_effect_ns).max(from_ns.saturating_add(1));
         faults.push(ActiveFault { label: band::label(position), fault, time: from_ns..to_ns });
     }
-    faults.sort_by_key(|active| active.time.start);
+    faults.order_by(|active| active.time.start);
     faults.truncate(FAULTS_MAX);
     faults
 }

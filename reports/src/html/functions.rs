@@ -3,6 +3,7 @@
 use askama::Template;
 use wrack_history::gate::Unit;
 use wrack_history::served::due;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome, SmolStr};
 
 use super::charts::Charts;
@@ -70,7 +71,7 @@ fn gather(context: &RunContext<'_>) -> Vec<Function> {
             function.latencies.extend(one.latency_ns.map(|ns| (ns, one.count)));
         }
     }
-    functions.sort_by_key(|one| std::cmp::Reverse(one.total()));
+    functions.order_by(|one| std::cmp::Reverse(one.total()));
     functions
 }
 

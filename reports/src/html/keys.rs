@@ -2,6 +2,7 @@
 
 use askama::Template;
 use wrack_history::check::Check;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Judgement, Verdict};
 
 use super::context::RunContext;
@@ -26,7 +27,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
         return None;
     }
     let broken = keys.iter().filter(|(_, verdict)| *verdict == Verdict::Invalid).count();
-    keys.sort_by_key(|(_, verdict)| std::cmp::Reverse(*verdict));
+    keys.order_by(|(_, verdict)| std::cmp::Reverse(*verdict));
     let left_out = keys.len().saturating_sub(KEYS_MAX) as u64;
     let all = text::counted(keys.len() as u64, "keys");
     let count = format!("{} of {all} with violations", text::count(broken as u64));

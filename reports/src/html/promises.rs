@@ -1,6 +1,7 @@
 //! The guarantees of the design, each with the result of its checker.
 
 use askama::Template;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Judgement, Run, Verdict};
 use wrack_plain_text::extent;
 
@@ -31,7 +32,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let run = context.run;
     let passed = run.judgements.iter().filter(|j| j.verdict == Verdict::Valid).count();
     let mut judgements: Vec<&Judgement> = run.judgements.iter().collect();
-    judgements.sort_by_key(|judgement| std::cmp::Reverse(judgement.verdict));
+    judgements.order_by(|judgement| std::cmp::Reverse(judgement.verdict));
     let rows = judgements.into_iter().map(|judgement| row(run, judgement)).collect();
     let body = Promises { rows };
     context

@@ -9,6 +9,7 @@ mod unreached;
 
 use askama::Template;
 use wrack_history::Seed;
+use wrack_history::sort::OrderBy;
 
 use super::frame::{self, Group};
 use super::mark::Mark;
@@ -324,7 +325,7 @@ fn coverage(sweep: &Sweep) -> Option<Panel> {
     let group = |group: &SweepGroup| {
         let mut all: Vec<(&str, u64)> =
             group.coverage.iter().map(|(name, seeds)| (name.as_str(), *seeds)).collect();
-        all.sort_by_key(|(name, seeds)| (*seeds, *name));
+        all.order_by(|(name, seeds)| (*seeds, *name));
         let left_out = all.len().saturating_sub(COVERAGE_MAX);
         let row = |(name, seeds): (&str, u64)| {
             let mark = if seeds == 0 { Mark::doubt("never") } else { Mark::good("reached") };

@@ -9,6 +9,7 @@ mod logs;
 
 use askama::Template;
 use wrack_history::Run;
+use wrack_history::sort::OrderBy;
 
 use super::charts::Charts;
 use super::context::RunContext;
@@ -72,14 +73,13 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
 
 /// The events that the page has, in order of time, and how many of each kind it lacks.
 fn nearest(mut events: Vec<Event>, at_ns: Option<u64>) -> (Vec<Event>, Vec<(&'static str, usize)>) {
-    events
-        .sort_by_key(|event| (event.kind, !event.is_cause, event.distance_ns(at_ns.unwrap_or(0))));
+    events.order_by(|event| (event.kind, !event.is_cause, event.distance_ns(at_ns.unwrap_or(0))));
     let (mut kept, mut dropped) = (Vec::new(), Vec::new());
     for of_kind in events.chunk_by(|one, next| one.kind == next.kind) {
         kept.extend(of_kind.iter().take(OF_KIND_MAX).cloned());
         dropped.push((of_kind[0].kind.plural(), of_kind.len().saturating_sub(OF_KIND_MAX)));
     }
-    kept.sort_by_key(|event| event.ns);
+    kept.order_by(|event| event.ns);
     (kept, dropped)
 }
 

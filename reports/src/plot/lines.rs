@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use wrack_history::gate::Unit;
 use wrack_history::objective_chart::Points;
+use wrack_history::sort::OrderBy;
 
 use super::table::Table;
 use super::{Canvas, Chart};
@@ -79,7 +80,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, lines: Lines<'_>) -> Option<Chart> {
 fn with_gaps(line: &Line<'_>) -> Points {
     let mut points = Vec::from_iter(line.points.iter().map(|(ns, value)| (*ns, Some(*value))));
     points.extend(line.ends.iter().map(|ns| (*ns, None)));
-    points.sort_by_key(|(ns, _)| *ns);
+    points.order_by(|(ns, _)| *ns);
     points.dedup_by(|next, point| next.1.is_none() && point.1.is_none());
     points
 }

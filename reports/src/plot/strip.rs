@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::Run;
 use wrack_history::extent::Extent;
+use wrack_history::sort::OrderBy;
 
 use super::Canvas;
 use crate::graph::Graph;
@@ -91,7 +92,7 @@ fn faults(canvas: &Canvas<'_>) -> [Vec<Segment>; FAULT_LANES_MAX] {
     let mut lanes = [const { Vec::new() }; FAULT_LANES_MAX];
     let mut free_from_ns = [0; FAULT_LANES_MAX];
     let mut bands = Vec::from_iter(canvas.bands);
-    bands.sort_by_key(|band| band.from_ns);
+    bands.order_by(|band| band.from_ns);
     for band in bands {
         let free = free_from_ns.iter().position(|ns| *ns <= band.from_ns);
         let index = free.unwrap_or(FAULT_LANES_MAX - 1);

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use wrack_history::SmolStr;
 use wrack_history::comparison::{Comparison, Point, Ranking};
 use wrack_history::figure::MetricSummary;
+use wrack_history::sort::OrderBy;
 
 use super::figures;
 use crate::text;
@@ -42,7 +43,7 @@ fn similarity_percent(comparison: &Comparison, name: &str) -> u64 {
 /// One summary of each metric that any point has; objectives come first.
 pub(crate) fn metrics(comparison: &Comparison) -> Vec<&MetricSummary> {
     let mut all = Vec::from_iter(comparison.points.iter().flat_map(|point| &point.metrics));
-    all.sort_by_key(|metric| metric.objective.is_none());
+    all.order_by(|metric| metric.objective.is_none());
     let mut seen = BTreeSet::new();
     all.retain(|metric| seen.insert(&metric.name));
     all

@@ -18,6 +18,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{self, seconds};
 use wrack_history::fact::Reported;
 use wrack_history::gate::Unit;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
 use crate::explanation::PROOF;
@@ -92,7 +93,7 @@ fn read(facts: &[FactRecord]) -> (BTreeMap<SmolStr, Resource>, BTreeMap<SmolStr,
 pub fn orphans(facts: &[FactRecord]) -> Vec<Orphan> {
     let (resources, released) = read(facts);
     let mut created: Vec<_> = resources.iter().collect();
-    created.sort_by_key(|(_, resource)| resource.created_ns);
+    created.order_by(|(_, resource)| resource.created_ns);
     let mut longest_lived = BTreeMap::<&SmolStr, (u64, &SmolStr)>::new();
     let mut orphans = Vec::new();
     for (name, Resource { owner, created_ns, destroyed_ns, .. }) in created {

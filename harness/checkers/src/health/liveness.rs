@@ -47,6 +47,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::event::late_recovery_ns;
 use wrack_history::gate::Unit;
 use wrack_history::served::{Recovery, Service};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Verdict, duration};
 
 use crate::explanation::PROOF;
@@ -384,7 +385,7 @@ fn reasons(operations: &[&Operation]) -> String {
     let mut counts = BTreeMap::<_, usize>::new();
     errors.for_each(|error| *counts.entry(error).or_default() += 1);
     let mut counts: Vec<_> = counts.into_iter().collect();
-    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    counts.order_by(|(_, count)| std::cmp::Reverse(*count));
     let text = |(error, count): &(&SmolStr, usize)| {
         format!("{} ({count})", error.chars().take(CHARS_MAX).collect::<String>())
     };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashSet;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Judgement, SmolStr, Verdict, certificate};
 
 use super::decide::{Decision, Order, cycle, decide};
@@ -67,7 +68,7 @@ impl Answer {
         // If the strongest level holds, all others follow. Snapshot isolation is cheaper to decide
         // than parallel snapshot isolation, which it implies. If real time determines most of the
         // order, levels without separate starts and commits are the cheapest.
-        order.sort_by_key(|level| match level {
+        order.order_by(|level| match level {
             Level::StrictSerializable => (0, *level),
             Level::Serializable if by_time => (1, Level::StrictSerializable),
             Level::ParallelSnapshotIsolation => (2, Level::SnapshotIsolation),
@@ -155,7 +156,7 @@ impl Answer {
 
     /// One judgement per level.
     pub fn judgements(mut self, history: &Transactions<'_>, levels: &[Level]) -> Vec<Judgement> {
-        self.findings.sort_by_key(|finding| finding.breaks.weakest());
+        self.findings.order_by(|finding| finding.breaks.weakest());
         let (mut circles, mut sentences) = (Vec::new(), FxHashSet::default());
         self.findings.retain(|finding| {
             let mut circle: Vec<_> =

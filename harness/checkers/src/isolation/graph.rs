@@ -8,6 +8,7 @@
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 use std::collections::VecDeque;
+use wrack_history::sort::OrderBy;
 
 /// The value for an absent number.
 pub const NONE: u32 = u32::MAX;
@@ -154,7 +155,7 @@ impl Graph {
                 nodes
             })
             .collect();
-        components.sort_by_key(|component| (component.len(), component[0]));
+        components.order_by(|component| (component.len(), component[0]));
         components
     }
 

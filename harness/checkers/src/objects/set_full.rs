@@ -21,6 +21,7 @@
 
 use rustc_hash::FxHashMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Judgement, Moment, Operation, Outcome, Settings, Value, duration};
 
 use crate::explanation::PROOF;
@@ -268,7 +269,7 @@ impl<'a> Set<'a> {
         }
         let reads = happened().filter(|one| one.is_ok() && one.function == "read");
         let mut reads: Vec<&Operation> = reads.collect();
-        reads.sort_by_key(|read| places.get(&read.id));
+        reads.order_by(|read| places.get(&read.id));
         reads.reverse();
         let mut this = Self { elements, reads, impossible: Vec::new() };
         this.look_back(&numbers, initial.as_list().unwrap_or_default());

@@ -20,6 +20,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
+use wrack_history::sort::OrderBy;
 use wrack_history::{
     Anomaly, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr, Value, duration,
 };
@@ -122,7 +123,7 @@ struct Base<'a> {
 impl<'a> Base<'a> {
     fn new(effects: &'a [Effect]) -> Self {
         let mut changes: Vec<&Effect> = effects.iter().filter(|effect| !effect.undone).collect();
-        changes.sort_by_key(|change| change.position);
+        changes.order_by(|change| change.position);
         let mut keys = by_key(effects);
         for versions in keys.values_mut() {
             versions.retain(|version| !version.undone);

@@ -6,6 +6,7 @@
 
 use rustc_hash::FxHashSet;
 use wrack_history::digest::Digest;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, History, NodeIndex, Operation, Value};
 
 use super::deliveries::Deliveries;
@@ -69,7 +70,7 @@ pub(super) fn value_behind(
     let reads =
         history.operations.iter().filter(|one| one.key == *key && one.is_ok() && is_read(one));
     let mut reads: Vec<&Operation> = reads.collect();
-    reads.sort_by_key(|read| read.complete.ns.abs_diff(delivery.ns));
+    reads.order_by(|read| read.complete.ns.abs_diff(delivery.ns));
     candidates.extend(reads.iter().take(READS_MAX).map(|read| read.result.clone()));
     let mut seen = FxHashSet::default();
     let arguments = updates.iter().rev().map(|(_, update)| &update.argument);

@@ -6,6 +6,7 @@
 //! next. Changes that can replace each other prove less, so this finds no false violations.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Judgement, Operation};
 
 use super::{Knows, OwedBy, Rule, unplaced};
@@ -62,9 +63,9 @@ impl<'o, 'a> Merged<'o, 'a> {
             Self { objects, sessions: FxHashMap::default(), unplaced: Vec::new(), counts };
         (0..merged.objects.len()).for_each(|object| merged.record(object));
         for Record { reads, made, proven } in merged.sessions.values_mut() {
-            reads.sort_by_key(|(_, read)| read.operation.invoke);
-            made.sort_by_key(|lesson| lesson.origin.complete);
-            proven.sort_by_key(|lesson| lesson.origin.complete);
+            reads.order_by(|(_, read)| read.operation.invoke);
+            made.order_by(|lesson| lesson.origin.complete);
+            proven.order_by(|lesson| lesson.origin.complete);
         }
         merged
     }
@@ -104,7 +105,7 @@ impl<'o, 'a> Merged<'o, 'a> {
             Findings { judgement, tally: Tally::default(), broken: FxHashMap::default(), count: 0 };
         self.unplaced.iter().for_each(|(read, why)| found.unplaced(read, why));
         let mut sessions: Vec<_> = self.sessions.iter().collect();
-        sessions.sort_by_key(|(session, _)| **session);
+        sessions.order_by(|(session, _)| **session);
         for (_, record) in sessions {
             Walk::new(self, rule, record).judge(&mut found);
         }

@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use smallvec::SmallVec;
 use wrack_history::fact::Reported;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr, Value};
 
 /// One effect, regardless of the number of nodes that recorded it.
@@ -119,7 +120,7 @@ pub(crate) fn by_key<'a>(
         keys.entry(&effect.key).or_default().push(effect);
     }
     for effects in keys.values_mut() {
-        effects.sort_by_key(|effect| effect.position);
+        effects.order_by(|effect| effect.position);
     }
     keys
 }

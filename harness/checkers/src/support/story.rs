@@ -12,6 +12,7 @@
 //! ```
 
 use wrack_history::run::Phases;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, History, Judgement, Moment, NodeIndex, Operation};
 use wrack_history::{Outcome, Settings, SmolStr, Value};
 
@@ -36,7 +37,7 @@ pub(crate) fn history(text: &str) -> History {
         let moment = if completes { &mut operation.complete } else { &mut operation.invoke };
         moment.index = index as u64;
     }
-    operations.sort_by_key(|operation| operation.invoke.index);
+    operations.order_by(|operation| operation.invoke.index);
     for (id, operation) in operations.iter_mut().enumerate() {
         operation.id = id as u64;
     }
@@ -224,7 +225,7 @@ pub(crate) fn writes_and_reads(writes: &[(u64, u64, bool)], reads: &[(u64, i64)]
 
 /// Whether operations, in any order, are linearizable by the model of this name.
 pub(crate) fn linearizability(mut operations: Vec<Operation>, model: &str) -> Judgement {
-    operations.sort_by_key(|operation| operation.invoke.index);
+    operations.order_by(|operation| operation.invoke.index);
     let history = History { operations, nemesis: Vec::new() };
     let evidence = Evidence::of_history(&history, model);
     crate::consistency::linearizability::GUARANTEE.judge(&evidence, &Settings::default())

@@ -10,6 +10,7 @@ use hyper::header::{COOKIE, HOST, HeaderValue, SET_COOKIE};
 use hyper::{HeaderMap, Uri};
 use percent_encoding::percent_decode_str;
 use url::Url;
+use wrack_history::sort::OrderBy;
 use wrack_redaction::is_ordinary;
 
 use crate::clients::ask::Transcript;
@@ -40,7 +41,7 @@ impl CookieJar {
         if cookies.is_empty() || headers.contains_key(COOKIE) {
             return;
         }
-        cookies.sort_by_key(|cookie| Reverse(cookie.path.len()));
+        cookies.order_by(|cookie| Reverse(cookie.path.len()));
         let names = || Vec::from_iter(cookies.iter().map(|cookie| cookie.name())).join(" and ");
         transcript.note("", || format!("with the cookies {}", names()));
         let pairs =

@@ -2,6 +2,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use wrack_history::sort::OrderBy;
 use wrack_sim::client::{ClientPlan, Home};
 
 pub(crate) struct SharedHome {
@@ -30,9 +31,8 @@ impl SharedHome {
         let mut home = self.lock();
         let first = home.pick(is_read, now_ns, |_| true);
         let mut order = Vec::from_iter(home.by_distance());
-        order.sort_by_key(|server| (*server != first, home.is_avoided(*server)));
-        members
-            .sort_by_key(|member| order.iter().position(|server| self.members[*server] == *member));
+        order.order_by(|server| (*server != first, home.is_avoided(*server)));
+        members.order_by(|member| order.iter().position(|server| self.members[*server] == *member));
     }
 
     /// Notes whether a member has answered an attempt.

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use wrack_history::duration::{SECOND, seconds};
 use wrack_history::event::{LogEntry, LogLine};
+use wrack_history::sort::OrderBy;
 use wrack_history::{NodeIndex, SmolStr};
 
 use wrack_plain_text::log;
@@ -178,7 +179,7 @@ impl UnmaskedLogs {
                 Some(LogLine { ns: (*ns)?, node, entry: entry.clone() })
             }));
         }
-        lines.sort_by_key(|line| line.ns);
+        lines.order_by(|line| line.ns);
         lines
     }
 }

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use wrack_history::Fact;
 use wrack_history::duration::seconds;
 use wrack_history::event::EventKind;
+use wrack_history::sort::OrderBy;
 use wrack_scenario::system::{JOIN, LEAVE};
 use wrack_sim::NodeId;
 use wrack_sim::network::FaultHandle;
@@ -265,7 +266,7 @@ impl Testbed {
         if peers.iter().any(|peer| self.is_free(*peer)) {
             peers.retain(|peer| self.is_free(*peer));
         }
-        peers.sort_by_key(|peer| std::cmp::Reverse(self.claims[*peer].filter(|(leads, _)| *leads)));
+        peers.order_by(|peer| std::cmp::Reverse(self.claims[*peer].filter(|(leads, _)| *leads)));
         self.context.roster().peer = peers[attempts.failures as usize % peers.len()];
     }
 

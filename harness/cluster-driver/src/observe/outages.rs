@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, Outage};
+use wrack_history::sort::OrderBy;
 use wrack_history::{History, Operation, Value};
 use wrack_scenario::system::Shape;
 use wrack_sim::NodeId;
@@ -222,6 +223,6 @@ fn failing(history: &History, context: &SystemContext, heal_ns: u64) -> Vec<(Ope
     streaks.retain(|_, (last, _)| last.complete.ns >= heal_ns);
     let mut all =
         Vec::from_iter(streaks.into_values().map(|(last, since_ns)| (last.clone(), since_ns)));
-    all.sort_by_key(|(last, since_ns)| (*since_ns, last.id));
+    all.order_by(|(last, since_ns)| (*since_ns, last.id));
     all
 }

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use serde_json::Value as Json;
 use wrack_history::SmolStr;
 use wrack_history::event::Row;
+use wrack_history::sort::OrderBy;
 
 use crate::clients::values::text;
 
@@ -21,7 +22,7 @@ pub(crate) fn of_json(invariant: &str, json: &Json) -> Row {
             && it.contains(char::is_alphabetic)
             && !it.contains(['/', ':'])
     };
-    values.sort_by_key(|(rank, value)| Reverse((*rank, is_name(value))));
+    values.order_by(|(rank, value)| Reverse((*rank, is_name(value))));
     Row { values: values.into_iter().take(VALUES_MAX).map(|(_, value)| value).collect(), ..row }
 }
 

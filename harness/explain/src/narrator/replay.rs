@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use wrack_checkers::phrase;
 use wrack_history::duration::seconds;
 use wrack_history::fact::place;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Fact, NodeIndex, Operation, Run, SmolStr};
 
 use super::step::{Step, What};
@@ -94,7 +95,7 @@ pub fn steps(run: &Run, view: &View) -> Vec<String> {
     let led_to_it = view.of_nodes.iter().flat_map(|anomaly| story::leading_to(&timeline, anomaly));
     let mut steps = Vec::from_iter(led_to_it.filter(|step| step.ns <= *view.window.end()));
     steps.extend(timeline.steps(|step| view.window.contains(&step.ns) && is_shown(step.what)));
-    steps.sort_by_key(|step| step.ns);
+    steps.order_by(|step| step.ns);
     let mut versions = BTreeMap::new();
     let line = |step: Step<'_>| {
         let mut line = format!("{}  {}", seconds(step.ns), timeline.tell(step).text);

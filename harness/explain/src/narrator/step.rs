@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::event::{Event, LogLine};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{self, Meaning, StepKind};
+use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::{self, EventContent};
 use wrack_history::{Fact, FactRecord, Moment, NodeIndex, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::fact::{clause, epoch_noun, is_change};
@@ -78,7 +79,7 @@ impl<'a> Timeline<'a> {
         let all = faults.chain(invoked).chain(self.late()).chain(of_nodes).chain(self.sent());
         let mut steps =
             Vec::from_iter(all.chain(logged).chain(completed).chain(traced).filter(is_wanted));
-        steps.sort_by_key(|step| step.ns);
+        steps.order_by(|step| step.ns);
         steps
     }
 

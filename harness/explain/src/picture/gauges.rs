@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use wrack_checkers::StalenessSeries;
 use wrack_history::duration::every;
 use wrack_history::picture::Series;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, Run};
 use wrack_metrics::{Delay, Fold, MetricSources, Samples, oldest_ages};
 use wrack_plain_text::gauge::{Gauge, interval_ns};
@@ -122,7 +123,7 @@ impl Gauges {
         if delays.is_empty() {
             return;
         }
-        delays.sort_by_key(|one| one.from_ns);
+        delays.order_by(|one| one.from_ns);
         let wait = |delay: &Delay| {
             (delay.from_ns, delay.to_ns.unwrap_or(self.end_ns).saturating_sub(delay.from_ns))
         };

@@ -1,5 +1,6 @@
 //! Collects the cells of one record by their meanings, and reports to the columns which were used.
 
+use wrack_history::sort::OrderBy;
 use wrack_history::value::Value;
 
 use super::cell::Cell;
@@ -49,7 +50,7 @@ impl<'a> Record<'a> {
         columns: &mut Columns,
     ) -> Result<Cell<'a>, Stop> {
         let rank = |cell: &Cell<'_>| columns.all[cell.column].meaning.map(|meaning| meaning.rank);
-        both.sort_by_key(|cell| std::cmp::Reverse(rank(cell)));
+        both.order_by(|cell| std::cmp::Reverse(rank(cell)));
         let [first, second] = both;
         let is_lower = rank(&second) < rank(&first);
         let said = both.map(|cell| of_outcome(&cell.word()).filter(|_| field == Field::Outcome));

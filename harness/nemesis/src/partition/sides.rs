@@ -1,6 +1,7 @@
 //! The sides of a partition, which may overlap, or a ring.
 
 use wrack_history::fault_detail::{Direction, PartitionSides};
+use wrack_history::sort::OrderBy;
 use wrack_sim::NodeId;
 use wrack_sim::network::NodeSet;
 
@@ -77,7 +78,7 @@ impl Sides {
         let free = without(context.clients(), &self.sides.concat());
         let mut chosen = free.clone();
         chosen.retain(|client| !context.is_final_reader(*client));
-        chosen.sort_by_key(|client| !target.contains(context.home_of(*client)));
+        chosen.order_by(|client| !target.contains(context.home_of(*client)));
         chosen.truncate(with_target);
         self.sides[self.main].extend(without(free, &chosen));
         self.sides[0].extend(chosen);

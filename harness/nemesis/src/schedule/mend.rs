@@ -2,6 +2,7 @@
 
 use wrack_history::action::{ActionEffect, ActionKind, Part};
 use wrack_history::fault_detail::{FaultDetail, MemberSet, NodeEffect};
+use wrack_history::sort::OrderBy;
 use wrack_history::{FaultKind, Setting, SmolStr, Target};
 use wrack_sim::World;
 
@@ -71,7 +72,7 @@ impl Nemesis {
         let deploys = self.occurrences.values_mut();
         let mut deploys =
             Vec::from_iter(deploys.filter(|fault| fault.kind() == FaultKind::Deploy.name()));
-        deploys.sort_by_key(|deploy| std::cmp::Reverse(deploy.injected_ns));
+        deploys.order_by(|deploy| std::cmp::Reverse(deploy.injected_ns));
         let mut restarted = deploys.into_iter().map(|deploy| deploy.roll_back(&self.terms, world));
         let nodes = restarted.find(|nodes| !nodes.is_empty()).unwrap_or_default();
         let names = Vec::from_iter(nodes.iter().map(|node| world.names()[node.index()].clone()));

@@ -1,6 +1,7 @@
 //! The page of an exercise. Only `facilitation` may use the answer, the faults, or a time after the current one.
 
 use wrack_history::action::ActionKind;
+use wrack_history::sort::OrderBy;
 use wrack_reports::play::{Facilitation, Head, History, HistoryRow, Notes, Role, clock};
 use wrack_scenario::{Playlist, Step};
 
@@ -95,7 +96,7 @@ fn history(live: &LiveStep) -> History {
             (entry.at_ns, row)
         }));
     }
-    rows.sort_by_key(|(at_ns, _)| *at_ns);
+    rows.order_by(|(at_ns, _)| *at_ns);
     History {
         title: "What you did",
         rows: rows.into_iter().map(|(_, row)| row).collect(),

@@ -1,5 +1,6 @@
 //! Compares what the team did in a step with doing nothing and with the runbook's response.
 
+use wrack_history::sort::OrderBy;
 use wrack_reports::play::{ActionEffect, PlayedStep};
 use wrack_scenario::Step;
 
@@ -89,6 +90,6 @@ fn runbook(step: &Step, live: &LiveStep) -> Vec<TimedMove> {
     let mut moves = Vec::from_iter(timed.filter(|timed| {
         timed.at_ns.saturating_add(live.stage.takes_ns(&timed.what)) < live.end_ns()
     }));
-    moves.sort_by_key(|timed| timed.at_ns);
+    moves.order_by(|timed| timed.at_ns);
     moves
 }

@@ -1,6 +1,7 @@
 //! Keeps the faults that a swarm has drawn for a running system within its `[system.search]`.
 
 use wrack_history::setting::Delay;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fault, FaultKind, ScheduledFault, Setting, SmolStr, Target};
 use wrack_nemesis::profile::{FaultProfile, StopTime};
 use wrack_nemesis::swarm::stream;
@@ -17,7 +18,7 @@ pub(super) fn narrow(faults: &mut Vec<ScheduledFault>, system: &System, seed: u6
             exposed.retain(|name| !limits.spared.contains(name));
             stream(seed, "exposed members", (*id).into()).shuffle(&mut exposed);
             let first = system.first_members();
-            exposed.sort_by_key(|name| !first.contains(name));
+            exposed.order_by(|name| !first.contains(name));
             aim_only_at(&exposed, fault).is_some()
         });
     }

@@ -1,5 +1,6 @@
 //! Chooses what the operator does in a run, among the actions that the description of a system offers.
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fault, Setting, Settings, SmolStr, Swarm, Target};
 use wrack_nemesis::DESCRIBED;
 use wrack_nemesis::swarm::{Action, OwnFault, Theme, stream};
@@ -129,7 +130,7 @@ impl Choice<'_> {
         );
         self.stream.shuffle(&mut called);
         if round.is_multiple_of(2) {
-            called.sort_by_key(|(name, _)| own[name].weight);
+            called.order_by(|(name, _)| own[name].weight);
         }
         let (name, weight) = called.swap_remove(0);
         *weight = average.max(*weight);

@@ -6,6 +6,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::outage_matrix::{
     Affected, LONG_NS, Outage, OutageCase, OutageKind, OutageScope,
 };
+use wrack_history::sort::OrderBy;
 use wrack_history::{FaultKind, SmolStr, Swarm, Target};
 use wrack_nemesis::swarm::{PlannedOutage, stream};
 use wrack_scenario::System;
@@ -32,7 +33,7 @@ impl Service {
     /// Dependencies come first, because their callers are the user's own programs.
     fn all_of(system: &System) -> Vec<Self> {
         let mut kinds = Vec::from_iter(&system.kinds);
-        kinds.sort_by_key(|kind| system.client.to.contains(&kind.members.start));
+        kinds.order_by(|kind| system.client.to.contains(&kind.members.start));
         let services = kinds.into_iter().map(|kind| Self::new(kind, system));
         services.filter(|service| !service.exposed.is_empty()).collect()
     }

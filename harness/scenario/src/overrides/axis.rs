@@ -5,6 +5,7 @@ use std::str::FromStr;
 use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Value};
 use wrack_history::duration;
+use wrack_history::sort::OrderBy;
 
 use super::{ALTERNATIVE, BASE, Override, change, listed, owned};
 use crate::value;
@@ -24,7 +25,7 @@ impl Axis {
         let all = typed.map(|value| Override { path: path.into(), value });
         let mut axis = Self(all.collect());
         if axis.magnitudes().is_some() {
-            axis.0.sort_by_key(magnitude);
+            axis.0.order_by(magnitude);
         }
         axis
     }

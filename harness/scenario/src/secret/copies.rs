@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+use wrack_history::sort::OrderBy;
 use wrack_redaction::{HIDDEN, Redactor, recognise, secrets_of_variable, url_passwords};
 
 use super::{KEY, PLACEHOLDER, is_placeholder, redact};
@@ -150,7 +151,7 @@ pub(crate) fn omit(source: &str) -> String {
     let mut secrets = Vec::from_iter(literals.iter().flat_map(Literal::secrets));
     // A password that is also the name of a kind must stay readable as that name.
     secrets.retain(|secret| !literals.iter().flat_map(|it| &it.path).any(|key| key == secret));
-    secrets.sort_by_key(|secret| Reverse(secret.len()));
+    secrets.order_by(|secret| Reverse(secret.len()));
     replace(source, &literals, |Literal { path, text, .. }| {
         let omitted = secrets.iter().fold(text.clone(), |text, it| text.replace(it, OMITTED));
         let finds_original = ["here", SECRETS_FROM, COPY_OF].iter().any(|key| *path == [*key]);
@@ -255,7 +256,7 @@ fn literals(source: &str) -> Vec<Literal> {
     if let Some(system) = document.get_ref().get("system") {
         collect(system, &[], &mut all);
     }
-    all.sort_by_key(|literal| literal.span.start);
+    all.order_by(|literal| literal.span.start);
     all
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 use wrack_history::duration::format;
 use wrack_history::load::ExplicitOperation;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Setting, SmolStr, Value};
 
 use crate::diagnostic::Span;
@@ -259,7 +260,7 @@ fn judge_value(fields: &Fields, takes: Takes, function: &str, given: &parameters
 
 /// Numbers each client's operations in order of time, and reports duplicate numbers.
 fn number(mut drafts: Vec<Draft>, root: &Fields, scope: &Scope) -> Vec<ExplicitOperation> {
-    drafts.sort_by_key(|draft| draft.operation.at_ns);
+    drafts.order_by(|draft| draft.operation.at_ns);
     let mut counts = BTreeMap::<u32, u32>::new();
     let mut numbered = BTreeMap::<(u32, u32), Span>::new();
     let clients = u64::from(scope.clients.unwrap_or(1));

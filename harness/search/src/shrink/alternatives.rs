@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::duration::MILLISECOND;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Setting, SmolStr, Target};
 use wrack_scenario::{ExplicitOperation, Scenario};
 use wrack_sim::Stream;
@@ -115,7 +116,7 @@ impl Shrinker<'_> {
             stream.shuffle(&mut order);
             // Only every second subset prefers the named operations.
             if draw % 2 == 0 {
-                order.sort_by_key(|place| !named.contains(place));
+                order.order_by(|place| !named.contains(place));
             }
             order.truncate(size);
             order.sort_unstable();

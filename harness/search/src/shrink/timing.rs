@@ -2,6 +2,7 @@
 
 use wrack_explain::resolve;
 use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::sort::OrderBy;
 use wrack_history::{ScheduledFault, When};
 use wrack_scenario::Scenario;
 
@@ -36,7 +37,7 @@ impl Shrinker<'_> {
         self.first(candidates);
         // The longest wait first, because every cut makes the following runs faster.
         let mut gaps = self.gaps();
-        gaps.sort_by_key(|gap| std::cmp::Reverse(gap.1 - gap.0));
+        gaps.order_by(|gap| std::cmp::Reverse(gap.1 - gap.0));
         let mut place = 0;
         while place < gaps.len() && !self.is_over() {
             let gap = gaps[place];
@@ -44,7 +45,7 @@ impl Shrinker<'_> {
             let waits = WAITS_NS.iter().copied().chain([length_ns / 2]);
             let waits = waits.filter(|wait_ns| *wait_ns <= length_ns / 10 * 8);
             let mut cuts: Vec<u64> = waits.map(|wait_ns| length_ns - wait_ns).collect();
-            cuts.sort_by_key(|cut_ns| std::cmp::Reverse(*cut_ns));
+            cuts.order_by(|cut_ns| std::cmp::Reverse(*cut_ns));
             let candidates: Vec<Scenario> =
                 cuts.iter().map(|cut_ns| self.moved(gap.1, *cut_ns)).collect();
             if let Some(winner) = self.first(candidates) {

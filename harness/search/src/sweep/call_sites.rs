@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wrack_history::SmolStr;
 use wrack_history::event::{Event, EventKind};
+use wrack_history::sort::OrderBy;
 use wrack_history::stack::{Act, Hit, Passed};
 use wrack_plain_text::human;
 use wrack_plain_text::text::{count, counted, first_few};
@@ -81,7 +82,7 @@ impl SweepCallSites {
     /// these the rarest syncs. Empty if there are none.
     pub fn lines(&self) -> Vec<String> {
         let mut all = Vec::from_iter(&self.0);
-        all.sort_by_key(|(_, seen)| (!seen.hits.is_empty(), seen.act, seen.runs));
+        all.order_by(|(_, seen)| (!seen.hits.is_empty(), seen.act, seen.runs));
         let line = |(id, CallSiteTally { act, code, runs, hits }): (&String, &CallSiteTally)| {
             let hits = hits.iter().map(|(hit, times)| counted_hits(*times, *hit));
             let hits = Some(Vec::from_iter(hits).join(", ")).filter(|hits| !hits.is_empty());

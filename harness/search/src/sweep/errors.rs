@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::event::{Event, Severity};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Run, Seed};
 use wrack_plain_text::errors::{self, Group};
 use wrack_plain_text::note;
@@ -73,7 +74,7 @@ impl SweepErrors {
     /// A line for each group, first those that need no fault, then those of the most runs.
     pub fn lines(&self) -> Vec<String> {
         let mut all = Vec::from_iter(self.0.values());
-        all.sort_by_key(|seen| Reverse((seen.unprovoked, seen.runs, seen.count)));
+        all.order_by(|seen| Reverse((seen.unprovoked, seen.runs, seen.count)));
         let line =
             |ErrorTally { title, first, seed, runs, count: number, unprovoked }: &ErrorTally| {
                 let (number, runs) = (count(*number), counted(*runs, "runs"));

@@ -13,6 +13,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Seed, SmolStr};
 
 use super::known::{KnownFinding, KnownFindings};
@@ -61,7 +62,7 @@ impl Finding {
     }
 
     fn from_sightings(mut seen: Vec<&Seen>, expected: bool) -> Self {
-        seen.sort_by_key(|one| (one.sighting.size, &one.seed));
+        seen.order_by(|one| (one.sighting.size, &one.seed));
         let mut seeds = BTreeSet::new();
         let by_size = seen.iter().map(|one| &one.seed).filter(|seed| seeds.insert(*seed));
         let by_size = Vec::from_iter(by_size.cloned());
@@ -104,7 +105,7 @@ impl Evidence {
     /// A finding for each needed family. The first one gets the anomalies that fit several.
     fn split(&self) -> Vec<Finding> {
         let mut families = needed(&self.afters);
-        families.sort_by_key(|family| Reverse(self.seeds(|it| it.after.contains(family)).len()));
+        families.order_by(|family| Reverse(self.seeds(|it| it.after.contains(family)).len()));
         let mut parts = BTreeMap::<_, Vec<&Seen>>::new();
         for one in &self.seen {
             let part = families.iter().position(|family| one.sighting.after.contains(family));

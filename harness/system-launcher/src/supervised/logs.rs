@@ -6,6 +6,7 @@ use std::{fs, io};
 use wrack_cluster_driver::with_lines;
 use wrack_history::event::{Event, LogEntry, LogLine, ShortWrite, Stall, StallPoint};
 use wrack_history::rewrite::Rewrite;
+use wrack_history::sort::OrderBy;
 use wrack_history::{NodeIndex, SmolStr};
 use wrack_plain_text::{log, stack};
 use wrack_scenario::Secrets;
@@ -38,7 +39,7 @@ pub(super) fn of_supervisor(report: &Report, secrets: &Secrets) -> Vec<LogLine> 
         }));
     }
     lines.rewrite(&memoized(|text| secrets.mask(text)));
-    lines.sort_by_key(|line| line.ns);
+    lines.order_by(|line| line.ns);
     lines
 }
 

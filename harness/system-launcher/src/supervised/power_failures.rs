@@ -6,6 +6,7 @@ use wrack_checkers::{EXIT, profile};
 use wrack_driver::Doubt;
 use wrack_history::duration::seconds;
 use wrack_history::event::{EventKind, LostChange};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Judgement, Verdict};
 use wrack_plain_text::disk;
 use wrack_runner::judge::JudgedRecord;
@@ -65,9 +66,9 @@ pub(super) fn most_relevant(
     count: usize,
 ) -> impl Iterator<Item = &LostChange> {
     let mut changes = Vec::from_iter(failure.taken_back.iter().enumerate());
-    changes.sort_by_key(|(_, lost)| Reverse(lost.read.map(|read| read.access)));
+    changes.order_by(|(_, lost)| Reverse(lost.read.map(|read| read.access)));
     changes.truncate(count);
-    changes.sort_by_key(|(place, _)| *place);
+    changes.order_by(|(place, _)| *place);
     changes.into_iter().map(|(_, lost)| lost)
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use wrack_history::rewrite::Rewrite;
+use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::{EventContent, MessageContent, UnansweredCall};
 use wrack_history::{TraceEvent, TraceKind, TracedMessage, TypedTrace};
 use wrack_redaction::Redactor;
@@ -55,7 +56,7 @@ pub(super) fn from_report(report: &Report, hosts: usize, redactor: &Redactor) ->
             Some((event?, EventContent::LostChange(lost)))
         }));
     }
-    events.sort_by_key(|(event, _)| event.ns);
+    events.order_by(|(event, _)| event.ns);
     (trace.events, trace.contents) = events.into_iter().unzip();
     trace.unanswered_calls = unanswered_calls(&report.segments);
     trace
@@ -79,7 +80,7 @@ fn unanswered_calls(segments: &[Segment]) -> Vec<UnansweredCall> {
         UnansweredCall { caller: caller.0, callee: callee.0, arrived_ns, has_gone_silent }
     });
     let mut calls = Vec::from_iter(calls);
-    calls.sort_by_key(|call| call.arrived_ns);
+    calls.order_by(|call| call.arrived_ns);
     calls
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use wrack_history::event::{ErrorClass, Errors, Event, EventKind};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 use wrack_redaction::Redactor;
 use wrack_runner::Record;
@@ -48,9 +49,9 @@ fn grouped(all: Vec<Found>, redactor: &Redactor) -> Vec<(u64, Errors)> {
 }
 
 fn limited(mut groups: Vec<(u64, Errors)>) -> Vec<(u64, Errors)> {
-    groups.sort_by_key(|(ns, group)| (group.class, std::cmp::Reverse(group.count), *ns));
+    groups.order_by(|(ns, group)| (group.class, std::cmp::Reverse(group.count), *ns));
     let mut others = groups.split_off(GROUPS_MAX.min(groups.len()));
-    others.sort_by_key(|(ns, _)| *ns);
+    others.order_by(|(ns, _)| *ns);
     let mut others = others.into_iter();
     if let Some((ns, first)) = others.next() {
         let title = format!("various others, the first: {}", first.title).into();

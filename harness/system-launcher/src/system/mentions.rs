@@ -12,6 +12,7 @@ use std::ops::RangeInclusive;
 use wrack_cluster_driver::http_call::repeated_field;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{Event, EventKind, LogLine, Mention, Row};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Judgement, NodeIndex, Operation, SmolStr};
 use wrack_plain_text::text::{self, clip, counted};
 use wrack_plain_text::trail::{self, SHOWN_MAX};
@@ -200,7 +201,7 @@ fn candidates(system: &System, record: &Record) -> Vec<Message> {
         let body = line.output()?.trim().into();
         Some(Message { ns: line.ns, from: line.node, body, ..Message::default() })
     }));
-    all.sort_by_key(|message| message.ns);
+    all.order_by(|message| message.ns);
     all
 }
 
@@ -269,9 +270,9 @@ fn choose<'a>(system: &System, all: &'a [Message], wanted: &'a Wanted) -> Option
     if with.len() > SHOWN_MAX && with.iter().any(|(is_labelled, _)| *is_labelled) {
         with.retain(|(is_labelled, _)| *is_labelled);
     }
-    with.sort_by_key(|(_, one)| (!may_change(one), one.to != Some(*asked)));
+    with.order_by(|(_, one)| (!may_change(one), one.to != Some(*asked)));
     let mut messages = Vec::from_iter(with.into_iter().take(SHOWN_MAX).map(|(_, one)| one));
-    messages.sort_by_key(|one| one.ns);
+    messages.order_by(|one| one.ns);
     (!messages.is_empty()).then(|| Chosen { value, left_out: count - messages.len(), messages })
 }
 

@@ -7,6 +7,7 @@ use wrack_driver::Doubt;
 use wrack_history::event::{Event, EventKind};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::FaultDetail;
+use wrack_history::sort::OrderBy;
 use wrack_history::{History, Judgement, Operation, SmolStr, Verdict, answer};
 use wrack_runner::Record;
 
@@ -99,7 +100,7 @@ fn relevant_operations(history: &History, judgements: &[Judgement]) -> BTreeSet<
     if let Some(first) = first.filter(|first| !first.operations.is_empty()) {
         let at_ns = first.at_ns.unwrap_or(u64::MAX);
         let mut nearby = Vec::from_iter(&history.operations);
-        nearby.sort_by_key(|operation| {
+        nearby.order_by(|operation| {
             (first.key.as_ref() != Some(&operation.key), operation.invoke.ns.abs_diff(at_ns))
         });
         ids.extend(nearby.iter().take(NEARBY_MAX).map(|operation| operation.id));

@@ -7,6 +7,7 @@
 use wrack_history::duration::SECOND;
 use wrack_history::fact::is_exclusive;
 use wrack_history::function::Functions;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex};
 use wrack_runner::Record;
 
@@ -45,8 +46,8 @@ fn backdate(facts: &mut Vec<FactRecord>, mut served: Vec<Served>, first_fault_ns
     let changes_role =
         |record: &&FactRecord| matches!(record.fact, Fact::Role { .. } | Fact::Crashed);
     let mut roles = Vec::from_iter(facts.iter().filter(changes_role).cloned());
-    roles.sort_by_key(|record| record.ns);
-    served.sort_by_key(|operation| operation.complete_ns);
+    roles.order_by(|record| record.ns);
+    served.order_by(|operation| operation.complete_ns);
     let late = late_claims(&roles, &served, first_fault_ns).or_else(|| {
         // Many systems let followers serve reads, but not writes.
         served.retain(|operation| !operation.is_read);

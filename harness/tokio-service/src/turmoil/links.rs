@@ -9,6 +9,7 @@ use std::net::{IpAddr, SocketAddr};
 use ::turmoil::{Protocol, Segment, SentRef, Sim};
 use wrack_driver::Doubt;
 use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::EventContent;
 use wrack_history::{SmolStr, TraceKind};
 use wrack_sim::chance::Noise;
@@ -272,7 +273,7 @@ fn advance(
 ) -> Vec<usize> {
     let mut due =
         Vec::from_iter((0..flights.len()).filter(|index| flights[*index].due_ns() <= until_ns));
-    due.sort_by_key(|index| flights[*index].farewell);
+    due.order_by(|index| flights[*index].farewell);
     let mut arrived = Vec::new();
     for index in due {
         let flight = &flights[index];
@@ -303,7 +304,7 @@ fn number_farewells(flights: &mut [Flight], first: usize) {
         .max()
         .map_or(0, |last| last + 1);
     let mut new = Vec::from_iter(&mut flights[first..]);
-    new.sort_by_key(|flight| (flight.packet.from, flight.packet.to));
+    new.order_by(|flight| (flight.packet.from, flight.packet.to));
     for (position, flight) in (next..).zip(new) {
         flight.farewell = Some(position);
     }
@@ -311,7 +312,7 @@ fn number_farewells(flights: &mut [Flight], first: usize) {
 
 fn in_order<'a>(flights: impl Iterator<Item = &'a mut Flight>) -> Vec<&'a mut Flight> {
     let mut flights = Vec::from_iter(flights);
-    flights.sort_by_key(|flight| flight.farewell);
+    flights.order_by(|flight| flight.farewell);
     flights
 }
 

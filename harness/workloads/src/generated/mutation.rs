@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::truth::Mutation;
 use wrack_history::{Operation, Outcome, SmolStr, Value};
 
@@ -56,7 +57,7 @@ fn from_the_middle(operations: &[Operation]) -> Vec<usize> {
     };
     let places = (0..operations.len()).filter(|place| observes(&operations[*place]));
     let mut places: Vec<usize> = places.collect();
-    places.sort_by_key(|place| (2 * place + 1).abs_diff(operations.len()));
+    places.order_by(|place| (2 * place + 1).abs_diff(operations.len()));
     places
 }
 
@@ -313,7 +314,7 @@ fn lost_add(operations: &[Operation], place: usize) -> Option<Change> {
 fn held_twice(operations: &mut [Operation]) -> Option<Mutation> {
     let turned_away = |place: &usize| operations[*place].outcome == Outcome::Fail;
     let mut places: Vec<usize> = (0..operations.len()).filter(turned_away).collect();
-    places.sort_by_key(|place| (2 * place + 1).abs_diff(operations.len()));
+    places.order_by(|place| (2 * place + 1).abs_diff(operations.len()));
     let proof = |place: usize| {
         let attempt = &operations[place];
         let acquired = |one: &&Operation| one.function == "acquire" && one.is_ok();

@@ -13,6 +13,7 @@ use std::time::SystemTime;
 
 use wrack_gate::{Baseline, Context, Known, METRICS, Observed, Observer, Problem, decide};
 use wrack_history::gate::{Class, Gate, Level};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Catalogue as Names, Run, ScenarioKind, shell};
 use wrack_reports::GateLocations;
 use wrack_runner::{Case, Catalogue, Purpose, engines, result};
@@ -105,7 +106,7 @@ impl Job<'_> {
         let mut cases = Vec::new();
         for (designs, scenarios) in &mut placed {
             // Hand-written regressions are known only by their folder. The order affects no verdict.
-            scenarios.sort_by_key(|scenario| {
+            scenarios.order_by(|scenario| {
                 scenario.kind != ScenarioKind::Regression
                     && !scenario.name.starts_with("regressions/")
             });

@@ -4,6 +4,7 @@ mod unaided;
 
 use serde_json::json;
 use wrack_history::gameday::Standing;
+use wrack_history::sort::OrderBy;
 use wrack_history::{FaultKind, When};
 use wrack_reports::Score;
 use wrack_runner::{Case, Catalogue};
@@ -62,7 +63,7 @@ pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit
     let place = |score: &Score| {
         (score.design.clone(), score.variant.clone(), !score.directed, score.scenario.clone())
     };
-    scores.sort_by_key(place);
+    scores.order_by(place);
     match options.format {
         TableFormat::Human => show(wrack_reports::scoreboard_human(&scores)),
         TableFormat::Markdown => print(wrack_reports::scoreboard_markdown(&scores)),

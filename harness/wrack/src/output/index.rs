@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use wrack_history::gameday::Standing;
 use wrack_history::gate::Level;
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::text;
 use wrack_reports::{Index, IndexDetail, IndexRow};
 use wrack_search::group::GroupSummary;
@@ -73,7 +74,7 @@ fn row(group: &GroupSummary, standing: Standing, runs: &[RunSummary]) -> IndexRo
     let is_own = |run: &&RunSummary| run.scenario == group.scenario && run.variant == group.variant;
     let mut runs = Vec::from_iter(runs.iter().filter(is_own));
     // The first run is the one to read: the worst, and among equally bad runs a stored one.
-    runs.sort_by_key(|run| {
+    runs.order_by(|run| {
         let explains_result = run.as_expected == (standing == Standing::AsExpected);
         (!explains_result, std::cmp::Reverse(run.headline), run.report.is_none())
     });

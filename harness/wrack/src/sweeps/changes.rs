@@ -2,6 +2,7 @@
 //!
 //! Any change of a program gives other runs for the same seeds, so both sweeps count as random samples.
 
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::text::{count, counted};
 use wrack_reports::{SweepChange, SweepStatus};
 use wrack_search::pipeline::PlannedGroup;
@@ -24,7 +25,7 @@ pub fn changes(sweep: &Stored, baseline: &Stored) -> Vec<SweepChange> {
         let now = then.counterpart(sweep);
         changes.extend(then.changes(|finding| absent(finding, then, now)));
     }
-    changes.sort_by_key(|change| change.status);
+    changes.order_by(|change| change.status);
     changes
 }
 

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::path::Path;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Run, Seed};
 use wrack_plain_text::{cause, summary, text};
 use wrack_reports::{SweepExample, SweepFinding};
@@ -34,7 +35,7 @@ pub fn all(folder: &Path, report: &Report, plan: &Plan) -> Vec<SweepFinding> {
             }),
         );
     }
-    all.sort_by_key(|finding| {
+    all.order_by(|finding| {
         (
             finding.skipped,
             finding.expected,

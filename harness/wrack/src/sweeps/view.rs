@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use wrack_history::shell;
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::text::{case, counted, first_few, share_rounded_up};
 use wrack_reports::Sweep;
@@ -61,7 +62,7 @@ impl View<'_> {
     /// For each group: its verdict and its objectives. The worst come last.
     pub(super) fn verdicts(&self, report: &Report) -> Document {
         let mut groups = Vec::from_iter(&report.groups);
-        groups.sort_by_key(|group| group.standing);
+        groups.order_by(|group| group.standing);
         let mut document = Document::default();
         for group in groups {
             document.append(self.verdict(group));

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome, SmolStr, duration};
 
 use super::state::Change;
@@ -240,7 +241,7 @@ impl Known {
         let ordered =
             changes.map(|(position, step)| Some((step.answer.as_ref()?.revision, *position, step)));
         let Some(mut ordered) = ordered.collect::<Option<Vec<_>>>() else { return };
-        ordered.sort_by_key(|(revision, position, _)| (*revision, *position));
+        ordered.order_by(|(revision, position, _)| (*revision, *position));
         // Without the changes that results report, so that a wrong event does not stop the replay.
         let model = Etcd { told: Default::default(), ..self.model.clone() };
         let mut state = State::empty();

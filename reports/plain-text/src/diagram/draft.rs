@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::diagram::{Lane, Row, Tone};
+use wrack_history::sort::OrderBy;
 
 use crate::text;
 
@@ -95,7 +96,7 @@ impl Draft {
     /// The rows that fit, in order of time. Among rows of one priority, those that were added first win.
     pub fn finish(self) -> Vec<Row> {
         let mut ranked = Vec::from_iter(self.candidates.into_iter().enumerate());
-        ranked.sort_by_key(|(_, next)| (next.row.tone != Tone::Violation, next.priority));
+        ranked.order_by(|(_, next)| (next.row.tone != Tone::Violation, next.priority));
         let mut lanes = BTreeSet::<Lane>::new();
         let mut picked = Vec::new();
         for (index, Candidate { priority, stage, mut row }) in ranked {
@@ -111,7 +112,7 @@ impl Draft {
                 picked.push(((row.ns, stage, row.tone == Tone::Violation, index), row));
             }
         }
-        picked.sort_by_key(|(order, _)| *order);
+        picked.order_by(|(order, _)| *order);
         picked.into_iter().map(|(_, row)| row).collect()
     }
 }

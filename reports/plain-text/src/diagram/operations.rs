@@ -3,6 +3,7 @@
 use wrack_guarantees::phrase;
 use wrack_guarantees::profile::Needs;
 use wrack_history::diagram::{Lane, Row, Shape};
+use wrack_history::sort::OrderBy;
 use wrack_history::value::short;
 use wrack_history::{Anomaly, Moment, NodeIndex, Operation, Outcome, Run, Value};
 
@@ -54,7 +55,7 @@ impl Exchange {
 pub(super) fn named<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
     let operations = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
     let mut operations = Vec::from_iter(operations);
-    operations.sort_by_key(|operation| operation.invoke);
+    operations.order_by(|operation| operation.invoke);
     operations.dedup_by_key(|operation| operation.id);
     operations
 }
@@ -71,7 +72,7 @@ pub fn violating<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Operation> {
     answered.retain(|operation| {
         operation.is_ok() && (!needs_read || run.functions.only_reads(operation))
     });
-    answered.sort_by_key(|operation| std::cmp::Reverse(operation.complete));
+    answered.order_by(|operation| std::cmp::Reverse(operation.complete));
     let is_blocked = |id| proof.is_some_and(|proof| proof.blocked.contains(id));
     let blocked = answered.iter().find(|operation| is_blocked(&operation.id));
     let is_then = |ns| anomaly.at_ns.is_none_or(|at_ns| at_ns == ns);
@@ -92,12 +93,12 @@ pub fn shown<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
         return operations;
     };
     let missed = expected::of_response(run, anomaly, wrong).missed;
-    operations.sort_by_key(|operation| {
+    operations.order_by(|operation| {
         let distance = operation.invoke.index.abs_diff(wrong.invoke.index);
         (Some(operation.id) != missed, distance)
     });
     operations.truncate(EXAMPLES_MAX);
-    operations.sort_by_key(|operation| operation.invoke);
+    operations.order_by(|operation| operation.invoke);
     operations
 }
 

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{NodeIndex, Run};
 
 use super::protobuf::Fields;
@@ -127,7 +128,7 @@ impl<'a> Tracks<'a> {
 
     /// Both sorts are stable: at one time, a slice ends before the next of its track, and a flow begins before it ends.
     pub fn encode(mut self) -> Vec<u8> {
-        self.slices.sort_by_key(|slice| slice.ns);
+        self.slices.order_by(|slice| slice.ns);
         let (mut layout, mut events) = (Layout::new(self.run), Vec::new());
         for slice in self.slices {
             let (track, ns) = (layout.place(&slice), slice.ns);
@@ -141,7 +142,7 @@ impl<'a> Tracks<'a> {
                 None => events.push((ns, of_type(slice.fields, event::INSTANT))),
             }
         }
-        events.sort_by_key(|(ns, _)| *ns);
+        events.order_by(|(ns, _)| *ns);
         let timed = events.iter().map(|(ns, event)| {
             Fields::default().number(packet::TIMESTAMP, *ns).message(packet::EVENT, event)
         });

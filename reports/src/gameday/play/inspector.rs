@@ -4,6 +4,7 @@ use askama::Template;
 use wrack_history::NodeIndex;
 use wrack_history::cluster::{Content, Reading, Replica};
 use wrack_history::monitoring::Observation;
+use wrack_history::sort::OrderBy;
 use wrack_scenario::Change;
 
 use super::clock;
@@ -162,7 +163,7 @@ pub fn query(observation: &Observation, key: &str, replicas: &[Replica], until_n
         rows: replicas.iter().filter_map(held).collect(),
         note: "A node is listed once it has reported or returned a whole value of this key.".into(),
     };
-    requests.sort_by_key(|request| std::cmp::Reverse(request.complete.index));
+    requests.order_by(|request| std::cmp::Reverse(request.complete.index));
     let (reads, writes): (Vec<_>, Vec<_>) =
         requests.into_iter().partition(|request| run.functions.only_reads(request));
     let mut html = values.to_string();

@@ -6,6 +6,7 @@ use askama::Template;
 use wrack_history::monitoring::Observation;
 use wrack_history::served::{availability, due};
 use wrack_history::setting::rounded_percent;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Judgement, Run, Verdict};
 use wrack_plain_text::headline::{self, Headline};
 use wrack_plain_text::{extent, objective};
@@ -169,7 +170,7 @@ pub fn verdict(run: &Run, notes: &[String]) -> String {
     let mut checks = Vec::from_iter(
         run.judgements.iter().map(|judgement| guarantee(run, judgement)).chain(slos),
     );
-    checks.sort_by_key(|(class, ..)| *class == "is-good");
+    checks.order_by(|(class, ..)| *class == "is-good");
     let (served, all) = availability(due(run));
     let share = rounded_percent(served * 1_000_000 / all.max(1));
     let evidence = format!(

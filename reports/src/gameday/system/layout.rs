@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use wrack_history::NodeIndex;
+use wrack_history::sort::OrderBy;
 
 pub(super) const BOX_WIDTH: usize = 104;
 pub(super) const BOX_HEIGHT: usize = 40;
@@ -59,7 +60,7 @@ impl Layout {
     /// A line between two rows, or an arc below a row.
     pub fn path(&self, ends: [NodeIndex; 2]) -> String {
         let mut corners = ends.map(|node| self.corner(node));
-        corners.sort_by_key(|(x, y)| (*y, *x));
+        corners.order_by(|(x, y)| (*y, *x));
         let [(from_x, from_y), (to_x, to_y)] = corners.map(|(x, y)| (x + BOX_WIDTH / 2, y));
         let bottom = from_y + BOX_HEIGHT;
         if from_y != to_y {

@@ -6,6 +6,7 @@ use wrack_history::capacity::QUEUE_LENGTH;
 use wrack_history::duration::{self, MILLISECOND};
 use wrack_history::fault_detail::{FaultDetail, NodeEffect};
 use wrack_history::picture::{Series, series};
+use wrack_history::sort::OrderBy;
 use wrack_history::{NodeIndex, Run};
 use wrack_plain_text::objective::gaps;
 
@@ -26,7 +27,7 @@ pub(super) fn queues(run: &Run, node: NodeIndex) -> Track {
             series.points.iter().map(|(ns, length)| (*ns, words("queue", length.unsigned_abs())));
         let mut changes = Vec::from_iter(lengths);
         changes.extend(gaps(&run.picture, series).map(|ns| (ns, String::new())));
-        changes.sort_by_key(|(ns, _)| *ns);
+        changes.order_by(|(ns, _)| *ns);
         tracks.push(Track::from_iter(changes));
     }
     let durable = run.picture.cluster.iter().flat_map(|cluster| &cluster.queues);

@@ -4,6 +4,7 @@
 //! grid without links.
 
 use wrack_history::Run;
+use wrack_history::sort::OrderBy;
 
 use super::nodes::Node;
 use crate::text;
@@ -59,7 +60,7 @@ impl Layout {
         }
         // The nodes that are cut off get the left column, unless that makes the other one too long.
         let is_cut_off = |block: &Block<'_>| block.nodes.iter().all(|node| nodes[*node].is_cut_off);
-        blocks.sort_by_key(|block| !is_cut_off(block));
+        blocks.order_by(|block| !is_cut_off(block));
         let height = |split: &usize| {
             layout.height_of(&blocks[..*split]).max(layout.height_of(&blocks[*split..]))
         };

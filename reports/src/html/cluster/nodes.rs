@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::{is_exclusive, place};
 use wrack_history::fault_detail::{FaultDetail, NodeEffect};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FaultKind, NodeIndex, Run, SmolStr};
 
 use super::layout::DETAILED_NODES_MAX;
@@ -103,7 +104,7 @@ pub(super) fn describe<'a>(
     }
     if is_compact {
         // A large grid scrolls, so the nodes that stand out come first.
-        nodes.sort_by_key(|node| node.class.at(at_ns).is_empty());
+        nodes.order_by(|node| node.class.at(at_ns).is_empty());
     }
     nodes
 }

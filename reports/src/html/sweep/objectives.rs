@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use askama::Template;
 use wrack_history::gameday::Standing;
+use wrack_history::sort::OrderBy;
 
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
@@ -34,7 +35,7 @@ pub(super) fn panel(sweep: &Sweep) -> Option<Panel> {
         let row = |objective| Row { mark: mark(objective), group: name.clone(), objective };
         rows.extend(group.objectives.iter().map(row));
     }
-    rows.sort_by_key(|row| Reverse(row.objective.standing));
+    rows.order_by(|row| Reverse(row.objective.standing));
     (!rows.is_empty())
         .then(|| Panel::new("sweep-objectives", "SLOs", Audience::Executive, Objectives { rows }))
 }
@@ -55,7 +56,7 @@ pub(super) fn missed(sweep: &Sweep) -> Option<String> {
 /// ` SLOs: 1 missed and 2 met.`; empty without objectives.
 pub(super) fn statement(sweep: &Sweep) -> String {
     let mut all = Vec::from_iter(sweep.groups.iter().flat_map(|group| &group.objectives));
-    all.sort_by_key(|one| (Reverse(one.standing), one.is_miss_expected));
+    all.order_by(|one| (Reverse(one.standing), one.is_miss_expected));
     let alike = all.chunk_by(|one, next| mark(one).word == mark(next).word);
     let counts = Vec::from_iter(alike.map(|all| format!("{} {}", all.len(), mark(all[0]).word)));
     if counts.is_empty() { String::new() } else { format!(" SLOs: {}.", text::list(&counts)) }

@@ -14,6 +14,7 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Moment, Operation, Run};
 
 use crate::html::packing::pack;
@@ -70,9 +71,9 @@ fn nearest(run: &Run) -> Vec<&Operation> {
         let named = first.into_iter().flat_map(|first| bars::operations(run, first));
         let named = BTreeSet::from_iter(named.map(|one| one.id));
         let at_ns = first.and_then(|first| first.at_ns).unwrap_or(0);
-        all.sort_by_key(|one| (!named.contains(&one.id), one.invoke.ns.abs_diff(at_ns)));
+        all.order_by(|one| (!named.contains(&one.id), one.invoke.ns.abs_diff(at_ns)));
         all.truncate(OPERATIONS_MAX);
-        all.sort_by_key(|one| one.invoke.index);
+        all.order_by(|one| one.invoke.index);
     }
     all
 }

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 
 use wrack_history::comparison::{Comparison, Point};
+use wrack_history::sort::OrderBy;
 
 use super::names::{axis_name, has_candidates, selects_messages, value_name};
 use crate::text;
@@ -47,7 +48,7 @@ impl<'a> Selection<'a> {
         };
         let choices = row_axes.map(|axis| blocks_along(comparison, axis, &selected));
         let mut blocks = choices.min_by_key(Vec::len).unwrap_or_default();
-        blocks.sort_by_key(|block| Reverse(block.0.iter().map(Vec::len).product::<usize>()));
+        blocks.order_by(|block| Reverse(block.0.iter().map(Vec::len).product::<usize>()));
         Self { comparison, count: selected.iter().filter(|is_in| **is_in).count(), blocks }
     }
 
@@ -136,7 +137,7 @@ impl<'a> Selection<'a> {
             return None;
         }
         let mut blocks = Vec::from_iter(&self.blocks);
-        blocks.sort_by_key(|block| Reverse(block.0[axis].len()));
+        blocks.order_by(|block| Reverse(block.0[axis].len()));
         let limits = Vec::from_iter(blocks.into_iter().map(|block| {
             let row = &block.0[axis];
             let index = if is_upper { row[row.len() - 1] } else { row[0] };

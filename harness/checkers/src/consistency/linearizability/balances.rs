@@ -10,6 +10,7 @@
 //! Finding the selections is the subset sum problem, with one sum per account. Transfers are decided account by
 //! account: as soon as all transfers of an account are decided, its sum must be exact.
 
+use wrack_history::sort::OrderBy;
 use wrack_sequential::Model;
 use wrack_sequential::bank::{Bank, Step};
 
@@ -50,7 +51,7 @@ pub(super) fn narrow(model: &Bank, calls: &mut [Call<Step>]) -> Result<(), u64> 
             }
         }
     }
-    calls.sort_by_key(|call| call.invoke);
+    calls.order_by(|call| call.invoke);
     Ok(())
 }
 
@@ -163,7 +164,7 @@ struct Selections {
 impl Selections {
     fn new(mut open: Vec<Transfer>, balances: Vec<i128>, found: Vec<Option<i128>>) -> Self {
         open.retain(|one| found[one.from].is_some() || found[one.to].is_some());
-        open.sort_by_key(|one| one.from.min(one.to));
+        open.order_by(|one| one.from.min(one.to));
         let mut later = vec![(0, 0); balances.len()];
         let choice = |transfer: Transfer| {
             let Transfer { from, to, amount, .. } = transfer;

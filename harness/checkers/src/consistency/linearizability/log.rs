@@ -16,6 +16,7 @@
 //! Source: the version orders that Elle takes from the longest read of an append list (Kingsbury
 //! and Alvaro 2020); the rest is ours.
 
+use wrack_history::sort::OrderBy;
 use wrack_sequential::ModelError;
 use wrack_sequential::list::List;
 use wrack_sequential::log::{Found, Log, Step};
@@ -148,7 +149,7 @@ impl<'a> Order<'a> {
                 _ => (),
             }
         }
-        pieces.sort_by_key(|piece| (piece.from, piece.operation));
+        pieces.order_by(|piece| (piece.from, piece.operation));
         for piece in &pieces {
             match self.put(piece) {
                 Recovered::Whole => (),

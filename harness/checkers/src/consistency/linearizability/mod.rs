@@ -107,6 +107,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Judgement, Operation, Settings, SmolStr, Verdict};
 use wrack_sequential::priority_queue::PriorityQueue;
 use wrack_sequential::queue::Queue;
@@ -174,7 +175,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         let mut first = keys::map(&broken, sum, |(operations, core)| {
             (earliest::earliest(specification, operations, core), *operations)
         });
-        first.sort_by_key(|((index, _), _)| *index);
+        first.order_by(|((index, _), _)| *index);
         first.truncate(ANOMALIES_MAX);
         let anomalies = keys::map(&first, sum, |((_, core), operations)| {
             let small = shrink::shrink(specification, operations, core);

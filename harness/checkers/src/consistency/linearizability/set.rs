@@ -31,6 +31,7 @@
 mod elements;
 mod part;
 
+use wrack_history::sort::OrderBy;
 use wrack_sequential::g_set::GrowingSet;
 use wrack_sequential::set::{Elements, Set, Step};
 use wrack_sequential::{Model, ModelError};
@@ -131,7 +132,7 @@ impl<'a> Phases<'a> {
                 _ => (),
             }
         }
-        reads.sort_by_key(|read| (read.found.count(), read.invoke));
+        reads.order_by(|read| (read.found.count(), read.invoke));
         Self { adds, reads, last: None }
     }
 

@@ -19,6 +19,7 @@ use std::collections::{BTreeSet, BinaryHeap};
 use std::ops::Range;
 
 use rustc_hash::FxHashMap;
+use wrack_history::sort::OrderBy;
 use wrack_sequential::contents::Step;
 use wrack_sequential::unordered_queue::UnorderedQueue;
 use wrack_sequential::{Model, ModelError};
@@ -45,7 +46,7 @@ pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
 pub(super) fn order(task: Task<'_>) -> Result<Option<Vec<u32>>, ModelError> {
     let (model, calls) = task.compile::<UnorderedQueue>()?;
     Ok(by_value(&model, &calls, task.states_max).ok().map(|mut places| {
-        places.sort_by_key(|(gap, turn, _)| (*gap, *turn));
+        places.order_by(|(gap, turn, _)| (*gap, *turn));
         places.into_iter().map(|(.., operation)| operation).collect()
     }))
 }
@@ -146,7 +147,7 @@ fn blockers(stays: &[Stay<'_>], empty: &Call<Step>) -> Vec<Vec<u32>> {
     };
     let gaps = [first].into_iter().chain(gaps).take(GAPS_MAX);
     let mut all: Vec<Vec<u32>> = gaps.filter_map(at).collect();
-    all.sort_by_key(Vec::len);
+    all.order_by(Vec::len);
     all
 }
 

@@ -1,5 +1,6 @@
 //! Blocks and zones of a register with unique values. [`super::register`] contains the proof.
 
+use wrack_history::sort::OrderBy;
 use wrack_sequential::cas_register::Step;
 
 use super::call::Call;
@@ -185,7 +186,7 @@ impl<'a> Clusters<'a> {
     }
 
     fn order(&self, mut blocks: Vec<Block>) -> Result<Vec<Block>, Contradiction> {
-        blocks.sort_by_key(|block| (block.first.saturating_add(block.last), block.root));
+        blocks.order_by(|block| (block.first.saturating_add(block.last), block.root));
         let mut latest: Option<&Block> = None;
         for block in &blocks {
             if let Some(before) = latest

@@ -5,6 +5,7 @@
 //! lacks a change from its acknowledgement until its effect.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, Operation, duration};
 use wrack_sequential::is_acknowledged_change;
 
@@ -28,7 +29,7 @@ pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'
     let operations = evidence.history.operations.iter();
     let mut changes: Vec<&Operation> =
         operations.filter(|one| is_acknowledged_change(one)).collect();
-    changes.sort_by_key(|change| change.complete);
+    changes.order_by(|change| change.complete);
     for change in changes.iter().copied() {
         let arrived_ns = arrived.get(&change.id).copied();
         let ns = arrived_ns.unwrap_or(evidence.phases.end_ns).saturating_sub(change.complete.ns);

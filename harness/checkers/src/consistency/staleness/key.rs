@@ -1,6 +1,7 @@
 //! One key of a register or key-value store, with numbers for its values.
 
 use rustc_hash::FxHashMap;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Moment, Operation, Outcome, Value};
 
 use crate::Evidence;
@@ -89,7 +90,7 @@ impl<'a> Key<'a> {
             let (invoke, complete) = (point(operation.invoke), point(operation.effect_by()));
             changes.push(Change { operation, step: numbers.step(operation)?, invoke, complete });
         }
-        changes.sort_by_key(|change| change.invoke);
+        changes.order_by(|change| change.invoke);
         let mut sources = vec![Vec::new(); numbers.count()];
         for (position, change) in changes.iter().enumerate() {
             change.step.left().inspect(|value| sources[*value].push(position));

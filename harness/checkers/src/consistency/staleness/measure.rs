@@ -3,6 +3,7 @@
 use rustc_hash::FxHashMap;
 use wrack_history::duration::{self, MILLISECOND};
 use wrack_history::gate::Unit;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Judgement, Operation, SmolStr};
 
 use super::unordered::{anomaly, exact};
@@ -244,7 +245,7 @@ pub(super) fn see<'a>(
     }
     for reads in regions.values_mut() {
         // For each version, the last invoked read that returned it or an older one.
-        reads.sort_by_key(|(version, read)| (*version, read.invoke));
+        reads.order_by(|(version, read)| (*version, read.invoke));
         for place in 1..reads.len() {
             if reads[place - 1].1.invoke > reads[place].1.invoke {
                 reads[place].1 = reads[place - 1].1;

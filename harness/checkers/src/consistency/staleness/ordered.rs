@@ -3,6 +3,7 @@
 //! Source: Golab, Li and Shah, "Analyzing consistency properties for fun and profit", 2011, define
 //! Δ-atomicity; this is the variant for a known order of versions.
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, duration};
 
 use super::measure::{Lag, Measure, see};
@@ -39,7 +40,7 @@ impl<'a> Newer<'a> {
     fn new(key: &Versioned<'a>) -> Self {
         let mut writes: Vec<(Version, &Operation)> =
             key.writes().map(|(write, version)| (version, write)).collect();
-        writes.sort_by_key(|(version, write)| (std::cmp::Reverse(*version), write.complete));
+        writes.order_by(|(version, write)| (std::cmp::Reverse(*version), write.complete));
         let mut first: Vec<(Version, &Operation)> = Vec::with_capacity(writes.len());
         for (version, write) in writes {
             let earliest = match first.last() {

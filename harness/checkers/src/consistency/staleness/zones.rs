@@ -8,6 +8,8 @@
 //!
 //! Source: Gibbons and Korach, "Testing shared memories", 1997.
 
+use wrack_history::sort::OrderBy;
+
 use super::key::{END, INITIAL, Key, Point, Step};
 use super::unordered::Answer;
 
@@ -48,7 +50,7 @@ impl<'k, 'a> Zones<'k, 'a> {
         }
         // A write with unknown outcome that no client read may not have taken effect.
         clusters.retain(|cluster| cluster.first != END);
-        clusters.sort_by_key(|cluster| cluster.first);
+        clusters.order_by(|cluster| cluster.first);
         Some(Self { key, clusters })
     }
 

@@ -1,6 +1,7 @@
 //! The events of a history in the order of each client, and the histories that other clocks give.
 
 use rustc_hash::FxHashMap;
+use wrack_history::sort::OrderBy;
 use wrack_history::{History, Moment, Operation};
 
 /// How the times of one client are read.
@@ -126,7 +127,7 @@ impl Event {
 fn untie(tick: &mut [Event], operations: &[Operation]) {
     let of = |event: &Event| &operations[event.operation as usize];
     let is_instant = |event: &Event| of(event).invoke.ns == of(event).complete.ns;
-    tick.sort_by_key(|event| match is_instant(event) {
+    tick.order_by(|event| match is_instant(event) {
         true => (1, of(event).complete.index, event.completes),
         false => (if event.completes { 0 } else { 2 }, event.index(operations), false),
     });
@@ -134,7 +135,7 @@ fn untie(tick: &mut [Event], operations: &[Operation]) {
     if let Some(instants) = instants {
         let (first, last) = (of(&instants[0]), of(&instants[instants.len() - 1]));
         if first.process != last.process && first.invoke.index > last.invoke.index {
-            instants.sort_by_key(|event| event.completes);
+            instants.order_by(|event| event.completes);
         }
     }
     // The client may have given up an operation without an end at once, and begun others after it.

@@ -12,6 +12,7 @@
 //! stays complete.
 
 use rustc_hash::FxHashMap;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome, SmolStr};
 use wrack_sequential::{Effect, Model, ModelError};
 
@@ -83,7 +84,7 @@ fn rules(
             items.push(Item { id, client, key, step, is_read, begin, end });
         }
     }
-    items.sort_by_key(|item| item.begin);
+    items.order_by(|item| item.begin);
     Ok(Rules::new(models, items, certain.gap_ns))
 }
 
@@ -186,7 +187,7 @@ impl Search {
     /// The items with the best choice last: the one that probably took effect first.
     fn ranked(&self, items: &[usize]) -> Vec<usize> {
         let mut items = items.to_vec();
-        items.sort_by_key(|at| (self.undone[*at], self.rules.items[*at].end.0, self.shares[*at]));
+        items.order_by(|at| (self.undone[*at], self.rules.items[*at].end.0, self.shares[*at]));
         items.reverse();
         items
     }

@@ -2,6 +2,7 @@
 //! each key. It is remembered by a hash of 128 bits.
 
 use rustc_hash::FxHashSet;
+use wrack_history::sort::OrderBy;
 use wrack_sequential::{AnyModel, Model};
 
 /// A time, and the index of its event for equal times.
@@ -139,7 +140,7 @@ impl Walk {
     pub fn reaches(&mut self, rules: &mut Rules, goal: usize, steps: &mut u32) -> bool {
         let before = self.taken.len();
         let (mut choices, _) = self.look(rules);
-        choices.sort_by_key(|at| rules.items[self.members[*at]].end);
+        choices.order_by(|at| rules.items[self.members[*at]].end);
         *steps = steps.saturating_sub(1);
         let reaches = self.owed <= goal
             || *steps == 0

@@ -4,6 +4,7 @@
 //! *unverified*, and the number of lost writes is a lower bound.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Fact, Judgement, Operation, Outcome, Value};
 use wrack_sequential::{is_acknowledged_change, is_declined_delete, is_removal, may_change};
 
@@ -54,7 +55,7 @@ pub(super) fn judge<'a>(
         judgement.examine(UNVERIFIED_WRITES, unverified);
     }
     if !lost.is_empty() && judgement.anomalies.is_empty() {
-        lost.sort_by_key(|write| write.complete);
+        lost.order_by(|write| write.complete);
         judgement.contradict(anomaly(&lost));
     }
 }

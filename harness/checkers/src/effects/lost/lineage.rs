@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rustc_hash::{FxHashMap, FxHashSet};
 use smallvec::SmallVec;
 use wrack_history::fact::Reported;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, NodeIndex, Operation, SmolStr};
 
 use crate::Evidence;
@@ -72,7 +73,7 @@ pub(super) fn fates(
         let read = final_reads.get(key).and_then(|reads| reads.last());
         let is_read = |index: &usize| read.is_some_and(|read| read.result == effects[*index].value);
         let last = indexes.iter().copied().rfind(is_read).unwrap_or(indexes[indexes.len() - 1]);
-        indexes.sort_by_key(|index| Reverse((effects[*index].position, *index)));
+        indexes.order_by(|index| Reverse((effects[*index].position, *index)));
         let mut survivor = last;
         let mut surviving = BTreeSet::from_iter(lineage.holders[last].iter().copied());
         for index in indexes {

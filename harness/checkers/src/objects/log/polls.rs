@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::Hash;
 
 use rustc_hash::FxHashMap;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Value};
 
 use super::terms::Terms;
@@ -176,7 +177,7 @@ pub(super) fn follow<'a>(
     known: impl Fn(&'a str, i64) -> Option<&'a Value>,
 ) -> Followed<'a> {
     let mut reads: Vec<&Operation> = operations.iter().collect();
-    reads.sort_by_key(|operation| operation.complete.index);
+    reads.order_by(|operation| operation.complete.index);
     let mut last = FxHashMap::<(u32, &str), (i64, &Operation)>::default();
     let mut consumers = Consumers::default();
     let mut followed = Followed { findings: Vec::new(), furthest: FxHashMap::default() };

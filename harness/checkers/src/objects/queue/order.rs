@@ -1,6 +1,7 @@
 //! Finds a message that a later one has overtaken.
 
 use wrack_history::Operation;
+use wrack_history::sort::OrderBy;
 
 use super::messages::Queue;
 use super::violations::Finding;
@@ -13,7 +14,7 @@ type Way<'a> = (&'a Operation, &'a Operation);
 impl<'a> Queue<'a> {
     pub(super) fn reordered(&self) -> Option<Finding> {
         let mut overtaken = self.overtaken();
-        overtaken.sort_by_key(|[_, (_, receive)]| receive.complete);
+        overtaken.order_by(|[_, (_, receive)]| receive.complete);
         // The earliest receives with an unknown outcome take the messages that were overtaken first.
         let is_taken = |at: usize, by: &Operation| {
             let taker = self.unknown.get(if self.conventions.has_batches { 0 } else { at });
@@ -41,7 +42,7 @@ impl<'a> Queue<'a> {
         });
         // For each position, the way from there on whose message was received first.
         let mut earliest: Vec<Way<'a>> = ways.collect();
-        earliest.sort_by_key(|(publish, _)| publish.invoke);
+        earliest.order_by(|(publish, _)| publish.invoke);
         let begins: Vec<_> = earliest.iter().map(|(publish, _)| publish.invoke).collect();
         for at in (1..earliest.len()).rev() {
             if earliest[at].1.complete < earliest[at - 1].1.complete {

@@ -1,5 +1,6 @@
 //! Finds messages that a queue invented, lost or duplicated.
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Operation, Value};
 
 use super::messages::{DeliveryOutcome, Message, Queue, Receipt};
@@ -71,7 +72,7 @@ impl<'a> Queue<'a> {
         let lacking = lacking.filter_map(|message| Some((message.confirmed().next()?, message)));
         let (mut missing, repeated): (Vec<_>, Vec<_>) =
             lacking.partition(|(_, message)| message.count(DeliveryOutcome::PerhapsKept) == 0);
-        missing.sort_by_key(|(publish, _)| publish.complete);
+        missing.order_by(|(publish, _)| publish.complete);
         let Some(&(first, _)) = missing.first() else {
             return repeated
                 .first()
@@ -133,7 +134,7 @@ fn taken<'a>(message: &Message<'a>) -> Vec<&'a Operation> {
     let is_recorded = kept().all(|receipt| receipt.answer.is_some());
     let late = receives.find(|one| is_recorded && confirmed.is_some_and(|at| at < one.invoke));
     let mut taken: Vec<_> = kept().map(|receipt| receipt.receive).chain(late).collect();
-    taken.sort_by_key(|receive| receive.complete);
+    taken.order_by(|receive| receive.complete);
     taken
 }
 

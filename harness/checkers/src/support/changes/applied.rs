@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::fact::UpdateName;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 
 use super::sum::sum;
@@ -72,7 +73,7 @@ impl<'a> Applied<'a> {
         for effect in evidence.lasting_effects() {
             applied.effects.entry(&effect.key).or_default().push(effect);
         }
-        applied.effects.values_mut().for_each(|all| all.sort_by_key(|effect| effect.position));
+        applied.effects.values_mut().for_each(|all| all.order_by(|effect| effect.position));
         applied
     }
 

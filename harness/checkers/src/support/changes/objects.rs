@@ -1,6 +1,7 @@
 //! Sorts the operations of each key into changes and reads.
 
 use rustc_hash::FxHashMap;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome, SmolStr, Value};
 use wrack_sequential::counter::adds;
 
@@ -60,7 +61,7 @@ impl<'e, 'a> Objects<'e, 'a> {
                 changes.extend((0..effects.max(updates.len())).map(change));
             }
         }
-        reads.sort_by_key(|read| read.operation.complete);
+        reads.order_by(|read| read.operation.complete);
         Ok(Object { kind, changes, reads, sight, initial })
     }
 

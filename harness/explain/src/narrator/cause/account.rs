@@ -1,6 +1,7 @@
 //! Puts a cause together: its summary, its steps in order of time, and what reruns have shown.
 
 use wrack_history::picture::{CauseAccount, CauseStep};
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::cause::NOT_FOUND;
 use wrack_plain_text::text::moment;
 
@@ -63,7 +64,7 @@ fn in_order(sentences: impl Iterator<Item = Sentence>) -> Vec<CauseStep> {
         let Sentence { words, frames, anchors, .. } = sentence;
         Some((*ns, CauseStep { text: words + ".", frames, anchors }))
     }));
-    timed.sort_by_key(|(ns, _)| *ns);
+    timed.order_by(|(ns, _)| *ns);
     timed.into_iter().map(|(_, step)| step).collect()
 }
 

@@ -3,6 +3,7 @@
 use wrack_history::FaultKind;
 use wrack_history::duration::SECOND;
 use wrack_history::fault::failpoints::NEW_PLACE;
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::{cause, fault, text};
 use wrack_runner::fault_profile::FaultProfile;
 use wrack_scenario::system::UPGRADE;
@@ -38,7 +39,7 @@ fn nearest(context: &AnomalyContext<'_>, all: &[usize], told: &[usize]) -> Vec<u
             named.retain(is_preferred);
         }
     }
-    named.sort_by_key(|at| {
+    named.order_by(|at| {
         let fault = &run.faults[*at];
         std::cmp::Reverse((
             told.contains(at),
@@ -46,7 +47,7 @@ fn nearest(context: &AnomalyContext<'_>, all: &[usize], told: &[usize]) -> Vec<u
         ))
     });
     named.truncate(cause::NAMED_MAX.max(told.len()));
-    named.sort_by_key(|at| run.faults[*at].injected_ns);
+    named.order_by(|at| run.faults[*at].injected_ns);
     named
 }
 

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use wrack_history::duration::SECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{Anchor, AnchorKind};
+use wrack_history::sort::OrderBy;
 use wrack_history::stack::Hit;
 use wrack_runner::fault_profile::FaultProfile;
 
@@ -138,7 +139,7 @@ impl<'a> AnomalyContext<'a> {
         let needed = blame.needed();
         let is_tested = !matches!(blame, Blame::Untested | Blame::NotRepeated { .. });
         let mut named = Vec::from_iter(named(timeline.run, anomaly));
-        named.sort_by_key(|one| one.invoke.index);
+        named.order_by(|one| one.invoke.index);
         let (reads, changes): (Vec<&Operation>, Vec<_>) =
             named.iter().copied().partition(|one| timeline.run.functions.only_reads(one));
         let read = reads.into_iter().filter(|one| one.is_ok()).max_by_key(|one| one.complete.ns);
@@ -262,7 +263,7 @@ impl<'a> AnomalyContext<'a> {
         let mut changes = Vec::from_iter(self.changes.iter().rev().copied());
         // The headline names the first of the writes that a node lost together.
         if self.anomaly.code == "LOST" && self.read.is_none() {
-            changes.sort_by_key(|change| self.anomaly.operations.first() != Some(&change.id));
+            changes.order_by(|change| self.anomaly.operations.first() != Some(&change.id));
         }
         changes
             .into_iter()

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::UpdateName;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, Run, TraceKind};
 use wrack_plain_text::text::moment;
 
@@ -153,7 +154,7 @@ impl<'s> Comparison<'s> {
             .chain(self.displaced(context, steps))
             .filter_map(|one| Some((relevance(context, one.step(), one.actions().concat())?, one)))
             .collect();
-        relevant.sort_by_key(|(_, one)| one.step().ns());
+        relevant.order_by(|(_, one)| one.step().ns());
         relevant
     }
 

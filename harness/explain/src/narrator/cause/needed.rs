@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use wrack_history::fault::ResolvedFault;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Run, ScheduledFault};
 use wrack_runner::Case;
 use wrack_scenario::Scenario;
@@ -104,7 +105,7 @@ impl<'a> Needed<'a> {
         let run = timeline.run;
         let injected = |(at, one): (Option<usize>, _)| Some((at?, one));
         let mut injected = Vec::from_iter(occurrences(case, run).filter_map(injected));
-        injected.sort_by_key(|(at, _)| run.faults[*at].injected_ns);
+        injected.order_by(|(at, _)| run.faults[*at].injected_ns);
         let shown = BTreeMap::from([(Trial::whole(run), Judged::from_run(run))]);
         let repeats_max =
             (MESSAGES_MAX / run.messages.max(1)).clamp(REPEATS_MIN, REPEATS_MAX) as usize;

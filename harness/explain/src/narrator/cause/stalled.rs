@@ -11,6 +11,7 @@ use std::ops::Range;
 
 use wrack_history::duration::MICROSECOND;
 use wrack_history::event::{Stall, StallPoint};
+use wrack_history::sort::OrderBy;
 use wrack_history::{NodeIndex, Operation};
 
 use super::bisection::{self, Logged, NeededStall};
@@ -105,7 +106,7 @@ fn by_times<'a>(
     let mut races = Vec::from_iter(earlier.filter_map(|line| {
         around(context, Logged { node: line.node, ns: line.ns, stall: line.stall()? })
     }));
-    races.sort_by_key(|race| Reverse((race.has_one_key(), race.ns)));
+    races.order_by(|race| Reverse((race.has_one_key(), race.ns)));
     races.truncate(TRIALS_MAX);
     let until = |ns| Trial { stalls_until_ns: Some(ns), ..Trial::whole(context.timeline.run) };
     // If the guarantee breaks without any stall, a trial in which it holds is chance, and says nothing for an unlikely race.

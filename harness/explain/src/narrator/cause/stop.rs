@@ -5,6 +5,7 @@ use std::fmt;
 use wrack_history::event::{Event, LogEntry};
 use wrack_history::fault::{ResolvedFault, failpoints};
 use wrack_history::picture::AnchorKind;
+use wrack_history::sort::OrderBy;
 use wrack_history::stack::{FaultBacktrace, Hit};
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 use wrack_plain_text::stack;
@@ -58,7 +59,7 @@ impl<'a> Stop<'a> {
             }
         }
         stops.retain(|stop| faults.contains(&stop.fault));
-        stops.sort_by_key(|stop| stop.ns);
+        stops.order_by(|stop| stop.ns);
         stops
     }
 

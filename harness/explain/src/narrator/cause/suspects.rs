@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 
 use wrack_history::duration::SECOND;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::sort::OrderBy;
 use wrack_history::stack::Hit;
 use wrack_history::{Anomaly, FaultKind, NodeIndex, Operation, Run};
 use wrack_plain_text::trail;
@@ -67,7 +68,7 @@ pub fn find_all(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Vec<Suspect> {
         Some((first_ns, Suspect { fault: at, harm_ns, likelihood }))
     };
     let mut all = Vec::from_iter(faults.iter().enumerate().filter_map(suspect));
-    all.sort_by_key(|(first_ns, _)| *first_ns);
+    all.order_by(|(first_ns, _)| *first_ns);
     all.into_iter().map(|(_, suspect)| suspect).collect()
 }
 

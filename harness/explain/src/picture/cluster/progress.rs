@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::cluster::{Progress, Stage};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, Operation};
 
 use super::Response;
@@ -45,7 +46,7 @@ pub(super) fn follow(
     {
         steps.push(Progress { ns: write.complete.ns, node, operation, stage: Stage::Acknowledged });
     }
-    steps.sort_by_key(|step| step.ns);
+    steps.order_by(|step| step.ns);
     steps.truncate(STEPS_MAX);
     steps
 }

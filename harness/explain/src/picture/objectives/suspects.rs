@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use wrack_history::Run;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::objective_chart::Blame;
+use wrack_history::sort::OrderBy;
 use wrack_metrics::{Fold, Samples};
 
 use super::Sampled;
@@ -34,7 +35,7 @@ pub(super) fn blame(run: &Run, objective: &Sampled) -> Option<Blame> {
 pub(super) fn ranked(run: &Run, objective: &Sampled) -> Vec<(usize, u64)> {
     let mut all = Vec::from_iter(costs(run, objective).into_iter().enumerate());
     all.retain(|(fault, _)| run.faults[*fault].injected_ns.is_some());
-    all.sort_by_key(|(fault, cost)| Reverse((*cost, run.faults[*fault].effect)));
+    all.order_by(|(fault, cost)| Reverse((*cost, run.faults[*fault].effect)));
     all
 }
 

@@ -9,6 +9,7 @@ use wrack_checkers::profile::End;
 use wrack_checkers::{Evidence, orphans, owing_an_effect};
 use wrack_history::duration::SECOND;
 use wrack_history::extent::{Extent, Mark};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, Run};
 
 /// Somebody complains if an effect is missing, or a resource has no owner, for this long.
@@ -49,7 +50,7 @@ pub(super) fn find(run: &Run, evidence: &Evidence<'_>, extents: &[Extent]) -> Ve
             count: 1,
         }));
     }
-    marks.sort_by_key(|mark| (mark.ns, mark.operation));
+    marks.order_by(|mark| (mark.ns, mark.operation));
     // One wrong answer can violate several guarantees.
     let mut seen = BTreeSet::new();
     marks.retain(|mark| mark.operation.is_none_or(|operation| seen.insert(operation)));

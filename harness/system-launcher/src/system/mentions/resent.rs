@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::event::{Event, EventKind, Mention};
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Judgement, NodeIndex, Operation, Outcome, SmolStr};
 use wrack_plain_text::trail::{self, SHOWN_MAX};
 use wrack_runner::Record;
@@ -23,7 +24,7 @@ pub fn first_excesses<'a>(
     let mut anomalies =
         Vec::from_iter(judgements.iter().flat_map(|judgement| &judgement.anomalies));
     anomalies.retain(|anomaly| trail::followed(&record.recording.history, anomaly).is_none());
-    anomalies.sort_by_key(|anomaly| anomaly.at_ns);
+    anomalies.order_by(|anomaly| anomaly.at_ns);
     let mut first = BTreeMap::new();
     for anomaly in anomalies {
         if let Some(subject) = trail::retry_subject(anomaly) {

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use wrack_history::SmolStr;
 use wrack_history::event::{DiskChange, FileLength, LossReason, LostChange};
+use wrack_history::sort::OrderBy;
 use wrack_sim::world::TailChance;
 
 use super::contents::{JournalState, Lost};
@@ -50,7 +51,7 @@ impl Disk {
         }
         self.syncs.attempts.clear();
         self.syncs.failures.clear();
-        losses.sort_by_key(|(tick, _)| std::cmp::Reverse(*tick));
+        losses.order_by(|(tick, _)| std::cmp::Reverse(*tick));
         let losses = losses.into_iter().map(|(_, lost)| lost);
         self.tracking_error.take().map_or(Ok(losses.collect()), Err)
     }

@@ -8,6 +8,7 @@ use rustix::buffer::spare_capacity;
 use rustix::event::Timespec;
 use rustix::event::epoll::{self, EventFlags};
 use syscalls::Sysno;
+use wrack_history::sort::OrderBy;
 use wrack_tracee::{EpollEntry, epoll_add_as};
 
 use super::descriptions::{Found, Id, Opened, Survey, info_of};
@@ -69,7 +70,7 @@ impl Epoll {
             );
         }
         let ids = BTreeSet::from_iter(all.iter().map(|(id, _)| *id));
-        all.sort_by_key(|(_, epoll)| epoll.entries().any(|(_, file)| ids.contains(file)));
+        all.order_by(|(_, epoll)| epoll.entries().any(|(_, file)| ids.contains(file)));
         Ok(all)
     }
 

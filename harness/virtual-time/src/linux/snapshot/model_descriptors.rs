@@ -9,6 +9,7 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::{fs, io};
 
 use rustix::io::{DupFlags, dup3};
+use wrack_history::sort::OrderBy;
 
 use super::descriptions::{Id, Opened, Survey};
 use super::{numbers_in, refuse};
@@ -34,7 +35,7 @@ impl ModelDescriptors {
     pub fn save(machine: &mut Machine, survey: &mut Survey) -> io::Result<Self> {
         let holder = survey.supervisor.clone();
         let mut files = Vec::from_iter(descriptors_mut(machine));
-        files.sort_by_key(|file| file.as_raw_fd());
+        files.order_by(|file| file.as_raw_fd());
         let mut saved = BTreeMap::new();
         for file in files {
             saved.insert(file.as_raw_fd(), survey.add(file.try_clone()?, &holder)?);

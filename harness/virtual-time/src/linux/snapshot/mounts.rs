@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Mode, OFlags, Stat, fstat, openat, stat};
 use syscalls::Sysno;
+use wrack_history::sort::OrderBy;
 use wrack_isolated_hosts::MountInfo;
 use wrack_tracee::Tid;
 
@@ -91,7 +92,7 @@ impl Mounts {
             trees.push(Tree::save_layer(upper, overlay)?);
         }
         reached.retain(|(mount, _)| mount.kind == MEMORY);
-        reached.sort_by_key(|(mount, _)| (mount.root.iter().count(), mount.is_read_only()));
+        reached.order_by(|(mount, _)| (mount.root.iter().count(), mount.is_read_only()));
         for (mount, root) in reached {
             if !taken.iter().any(|it| it.device == mount.device && mount.root.starts_with(&it.root))
             {

@@ -12,6 +12,7 @@ use rustix::fs::{
     self as at, AtFlags, Dir, FileType, Mode, OFlags, Statx, StatxAttributes, StatxFlags, Timespec,
     Timestamps,
 };
+use wrack_history::sort::OrderBy;
 
 use super::attributes::Attributes;
 use super::contents::Contents;
@@ -215,7 +216,7 @@ impl Tree {
     fn files(&self) -> Vec<(&PathBuf, &Entry)> {
         let mut files =
             Vec::from_iter(self.entries.iter().filter(|(_, it)| matches!(it.body, Body::File(_))));
-        files.sort_by_key(|(_, entry)| entry.status.stx_ino);
+        files.order_by(|(_, entry)| entry.status.stx_ino);
         files
     }
 

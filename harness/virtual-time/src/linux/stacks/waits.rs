@@ -2,6 +2,7 @@
 //!
 //! A stack that a thread already had before the first operation is that of an idle thread.
 
+use wrack_history::sort::OrderBy;
 use wrack_history::stack::ThreadGroup;
 use wrack_tracee::Tid;
 
@@ -62,7 +63,7 @@ impl Machine {
         let is_traced = self.resume_config.is_traced;
         let mut all =
             self.threads.matching(|one| is_traced && !one.is_wrack && self.net.is_member(one.host));
-        all.sort_by_key(|tid| self.threads[*tid].wait.since_ns);
+        all.order_by(|tid| self.threads[*tid].wait.since_ns);
         all
     }
 }

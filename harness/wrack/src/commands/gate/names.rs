@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use wrack_explain::narrator::cause::conditions::Conditions;
 use wrack_explain::picture;
 use wrack_history::event::EventKind;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Catalogue, Run, SmolStr};
 use wrack_plain_text::{cause, stack, text};
 use wrack_runner::Case;
@@ -36,7 +37,7 @@ pub fn explain(case: Case<'_>, run: &mut Run) -> Vec<Named> {
     let conditions = conditions.chain(std::iter::repeat_with(Conditions::default));
     let mut all = Vec::from_iter(Sighting::all(run).into_iter().zip(conditions));
     all.retain(|((anomaly, _), _)| run.foreign.contains(&anomaly.code));
-    all.sort_by_key(|(_, conditions)| conditions.faults.is_none());
+    all.order_by(|(_, conditions)| conditions.faults.is_none());
     let (mut breaches, mut named) = (BTreeSet::new(), Vec::<Named>::new());
     for ((anomaly, Sighting { breach, .. }), conditions) in all {
         let name = name(&breach, &conditions);

@@ -61,6 +61,7 @@ mod takes;
 #[cfg(test)]
 mod tests;
 
+use wrack_history::sort::OrderBy;
 use wrack_sequential::ModelError;
 use wrack_sequential::contents::{Container, Step};
 
@@ -108,7 +109,7 @@ pub(super) fn order<O: Order + Default>(task: Task<'_>) -> Result<Option<Vec<u32
     };
     let mut places = container.places(&stays);
     places.retain(|place| place.call != NONE);
-    places.sort_by_key(|place| (place.gap, place.turn));
+    places.order_by(|place| (place.gap, place.turn));
     let operation = |place: &Place| calls[place.call as usize].operation;
     Ok(Some(places.iter().map(operation).collect()))
 }

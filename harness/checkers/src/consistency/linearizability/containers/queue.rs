@@ -36,6 +36,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use wrack_history::sort::OrderBy;
 use wrack_sequential::queue::Queue;
 
 use super::Order;
@@ -105,7 +106,7 @@ impl Order for Queue {
 fn in_turn(values: &[Stay]) -> Vec<u32> {
     let by = |time: fn(&Stay) -> u32| {
         let mut order: Vec<u32> = (0..values.len() as u32).collect();
-        order.sort_by_key(|value| time(&values[*value as usize]));
+        order.order_by(|value| time(&values[*value as usize]));
         order.into_iter().peekable()
     };
     let mut to_begin = by(|value| value.insert.0);

@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome};
 use wrack_sequential::counter::is_increment;
 
@@ -54,7 +55,7 @@ impl<'a> Explainer<'a> {
     /// Of the operations that returned the sum, the last to complete: they show the contradiction.
     fn last_learned(&self) -> Vec<Learned<'a>> {
         let mut learned: Vec<Learned<'a>> = self.learned().collect();
-        learned.sort_by_key(|one| std::cmp::Reverse(one.operation.complete));
+        learned.order_by(|one| std::cmp::Reverse(one.operation.complete));
         learned.truncate(COMPARED_MAX);
         learned
     }

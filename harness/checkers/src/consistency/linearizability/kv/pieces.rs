@@ -2,6 +2,7 @@
 
 use smallvec::SmallVec;
 use wrack_history::Value;
+use wrack_history::sort::OrderBy;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::consistency::linearizability) enum Kind {
@@ -46,7 +47,7 @@ impl<'a> Pieces<'a> {
         let initial = text(initial)?;
         let all = operations.map(|(value, kind, owner)| Some((text(value)?, kind, owner)));
         let mut all = all.collect::<Option<Vec<_>>>()?;
-        all.sort_by_key(|(text, ..)| *text);
+        all.order_by(|(text, ..)| *text);
         let mut sorted = Vec::<Piece<'a>>::with_capacity(all.len());
         for (text, kind, owner) in all {
             if sorted.last().is_none_or(|last| last.text != text) {

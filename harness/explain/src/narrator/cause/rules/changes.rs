@@ -2,6 +2,7 @@
 
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::fact::Reported;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, Operation, TraceKind};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::moment;
@@ -217,7 +218,7 @@ pub fn overtaken(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let name = context.name(node);
     let mut arrivals =
         [(timeline.reached(one, node)?, one), (timeline.reached(other, node)?, other)];
-    arrivals.sort_by_key(|(ns, _)| *ns);
+    arrivals.order_by(|(ns, _)| *ns);
     let route = |(ns, change): (u64, &Operation)| {
         let hops = timeline.inner_path(change);
         Vec::from_iter(hops.filter(|hop| hop.arrived_ns.first().is_some_and(|at| *at <= ns)))

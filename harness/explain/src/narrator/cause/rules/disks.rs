@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use wrack_history::FaultKind;
 use wrack_history::event::{DiskChange, FileAccess, LaterRead, LossReason, LostChange};
 use wrack_history::fault::ResolvedFault;
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::disk;
 use wrack_plain_text::text::{self, moment};
 
@@ -47,7 +48,7 @@ pub fn losses<'a>(context: &AnomalyContext<'a>, stop: Stop<'_>) -> Vec<Loss<'a>>
     };
     let all = context.timeline.taken_back(stop.node, stop.ns).into_iter();
     let mut all = Vec::from_iter(all.filter_map(loss));
-    all.sort_by_key(|Loss { read, has_key, is_later, .. }| {
+    all.order_by(|Loss { read, has_key, is_later, .. }| {
         let can_hold_it = !is_later && read.access >= FileAccess::Mapped;
         Reverse((*has_key, can_hold_it, read.access.min(FileAccess::Missed), read.ns))
     });

@@ -9,6 +9,7 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use wrack_history::duration::MILLISECOND;
+use wrack_history::sort::OrderBy;
 use wrack_history::stack::ThreadGroup;
 use wrack_history::typed_trace::UnansweredCall;
 use wrack_history::{NodeIndex, Operation, TraceKind};
@@ -55,7 +56,7 @@ pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
         let is_suspect = group.node == silence.node && !threads::awaits_events(group);
         is_stuck(group) || is_suspect && (!has_stuck || silence.has_waited_long(group, end_ns))
     }));
-    groups.sort_by_key(|group| {
+    groups.order_by(|group| {
         let delay_ns = silence.delay_ns(group, end_ns).unwrap_or(u64::MAX);
         (
             !is_stuck(group),

@@ -2,6 +2,7 @@
 
 use wrack_history::NodeIndex;
 use wrack_history::event::Event;
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::text::{clip, moment};
 
 use super::Explanation;
@@ -28,7 +29,7 @@ pub fn hits<'a>(context: &AnomalyContext<'a>) -> Vec<FaultHit<'a>> {
         Some(FaultHit { stop, others, losses: disks::losses(context, stop) })
     };
     let mut all = Vec::from_iter(context.needed().filter_map(hit));
-    all.sort_by_key(|hit| hit.stop.ns);
+    all.order_by(|hit| hit.stop.ns);
     all
 }
 

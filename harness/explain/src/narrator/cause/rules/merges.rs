@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use wrack_history::fact::UpdateName;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation, SmolStr, Value};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
@@ -118,7 +119,7 @@ impl<'a> Object<'a> {
         let mut own = Vec::from_iter(
             self.arrivals.iter().filter(|((at, _), (since_ns, _))| *at == node && *since_ns <= ns),
         );
-        own.sort_by_key(|(_, arrival)| **arrival);
+        own.order_by(|(_, arrival)| **arrival);
         own.into_iter()
             .filter_map(|((_, update), _)| Some((*update, self.operation(*update)?)))
             .collect()

@@ -2,6 +2,7 @@
 
 use wrack_history::Operation;
 use wrack_history::duration::SECOND;
+use wrack_history::sort::OrderBy;
 use wrack_plain_text::capacity;
 use wrack_plain_text::operation::{request, result};
 use wrack_plain_text::text::{self, moment};
@@ -29,7 +30,7 @@ pub fn saturated_node(context: &AnomalyContext<'_>) -> Option<Explanation> {
             }
         }
     }
-    saturated.sort_by_key(|(_, overload)| overload.from_ns);
+    saturated.order_by(|(_, overload)| overload.from_ns);
     saturated.first()?;
     let names = text::first_few(saturated.iter().map(|(node, _)| text::node(run, *node)), 3);
     let verb = if saturated.len() == 1 { "was" } else { "were" };

@@ -13,6 +13,8 @@
 //! | 5 | up to 1 | other random draws after it, unless the timing has already changed |
 //! | 6 | the rest | without single earlier ones |
 
+use wrack_history::sort::OrderBy;
+
 use super::super::needed::Blame;
 use super::super::rerun::{Runner, Seen, Trial};
 use super::super::suspects::{self, Suspect};
@@ -151,7 +153,7 @@ impl Search<'_> {
         let signs = |at: &usize| self.suspects[*at].likelihood;
         let mut near = faults.to_vec();
         near.retain(|at| signs(at).has_effect && signs(at).is_near);
-        near.sort_by_key(signs);
+        near.order_by(signs);
         near.drain(..near.len().saturating_sub(NEAR_MAX));
         near.sort_unstable();
         near

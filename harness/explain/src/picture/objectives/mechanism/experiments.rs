@@ -8,6 +8,7 @@ use wrack_history::gate::Unit;
 use wrack_history::mechanism::{Absence, Mechanism};
 use wrack_history::run::Slo;
 use wrack_history::setting::Delay;
+use wrack_history::sort::OrderBy;
 use wrack_history::{NodeIndex, Setting, SmolStr, TraceEvent, TraceKind, TracedMessage};
 use wrack_runner::{Case, RunRequest, Sampling};
 use wrack_scenario::{Expectation, Scenario};
@@ -93,7 +94,7 @@ impl Miss<'_> {
                 ));
             }
         }
-        timers.sort_by_key(|(distance, _)| *distance);
+        timers.order_by(|(distance, _)| *distance);
         timers.into_iter().take(TIMERS_MAX).map(|(_, halved)| halved).collect()
     }
 

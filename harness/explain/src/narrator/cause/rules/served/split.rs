@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{NodeIndex, Operation};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
@@ -73,7 +74,7 @@ pub fn two_writers(context: &AnomalyContext<'_>) -> Option<String> {
     let changes = timeline.run.history.operations.iter().filter(is_change);
     let mut answers =
         Vec::from_iter(changes.filter_map(|one| timeline.served(one)).filter(is_unaided));
-    answers.sort_by_key(|answer| answer.sent_ns);
+    answers.order_by(|answer| answer.sent_ns);
     // A clean handover changes the writer once, and a handover back changes it twice.
     let turns = answers.windows(2).filter(|pair| pair[0].node != pair[1].node);
     let turns_ns = Vec::from_iter(turns.map(|pair| pair[1].sent_ns));
