@@ -1,15 +1,25 @@
-//! Generates the tables of built-in files: all scenarios, game days and systems, and the gate's policy.
+//! Generates the tables of built-in files: all scenarios, game days and systems, the gate's policy and the symptoms.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 fn main() {
-    // In a checkout, `built-in` contains symbolic links; in a package, it contains copies. Where Git checks links out
-    // as text files (Windows), the original files are read.
-    let [scenarios, systems, policy] = match Path::new("built-in/scenarios").is_dir() {
-        true => ["built-in/scenarios", "built-in/systems", "built-in/gate.toml"],
-        false => ["../../scenarios", "../../systems", "../../ci/gate.toml"],
+    // A package contains copies in `built-in`, which Cargo makes from the symbolic links there. Git on Windows checks
+    // links out as text files by default, so a checkout uses the originals.
+    let is_package =
+        Path::new("built-in/scenarios").symlink_metadata().is_ok_and(|found| found.is_dir());
+    let [scenarios, systems, policy, symptoms] = if is_package {
+        ["built-in/scenarios", "built-in/systems", "built-in/gate.toml", "built-in/symptoms.md"]
+    } else {
+        ["../../scenarios", "../../systems", "../../ci/gate.toml", "../../docs/guides/symptoms.md"]
     };
+    if !Path::new(policy).is_file() {
+        println!(
+            "cargo::error=Wrack's built-in files are missing: build it in a complete clone, or package it in a \
+             clone with symbolic links (git clone -c core.symlinks=true)"
+        );
+        return;
+    }
     println!("cargo::rerun-if-changed={scenarios}");
     println!("cargo::rerun-if-changed={systems}");
     let mut table = format!(
@@ -30,7 +40,7 @@ fn main() {
     table += "];\n";
     let systems = Path::new(systems);
     let name = |file: &Path| file.file_stem().unwrap_or_default().display().to_string();
-    let path = |file: &Path| file.strip_prefix(systems).unwrap_or(file).display().to_string();
+    let path = |file: &Path| format!("helpers/{}", file.file_name().unwrap_or_default().display());
     table += "/// Names and texts of the scenarios without a design.\n";
     table += &constant("OF_SYSTEMS", &systems.join("scenarios"), |file| {
         format!("systems/{}", name(file))
@@ -39,12 +49,18 @@ fn main() {
     table += &constant("SYSTEMS", systems, name);
     table += "/// Paths and texts of the files that they use.\n";
     table += &constant("HELPERS", &systems.join("helpers"), path);
-    let out = std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR");
-    std::fs::write(Path::new(&out).join("built-in.rs"), table).expect("cargo creates OUT_DIR");
+    write("built-in.rs", &table);
+    write("symptoms.rs", &include(Path::new(symptoms)));
     // `wrack init` needs the tested versions of dependencies, also when the checkout is gone.
     let lock = ["Cargo.lock", "../../Cargo.lock"].into_iter().find(|it| Path::new(it).is_file());
     let lock = lock.map_or("\"\"".into(), |lock| include(Path::new(lock)));
-    std::fs::write(Path::new(&out).join("lock.rs"), lock).expect("cargo creates OUT_DIR");
+    write("lock.rs", &lock);
+    write("is-package.rs", &is_package.to_string());
+}
+
+fn write(name: &str, code: &str) {
+    let out = std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR");
+    std::fs::write(Path::new(&out).join(name), code).expect("cargo creates OUT_DIR");
 }
 
 /// A constant with the names and texts of the files in a folder.

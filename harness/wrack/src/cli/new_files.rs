@@ -26,7 +26,7 @@ pub struct New {
 pub struct Init {
     /// Folder of the project; the package gets the same name
     pub dir: PathBuf,
-    /// Source of the dependency on Wrack; by default the git revision or the clone that built this program
+    /// Source of the dependency on Wrack; by default the git revision, clone or crate version that built this program
     #[arg(long, value_name = "PATH|GIT|VERSION")]
     pub wrack: Option<String>,
     /// Add the configuration for this CI system

@@ -31,6 +31,8 @@ const GITLAB: File = (".gitlab-ci.yml", include_str!("init/gitlab.yml.in"));
 const CHECKOUT: &str = env!("CARGO_MANIFEST_DIR");
 /// The Cargo.lock of that checkout.
 const LOCK: &str = include!(concat!(env!("OUT_DIR"), "/lock.rs"));
+/// Whether that folder was made by `cargo package`.
+const IS_PACKAGE: bool = include!(concat!(env!("OUT_DIR"), "/is-package.rs"));
 
 /// Writes the project.
 ///
@@ -109,6 +111,9 @@ enum Wrack {
 impl Wrack {
     /// What this binary was built from. Only this machine has cargo's cache, so a checkout there stands for its repository.
     fn checkout() -> Result<Self, Failure> {
+        if IS_PACKAGE {
+            return Ok(Self::Version(env!("CARGO_PKG_VERSION").into()));
+        }
         if let Some(cached) = CachedCheckout::of(Path::new(CHECKOUT)) {
             let program =
                 std::env::current_exe().and_then(std::fs::canonicalize).unwrap_or_default();
@@ -172,6 +177,9 @@ impl Wrack {
         match self {
             Self::Path(path) => std::fs::read(path.join("../../Cargo.lock")).ok(),
             Self::Git(_) => Some(Vec::from(LOCK)).filter(|lock| !lock.is_empty()),
+            Self::Version(version) if IS_PACKAGE && version == env!("CARGO_PKG_VERSION") => {
+                Some(Vec::from(LOCK)).filter(|lock| !lock.is_empty())
+            }
             Self::Version(_) => None,
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::shell;
 
-const PAGE: &str = include_str!("../../SYMPTOMS.md");
+const PAGE: &str = include!(concat!(env!("OUT_DIR"), "/symptoms.rs"));
 
 /// A row of the table.
 pub struct Symptom {
