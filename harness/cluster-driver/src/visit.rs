@@ -2,7 +2,6 @@
 //! person types.
 
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
-use std::os::fd::AsRawFd;
 use std::process::{Child, Command};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
@@ -60,10 +59,7 @@ impl<Mask: Fn(&str) -> String> Shell<Mask> {
             if let Some(status) = self.child.try_wait()? {
                 return Ok(status.success());
             }
-            let awaited = self
-                .input
-                .as_ref()
-                .and_then(|pipe| ask::<Option<bool>>(&Request::Awaited(pipe.as_raw_fd())));
+            let awaited = self.input.as_ref().and_then(awaited);
             if awaited.is_some_and(|is_alone| is_alone || last_input.elapsed() >= ANSWER_WITHIN) {
                 self.send(|all| all.len());
                 let bytes: Vec<u8> = ask(&Request::Input);
@@ -87,6 +83,17 @@ impl<Mask: Fn(&str) -> String> Shell<Mask> {
             ask::<()>(&Request::Output(text.into()));
         }
     }
+}
+
+/// If a program waits for input from this pipe, returns whether that is all it waits for.
+#[cfg(unix)]
+fn awaited(pipe: &PipeWriter) -> Option<bool> {
+    ask(&Request::Awaited(std::os::fd::AsRawFd::as_raw_fd(pipe)))
+}
+
+#[cfg(not(unix))]
+fn awaited(_: &PipeWriter) -> Option<bool> {
+    unreachable!("the shell runs only in virtual time, which needs Linux")
 }
 
 fn chunks(mut pipe: PipeReader) -> Receiver<Vec<u8>> {

@@ -328,7 +328,19 @@ pub fn main(catalogue: Catalogue) -> std::process::ExitCode {
     let command = || commands::dispatch(&catalogue.inner);
     #[cfg(feature = "systems")]
     let command = || healing::around(command);
+    #[cfg(windows)]
+    let command = || with_large_stack(command);
     exit::guarded(command)
+}
+
+/// Gives a command the 8 MB stack that it has on Linux and macOS. The main thread on Windows has only 1 MB.
+#[cfg(all(windows, feature = "cli"))]
+fn with_large_stack<T: Send>(command: impl FnOnce() -> T + Send) -> T {
+    std::thread::scope(|scope| {
+        let builder = std::thread::Builder::new().stack_size(8 << 20);
+        let thread = builder.spawn_scoped(scope, command).expect("a thread can be started");
+        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
 }
 
 #[cfg(doctest)]

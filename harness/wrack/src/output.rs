@@ -12,6 +12,8 @@ pub mod gate;
 pub mod index;
 mod kind;
 mod lock;
+#[cfg_attr(windows, path = "output/platform_windows.rs")]
+mod platform;
 pub mod preflight;
 mod target;
 

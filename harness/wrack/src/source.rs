@@ -219,7 +219,7 @@ pub fn names() -> Vec<String> {
 /// The name that stands for a path: without `.toml` and without the folder `scenarios`.
 fn name(path: &Path) -> String {
     let inside = path.strip_prefix(FOLDERS[1]).unwrap_or(path);
-    inside.with_extension("").display().to_string()
+    inside.with_extension("").to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/")
 }
 
 /// All scenarios and game days: files in the folder `scenarios`, and built-in ones that none replaces.

@@ -99,9 +99,10 @@ impl Log {
             Ok(())
         })?;
         let failed = |error: std::io::Error| Failure::file(path.display(), error);
-        let file = self.to.get_mut();
+        // Windows cannot truncate a file through a handle that appends.
+        let file = File::options().write(true).open(&path).map_err(failed)?;
         file.set_len(complete).map_err(failed)?;
-        file.seek(std::io::SeekFrom::End(0)).map_err(failed)?;
+        self.to.get_mut().seek(std::io::SeekFrom::End(0)).map_err(failed)?;
         Ok(())
     }
 

@@ -46,6 +46,10 @@ impl Process {
         match *self {}
     }
 
+    pub fn logged(&mut self) -> Option<String> {
+        match *self {}
+    }
+
     pub fn rest(&mut self) -> Rest {
         match *self {}
     }

@@ -1,8 +1,7 @@
 //! Runs in which a person takes part, through the [notices](Notice) of their supervisor.
 
 use std::io::{self, BufRead, IsTerminal, Read, Write};
-use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixStream;
+use std::process::Stdio;
 use std::thread;
 
 use wrack_history::duration::seconds;
@@ -11,17 +10,34 @@ use wrack_virtual_time::{Notice, Report, ResumeConfig};
 use super::director::Input;
 use super::supervisors;
 
+/// The connection to the supervisor.
+#[cfg(unix)]
+pub(super) type Socket = std::os::unix::net::UnixStream;
+/// Never created, because this platform has no supervisor.
+#[cfg(not(unix))]
+pub(super) type Socket = std::net::TcpStream;
+
+/// Returns our end of a new connection, and the supervisor's end.
+#[cfg(unix)]
+fn connect() -> io::Result<(Socket, Stdio)> {
+    let (ours, theirs) = Socket::pair()?;
+    Ok((ours, std::os::fd::OwnedFd::from(theirs).into()))
+}
+
+#[cfg(not(unix))]
+fn connect() -> io::Result<(Socket, Stdio)> {
+    Err(io::Error::other(wrack_virtual_time::UNAVAILABLE.unwrap_or_default()))
+}
+
 /// Executes a run, and answers each of its notices.
 pub(super) fn supervise(
     input: &Input,
     resume_config: ResumeConfig,
-    mut answer: impl FnMut(Notice, &UnixStream) -> io::Result<()>,
+    mut answer: impl FnMut(Notice, &Socket) -> io::Result<()>,
 ) -> io::Result<Report> {
-    let (console, theirs) = UnixStream::pair()?;
+    let (console, theirs) = connect()?;
     thread::scope(|scope| {
-        let run = scope.spawn(|| {
-            supervisors::supervise_with(input, resume_config, OwnedFd::from(theirs).into())
-        });
+        let run = scope.spawn(|| supervisors::supervise_with(input, resume_config, theirs));
         // After an error, the supervisor must not wait for it.
         let console = console;
         while let Some(notice) = receive(&console)? {
@@ -32,7 +48,7 @@ pub(super) fn supervise(
 }
 
 /// Errors: the supervisor has written a complaint instead.
-fn receive(mut console: &UnixStream) -> io::Result<Option<Notice>> {
+fn receive(mut console: &Socket) -> io::Result<Option<Notice>> {
     let (mut head, mut bytes) = ([0; 5], Vec::new());
     if console.read_exact(&mut head).is_err() {
         return Ok(None);

@@ -6,7 +6,6 @@
 use std::cell::RefCell;
 use std::io;
 use std::net::{Shutdown, TcpListener};
-use std::os::unix::net::UnixStream;
 use std::thread;
 
 use wrack_history::{NodeIndex, Run};
@@ -15,7 +14,7 @@ use wrack_sim::chance::Digest;
 use wrack_sim::{NodeId, TraceLevel};
 use wrack_virtual_time::{Debugged, Notice, Report, ResumeConfig};
 
-use super::console;
+use super::console::{self, Socket};
 use super::director::{Failed, Input, Ran};
 
 thread_local! {
@@ -99,7 +98,7 @@ impl Attempt {
 }
 
 /// The supervisor has a network of its own, which gdb cannot reach.
-fn relay(listener: TcpListener, console: &UnixStream) -> io::Result<()> {
+fn relay(listener: TcpListener, console: &Socket) -> io::Result<()> {
     let (gdb, _) = listener.accept()?;
     drop(listener);
     gdb.set_nodelay(true)?;

@@ -2,12 +2,11 @@
 
 use std::ffi::OsStr;
 use std::io;
-use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-const OPENER: &str = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
+use super::platform::{LIST_SEPARATOR, OPENER, detach};
 
 /// A program that still runs after two seconds is taken to be the browser itself.
 const POLLS: u32 = 100;
@@ -25,7 +24,7 @@ pub fn open_address(page: &OsStr, name: impl std::fmt::Display) {
     let chosen = chosen.to_string_lossy();
     let browsers = if chosen.trim().is_empty() { OPENER } else { &chosen };
     let mut errors = Vec::new();
-    for browser in browsers.split(':') {
+    for browser in browsers.split(LIST_SEPARATOR) {
         match start(browser, page) {
             Ok(()) => return,
             Err(error) => errors.push(format!("{browser}: {error}")),
@@ -49,7 +48,8 @@ fn start(browser: &str, page: &OsStr) -> io::Result<()> {
         command.arg(page);
     }
     // The browser outlives this command, so it must not hold its pipes open or receive its Ctrl-C.
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    detach(&mut command);
     let mut child = command.spawn()?;
     for _ in 0..POLLS {
         match child.try_wait()? {

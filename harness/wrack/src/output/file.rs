@@ -1,18 +1,17 @@
 //! Writes and deletes single files.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, Metadata, Permissions};
+use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind, Seek, Write};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use serde::Serialize;
 use tempfile::NamedTempFile;
 
-use super::Kind;
 use super::target::{Target, folder_of};
 use super::terminal::{print, stream};
+use super::{Kind, platform};
 use crate::exit::Failure;
 
 /// The names of temporary files start with this.
@@ -161,20 +160,8 @@ fn is_fixed_in_place(error: &io::Error) -> bool {
     )
 }
 
-/// A temporary file with the owner and the permissions of the file that it will replace.
+/// A temporary file that can replace the earlier file. Creates the folder if needed.
 pub fn temporary(folder: &Path, earlier: Option<&Metadata>) -> io::Result<NamedTempFile> {
     fs::create_dir_all(folder)?;
-    let permissions =
-        Permissions::from_mode(earlier.map_or(0o644, |earlier| earlier.mode() & 0o777));
-    let file = tempfile::Builder::new()
-        .prefix(TEMPORARY)
-        .permissions(permissions.clone())
-        .tempfile_in(folder)?;
-    if let Some(earlier) = earlier {
-        // Only root can give a file away, and some file systems have neither owners nor permissions.
-        let _ = fchown(&file, None, Some(earlier.gid()));
-        let _ = file.as_file().set_permissions(permissions);
-        let _ = fchown(&file, Some(earlier.uid()), None);
-    }
-    Ok(file)
+    platform::temporary(folder, TEMPORARY, earlier)
 }

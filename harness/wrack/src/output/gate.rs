@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, Seek, Write};
-use std::os::unix::fs::FileExt;
+use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Component, Path, PathBuf};
 
 use wrack_history::Run;
@@ -91,7 +90,7 @@ impl<'a> GateFolder<'a> {
             return Ok(());
         }
         let html = wrack_reports::html(run);
-        let offset = self.spool().stream_position().map_err(|error| self.failed(error))?;
+        let offset = self.spool().seek(SeekFrom::End(0)).map_err(|error| self.failed(error))?;
         self.spool().write_all(html.as_bytes()).map_err(|error| self.failed(error))?;
         self.samples.insert(
             path,
@@ -114,7 +113,8 @@ impl<'a> GateFolder<'a> {
             if row.report.is_none() {
                 let mut html = vec![0; sample.size];
                 self.spool()
-                    .read_exact_at(&mut html, sample.offset)
+                    .seek(SeekFrom::Start(sample.offset))
+                    .and_then(|_| self.spool().read_exact(&mut html))
                     .map_err(|error| self.failed(error))?;
                 file::write(&out.join(&path), Kind::Page, html)?;
                 row.report = Some(path);

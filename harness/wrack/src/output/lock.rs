@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, BufReader, Write};
 use std::ops::Range;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -17,6 +16,7 @@ use wrack_plain_text::text;
 use wrack_runner::Case;
 
 use super::file::{TEMPORARY, temporary, verify_folder};
+use super::platform::{self, FolderId};
 use crate::exit::Failure;
 
 /// A command that was just killed needs a moment to release its lock, so the next one tries for a second.
@@ -26,15 +26,14 @@ const PAUSE: Duration = Duration::from_millis(50);
 const CLAIM_EXTENSION: &str = "claim";
 const ADVICE: &str = "wait for it to finish, or choose another --out";
 
-/// The folders that this process has locked, by device and inode.
-static LOCKED: Mutex<BTreeMap<(u64, u64), File>> = Mutex::new(BTreeMap::new());
+/// The folders that this process has locked.
+static LOCKED: Mutex<BTreeMap<FolderId, File>> = Mutex::new(BTreeMap::new());
 
 /// Creates a folder, and keeps all other commands out of it until this process ends.
 pub fn lock_folder(path: &Path) -> Result<(), Failure> {
     let failed = |error: io::Error| Failure::file(path.display(), error);
     let folder = open(path).map_err(failed)?;
-    let metadata = folder.metadata().map_err(failed)?;
-    let identity = (metadata.dev(), metadata.ino());
+    let identity = platform::folder_id(path).map_err(failed)?;
     let mut locked = LOCKED.lock().unwrap_or_else(PoisonError::into_inner);
     if locked.contains_key(&identity) {
         return Ok(());
@@ -100,8 +99,8 @@ fn claim(out: &Path, wanted: &[ClaimedSeeds]) -> io::Result<Claim> {
     let folder = open(out)?;
     acquire(|| folder.try_lock_shared())?;
     let mut file = temporary(out, None)?;
-    acquire(|| file.as_file().try_lock())?;
     file.write_all(&serde_json::to_vec(wanted)?)?;
+    acquire(|| platform::hold(file.as_file()))?;
     let path = file.path().with_extension(CLAIM_EXTENSION);
     let claim = Claim { _file: file.persist(&path)?, _folder: folder, path };
     for entry in fs::read_dir(out)? {
@@ -129,7 +128,7 @@ fn is_claim(path: &Path) -> bool {
 /// The seeds of another command. The claim of a command that was killed is deleted.
 fn read_active(path: &Path) -> Vec<ClaimedSeeds> {
     let Ok(file) = File::open(path) else { return Vec::new() };
-    if !matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)) {
+    if !platform::is_held(&file) {
         let _ = fs::remove_file(path);
         return Vec::new();
     }
@@ -138,7 +137,7 @@ fn read_active(path: &Path) -> Vec<ClaimedSeeds> {
 
 fn open(folder: &Path) -> io::Result<File> {
     fs::create_dir_all(folder)?;
-    File::open(folder)
+    platform::open_folder_lock(folder)
 }
 
 #[expect(

@@ -2,8 +2,9 @@
 
 use std::fs::{self, Metadata};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::FileTypeExt;
-use std::path::{Path, PathBuf};
+use std::path::{Path, PathBuf, is_separator};
+
+use super::platform::is_stream;
 
 /// Linux follows as many symbolic links in one path.
 const LINKS_MAX: usize = 40;
@@ -28,7 +29,8 @@ impl Target {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => return Err(error),
         };
-        if metadata.as_ref().is_some_and(Metadata::is_dir) || path.to_string_lossy().ends_with('/')
+        if metadata.as_ref().is_some_and(Metadata::is_dir)
+            || path.to_string_lossy().ends_with(is_separator)
         {
             return Err(io::Error::other("this is a folder, but the output is a file"));
         }
@@ -49,7 +51,7 @@ impl Target {
         if metadata.is_file() {
             return Ok(Self::File(path, metadata));
         }
-        if metadata.file_type().is_fifo() || metadata.file_type().is_char_device() {
+        if is_stream(&metadata) {
             return Ok(Self::Stream);
         }
         Err(io::Error::other("this is a block device or a socket: name a file or a pipe"))

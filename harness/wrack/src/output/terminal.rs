@@ -3,7 +3,10 @@
 //! Text for people goes through [`show`]. On a terminal it is wrapped and, unless `NO_COLOR` is set, coloured.
 
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
-use std::os::fd::AsFd;
+#[cfg(unix)]
+use std::os::fd::AsFd as AsHandle;
+#[cfg(windows)]
+use std::os::windows::io::AsHandle;
 
 use anstyle::{AnsiColor, Style};
 use terminal_size::{Width, terminal_size_of};
@@ -46,7 +49,7 @@ pub fn show_diagnostic(document: impl Into<Document>) {
 }
 
 /// Lays a document out for a stream. `anstream` later removes the colours where they are not wanted.
-fn render(document: &Document, stream: impl AsFd + IsTerminal) -> String {
+fn render(document: &Document, stream: impl AsHandle + IsTerminal) -> String {
     let width = if stream.is_terminal() {
         terminal_size_of(stream).map_or(DEFAULT_WIDTH, |(Width(columns), _)| columns.into())
     } else {

@@ -1,7 +1,6 @@
 //! A game with its tokens, stored after each change so that a restarted server continues it.
 
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -56,7 +55,10 @@ impl Session {
     pub fn open(game: Game, folder: &Path, is_fresh: bool) -> Result<Self, Failure> {
         output::lock_folder(folder)?;
         // The file contains the tokens. Some file systems have no permissions.
-        let _ = fs::set_permissions(folder, Permissions::from_mode(0o700));
+        #[cfg(unix)]
+        let _ = fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700));
+        #[cfg(windows)]
+        notice!("note: anyone who can read {} can read this session's tokens", folder.display());
         let access = Access { port: 0, token: token()?, facilitator_token: token()? };
         let mut session =
             Self { game, path: folder.join("session.json"), access, stored: String::new() };
