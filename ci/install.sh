@@ -7,6 +7,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
+# shellcheck source=tools/targets.sh
+source tools/targets.sh
 
 has() {
     local program
@@ -16,21 +18,43 @@ has() {
     return 1
 }
 
+# from_conda_forge FOLDER PACKAGE...
+from_conda_forge() {
+    # micromamba stores its packages, and a list of its environments, in the home folder.
+    mkdir -p "$target/micromamba"
+    [ ! -f ~/.condarc ] || cp ~/.condarc "$target/micromamba"
+    HOME=$target/micromamba micromamba create --quiet --yes --channel conda-forge --prefix "$@"
+}
+
 # Debian has no package of cargo-deny, and compiling it takes minutes.
 if ! has cargo-deny "$target/cargo-deny/bin/cargo-deny"; then
     if has micromamba; then
-        # It keeps its packages, and a list of its environments, in the home.
-        mkdir -p "$target/micromamba"
-        [ ! -f ~/.condarc ] || cp ~/.condarc "$target/micromamba"
-        HOME=$target/micromamba micromamba create --quiet --yes --prefix "$target/cargo-deny" --channel conda-forge cargo-deny=0.19.0
+        from_conda_forge "$target/cargo-deny" cargo-deny=0.19.0
     elif [ "${WRACK_INSTALL:-}" = true ]; then
         cargo install --quiet --locked --debug --root "$target/cargo-deny" cargo-deny@0.19.0
     fi || echo "cargo-deny could not be installed"
 fi
 
-# The playground is built for WebAssembly.
-if [[ " $* " == *" --all "* && ${WRACK_INSTALL:-} = true ]] && has rustup; then
-    rustup target add wasm32-unknown-unknown || echo "Rust's WebAssembly target could not be installed"
+# The steps `platforms` and `playground` compile for other targets. A standard library works only with the compiler that
+# built it, so the fallback is a whole toolchain.
+install_targets() {
+    local version=1.96.0 triple libraries=()
+    if has_targets "$@" || [ -x "$cross_toolchain/bin/rustc" ]; then return; fi
+    if [ "${WRACK_INSTALL:-}" = true ] && has rustup && rustup target add "$@"; then return; fi
+    has micromamba || return 1
+    for triple; do
+        case $triple in
+            # Not every mirror has this library, so tools/platforms.sh builds it from source.
+            aarch64-unknown-linux-gnu) libraries+=("rust-src=$version") ;;
+            *) libraries+=("rust-std-$triple=$version") ;;
+        esac
+    done
+    rm -rf "$cross_toolchain"
+    from_conda_forge "$cross_toolchain" --no-deps "rust=$version" "rust-std-$(rustc --print host-tuple)=$version" "${libraries[@]}"
+}
+
+if [[ " $* " == *" --all "* ]]; then
+    install_targets wasm32-unknown-unknown "${platforms[@]}" || echo "Rust's targets for other platforms are not installed"
 fi
 
 # Sets `portable` to the missing packages that work in any folder, and `fixed` to the other missing ones. A path is given

@@ -213,6 +213,8 @@ each_step() {
     "$visit" packages all source "packages, installed in an empty folder" packages
     "$visit" templates all program "templates for CI systems" bash tools/templates.sh "$wrack" "$scratch/templates"
     "$visit" features all source "each feature of the library alone" bash tools/features.sh
+    "$visit" platforms all source "compile checks for macOS, Linux on Arm and Windows" bash tools/platforms.sh
+    "$visit" crates all source "crates from cargo package, built outside the checkout" python3 -B tools/crates.py
     "$visit" git-install all source "installation from a Git repository" installs_from_git
     "$visit" playground all program "playground: the same results in WebAssembly, and its page in a browser" \
         bash tools/playground-test.sh "$wrack" "$scratch" "$artifacts/playground"

@@ -14,8 +14,9 @@ triple=wasm32-unknown-unknown
 
 command -v node >/dev/null || { echo "install Node.js 18 or later (the package nodejs)" && exit 77; }
 command -v cargo >/dev/null || { echo "install Rust: https://rustup.rs" && exit 77; }
-[ -d "$(rustc --print target-libdir --target $triple)" ] ||
-    { echo "install Rust's WebAssembly target: rustup target add $triple" && exit 77; }
+# shellcheck source=tools/targets.sh
+source tools/targets.sh
+use_targets $triple
 
 # Panic messages must not publish your home folder. Checkers can be recursive, so they get the stack of a native thread.
 CARGO_ENCODED_RUSTFLAGS="--remap-path-prefix=${CARGO_HOME:-$HOME/.cargo}=cargo" \
