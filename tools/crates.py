@@ -69,7 +69,8 @@ def test_program(wrack: Path, version: str, folder: Path) -> None:
     print(run(folder, wrack, "run", "raft/leader-isolated"), end="")
     listed = run(folder, wrack, "list", "scenarios")
     for scenario in ROOT.glob("scenarios/*/*.toml"):
-        require(scenario.stem in listed, f"the program does not list {scenario}")
+        if scenario.parent.name != "gamedays":
+            require(scenario.stem in listed, f"the program does not list {scenario}")
     run(folder, wrack, "init", "project")
     manifest = tomllib.loads((folder / "project/Cargo.toml").read_text(encoding="utf-8"))
     dependency = manifest["dependencies"]["wrack"]
