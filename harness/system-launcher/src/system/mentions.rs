@@ -301,7 +301,25 @@ fn is_labelled(message: &Message, value: &str, labels: &BTreeSet<String>) -> Opt
     let is_distinct = value.len() >= DISTINCT_CHARS && value.contains(|c: char| c.is_ascii_digit());
     let has_label = |before: &str| is_distinct || ends_in_label(before, labels);
     let parts = [&message.start, &message.body].into_iter().chain(&message.fields);
-    parts.flat_map(|part| places(part, value).map(|at| has_label(&part[..at]))).max()
+    let is_log = message.to.is_none();
+    let found = parts
+        .flat_map(|part| places(part, value).map(|at| (&part[..at], &part[at + value.len()..])));
+    found
+        .filter_map(|(before, after)| {
+            let is_labelled = has_label(before);
+            let is_noise = !is_labelled && is_log && is_process_id(before, after);
+            (!is_noise).then_some(is_labelled)
+        })
+        .max()
+}
+
+/// Whether the number between these parts of a log line looks like a process id: `[7] FATAL`, `pid=7`, or Redis's `7:M`.
+fn is_process_id(before: &str, after: &str) -> bool {
+    let is_bracketed =
+        before.ends_with('[') && (after.starts_with("] ") || after.starts_with("]:"));
+    let is_prefix = before.is_empty() && after.starts_with(':');
+    let is_named = before.trim_end_matches([' ', '=', ':', '"']).to_lowercase().ends_with("pid");
+    is_bracketed || is_prefix || is_named
 }
 
 /// The offsets at which a text has the value, and not a longer word or number.
@@ -358,6 +376,8 @@ mod tests {
         check("7", None, &["order 17", "order 7.5", "10.77.0.7", "12:7", "$7 payload", "k7"]);
         check("7", Some(true), &["job:k0_7", "PUT /k0/7"]);
         check("7", Some(false), &["job:k10_7", "k0 3 7"]);
+        check("7", None, &["UTC [7] FATAL: starting up", "app[7]: done", "7:M ready", "(PID 7)"]);
+        check("7", Some(true), &["UTC [7] LOG: order 7", "orders [7] failed"]);
         check("ch_91ab", Some(true), &["refund ch_91ab"]);
     }
 }
