@@ -386,7 +386,7 @@ pub trait Visitor {
     type Output;
 
     /// Runs the action for the model `M`; `new` creates new values of it.
-    fn visit<M: Model>(self, new: impl Fn() -> M) -> Self::Output;
+    fn visit<M: Model + 'static>(self, new: impl Fn() -> M) -> Self::Output;
 }
 
 macro_rules! models {

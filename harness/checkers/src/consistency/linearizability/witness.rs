@@ -4,6 +4,7 @@
 //! search forgets how it reached a configuration. The search here remembers that. An order is known
 //! to exist, so it need not be complete. Knowledge about later events ([`heuristic`]) guides it.
 
+mod erased;
 mod heuristic;
 mod walk;
 
@@ -17,6 +18,7 @@ use wrack_sequential::{Model, ModelError, Specification, Visitor};
 use super::call::{Task, calls};
 use super::{containers, keys, unordered_queue};
 use crate::Evidence;
+use erased::ErasedModel;
 use heuristic::{Heuristic, Lookahead};
 use walk::witness;
 
@@ -77,11 +79,14 @@ fn of_register(task: Task<'_>) -> Found {
 impl Visitor for Task<'_> {
     type Output = Found;
 
-    fn visit<M: Model>(self, new: impl Fn() -> M) -> Found {
-        let mut model = self.specification.started(new())?;
-        let calls = calls(&mut model, self.operations)?;
-        let ranks = heuristic::ranks(self.specification, self.operations)?;
-        let heuristic = Heuristic { ranks, lookahead: None };
-        Ok(witness(&model, &calls, heuristic, self.states_max))
+    fn visit<M: Model + 'static>(self, new: impl Fn() -> M) -> Found {
+        of_any_model(self, ErasedModel::new(self.specification.started(new())?))
     }
+}
+
+fn of_any_model(task: Task<'_>, mut model: ErasedModel) -> Found {
+    let calls = calls(&mut model, task.operations)?;
+    let ranks = heuristic::ranks(task.specification, task.operations)?;
+    let heuristic = Heuristic { ranks, lookahead: None };
+    Ok(witness(&model, &calls, heuristic, task.states_max))
 }
