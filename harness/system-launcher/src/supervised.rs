@@ -261,7 +261,7 @@ fn perform<T: DeserializeOwned>(
     };
     let answer = output
         .and_then(|output| {
-            let answer = serde_json::from_slice::<Result<T, Failed>>(&output);
+            let answer = parse_json::<Result<T, Failed>>(&output);
             answer.map_err(|error| error.to_string())?.map_err(with_logs)
         })
         .map_err(|refusal: Refusal| refusal.map(explain))?;
@@ -345,4 +345,9 @@ fn moments(report: &Report, faults_ns: u64) -> Vec<Moment> {
     let early = report.firsts.iter().filter(|(ns, _)| ns + BRANCH_NEEDS_NS < faults_ns);
     let first = BTreeMap::from_iter(early.rev().map(|(ns, id)| (*id, ns / 1_000)));
     first.into_iter().map(Moment::from).collect()
+}
+
+/// Like `serde_json::from_slice`, which would compile a second deserialiser for every type that is also read from a string.
+fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
+    serde_json::from_str(str::from_utf8(bytes).map_err(serde::de::Error::custom)?)
 }

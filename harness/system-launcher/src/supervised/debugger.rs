@@ -53,7 +53,7 @@ pub(super) fn note(input: &Input, resume_config: ResumeConfig, report: &Report) 
 
 /// `None` if the run was given up.
 fn trace_hash(report: &Report) -> Option<String> {
-    let ran = serde_json::from_slice::<Result<Ran, Failed>>(report.output.as_ref()?).ok()?.ok()?;
+    let ran = super::parse_json::<Result<Ran, Failed>>(report.output.as_ref()?).ok()?.ok()?;
     Some(format!("{:016x}", Digest::of(&(ran.record.recording.trace_hash, &report.calls))))
 }
 
@@ -77,8 +77,7 @@ impl Attempt {
         announce: impl Fn(&str, &[String], u64),
     ) -> io::Result<Result<String, String>> {
         let Attachment { member, program, at_ns, listener } = attachment;
-        let (mut input, mut listener) =
-            (serde_json::from_slice::<Input>(&self.input)?, Some(listener));
+        let (mut input, mut listener) = (super::parse_json::<Input>(&self.input)?, Some(listener));
         input.setup.debugged =
             Some(Debugged { member: NodeId(member), program: program.map(Into::into), at_ns });
         let report = console::supervise(&input, self.resume_config, |notice, console| {

@@ -121,7 +121,7 @@ fn direct(catalogue: &Catalogue) -> Result<i32, Box<dyn Error>> {
     let earlier = startup.as_ref().map(|it| it.run_supervised(new_plan)).transpose();
     // With a snapshot, each run continues from here.
     ask::<()>(&Request::Started);
-    let Job { scenario, seed, is_traced, task } = serde_json::from_slice(&fs::read(JOB)?)?;
+    let Job { scenario, seed, is_traced, task } = super::parse_json(&fs::read(JOB)?)?;
     let designs = crate::register(catalogue.clone(), scenario.system().expect("it has one"));
     let design = designs.of(&scenario);
     let case = Case { scenario: &scenario, design, variant: &scenario.variants[0] };
@@ -145,7 +145,7 @@ fn direct(catalogue: &Catalogue) -> Result<i32, Box<dyn Error>> {
 /// The faults and operations of another job, if that continues from a snapshot of this moment.
 fn new_plan() -> Option<Plan> {
     let text = ask::<bool>(&Request::Awake).then(|| fs::read(JOB).expect("it has been written"))?;
-    let Job { scenario, .. } = serde_json::from_slice(&text).expect("it is a job");
+    let Job { scenario, .. } = super::parse_json(&text).expect("it is a job");
     let Scenario { faults, operations, workload, nodes, .. } = scenario;
     let explicit = |all: Vec<_>| wrack_workloads::explicit(&all, workload.clients, &nodes);
     Some(Plan { faults, operations: operations.map(explicit).unwrap_or_default() })
