@@ -1,4 +1,5 @@
 //! Keeps the last packets that the switch has delivered.
+#![cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux has a switch"))]
 
 use std::collections::VecDeque;
 
@@ -21,7 +22,6 @@ pub struct Tapped {
     pub packet: Vec<u8>,
 }
 
-#[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux has a switch"))]
 pub(crate) struct Tap {
     opened_ns: u64,
     bytes: usize,

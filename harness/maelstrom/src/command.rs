@@ -29,6 +29,7 @@ const FIRST_LINE_MAX: u64 = 256;
 
 /// A program with its arguments and environment variables.
 #[derive(Debug)]
+#[cfg_attr(not(unix), expect(dead_code, reason = "only Unix can start the program"))]
 pub(crate) struct Command {
     pub words: Vec<PathBuf>,
     pub environment: Vec<(String, String)>,

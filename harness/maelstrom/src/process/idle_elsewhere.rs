@@ -8,7 +8,6 @@ use rustix::process::Pid;
 /// What a program does.
 pub(crate) enum Rest {
     Busy,
-    #[expect(dead_code, reason = "only Linux shows it")]
     Idle,
     Timer(String),
 }

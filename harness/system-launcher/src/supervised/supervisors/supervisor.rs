@@ -9,7 +9,9 @@ use std::time::SystemTime;
 use serde::Serialize;
 use wrack_virtual_time::{Report, Restored, ResumeConfig};
 
-use crate::supervised::director::{Input, SUPERVISOR};
+use crate::supervised::director::Input;
+#[cfg(unix)]
+use crate::supervised::director::SUPERVISOR;
 use crate::supervised::script::Script;
 
 /// A file, and the time of its last change. That of a folder changes with each result in it.
