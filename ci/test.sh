@@ -81,9 +81,8 @@ cargo_test() {
     cargo test "${build[@]}" --no-fail-fast "$@"
 }
 
-# Huge pages make the compiler faster.
 build_all() {
-    MALLOC_CONF=thp:always,metadata_thp:always cargo build "${build[@]}" "${targets[@]}" --keep-going "$@"
+    cargo build "${build[@]}" "${targets[@]}" --keep-going "$@"
 }
 
 # Cargo repeats the messages of crates that it has built before.

@@ -1,9 +1,12 @@
 //! Generates the tables of built-in files: all scenarios, game days and systems, the gate's policy and the symptoms.
+//! Also chooses the program's linker options.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 fn main() {
+    shrink_program();
     // A package contains copies in `built-in`, which Cargo makes from the symbolic links there. Git on Windows checks
     // links out as text files by default, so a checkout uses the originals.
     let is_package =
@@ -61,6 +64,31 @@ fn main() {
 fn write(name: &str, code: &str) {
     let out = std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR");
     std::fs::write(Path::new(&out).join(name), code).expect("cargo creates OUT_DIR");
+}
+
+/// Makes a release build a sixth smaller, by merging identical functions and packing relocations. The first needs lld, and
+/// the second glibc 2.36, so each option is tried on an empty program.
+fn shrink_program() {
+    let variable = |name| std::env::var_os(name).unwrap_or_default();
+    // The trial says nothing about another target or another linker.
+    let is_default_linker = variable("HOST") == variable("TARGET")
+        && variable("RUSTC_LINKER").is_empty()
+        && variable("CARGO_ENCODED_RUSTFLAGS").is_empty();
+    if !cfg!(target_os = "linux") || variable("PROFILE") != "release" || !is_default_linker {
+        return;
+    }
+    let out = PathBuf::from(variable("OUT_DIR"));
+    let source = out.join("empty.rs");
+    let program = out.join("empty");
+    std::fs::write(&source, "fn main() {}").expect("cargo creates OUT_DIR");
+    let succeeds = |command: &mut Command| command.output().is_ok_and(|end| end.status.success());
+    for option in ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"] {
+        let mut compile = Command::new(variable("RUSTC"));
+        compile.arg(&source).arg("-o").arg(&program).arg(format!("-Clink-arg={option}"));
+        if succeeds(&mut compile) && succeeds(&mut Command::new(&program)) {
+            println!("cargo::rustc-link-arg-bins={option}");
+        }
+    }
 }
 
 /// A constant with the names and texts of the files in a folder.
