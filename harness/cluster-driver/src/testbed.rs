@@ -161,7 +161,7 @@ impl Testbed {
     }
 
     /// Counts the effects of faults since the last call: affected frames, or milliseconds in which a member was paused, its
-    /// disk was full or its clock was wrong.
+    /// disk was full or its clock was wrong. Such a duration counts in full once it has overlapped an operation.
     pub fn count(&mut self) {
         let was_busy = self.take_was_busy();
         self.count_full_disks(was_busy);
@@ -170,10 +170,10 @@ impl Testbed {
         for (fault, until_ns) in pauses.chain(wrong) {
             self.shared.record(|recorder, now| {
                 let passed_ms = (now - *until_ns) / MILLISECOND;
-                if was_busy {
+                if was_busy || recorder.effect(fault).count > 0 {
                     recorder.touch_span(fault, passed_ms, (now, now));
+                    *until_ns += passed_ms * MILLISECOND;
                 }
-                *until_ns += passed_ms * MILLISECOND;
             });
         }
         for (fault, before) in &mut self.links {

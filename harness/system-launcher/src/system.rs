@@ -304,6 +304,7 @@ fn name_effect(fault: &mut ResolvedFault, system: &System, targets: u64) {
         Some(FaultKind::ClockStep | FaultKind::Drift) => {
             fault.unit = "milliseconds with a wrong clock".into()
         }
+        Some(FaultKind::Pause) => fault.unit = "milliseconds paused".into(),
         Some(FaultKind::BitRot) => fault.unit = "places damaged".into(),
         // These count only where they have acted.
         None if matches!(fault.kind.as_str(), JOIN | LEAVE) => {}

@@ -24,8 +24,11 @@ impl Testbed {
                 // What a write has left out stays missing, so it counts even if no operation is open now.
                 if has_refused {
                     recorder.touch_span(*fault, full_ms.max(1), (counted.until_ns, now));
-                } else if was_busy {
+                } else if was_busy || recorder.effect(*fault).count > 0 {
                     recorder.touch_span(*fault, full_ms, (now, now));
+                } else if is_full {
+                    // This time counts as soon as an operation overlaps the fault.
+                    return;
                 }
                 counted.until_ns += passed_ms * MILLISECOND;
             });

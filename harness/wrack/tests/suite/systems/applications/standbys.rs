@@ -80,8 +80,8 @@ fn a_fault_on_one_port_leaves_the_other_ports_alone() {
 
 #[test]
 fn a_fault_has_an_effect_on_requests_that_are_rare_and_quick() {
-    let fault =
-        "[[fault]]\nkind = 'latency'\ntarget = 'n1'\ndelay = '100us'\nat = '0s'\nfor = '1500ms'";
+    let fault = "[[fault]]\nkind = 'latency'\ntarget = 'n1'\ndelay = '100us'\nat = '0s'\nfor = '1500ms'\n\
+                 [[fault]]\nkind = 'clock-step'\ntarget = 'n1'\noffset = '5s'\nat = '200ms'\nfor = '1s'";
     let Some(shop) = store(1, "421", fault) else { return };
     shop.expect("run ./case.toml -v --set workload.rate=10/s", 0, &["messages delayed"]);
     let result: serde_json::Value =
@@ -90,6 +90,8 @@ fn a_fault_has_an_effect_on_requests_that_are_rare_and_quick() {
     // Each request needs at least one packet in each direction.
     assert!(count("operations_open") >= 5, "{}", result["faults"]);
     assert!(count("effect") >= 2 * count("operations_open"), "{}", result["faults"]);
+    let wrong_clock_ms = result["faults"][1]["effect"].as_u64().unwrap();
+    assert!((995..=1_005).contains(&wrong_clock_ms), "{wrong_clock_ms}");
 }
 
 /// The same store behind a client program that answers a mismatch with this JSON.
