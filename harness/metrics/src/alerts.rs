@@ -17,7 +17,7 @@ use wrack_history::picture::{Budget, Burn};
 use wrack_history::run::Slo;
 use wrack_history::served::due;
 use wrack_history::setting::percent;
-use wrack_plain_text::text::share_rounded_up;
+use wrack_plain_text::text::budget_share;
 use wrack_scenario::{Alerting, Scenario};
 
 use super::{Fold, Observed, Samples, clients};
@@ -244,7 +244,7 @@ impl<'a> Traffic<'a> {
         let of_period =
             self.alerting.share_spent(failed, total, self.load_ns.end - self.load_ns.start);
         let days = self.alerting.days();
-        let [of_run, of_period] = [spent, of_period.into()].map(share_rounded_up);
+        let [of_run, of_period] = [spent, of_period.into()].map(budget_share);
         let spent = u64::try_from(spent).unwrap_or(u64::MAX);
         let enough = total >= self.alerting.events_min;
         let objective = percent(self.alerting.objective_per_million);
@@ -451,7 +451,10 @@ mod tests {
     fn a_budget_that_is_spent_exactly_is_met() {
         let slo = Traffic::from_run(&run(10, |ns| ns == 0), &ALERTING).budget();
         assert_eq!(slo.met, Some(true));
-        assert_eq!(slo.observed, "100% (1 of 1000 failed; 0.01% of the budget of 30 days)");
+        assert_eq!(
+            slo.observed,
+            "100% (1 of 1000 failed; less than 0.01% of the budget of 30 days)"
+        );
     }
 
     /// Five nines allow 25.92 s in 30 days.

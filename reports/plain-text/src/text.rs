@@ -90,6 +90,15 @@ pub fn share_rounded_up(per_million: u128) -> String {
     }
 }
 
+/// The share of an error budget that was spent. Rounding up would overstate a tiny share many times over.
+pub fn budget_share(per_million: u128) -> String {
+    if (1..100).contains(&per_million) {
+        "less than 0.01%".into()
+    } else {
+        share_rounded_up(per_million)
+    }
+}
+
 /// Writes a point in time to the millisecond, or `never`.
 pub fn moment(ns: u64) -> String {
     if ns == u64::MAX { "never".into() } else { wrack_history::duration::seconds(ns) }
