@@ -307,19 +307,22 @@ fn is_labelled(message: &Message, value: &str, labels: &BTreeSet<String>) -> Opt
     found
         .filter_map(|(before, after)| {
             let is_labelled = has_label(before);
-            let is_noise = !is_labelled && is_log && is_process_id(before, after);
+            let is_noise = is_log && is_process_id(before, after, is_labelled);
             (!is_noise).then_some(is_labelled)
         })
         .max()
 }
 
 /// Whether the number between these parts of a log line looks like a process id: `[7] FATAL`, `pid=7`, or Redis's `7:M`.
-fn is_process_id(before: &str, after: &str) -> bool {
+fn is_process_id(before: &str, after: &str, is_labelled: bool) -> bool {
     let is_bracketed =
         before.ends_with('[') && (after.starts_with("] ") || after.starts_with("]:"));
     let is_prefix = before.is_empty() && after.starts_with(':');
-    let is_named = before.trim_end_matches([' ', '=', ':', '"']).to_lowercase().ends_with("pid");
-    is_bracketed || is_prefix || is_named
+    let name =
+        before.trim_end_matches([' ', '=', ':', '"']).rsplit(|c: char| !c.is_alphabetic()).next();
+    // `PID` would pass for the label `id`.
+    let is_named = name.is_some_and(|name| name.eq_ignore_ascii_case("pid"));
+    is_named || !is_labelled && (is_bracketed || is_prefix)
 }
 
 /// The offsets at which a text has the value, and not a longer word or number.
@@ -377,7 +380,7 @@ mod tests {
         check("7", Some(true), &["job:k0_7", "PUT /k0/7"]);
         check("7", Some(false), &["job:k10_7", "k0 3 7"]);
         check("7", None, &["UTC [7] FATAL: starting up", "app[7]: done", "7:M ready", "(PID 7)"]);
-        check("7", Some(true), &["UTC [7] LOG: order 7", "orders [7] failed"]);
+        check("7", Some(true), &["UTC [7] LOG: order 7", "orders [7] failed", "shopId=7"]);
         check("ch_91ab", Some(true), &["refund ch_91ab"]);
     }
 }
