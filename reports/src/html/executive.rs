@@ -303,7 +303,7 @@ fn budget(run: &Run) -> Option<Tile> {
     let period_ns = u64::from(PERIOD_DAYS) * 24 * 3_600 * SECOND;
     let allowed_ns = period_ns / 1_000_000 * u64::from(1_000_000_u32.saturating_sub(target));
     let of_period = (spent_ns * 1_000_000).checked_div(allowed_ns.into())?;
-    let of_period = text::budget_share(of_period);
+    let of_period = text::budget_share(of_period.max(u128::from(served < all)));
     let allowed = u128::from(all) * u128::from(1_000_000 - target);
     let of_run = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed);
     Some(Tile {
