@@ -316,6 +316,14 @@ mod tests {
     }
 
     #[test]
+    fn session_guarantees_judge_siblings() {
+        let codes = ALL.iter().map(|guarantee| guarantee.info.code);
+        for code in codes.filter(|code| crate::sessions::is_one(code)) {
+            assert!(wrack_guarantees::judges_siblings(code), "{code}");
+        }
+    }
+
+    #[test]
     fn each_model_has_its_applicable_guarantees() {
         let codes = |model, functions: &[&str]| -> Vec<&str> {
             let applies = ALL.iter().filter(|guarantee| guarantee.applies(model, functions));

@@ -15,6 +15,15 @@ const SESSION: Profile = Profile {
     ..Profile::USUAL
 };
 
+/// What the two time bounds on staleness share.
+const STALENESS_BOUND: Profile = Profile {
+    broken: "a read is too stale",
+    applies: |all| all.can_lag() || all.model == "kv" && !all.append_texts(),
+    is_final: true,
+    is_relaxed: true,
+    ..Profile::USUAL
+};
+
 /// What the isolation levels share. Their synonyms are the names that Elle and Adya use for the same definitions.
 const ISOLATION_LEVEL: Profile = Profile {
     needs: Needs::Sessions,
@@ -117,11 +126,7 @@ pub static PROFILES: &[Profile] = &[
         code: "DELTA",
         name: "delta-atomicity",
         synonyms: &["delta-atomic"],
-        broken: "a read is too stale",
-        applies: |all| all.can_lag() || all.model == "kv" && !all.append_texts(),
-        is_final: true,
-        is_relaxed: true,
-        ..Profile::USUAL
+        ..STALENESS_BOUND
     },
     Profile {
         code: "DRIFT",
@@ -407,15 +412,7 @@ pub static PROFILES: &[Profile] = &[
         broken: "not strong-session-snapshot-isolation",
         ..ISOLATION_LEVEL
     },
-    Profile {
-        code: "STALE",
-        name: "bounded-staleness",
-        broken: "a read is too stale",
-        applies: |all| all.can_lag() || all.model == "kv" && !all.append_texts(),
-        is_final: true,
-        is_relaxed: true,
-        ..Profile::USUAL
-    },
+    Profile { code: "STALE", name: "bounded-staleness", ..STALENESS_BOUND },
     Profile {
         code: "STSI",
         name: "strong-snapshot-isolation",

@@ -6,6 +6,7 @@ mod naive;
 mod random;
 
 use proptest::prelude::{ProptestConfig, any, proptest};
+use wrack_guarantees::profile::Needs;
 use wrack_history::{Operation, Value, Verdict};
 
 use super::answer::Answer;
@@ -270,5 +271,17 @@ fn random_histories_keep_and_break_every_level() {
             let free = style == Style::Register && info.level == Level::ReadUncommitted;
             assert!((20..=390).contains(kept) || free, "{style:?} {}: {kept} of 400", info.name);
         }
+    }
+}
+
+#[test]
+fn the_profiles_agree_with_the_levels_and_styles() {
+    for info in ALL {
+        let needs_times = matches!(crate::profile(info.code).needs, Needs::Times);
+        assert_eq!(needs_times, info.level.has_real_time(), "{}", info.code);
+    }
+    for model in wrack_sequential::ALL {
+        let has_style = Style::of(model.name).is_some();
+        assert_eq!(wrack_guarantees::is_transactional(model.name), has_style, "{}", model.name);
     }
 }
