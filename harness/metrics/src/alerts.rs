@@ -17,7 +17,7 @@ use wrack_history::picture::{Budget, Burn};
 use wrack_history::run::Slo;
 use wrack_history::served::due;
 use wrack_history::setting::percent;
-use wrack_plain_text::text::budget_share;
+use wrack_plain_text::text::share_used;
 use wrack_scenario::{Alerting, Scenario};
 
 use super::{Fold, Observed, Samples, clients};
@@ -244,7 +244,7 @@ impl<'a> Traffic<'a> {
         let of_period =
             self.alerting.share_spent(failed, total, self.load_ns.end - self.load_ns.start);
         let days = self.alerting.days();
-        let [of_run, of_period] = [spent, of_period.into()].map(budget_share);
+        let [of_run, of_period] = [spent, of_period.into()].map(share_used);
         let spent = u64::try_from(spent).unwrap_or(u64::MAX);
         let enough = total >= self.alerting.events_min;
         let objective = percent(self.alerting.objective_per_million);

@@ -12,7 +12,7 @@ use wrack_history::picture::Metric;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::served::due;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation, Run, Verdict};
-use wrack_plain_text::text::budget_share;
+use wrack_plain_text::text::share_used;
 use wrack_scenario::slo::{BUDGET_SPENT, DRAIN_TIME, THROUGHPUT, TIME_TO_ALERT};
 use wrack_scenario::{Bound, Objective, Scenario};
 
@@ -280,7 +280,7 @@ fn with_context(mut slo: Slo, objective: &Objective, run: &Run) -> Slo {
         && let Some(budget) = objective.implied_budget()
         && let Ok(spending) = Spending::of(run, objective, budget)
     {
-        let share = budget_share(spending.per_million().into());
+        let share = share_used(spending.per_million().into());
         slo = clients::remark(slo, &format!("spent {share} of the {days}-day error budget"));
     }
     if clients::needs_open_pace(objective) {

@@ -3,7 +3,7 @@
 use wrack_history::duration::{self, MICROSECOND, MILLISECOND, SECOND};
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::setting::percent;
-use wrack_plain_text::text::{count, counted, percent_beside, share_rounded_up};
+use wrack_plain_text::text::{count, counted, percent_beside, share_used};
 use wrack_scenario::Bound;
 
 /// The minimum number of events for judging a share or a quantile.
@@ -236,7 +236,7 @@ impl Observed {
                 format!("{pending} pending, {rise:+} in the last quarter ({samples} samples)")
             }
             Self::Ratio { per_million, beside, .. } => {
-                format!("{} ({beside})", share_rounded_up((*per_million).into()))
+                format!("{} ({beside})", share_used((*per_million).into()))
             }
             Self::Rate { events, ns } => {
                 let tenths = events * SECOND * 10 / ns;

@@ -90,8 +90,8 @@ pub fn share_rounded_up(per_million: u128) -> String {
     }
 }
 
-/// The share of an error budget that was spent. Rounding up would overstate a tiny share many times over.
-pub fn budget_share(per_million: u128) -> String {
+/// The share of an error budget or a capacity that was used. Rounding up would overstate a tiny share many times over.
+pub fn share_used(per_million: u128) -> String {
     if (1..100).contains(&per_million) {
         "less than 0.01%".into()
     } else {

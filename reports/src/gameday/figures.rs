@@ -140,7 +140,7 @@ fn budget(run: &Run) -> Figure {
             return Figure::new("unknown", &slo.observed);
         };
         let note = format!("of this run's budget: {}", slo.observed);
-        return Figure::new(text::budget_share(spent.number.into()), note);
+        return Figure::new(text::share_used(spent.number.into()), note);
     }
     if Demand::pacing_of(run).is_none_or(|pacing| pacing == Pacing::TooFast) {
         return Figure::new("unknown", no_budget(run));
@@ -155,9 +155,9 @@ fn budget(run: &Run) -> Figure {
     let spent = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed.max(1));
     let alerting = Alerting::new(objective);
     let of_period = alerting.share_spent(all - served, all, run.phases.quiet_end_ns);
-    let of_period = text::budget_share(of_period.into());
+    let of_period = text::share_used(of_period.into());
     Figure::new(
-        text::budget_share(spent),
+        text::share_used(spent),
         format!(
             "of this run's budget: {failed}; {of_period} of the budget of {} days; {}",
             alerting.days(),

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
-use wrack_history::duration::SECOND;
 use wrack_history::extent::Extent;
 use wrack_history::gate::Unit;
 use wrack_history::mechanism::Mechanism;
@@ -17,7 +16,7 @@ use wrack_history::served::{
 use wrack_history::setting::percent;
 use wrack_history::{FaultKind, Operation, Run, Verdict};
 use wrack_plain_text::{extent, objective};
-use wrack_scenario::slo::PERIOD_DAYS;
+use wrack_scenario::slo::{Alerting, PERIOD_DAYS};
 
 use super::context::RunContext;
 use super::impact::{self, Tile};
@@ -299,16 +298,16 @@ fn budget(run: &Run) -> Option<Tile> {
     let demand = run.demand.as_ref().filter(|_| Demand::pacing_of(run) == Some(Pacing::Open))?;
     let (served, all) = availability(due(run));
     let load_ns = run.phases.quiet_end_ns.saturating_sub(demand.from_ns);
-    let spent_ns = (u128::from(all - served) * u128::from(load_ns)).checked_div(all.into())?;
-    let period_ns = u64::from(PERIOD_DAYS) * 24 * 3_600 * SECOND;
-    let allowed_ns = period_ns / 1_000_000 * u64::from(1_000_000_u32.saturating_sub(target));
-    let of_period = (spent_ns * 1_000_000).checked_div(allowed_ns.into())?;
-    let of_period = text::budget_share(of_period.max(u128::from(served < all)));
-    let allowed = u128::from(all) * u128::from(1_000_000 - target);
+    let allowed = u128::from(all) * u128::from(1_000_000_u32.saturating_sub(target));
+    if allowed == 0 {
+        return None;
+    }
+    let of_period = Alerting::new(target).share_spent(all - served, all, load_ns);
+    let of_period = text::share_used(of_period.into());
     let of_run = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed);
     Some(Tile {
         name: "Error budget spent",
-        value: text::share_rounded_up(of_run),
+        value: text::share_used(of_run),
         words: format!(
             "of the failures that {} availability allows in this test; {of_period} of a {PERIOD_DAYS}-day budget",
             percent(target)

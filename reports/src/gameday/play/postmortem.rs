@@ -351,6 +351,6 @@ impl PlayedStep {
 fn budget(score: &Score) -> String {
     let Some(budget) = score.budget else { return "unknown: too few requests".into() };
     let spent = budget.share_spent(score.failed, score.requests, score.intervals.end_ns());
-    let share = text::budget_share(spent.into());
+    let share = text::share_used(spent.into());
     format!("{share} of {} days at {}", budget.days(), percent(budget.objective_per_million))
 }
