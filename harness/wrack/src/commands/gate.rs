@@ -11,6 +11,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use chrono::{DateTime, Datelike, Utc};
 use wrack_gate::{Baseline, Context, Known, METRICS, Observed, Observer, Problem, decide};
 use wrack_history::gate::{Class, Gate, Level};
 use wrack_history::sort::OrderBy;
@@ -333,36 +334,6 @@ fn write_baseline(path: &Path, gate: &Gate, baseline: &Baseline) -> Result<(), F
 /// The current date in UTC, which decides whether an allowed anomaly has expired.
 #[expect(clippy::disallowed_methods, reason = "allowances expire in real time; no run reads it")]
 pub(super) fn today() -> Date {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
-    date(since.map_or(0, |since| since.as_secs() / 86_400))
-}
-
-/// The date that is this number of days after 1970-01-01.
-///
-/// Source: Hinnant, "chrono-compatible low-level date algorithms", `civil_from_days`. Years begin in March there, so
-/// that the leap day is the last day of a year.
-fn date(days: u64) -> Date {
-    let days = days + 719_468;
-    let (era, day) = (days / 146_097, days % 146_097);
-    let year = (day - day / 1_460 + day / 36_524 - day / 146_096) / 365;
-    let day = day - (365 * year + year / 4 - year / 100);
-    let month = (5 * day + 2) / 153;
-    let day = day - (153 * month + 2) / 5 + 1;
-    let (month, more) = if month < 10 { (month + 3, 0) } else { (month - 9, 1) };
-    Date { year: (era * 400 + year + more) as u16, month: month as u8, day: day as u8 }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::date;
-
-    #[test]
-    fn days_have_their_dates() {
-        let check = |days, expected: &str| assert_eq!(date(days).to_string(), expected);
-        check(0, "1970-01-01");
-        check(11_016, "2000-02-29");
-        check(20_777, "2026-11-20");
-        check(47_540, "2100-02-28");
-        check(47_541, "2100-03-01");
-    }
+    let now = DateTime::<Utc>::from(SystemTime::now());
+    Date { year: now.year() as u16, month: now.month() as u8, day: now.day() as u8 }
 }
