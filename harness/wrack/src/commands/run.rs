@@ -322,7 +322,7 @@ fn group_summary(group: &Group, case: Case<'_>, is_verbose: bool) -> Document {
 
 /// The default values that the scenario uses.
 fn defaults(scenario: &Scenario) -> String {
-    let mut text = format!("{}: default values in use\n", scenario.path);
+    let mut text = format!("{}: defaults for the keys that it omits\n", scenario.path);
     for (key, value) in &scenario.defaults {
         writeln!(text, "  {key} = {value}").expect("writing to a string succeeds");
     }
