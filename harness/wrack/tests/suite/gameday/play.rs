@@ -205,7 +205,7 @@ fn tier_ci_no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
             assert!(page.contains("Latency over time"));
             let page = page.to_lowercase().replace("default", "").replace("is-lossy", "");
             // The logs and the change log are evidence, so they may name a deploy or a restore.
-            let evidence = between(&page, "<div class=\"evidence\">", "<details");
+            let evidence = between(&page, "<div class=\"evidence\">", "</section>\n</div>");
             let kinds = result["faults"]
                 .as_array()
                 .unwrap()
