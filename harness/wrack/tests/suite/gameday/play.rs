@@ -203,7 +203,11 @@ fn tier_ci_no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
             let result = folder.path().join(step["result"].as_str().unwrap()).join("result.json");
             let (page, result) = (read(&format!("dashboard-{number}.html")), read_json(result));
             assert!(page.contains("Latency over time"));
-            let page = page.to_lowercase().replace("default", "").replace("is-lossy", "");
+            let mut page = page.to_lowercase();
+            // These contain a forbidden word, but give nothing away.
+            for harmless in ["because", "default", "is-lossy", "stays healthy"] {
+                page = page.replace(harmless, "");
+            }
             // The logs and the change log are evidence, so they may name a deploy or a restore.
             let evidence = between(&page, "<div class=\"evidence\">", "</section>\n</div>");
             let kinds = result["faults"]
