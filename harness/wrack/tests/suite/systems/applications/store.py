@@ -10,6 +10,8 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 address, manner, *addresses = sys.argv[1:]
 leader = addresses[-1]
 values = {}
+# The default backlog of 5 can overflow while Wrack stalls the server, and requests then time out.
+HTTPServer.request_queue_size = 128
 
 
 class Api(BaseHTTPRequestHandler):
