@@ -203,11 +203,7 @@ fn tier_ci_no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
             let result = folder.path().join(step["result"].as_str().unwrap()).join("result.json");
             let (page, result) = (read(&format!("dashboard-{number}.html")), read_json(result));
             assert!(page.contains("Latency over time"));
-            let mut page = page.to_lowercase();
-            // These contain a forbidden word, but give nothing away.
-            for harmless in ["because", "default", "is-lossy", "stays healthy"] {
-                page = page.replace(harmless, "");
-            }
+            let page = without_harmless_words(&page);
             // The logs and the change log are evidence, so they may name a deploy or a restore.
             let evidence = between(&page, "<div class=\"evidence\">", "</section>\n</div>");
             let kinds = result["faults"]
@@ -222,10 +218,22 @@ fn tier_ci_no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
                 assert!(!page.replace(evidence, "").contains(word), "{path:?}, {number}: {word}");
             }
             for answer in answers(step, &result) {
-                assert!(!page.contains(&answer.to_lowercase()), "{path:?}, {number}: {answer}");
+                assert!(
+                    !page.contains(&without_harmless_words(answer)),
+                    "{path:?}, {number}: {answer}"
+                );
             }
         }
     }
+}
+
+/// The text in lower case, without the phrases that contain a forbidden word but give nothing away.
+fn without_harmless_words(text: &str) -> String {
+    let mut text = text.to_lowercase();
+    for harmless in ["because", "default", "is-lossy", "stays healthy"] {
+        text = text.replace(harmless, "");
+    }
+    text
 }
 
 fn answers<'a>(step: &'a Value, result: &'a Value) -> impl Iterator<Item = &'a str> {
