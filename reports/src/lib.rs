@@ -11,6 +11,7 @@ mod bars;
 mod blast;
 mod check;
 mod cycle;
+mod error_budget;
 mod export;
 mod gameday;
 mod gate;

@@ -6,15 +6,14 @@
 use askama::Template;
 use wrack_history::duration::SECOND;
 use wrack_history::picture::Budget;
-use wrack_history::served::{
-    Demand, Ending, Pacing, availability, due, longest_recovery, time_without_service,
-};
+use wrack_history::served::{Demand, Ending, Pacing, longest_recovery, time_without_service};
 use wrack_history::setting::percent;
 use wrack_history::{Run, Verdict};
 use wrack_scenario::Alerting;
 
 use super::dashboard::{Dashboard, alerts};
 use super::symptoms::{self, Symptom};
+use crate::error_budget::Traffic;
 use crate::text;
 
 pub(super) const TIME_TO_RECOVER: &str = "Time to recover";
@@ -145,19 +144,15 @@ fn budget(run: &Run) -> Figure {
     if Demand::pacing_of(run).is_none_or(|pacing| pacing == Pacing::TooFast) {
         return Figure::new("unknown", no_budget(run));
     }
-    let (served, all) = availability(due(run));
-    let failed = format!("{} of {all} failed", all - served);
+    let traffic = Traffic::of(run);
+    let failed = format!("{} of {} failed", traffic.failed, traffic.requests);
     let Some(budget) = &run.picture.budget else {
         return Figure::new("unknown", format!("{failed}; {NO_ALERT}"));
     };
-    let objective = budget.objective_per_million;
-    let allowed = u128::from(all) * u128::from(1_000_000u32.saturating_sub(objective));
-    let spent = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed.max(1));
-    let alerting = Alerting::new(objective);
-    let of_period = alerting.share_spent(all - served, all, run.phases.quiet_end_ns);
-    let of_period = text::share_used(of_period.into());
+    let alerting = Alerting::new(budget.objective_per_million);
+    let of_period = traffic.percent_of_period(alerting);
     Figure::new(
-        text::share_used(spent),
+        text::share_used(traffic.share_of_run(alerting)),
         format!(
             "of this run's budget: {failed}; {of_period} of the budget of {} days; {}",
             alerting.days(),

@@ -22,6 +22,7 @@ use super::context::RunContext;
 use super::impact::{self, Tile};
 use super::mark::Mark;
 use super::panel::{Audience, Panel};
+use crate::error_budget::Traffic;
 use crate::headline::Headline;
 use crate::text;
 
@@ -295,16 +296,13 @@ fn budget(run: &Run) -> Option<Tile> {
     let of_slo = || run.slos.iter().find(|slo| slo.name == "availability")?.limit?.try_into().ok();
     let target: u32 =
         run.picture.budget.as_ref().map(|budget| budget.objective_per_million).or_else(of_slo)?;
-    let demand = run.demand.as_ref().filter(|_| Demand::pacing_of(run) == Some(Pacing::Open))?;
-    let (served, all) = availability(due(run));
-    let load_ns = run.phases.quiet_end_ns.saturating_sub(demand.from_ns);
-    let allowed = u128::from(all) * u128::from(1_000_000_u32.saturating_sub(target));
-    if allowed == 0 {
+    let traffic = Traffic::of(run);
+    let allows_failures = traffic.requests > 0 && target < 1_000_000;
+    if Demand::pacing_of(run) != Some(Pacing::Open) || !allows_failures {
         return None;
     }
-    let of_period = Alerting::new(target).share_spent(all - served, all, load_ns);
-    let of_period = text::share_used(of_period.into());
-    let of_run = (u128::from(all - served) * 1_000_000_000_000).div_ceil(allowed);
+    let of_period = traffic.percent_of_period(Alerting::new(target));
+    let of_run = traffic.share_of_run(Alerting::new(target));
     Some(Tile {
         name: "Error budget spent",
         value: text::share_used(of_run),

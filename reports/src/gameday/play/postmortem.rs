@@ -347,10 +347,10 @@ impl PlayedStep {
     }
 }
 
-/// The failed requests as a share of those that the objective allows in the exercise.
+/// The failed requests as a share of those that the objective allows in its whole period.
 fn budget(score: &Score) -> String {
     let Some(budget) = score.budget else { return "unknown: too few requests".into() };
-    let spent = budget.share_spent(score.failed, score.requests, score.intervals.end_ns());
+    let spent = budget.share_spent(score.failed, score.requests, score.counted_ns);
     let share = text::share_used(spent.into());
     format!("{share} of {} days at {}", budget.days(), percent(budget.objective_per_million))
 }

@@ -10,6 +10,7 @@ use wrack_plain_text::extent;
 use wrack_scenario::{Alerting, Scenario};
 
 use super::Charts;
+use crate::error_budget::counted_ns;
 use crate::gameday::dashboard::{COMPLAINTS, Chart, Dashboard, Intervals, Line, State, alerts};
 
 /// An incident counts as mitigated only if the exercise goes on for this long without a symptom.
@@ -38,6 +39,8 @@ pub struct Score {
     pub(super) symptoms_ns: u64,
     pub(super) failed: u64,
     pub(super) requests: u64,
+    /// The time over which `requests` arrived.
+    pub(super) counted_ns: u64,
     pub(super) complaints: u64,
     /// The target and period of the error budget.
     pub(super) budget: Option<Alerting>,
@@ -126,6 +129,7 @@ impl Score {
             symptoms_ns: symptoms.len() as u64 * intervals.length_ns,
             failed: ended.iter().filter(|request| !request.is_served).count() as u64,
             requests: ended.len() as u64,
+            counted_ns: counted_ns(run, end_ns),
             complaints: observation.complaints.iter().filter(|mark| mark.ns < end_ns).count()
                 as u64,
             budget: run.picture.budget.as_ref().map(|budget| Alerting {
