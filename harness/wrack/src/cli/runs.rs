@@ -58,7 +58,7 @@ pub struct Run {
     /// Output format
     #[arg(long, value_enum, default_value_t, help_heading = "Output")]
     pub format: Format,
-    /// Show all details of a run, and the default values in use
+    /// Show all details of a run, and the defaults for omitted keys
     #[arg(short, long, help_heading = "Output")]
     pub verbose: bool,
 }
