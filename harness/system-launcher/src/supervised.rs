@@ -13,6 +13,7 @@ mod director;
 mod failed_start;
 mod inputs;
 mod layout;
+mod library_path;
 mod logs;
 pub(crate) mod power_failures;
 mod script;

@@ -14,8 +14,8 @@ use wrack_runner::Record;
 use wrack_scenario::System;
 use wrack_virtual_time::{FOLDER, HERE, NO_CACHE, SNAPSHOT_MB, STRACE, WORKING};
 
-use super::commands;
 use super::search_path::SearchPath;
+use super::{commands, library_path};
 
 /// The number of folders above that of the description, and above the working folder, which `..` reaches.
 const ABOVE: usize = 6;
@@ -138,7 +138,12 @@ pub(super) fn inherited(is_wanted: impl Fn(&str) -> bool) -> Variables {
 }
 
 fn variables(is_wanted: impl Fn(&str) -> bool) -> Variables {
-    let all = env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
+    let all = env::vars_os().filter_map(|(name, mut value)| {
+        if name == library_path::VARIABLE {
+            value = library_path::set_by_user(value)?;
+        }
+        Some((name.into_string().ok()?, value))
+    });
     all.filter(|(name, _)| is_wanted(name)).collect()
 }
 

@@ -87,6 +87,26 @@ fn large_mappings_have_the_same_addresses_for_every_user_and_file_system() {
     assert_eq!(logs[0], logs[1]);
 }
 
+/// This test inherits the variables that Cargo also sets for `cargo wrack-systems`.
+#[test]
+fn members_inherit_the_library_path_of_the_user_but_not_that_of_cargo() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let prints = "import os\nprint('libraries', os.environ['LD_LIBRARY_PATH'], flush=True)\n";
+    let folder = of_python(&(prints.to_owned() + &store_in_python()), "");
+    let inherited = std::env::var("LD_LIBRARY_PATH").expect("Cargo runs this test");
+    for (package, sees_cargo) in [("wrack", false), ("their-service", true)] {
+        let mut wrack = program(folder.path(), false);
+        wrack.env("PATH", USUAL_PATH).env("CARGO_PKG_NAME", package);
+        wrack.env("LD_LIBRARY_PATH", format!("{inherited}:/opt/own/lib"));
+        run(wrack, &RUN).exits(0);
+        let log = log(&folder);
+        assert!(log.contains("/opt/own/lib"), "{log}");
+        assert_eq!(log.contains("/rustlib/"), sees_cargo, "{log}");
+    }
+}
+
 /// A copy of a project with its own installation of a tool. Its libraries are created in this order.
 fn check_out(folder: &Path, libraries: [&str; 4]) {
     let start = "sh -c 'python3 {here}/surroundings.py && exec python3 {here}/store.py'";
