@@ -54,7 +54,7 @@ pub fn write(scenario: &Scenario, catalogue: &Catalogue, remarks: &Remarks) -> S
     paragraphs(sections)
 }
 
-/// A section such as `[[action]]` with these keys, to append to a [written](write) scenario.
+/// A section such as `[[action]]` with these keys, to append to a [written](write()) scenario.
 pub fn section_of(name: &str, keys: toml::Table) -> String {
     let mut lines = Lines::of(&format!("\n[[{name}]]"));
     for (key, value) in keys {
