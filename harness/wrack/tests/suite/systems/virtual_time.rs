@@ -476,7 +476,7 @@ fn tier_all_mariadb_takes_back_what_was_read_unless_it_has_a_binary_log() {
     super::described::together(&["mariadb-without-binlog", "mariadb-read-committed"], |system| {
         let folder = tempfile::tempdir().unwrap();
         let words = ["run", "systems/slow-syncs", "--system", system, "--time", "virtual"];
-        let text = if system.ends_with("binlog") { "incompatible-order" } else { "valid: 1 seed" };
+        let text = if system.ends_with("binlog") { "Incompatible order" } else { "valid: 1 seed" };
         for seed in ["0", "1", "2", "3"] {
             let ran = run(program(folder.path(), true), &[&words[..], &["--seed", seed]].concat());
             if ran.code == 0 && ran.out.contains(text) {
