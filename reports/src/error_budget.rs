@@ -24,9 +24,7 @@ impl Traffic {
 
     /// The share of the failures that the objective allows for these requests, in millionths.
     pub fn share_of_run(self, budget: Alerting) -> u128 {
-        let allowed_per_million = 1_000_000_u32.saturating_sub(budget.objective_per_million);
-        let allowed = u128::from(self.requests) * u128::from(allowed_per_million);
-        (u128::from(self.failed) * 1_000_000_000_000).div_ceil(allowed.max(1))
+        budget.share_of_allowed_failures(self.failed, self.requests)
     }
 
     /// The share of the whole period's budget at the same request rate, as a percentage.

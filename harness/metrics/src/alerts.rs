@@ -238,9 +238,9 @@ impl<'a> Traffic<'a> {
 
     /// The share of the run's own budget that it spent; at most 100% is allowed.
     fn budget(&self) -> Slo {
-        let (total, failed, allowed) = (self.total(), self.failed(), self.allowed_per_million());
-        let spent = (u128::from(failed) * 1_000_000_000_000)
-            .div_ceil(u128::from(total.max(1)) * u128::from(allowed.max(1)));
+        let total = self.total();
+        let failed = self.failed();
+        let spent = self.alerting.share_of_allowed_failures(failed, total);
         let of_period =
             self.alerting.share_spent(failed, total, self.load_ns.end - self.load_ns.start);
         let days = self.alerting.days();

@@ -122,6 +122,13 @@ impl Alerting {
         self.period_days.unwrap_or(PERIOD_DAYS)
     }
 
+    /// The share of the failures allowed among `requests` that `failed` uses up, in millionths, rounded up.
+    pub fn share_of_allowed_failures(&self, failed: u64, requests: u64) -> u128 {
+        let allowed_per_million = 1_000_000_u32.saturating_sub(self.objective_per_million);
+        let allowed = u128::from(requests.max(1)) * u128::from(allowed_per_million.max(1));
+        (u128::from(failed) * 1_000_000_000_000).div_ceil(allowed)
+    }
+
     /// The share of the period's budget that `failed` of the `requests` in `load_ns` spend, in millionths, rounded up.
     pub fn share_spent(&self, failed: u64, requests: u64, load_ns: u64) -> u64 {
         let period_ns = u64::from(self.days()) * 86_400 * wrack_history::duration::SECOND;
