@@ -30,7 +30,7 @@ const ISOLATED_CLIENT: NodeId = NodeId(SERVERS as u16);
 type RaftMember = Member<RaftDesign>;
 
 #[test]
-fn on_turmoil_raft_is_linearizable_while_its_leader_is_cut_off() {
+fn tier_ci_on_turmoil_raft_is_linearizable_while_its_leader_is_cut_off() {
     check_reference(&engines::TURMOIL);
 }
 
@@ -40,7 +40,7 @@ fn on_turmoil_a_leader_that_reads_locally_serves_stale_values() {
 }
 
 #[test]
-fn on_turmoil_a_seed_gives_the_same_history_twice() {
+fn tier_ci_on_turmoil_a_seed_gives_the_same_history_twice() {
     check_twice(&engines::TURMOIL);
 }
 

@@ -48,7 +48,7 @@ fn the_name_of_a_released_swarm_stands_for_the_search_of_its_reference() {
 }
 
 #[test]
-fn a_built_in_scenario_runs_as_its_file_does() {
+fn tier_ci_a_built_in_scenario_runs_as_its_file_does() {
     let folder = tempfile::tempdir().unwrap();
     let words = |scenario, out| ["run", scenario, "--variant", "stale_local_read", "--out", out];
     check(folder.path(), &words(NAME, "wrack-out"), 0, "INVALID: Stale read");

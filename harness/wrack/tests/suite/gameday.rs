@@ -43,7 +43,7 @@ fn json(path: &Path) -> serde_json::Value {
 }
 
 #[test]
-fn the_example_day_is_planned_run_and_written_up() {
+fn tier_ci_the_example_day_is_planned_run_and_written_up() {
     let folder = tempfile::tempdir().unwrap();
     let example = "scenarios/gamedays/leaders-go-away.toml";
     let out = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();

@@ -34,7 +34,7 @@ fn check(flags: &str, code: i32, expected: &str) {
 const VALID: &str = "valid: 1 seed, ";
 
 #[test]
-fn right_nodes_are_valid_in_all_workloads() {
+fn tier_ci_right_nodes_are_valid_in_all_workloads() {
     check("-w echo --node-count 2", 0, VALID);
     check("-w unique-ids --node-count 3 --nemesis pause --nemesis-interval 1", 0, VALID);
     check("-w broadcast --node-count 3", 0, VALID);
@@ -57,7 +57,7 @@ fn wrong_answers_are_found() {
 
 /// The final state of every node counts, not that of some of them.
 #[test]
-fn a_node_that_forgets_everything_now_and_then_is_found() {
+fn tier_ci_a_node_that_forgets_everything_now_and_then_is_found() {
     check("-w broadcast --node-count 3 -- forgets", 1, "INVALID: Replicas diverged");
 }
 
@@ -88,7 +88,7 @@ fn tier_ci_violations_of_the_protocol_are_found() {
 }
 
 #[test]
-fn harmless_mistakes_are_shown_once_with_their_line() {
+fn tier_ci_harmless_mistakes_are_shown_once_with_their_line() {
     let remarks = |defect: &str| {
         let folder = tempfile::tempdir().unwrap();
         let ran = test(folder.path(), &format!("-w echo --node-count 1 -- {defect}"));
@@ -145,7 +145,7 @@ fn a_long_history_of_one_key_is_judged() {
 
 /// The clock stands still while a node works.
 #[test]
-fn a_slow_machine_does_not_change_the_verdict() {
+fn tier_ci_a_slow_machine_does_not_change_the_verdict() {
     let folder = tempfile::tempdir().unwrap();
     let operations = |defect: &str| {
         let ran = test(folder.path(), &format!("-w g-set --node-count 1 --rate 20 -- {defect}"));
@@ -371,7 +371,7 @@ fn tier_ci_nodes_that_rely_on_n0_get_it() {
 }
 
 #[test]
-fn a_test_is_repeated_with_the_next_seed_until_it_fails() {
+fn tier_ci_a_test_is_repeated_with_the_next_seed_until_it_fails() {
     let check = |defect: &str, code: i32, expected: &[&str]| {
         let folder = tempfile::tempdir().unwrap();
         let ran =

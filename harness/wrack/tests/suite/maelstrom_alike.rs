@@ -68,7 +68,7 @@ fn as_before(scenario: String) -> String {
 }
 
 #[test]
-fn nodes_have_the_names_that_maelstrom_gives_them() {
+fn tier_ci_nodes_have_the_names_that_maelstrom_gives_them() {
     let names = |run: &Run| run.messages("init")[0]["body"]["node_ids"].clone();
     let of_flags = |flags| names(&run("unique-ids", flags, "").passes());
     assert_eq!(of_flags(""), json!(["n1", "n2", "n3", "n4", "n5"]));
@@ -143,7 +143,7 @@ fn services_are_as_far_away_as_nodes() {
 }
 
 #[test]
-fn only_a_write_brings_a_reader_of_seq_kv_up_to_date() {
+fn tier_ci_only_a_write_brings_a_reader_of_seq_kv_up_to_date() {
     let flags = "--node-count 3 --rate 10 --test-count";
     run("g-counter", &format!("{flags} 2"), "seq-kv writes-first").passes();
     run("g-counter", &format!("{flags} 10"), "seq-kv").ends(1, "counter-bounds");

@@ -139,7 +139,7 @@ fn assert_none(errors: impl IntoIterator<Item = String>) {
 }
 
 #[test]
-fn an_outage_of_every_design_shows_in_full() {
+fn tier_ci_an_outage_of_every_design_shows_in_full() {
     let frozen = fault("pause", "target = { some = 'all' }");
     let client = "[client]\ntimeout = '2s'\nattempts = 1\n";
     let all = measure(

@@ -98,7 +98,7 @@ fn the_commands_of_the_readme_print_what_it_shows() {
 }
 
 #[test]
-fn the_commands_of_the_first_tutorials_print_what_they_show() {
+fn tier_ci_the_commands_of_the_first_tutorials_print_what_they_show() {
     follow(&page("docs/start/first-bug.md"), 4);
     follow(&page("docs/start/scenario.md"), 5);
 }

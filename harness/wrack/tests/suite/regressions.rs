@@ -42,7 +42,7 @@ fn a_variation_shows_the_expected_anomaly() {
 }
 
 #[test]
-fn a_variation_shows_that_the_bug_is_there_whatever_release_has_kept_it() {
+fn tier_ci_a_variation_shows_that_the_bug_is_there_whatever_release_has_kept_it() {
     for heading in ["seed = 0", &format!("seed = 0\nrevision = {}", revision())] {
         both_say(check(heading, NOT_FIXED, false), "does, and runs in its place");
     }

@@ -64,7 +64,7 @@ fn a_new_scenario_does_not_increment_the_revision() {
 
 /// `ci/test.sh` compares the whole scoreboard with `docs/results/scoreboard.md`.
 #[test]
-fn the_scoreboard_shows_which_broken_variants_are_detected() {
+fn tier_ci_the_scoreboard_shows_which_broken_variants_are_detected() {
     let words = ["scoreboard", "single-writer", "--seeds", "0..2", "--format"];
     let json = run(&[&words[..], &["json"]].concat()).json();
     let scores = json["variants"].as_array().unwrap();

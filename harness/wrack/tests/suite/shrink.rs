@@ -79,12 +79,12 @@ fn the_story_of_a_stale_cache_needs_no_fault() {
 }
 
 #[test]
-fn the_story_of_half_a_transfer_is_a_transfer() {
+fn tier_ci_the_story_of_half_a_transfer_is_a_transfer() {
     check("two-phase-commit/coordinator-dies", "heuristic_abort", "ATOM", 0);
 }
 
 #[test]
-fn the_story_of_a_write_skew_is_one_of_transactions() {
+fn tier_ci_the_story_of_a_write_skew_is_one_of_transactions() {
     check("snapshot-store/gateways-pause-before-they-commit", "write_skew", "SER", 0);
 }
 
@@ -281,7 +281,7 @@ fn a_replay_of_a_split_brain_shows_both_owners() {
 }
 
 #[test]
-fn a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
+fn tier_ci_a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "raft/leader-isolated", "stale_local_read", 0);
     let result = result.to_str().unwrap();

@@ -169,7 +169,7 @@ fn a_failure_of_a_swarm_is_reduced_to_a_scenario_without_a_swarm() {
 }
 
 #[test]
-fn a_guided_sweep_does_not_depend_on_the_number_of_jobs_and_can_be_resumed() {
+fn tier_ci_a_guided_sweep_does_not_depend_on_the_number_of_jobs_and_can_be_resumed() {
     let folder = tempfile::tempdir().unwrap();
     let scenario = written(folder.path(), "");
     let sweep = |out: &Path, jobs: &str, more: &[&str]| {

@@ -29,7 +29,7 @@ fn bytes(folder: &Path) -> [String; 2] {
 }
 
 #[test]
-fn merged_shards_equal_the_whole_sweep() {
+fn tier_ci_merged_shards_equal_the_whole_sweep() {
     let folder = tempfile::tempdir().unwrap();
     let place = |name: &str| folder.path().join(name);
     let ran = sweep(&place("whole"), "0..14", &[]);
@@ -188,7 +188,7 @@ fn every_group_runs_before_the_time_limit_ends_a_sweep() {
 }
 
 #[test]
-fn only_an_unexpected_anomaly_is_a_finding() {
+fn tier_ci_only_an_unexpected_anomaly_is_a_finding() {
     let folder = tempfile::tempdir().unwrap();
     assert_eq!(sweep(&folder.path().join("expected"), "0..3", &["--until-found"]).exits(0).err, "");
     let out = folder.path().join("unexpected");

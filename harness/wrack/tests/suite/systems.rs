@@ -344,7 +344,7 @@ fn tier_ci_the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
 }
 
 #[test]
-fn other_commands_run_a_system_in_the_place_of_a_design() {
+fn tier_ci_other_commands_run_a_system_in_the_place_of_a_design() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

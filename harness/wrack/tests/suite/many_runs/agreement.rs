@@ -108,7 +108,7 @@ fn a_run_repeats_only_with_the_same_trace_and_history() {
 }
 
 #[test]
-fn drawn_scenarios_give_the_same_result_with_and_without_shards() {
+fn tier_ci_drawn_scenarios_give_the_same_result_with_and_without_shards() {
     for case in 0..6_u64 {
         let pick = |choices: &[&'static str]| {
             choices[Digest::of(&(case, choices)) as usize % choices.len()]

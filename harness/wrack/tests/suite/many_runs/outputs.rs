@@ -35,7 +35,7 @@ fn command(folder: &TempDir, words: &str) -> Command {
 }
 
 #[test]
-fn a_flag_replaces_its_own_output_and_nothing_else() {
+fn tier_ci_a_flag_replaces_its_own_output_and_nothing_else() {
     let folder = project();
     go(&folder, "run two.toml").exits(0);
     go(&folder, &format!("{GENERATE} --out small.jsonl")).exits(0);

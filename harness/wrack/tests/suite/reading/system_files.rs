@@ -24,7 +24,7 @@ fn leaves(value: &toml::Spanned<DeValue<'_>>, path: &str, found: &mut Vec<(Strin
 }
 
 #[test]
-fn one_bad_value_never_makes_a_valid_key_unknown() {
+fn tier_ci_one_bad_value_never_makes_a_valid_key_unknown() {
     let names = Catalogue::builtin().names();
     let mut folders =
         Vec::from(["systems", "bugs/systems", "bugs/correct"].map(|name| root().join(name)));

@@ -99,7 +99,7 @@ mod programs {
 
     /// One seed of the comparison in `docs/results/fidelity.md`.
     #[test]
-    fn etcd_and_the_reference_raft_agree_across_regions() {
+    fn tier_ci_etcd_and_the_reference_raft_agree_across_regions() {
         if lacks(&[Need::Namespaces, Need::Etcd]) {
             return;
         }

@@ -94,7 +94,7 @@ fn flaw(design: &DesignInfo, judgement: &Judgement) -> Option<String> {
 }
 
 #[test]
-fn every_guarantee_is_refused_or_judged_and_misreads_no_reference() {
+fn tier_ci_every_guarantee_is_refused_or_judged_and_misreads_no_reference() {
     let catalogue = Catalogue::builtin();
     let names = catalogue.names();
     let seeds = if std::env::var_os("WRACK_ALL_CASES").is_some() { 0..10 } else { 0..1 };

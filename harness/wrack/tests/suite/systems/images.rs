@@ -160,7 +160,7 @@ fn an_entry_script_drops_to_its_user_in_real_time() {
 }
 
 #[test]
-fn a_seed_gives_the_same_bytes_for_another_user_in_another_folder() {
+fn tier_ci_a_seed_gives_the_same_bytes_for_another_user_in_another_folder() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }

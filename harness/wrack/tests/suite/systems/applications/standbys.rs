@@ -44,7 +44,7 @@ fn the_final_reads_leave_out_a_member_that_the_scenario_keeps_down() {
 }
 
 #[test]
-fn a_system_does_not_start_if_nobody_serves_or_an_answer_is_not_described() {
+fn tier_ci_a_system_does_not_start_if_nobody_serves_or_an_answer_is_not_described() {
     let Some(shop) = store(2, "503", "") else { return };
     shop.expect(RUN, 2, &["was not ready", "add its status or error code to `refused`"]);
     shop.edit("503 {each:{address}: }", "421 nobody");
@@ -106,7 +106,7 @@ fn behind_program(nodes: u32, standbys: &str, mismatch: &str) -> Option<Shop> {
 }
 
 #[test]
-fn a_cas_of_a_client_program_needs_no_result_if_a_mismatch_is_told_apart() {
+fn tier_ci_a_cas_of_a_client_program_needs_no_result_if_a_mismatch_is_told_apart() {
     let Some(shop) = behind_program(2, "421", r#"{"fail": "mismatch"}"#) else { return };
     shop.edit("[system.client]", &format!("{LEADER}[system.client]"));
     shop.expect(RUN, 0, &["valid", "n1 did not serve", "reports a mismatch of `cas` as `fail`"]);
@@ -146,7 +146,7 @@ fn an_element_that_a_promoted_replica_still_has_is_explained_by_two_writers() {
 }
 
 #[test]
-fn two_members_that_both_lead_and_accept_writes_are_called_a_split_brain() {
+fn tier_ci_two_members_that_both_lead_and_accept_writes_are_called_a_split_brain() {
     let client = "promises = ['linearizable']\n\
                   leader = { url = 'redis://{address}', request = 'ROLE', value = '0', is = 'master' }\n\
                   [system.client]\nwrite.request = 'SET {key} {value}'\nread.request = 'GET {key}'";
@@ -157,7 +157,7 @@ fn two_members_that_both_lead_and_accept_writes_are_called_a_split_brain() {
 }
 
 #[test]
-fn a_mismatch_that_is_reported_as_a_failure_costs_no_availability() {
+fn tier_ci_a_mismatch_that_is_reported_as_a_failure_costs_no_availability() {
     let Some(shop) = behind_program(2, "421", r#"{"fail": "mismatch"}"#) else { return };
     shop.edit("20/s", "60/s").edit("1500ms", "4s");
     let slo = "[[slo]]\nmetric = 'availability'\nat_least = '90%'\n";

@@ -33,7 +33,7 @@ fn tests_may_fail_while_their_service_is_down_unless_they_must_pass() {
 }
 
 #[test]
-fn a_test_that_never_passes_again_is_shown_shrunk_kept_and_gated() {
+fn tier_ci_a_test_that_never_passes_again_is_shown_shrunk_kept_and_gated() {
     let Some(shop) = shop() else { return };
     shop.edit("serve'", "serve'\nenvironment.LOCK = ''");
     shop.edit(
@@ -59,7 +59,7 @@ fn a_test_that_never_passes_again_is_shown_shrunk_kept_and_gated() {
 }
 
 #[test]
-fn a_suite_that_may_have_broken_itself_accuses_nobody_unless_it_is_told_to() {
+fn tier_ci_a_suite_that_may_have_broken_itself_accuses_nobody_unless_it_is_told_to() {
     let Some(shop) = shop() else { return };
     shop.edit("SERVER = 'web'", "SERVER = 'web', LEFTOVER = '{data}/leftover'");
     shop.expect(

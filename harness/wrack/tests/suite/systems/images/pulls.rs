@@ -63,7 +63,7 @@ fn a_pull_is_repeated_and_a_failing_registry_is_no_mistake_of_the_user() {
 }
 
 #[test]
-fn the_policy_chooses_between_cache_registry_and_builder() {
+fn tier_ci_the_policy_chooses_between_cache_registry_and_builder() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -60,7 +60,7 @@ fn only_a_new_finding_costs_a_cold_start_and_records_do_not_show_which() {
 }
 
 #[test]
-fn another_finding_in_the_same_run_stops_the_search_and_a_command_continues_it() {
+fn tier_ci_another_finding_in_the_same_run_stops_the_search_and_a_command_continues_it() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

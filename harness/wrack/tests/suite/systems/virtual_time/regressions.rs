@@ -68,7 +68,7 @@ fn failing(point: &str, faults: &str) -> TempDir {
 }
 
 #[test]
-fn a_kept_run_has_the_planned_times_of_power_failures_and_nothing_of_the_smoke_test() {
+fn tier_ci_a_kept_run_has_the_planned_times_of_power_failures_and_nothing_of_the_smoke_test() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

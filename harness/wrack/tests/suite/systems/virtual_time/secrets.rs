@@ -74,7 +74,7 @@ fn check(folder: &Path, line: &str, part: &str) -> Ran {
 }
 
 #[test]
-fn no_command_shows_a_secret_and_the_run_still_repeats() {
+fn tier_ci_no_command_shows_a_secret_and_the_run_still_repeats() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

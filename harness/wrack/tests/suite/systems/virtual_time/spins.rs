@@ -35,7 +35,7 @@ fn threads_that_spin_are_preempted_at_times_that_repeat() {
 }
 
 #[test]
-fn a_snapshot_saves_a_thread_that_never_stops_spinning() {
+fn tier_ci_a_snapshot_saves_a_thread_that_never_stops_spinning() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

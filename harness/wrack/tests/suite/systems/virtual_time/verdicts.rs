@@ -87,7 +87,7 @@ fn tier_ci_a_function_that_never_works_again_on_a_key_is_an_anomaly() {
 }
 
 #[test]
-fn an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() {
+fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() {
     let Some(case) = Case::crashed("stumbles") else { return };
     case.run(0, "finding: n1 exited with code 1");
     // The sweep stops before its second seed, so it is inconclusive.
@@ -126,7 +126,7 @@ fn the_smoke_test_fails_if_a_function_never_succeeds() {
 }
 
 #[test]
-fn pages_are_noticed_and_can_be_followed() {
+fn tier_ci_pages_are_noticed_and_can_be_followed() {
     let Some(case) = Case::new("pages 7", "") else { return };
     case.run(65, "no read returns more than 7 of");
     case.sweep(65, "follow them with `next_page`");

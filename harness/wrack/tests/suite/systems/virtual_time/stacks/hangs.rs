@@ -20,7 +20,7 @@ fn cause(proxy_mode: &str, code_in_store: &str) -> String {
 }
 
 #[test]
-fn a_hang_in_an_event_loop_shows_no_thread_of_a_healthy_store() {
+fn tier_ci_a_hang_in_an_event_loop_shows_no_thread_of_a_healthy_store() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
