@@ -4,6 +4,7 @@ usage: tools/readme.py REPOSITORY
 
 A command must succeed, unless its comment is `# exits N`. A `play` command must serve its page.
 This covers the Cargo aliases and their builds; harness/wrack/tests/suite/readme.rs checks output.
+It prints the CPU time of each command, for the table in docs/results/performance.md.
 """
 
 import os
@@ -65,12 +66,22 @@ def works(command: str, clone: Path) -> bool:
     return not is_server and process.returncode == (int(expected[1]) if expected else 0)
 
 
+def cpu_seconds_of_children() -> float:
+    times = os.times()
+    return times.children_user + times.children_system
+
+
 def main(repository: str) -> None:
     with tempfile.TemporaryDirectory() as folder:
         clone = Path(folder) / "wrack"
         subprocess.run(["git", "clone", "--quiet", repository, clone], check=True)
         found = commands((clone / "README.md").read_text(encoding="utf-8"))
-        failed = [command for command in found if not works(command, clone)]
+        failed = []
+        for command in found:
+            before = cpu_seconds_of_children()
+            if not works(command, clone):
+                failed.append(command)
+            print(f"CPU time: {cpu_seconds_of_children() - before:.0f} s", flush=True)
     if not found:
         sys.exit("the README has no commands")
     if failed:
