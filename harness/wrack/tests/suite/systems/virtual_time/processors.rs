@@ -21,7 +21,8 @@ fn programs_see_two_processors_unless_the_system_or_an_older_regression_says_oth
         let folder = project(&system, &format!("{COUNT}{}", store_in_python()), "");
         let file = folder.path().join("faults.toml");
         fs::write(&file, format!("{heading}{}", fs::read_to_string(&file).unwrap())).unwrap();
-        check(folder.path(), &RUN, 0, "valid");
+        // Without --seed, the regression would also run 90 variations.
+        check(folder.path(), &[&RUN[..], &["--seed", "0"]].concat(), 0, "valid");
         let log = log(&folder);
         assert!(log.contains(&format!("sees {{{count}}}")), "{log}");
     }
