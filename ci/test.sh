@@ -70,6 +70,9 @@ export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_PROFILE_DEV_DEBUG
 if $all; then
     seeds=20 releases=all
     export CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true WRACK_ALL_CASES=1
+else
+    # Most tests run short commands, which would spend a seventh of their time clearing huge pages.
+    export MIMALLOC_ALLOW_THP=0
 fi
 export CARGO_TERM_COLOR=never
 # Tests in real time mostly wait. On a single thread, a test that is skipped would not know its name.

@@ -17,7 +17,8 @@ from pathlib import Path
 
 # Variables that ci/test.sh or a CI system sets, and that a new user would not have.
 TEST_SETTINGS = re.compile(
-    r"CI|ARTIFACTS|RUST_TEST_THREADS|WRACK(_.*)?|CARGO_(TARGET_DIR|INCREMENTAL|PROFILE_.*)"
+    r"CI|ARTIFACTS|RUST_TEST_THREADS|MIMALLOC_ALLOW_THP|WRACK(_.*)?"
+    r"|CARGO_(TARGET_DIR|INCREMENTAL|PROFILE_.*)"
 )
 LOCAL_URL = re.compile(r"http://(?:127\.0\.0\.1|localhost):\d+\S*")
 
