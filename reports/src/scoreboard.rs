@@ -39,8 +39,9 @@ const PREFACE: &str = "\
 
 # Scoreboard of broken variants
 
-For each broken variant: in how many seeds its anomaly is found, and how much virtual time had passed by the
-first one. In undirected scenarios, faults come at random times and do not target the bug.
+Each row runs one broken variant in one scenario. It shows how many seeds found the expected anomaly, and the virtual
+time at which the first of those seeds found it. In an undirected scenario, the faults come at random times instead of
+targeting the bug. The built-in scenarios were written for their variants, so they are not a blind test.
 
 ";
 
