@@ -462,7 +462,7 @@ mod tests {
     fn a_large_share_is_also_given_of_the_period() {
         let strict = Alerting { objective_per_million: 999_990, ..ALERTING };
         let slo = Traffic::from_run(&run(26, |ns| ns < 13 * SECOND), &strict).budget();
-        assert_eq!(slo.observed, "5000000% (1300 of 2600 failed; 51% of the budget of 30 days)");
+        assert_eq!(slo.observed, "5000000% (1300 of 2600 failed; 50.2% of the budget of 30 days)");
     }
 
     #[test]

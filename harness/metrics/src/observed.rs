@@ -184,11 +184,8 @@ impl Observed {
             }
             Bound::AtMost(limit_ns) => self.words(&|ns| duration::beside(ns, limit_ns)),
             Bound::AtMostShare(most) => match self {
-                // Rounding up must not carry a value past the limit that it meets.
-                Self::Ratio { per_million, beside, .. } if *per_million <= u64::from(most) => {
-                    let step = if *per_million < 100_000 { 100 } else { 1_000 };
-                    let shown = per_million.next_multiple_of(step).min(most.into());
-                    format!("{} ({beside})", percent(shown as u32))
+                Self::Ratio { per_million, beside, .. } => {
+                    format!("{} ({beside})", percent_beside(*per_million, most.into()))
                 }
                 _ => self.to_string(),
             },
@@ -321,6 +318,13 @@ mod tests {
             };
             prop_assert_eq!(ns, histogram.value_at_quantile(quantile));
         }
+    }
+
+    #[test]
+    fn a_rounded_share_stays_on_its_side_of_the_limit() {
+        let ratio = Observed::Ratio { per_million: 200_480, beside: "n1".into(), events: None };
+        let texts = [100_000, 200_000, 205_000].map(|most| ratio.beside(Bound::AtMostShare(most)));
+        assert_eq!(texts, ["20% (n1)", "20.05% (n1)", "20% (n1)"]);
     }
 
     #[test]

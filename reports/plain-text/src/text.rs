@@ -90,12 +90,12 @@ pub fn share_rounded_up(per_million: u128) -> String {
     }
 }
 
-/// The share of an error budget or a capacity that was used. Rounding up would overstate a tiny share many times over.
+/// The share of an error budget or a capacity that was used. Rounding never reaches or crosses 0% or 100%.
 pub fn share_used(per_million: u128) -> String {
     if (1..100).contains(&per_million) {
         "less than 0.01%".into()
     } else {
-        share_rounded_up(per_million)
+        percent_beside(u64::try_from(per_million).unwrap_or(u64::MAX), 1_000_000)
     }
 }
 
@@ -241,6 +241,16 @@ mod tests {
     use wrack_history::{Moment, Value};
 
     use super::*;
+
+    #[test]
+    fn a_used_share_is_rounded_to_the_nearest_value_but_not_onto_the_limit() {
+        let texts = [0, 99, 4_010, 200_480, 999_990, 1_000_001].map(share_used);
+        assert_eq!(texts, ["0%", "less than 0.01%", "0.4%", "20%", "99.999%", "100.0001%"]);
+        for per_million in (100..3_000_000).step_by(997) {
+            let in_tables = quantity(per_million, Unit::PerMillion, Some(1_000_000));
+            assert_eq!(share_used(per_million.into()), in_tables);
+        }
+    }
 
     #[test]
     fn a_count_has_thousands_separators() {
