@@ -13,6 +13,8 @@ use super::source::{Place, Source};
 /// Largest accepted size of one operation.
 pub const FORM_BYTES_MAX: usize = 1 << 24;
 
+const CLOSE_IT: &str = "look for a missing quotation mark or closing bracket";
+
 /// The notation of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Notation {
@@ -173,11 +175,7 @@ impl<'s, 'a> Forms<'s, 'a> {
         loop {
             let chunk = self.source.chunk()?;
             if chunk.is_empty() {
-                let reason = format!(
-                    "the file is truncated within the operation of line {}, column {}",
-                    start.line, start.column
-                );
-                return Err(Stop::at(self.source.place(), reason));
+                return Err(self.unclosed(start));
             }
             let mut done = false;
             let mut count = 0;
@@ -228,6 +226,20 @@ impl<'s, 'a> Forms<'s, 'a> {
                 return Ok(());
             }
         }
+    }
+
+    /// The error for a form that is still open at the end of the file. If more lines follow its
+    /// first, it may have swallowed intact operations, so the end of the file is no place to look.
+    fn unclosed(&self, start: Place) -> Stop {
+        if self.text.trim_ascii_end().contains(&b'\n') {
+            return Stop::at(start, "the operation that starts here is never closed")
+                .suggest(CLOSE_IT);
+        }
+        let reason = format!(
+            "the file is truncated within the operation of line {}, column {}",
+            start.line, start.column
+        );
+        Stop::at(self.source.place(), reason)
     }
 
     fn gather_atom(&mut self, start: Place) -> Result<(), Stop> {
@@ -296,7 +308,7 @@ fn not_an_operation(place: Place) -> Stop {
 }
 
 fn too_long(place: Place) -> Stop {
-    Stop::at(place, "this operation is longer than 16 MiB")
+    Stop::at(place, "this operation is longer than 16 MiB").suggest(CLOSE_IT)
 }
 
 #[cfg(test)]
@@ -341,6 +353,18 @@ mod tests {
         check("#a/b [#c {:a 1}]", &[(1, 10, "{:a 1}")]);
         check("#_{:a 1} #_ #_ [1] 2 {:b 2}", &[(1, 22, "{:b 2}")]);
         check("#_\"}\" {:b 2}", &[(1, 7, "{:b 2}")]);
+    }
+
+    #[test]
+    fn a_middle_line_that_is_cut_anywhere_is_named() {
+        let json = (Notation::Json, r#"{"f":"cas","value":[1,2]}"#);
+        for (notation, line) in [json, (Notation::Edn, r#"{:f "cas" :value [1 2]}"#)] {
+            for end in 1..line.len() {
+                let text = format!("{line}\n{}\n{line}\n", &line[..end]);
+                let error = split(&text, notation).unwrap_err();
+                assert!(error.starts_with("f:2:1: the operation that starts here"), "{error}");
+            }
+        }
     }
 
     #[test]
