@@ -34,7 +34,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::{History, Judgement, Operation, Settings, Verdict, duration};
 
-use crate::explanation::PROOF;
+use crate::explanation::{PROOF, extend_proof};
 use crate::isolation::is_level;
 use crate::support::anomaly::anomaly_among;
 use crate::support::changes::Kind;
@@ -87,7 +87,7 @@ impl<'e, 'a> Timing<'e, 'a> {
             let start_ns = if evidence.model == "lock" { error_ns.saturating_mul(2) } else { 0 };
             let events = Events::of(evidence.history, has_ties, start_ns);
             let exact = events.timed(|_| Clock::Exact { ahead_ns: 0, turn: 0 });
-            Rough { evidence, error_ns, events, exact }
+            Rough { evidence, error_ns, start_ns, events, exact }
         });
         Self { evidence, rough }
     }
@@ -122,7 +122,12 @@ impl<'e, 'a> Timing<'e, 'a> {
         let exact = self.rough.as_ref().map(|rough| rough.evidence.with_history(&rough.exact));
         let holds = |levels: &Levels| levels.judgements.iter().all(is_valid);
         let levels = exact.map(|exact| levels_beside(&exact, only, ignored)).filter(holds);
-        levels.unwrap_or_else(|| self.loosely(|loose| levels_beside(loose, only, ignored)))
+        let mut levels =
+            levels.unwrap_or_else(|| self.loosely(|loose| levels_beside(loose, only, ignored)));
+        if let Some(rough) = &self.rough {
+            levels.judgements.iter_mut().for_each(|one| rough.explain_times(one, None));
+        }
+        levels
     }
 
     /// Calls `look` with a history in which only certain orders hold, though not all of them.
@@ -138,6 +143,8 @@ impl<'e, 'a> Timing<'e, 'a> {
 struct Rough<'e, 'a> {
     evidence: &'e Evidence<'a>,
     error_ns: u64,
+    /// Is added to all times.
+    start_ns: u64,
     events: Events<'a>,
     /// The history if all clocks were right.
     exact: History,
@@ -172,13 +179,16 @@ impl Rough<'_, '_> {
     fn judge(&self, guarantee: &Guarantee, settings: &Settings) -> Judgement {
         let judge =
             |history: &History| guarantee.judge(&self.evidence.with_times(history), settings);
-        let (code, exact) = (guarantee.info.code, judge(&self.exact));
+        let code = guarantee.info.code;
+        let mut exact = judge(&self.exact);
         if is_valid(&exact) || !profile(code).compares_clocks {
+            self.explain_start(&mut exact);
             return exact;
         }
         let history = self.loose();
         let mut loose = judge(&history);
         if loose.verdict == Verdict::Invalid || is_level(code) {
+            self.explain_times(&mut loose, None);
             return measured_as(loose, &exact);
         }
         let is_atomic = code == "LIN" || code == "DELTA" && Kind::of(self.evidence).is_none();
@@ -197,8 +207,9 @@ impl Rough<'_, '_> {
         let seeing = if asks_all { clients.clone() } else { self.suspects(&exact) };
         let mut is_seen_by_all = is_around_one && asks_all;
         for client in seeing {
-            let seen = judge(&self.seen_by(client));
+            let mut seen = judge(&self.seen_by(client));
             if seen.verdict == Verdict::Invalid {
+                self.explain_times(&mut seen, Some(client));
                 return measured_as(seen, &exact);
             }
             is_seen_by_all &= is_valid(&seen);
@@ -217,6 +228,36 @@ impl Rough<'_, '_> {
             }
         }
         measured_as(loose, &exact)
+    }
+
+    /// Says in each proof how its times differ from the recorded ones. They are those of the loose
+    /// history, or of the history that a client sees.
+    fn explain_times(&self, judgement: &mut Judgement, client: Option<u32>) {
+        if self.error_ns == 0 {
+            return;
+        }
+        let own = self.exact.operations.iter().find(|one| Some(one.session) == client);
+        let clause = match own {
+            Some(own) => format!(
+                "times follow the clock of process {}, with the operations of other clients \
+                 extended by {} at both ends to allow for clock error",
+                own.process,
+                duration::format(self.gap_ns())
+            ),
+            None => format!(
+                "times allow for clock error, with each operation extended by {} at both ends",
+                duration::format(self.error_ns)
+            ),
+        };
+        extend_proofs(judgement, &clause);
+        self.explain_start(judgement);
+    }
+
+    fn explain_start(&self, judgement: &mut Judgement) {
+        if self.start_ns > 0 {
+            let start = duration::format(self.start_ns);
+            extend_proofs(judgement, &format!("{start} is added to every recorded time"));
+        }
     }
 
     /// Decides LIN, or DELTA with the bound of its judgement, in the certain order.
@@ -292,6 +333,12 @@ impl Rough<'_, '_> {
             "{open} the order between clients uncertain, and Wrack found no order that satisfies \
              the guarantee{search}; with the recorded times: {first}"
         )
+    }
+}
+
+fn extend_proofs(judgement: &mut Judgement, clause: &str) {
+    for anomaly in &mut judgement.anomalies {
+        extend_proof(&mut anomaly.explanation, clause);
     }
 }
 

@@ -286,6 +286,23 @@ fn keys_that_have_an_order_one_by_one_may_have_none_together() {
 }
 
 #[test]
+fn a_proof_says_how_its_times_differ_from_the_recorded_ones() {
+    let proof = |text| judge("register", "LIN", text).anomalies.remove(0).explanation;
+    let far_apart = "p1@1 write x 1 10..11\n p2@2 read x - 40..41";
+    let loose = proof(far_apart);
+    assert!(loose.contains("0.016 s"), "{loose}");
+    assert!(loose.ends_with("each operation extended by 5ms at both ends"), "{loose}");
+
+    let seen = proof("p1@1 write x 1 10..11\n p1@1 read x - 12..13");
+    assert!(seen.contains("0.011 s"), "{seen}");
+    assert!(seen.contains("clock of process 1") && seen.contains("extended by 10ms"), "{seen}");
+
+    let asked = (&["LIN"][..], &Settings::default());
+    let exact = judged(&story::history(far_apart), "register", asked, Some(0));
+    assert!(!exact[0].anomalies[0].explanation.contains("clock"));
+}
+
+#[test]
 fn the_order_of_a_client_counts_for_other_models() {
     let queue = "p1@1 enqueue q 1 10..11\n p1@1 enqueue q 2 12..13\n p2@2 dequeue q - 30..31 2";
     let counter = "p1@1 add c 1 10..11\n p1@1 read c - 12..13 0";
