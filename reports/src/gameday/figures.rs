@@ -138,7 +138,7 @@ fn budget(run: &Run) -> Figure {
         let Some(spent) = slo.measured.filter(|_| slo.met.is_some()) else {
             return Figure::new("unknown", &slo.observed);
         };
-        let note = format!("of this run's budget: {}", slo.observed);
+        let note = format!("of this run's budget; the error-budget SLO measured {}", slo.observed);
         return Figure::new(text::share_used(spent.number.into()), note);
     }
     if Demand::pacing_of(run).is_none_or(|pacing| pacing == Pacing::TooFast) {
@@ -163,7 +163,10 @@ fn budget(run: &Run) -> Figure {
 
 /// The objective of a budget that the scenario does not declare: its availability SLO, or the default of game days.
 fn assumed(budget: &Budget) -> String {
-    format!("{NO_ALERT}, so an objective of {} is assumed", percent(budget.objective_per_million))
+    format!(
+        "{NO_ALERT}, so its alerts and budget use an objective of {}",
+        percent(budget.objective_per_million)
+    )
 }
 
 /// Why a run has no objective for its budget.

@@ -266,7 +266,7 @@ fn a_step_without_an_answer_or_an_alert_gets_the_documented_bug_the_logs_and_the
     let (_folder, path) = hidden(&OUTAGE.replace("alert = ", "# "), "");
     let page = postmortem(&path);
     is_near(figure(&page, "Time to detect"), 5.184 + 0.1, 0.15);
-    assert!(page.contains("an objective of 99.99% is assumed"));
+    assert!(page.contains("budget use an objective of 99.99%"));
     assert!(
         between(&left(&path, "dashboard-1.html"), "role=\"status\" data-texts=\"", "\"")
             .contains("Page")
