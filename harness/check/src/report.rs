@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug, Display};
 
-use wrack_checkers::{Evidence, by_code, clients, explanation, learns_nothing, phrase};
+use wrack_checkers::blind_writes::has_only_blind_writes;
+use wrack_checkers::{Evidence, by_code, clients, explanation, phrase};
 use wrack_history::{
     Anomaly, History, Judgement, Moment, Operation, Outcome, Settings, Value, Verdict,
 };
-use wrack_sequential::{ALL, OwnModel};
+use wrack_sequential::{ALL, OwnModel, Specification};
 
 /// The columns between two events of a counterexample.
 const STEP_COLUMNS: usize = 2;
@@ -40,8 +41,10 @@ impl Report {
                 Evidence { own_models, initial, ..Evidence::of_history(&history, model) };
             judgement = linearizability.judge(&evidence, &Settings::default());
         }
-        let mut completed = history.operations.iter().filter(|operation| operation.is_ok());
-        if judgement.verdict == Verdict::Valid && completed.all(learns_nothing) {
+        let specification = Specification { model, initial, own: own_models };
+        if judgement.verdict == Verdict::Valid
+            && has_only_blind_writes(&history.operations, specification)
+        {
             judgement.doubt(
                 "no operation returned a result, so the history could not have shown a violation",
             );

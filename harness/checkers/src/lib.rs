@@ -14,6 +14,7 @@
 
 #[cfg(feature = "all")]
 mod application;
+pub mod blind_writes;
 pub mod clients;
 #[cfg(feature = "all")]
 mod commit;

@@ -1,8 +1,9 @@
 //! Results that the model ignores, so that users do not assume that they were judged.
 
+use wrack_checkers::blind_writes::uses_result;
 use wrack_history::check::Assumption;
 use wrack_history::{Operation, Value};
-use wrack_sequential::{Model, Specification};
+use wrack_sequential::Specification;
 
 /// Number of results of each function that are tried on the model.
 const SAMPLE: usize = 100;
@@ -23,7 +24,7 @@ pub(super) fn ignored(
     answered.retain(|(first, _)| {
         let same =
             operations.iter().filter(|one| one.function == first.function && has_result(one));
-        !same.take(SAMPLE).any(|operation| is_read(operation, specification))
+        !same.take(SAMPLE).any(|operation| uses_result(operation, specification))
     });
     let functions: Vec<String> = answered
         .iter()
@@ -41,14 +42,4 @@ pub(super) fn ignored(
 fn has_result(operation: &Operation) -> bool {
     let Operation { result, argument, .. } = operation;
     operation.is_ok() && !matches!(result, Value::Nil | Value::Bool(true)) && result != argument
-}
-
-/// Whether the result makes a difference to the model, or the model cannot interpret it.
-fn is_read(operation: &Operation, specification: Specification<'_>) -> bool {
-    let Ok(mut model) = specification.any() else { return true };
-    let unanswered = Operation { result: Value::Nil, ..operation.clone() };
-    match (model.compile(operation), model.compile(&unanswered)) {
-        (Ok(step), Ok(without)) => step != without,
-        _ => true,
-    }
 }

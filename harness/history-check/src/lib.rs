@@ -134,22 +134,24 @@ fn check_as_read(
     };
     let timing = Timing::of(&evidence, beside.clock_error_ns);
     let mut judgements = judge(&timing, &guarantees, &properties, beside);
+    let specification =
+        Specification { model: question.model, initial: &initial, own: question.own.models() };
     let mut levels = Vec::new();
     let mut orders = Vec::new();
     if wrack_checkers::is_transactional(question.model) && guarantees.is_empty() {
         let judged = transactions(&timing, question, beside, &mut assumed);
         (judgements, orders) = (judged.judgements, judged.orders);
     } else {
-        let (model, own) = (question.model, question.own.models());
-        let specification = Specification { model, initial: &initial, own };
         assumed.extend(answers::ignored(&history.operations, specification));
     }
     assumed.extend(guarantees.iter().filter_map(taken_for_granted));
     if assumed.iter().all(|said| said.value != "acknowledged".into()) {
         assumed.extend(writes_in_any_order(&judgements));
     }
-    let is_asked = !question.guarantees.is_empty();
-    assumed.extend(properties::doubt_vacuous(&mut judgements, &history, is_asked));
+    properties::doubt_vacuous(&mut judgements, &history, specification);
+    if judgements.iter().all(|judgement| judgement.verdict == Verdict::Unknown) {
+        orders.clear();
+    }
     wrack_checkers::judge_damage(&history, &mut judgements);
     let is_linearizable =
         |judgement: &Judgement| judgement.code == "LIN" && judgement.verdict == Verdict::Valid;

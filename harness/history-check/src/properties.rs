@@ -1,8 +1,11 @@
 //! Whether a history contains what a guarantee needs. If not, the guarantee is not judged.
 
+use wrack_checkers::blind_writes::has_only_blind_writes;
+use wrack_checkers::{is_of_sessions, learns_nothing, level_names};
 use wrack_history::catalogue::ParameterKind;
-use wrack_history::check::{Assumption, Recording};
+use wrack_history::check::Recording;
 use wrack_history::{History, Judgement, Value, Verdict};
+use wrack_sequential::Specification;
 
 use super::Asked;
 
@@ -55,31 +58,32 @@ impl Properties<'_> {
     }
 }
 
-/// Marks valid verdicts as unknown if no result could have contradicted them.
-///
-/// If no operation returned a result, every order is legal. A guarantee that the caller named is
-/// then unknown. Otherwise the verdict stays valid, and the returned assumption has the reason.
+/// Marks valid verdicts as unknown if nothing in the history could have contradicted them.
 pub(super) fn doubt_vacuous(
     judgements: &mut [Judgement],
     history: &History,
-    is_asked: bool,
-) -> Option<Assumption> {
-    let operations = || history.operations.iter().filter(|one| one.is_ok());
-    let nothing = operations().next().is_none();
-    let learned_nothing = !nothing && operations().all(wrack_checkers::learns_nothing);
+    specification: Specification<'_>,
+) {
+    let completed = || history.operations.iter().filter(|one| one.is_ok());
+    let is_blind = has_only_blind_writes(&history.operations, specification);
+    let has_no_results = completed().all(learns_nothing);
     for judgement in judgements.iter_mut().filter(|one| one.verdict == Verdict::Valid) {
-        if nothing {
+        if completed().next().is_none() {
             judgement.doubt("no operation ended ok");
-        } else if learned_nothing && is_asked {
-            judgement.doubt("no operation returned a result that could contradict it");
+        } else if is_blind && (has_no_results || needs_reads(&judgement.code)) {
+            judgement.doubt(
+                "no operation returned a result that could contradict it: add reads to the history",
+            );
         } else if judgement.examined.values().all(|count| *count == 0) {
             judgement.doubt("the history contains nothing that this guarantee examines");
         }
     }
-    let words = "no operation returned a result, so every order is legal".to_owned();
-    (learned_nothing && !is_asked).then(|| Assumption {
-        name: "answers",
-        value: "none".into(),
-        words,
-    })
+}
+
+/// Whether only an observation can violate a guarantee. Other guarantees may use a result that the
+/// model ignores.
+fn needs_reads(code: &str) -> bool {
+    matches!(code, "LIN" | "DELTA" | "SEQ" | "CAUS" | "PHANTOM")
+        || is_of_sessions(code)
+        || level_names().any(|(_, level)| level == code)
 }

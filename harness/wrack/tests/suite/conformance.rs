@@ -98,8 +98,9 @@ fn every_recorded_history_is_judged_as_labelled() {
                 Some(reason) => complaints.push(format!("no certificate: {} {reason}", case.name)),
             }
         }
-        // Where nothing ended ok, every order is legal: their authors call that valid, and Wrack vacuous.
-        let is_vacuous = check.run.counts.ok == 0;
+        // If nothing but `add` ended ok, every order is legal. The authors call that valid, and Wrack unknown.
+        let mut completed = check.run.history.operations.iter().filter(|one| one.is_ok());
+        let is_vacuous = completed.all(|one| one.function == "add" && one.result.is_nil());
         match (verdict, case.valid) {
             (_, None) => counts.unlabelled += 1,
             (Verdict::Unknown, Some(true)) if is_vacuous => counts.vacuous += 1,

@@ -185,9 +185,15 @@ fn each_format_gets_the_verdict_of_trying_every_order() {
         let newest_first = |acts: &[Act]| table(&acts.iter().rev().copied().collect::<Vec<_>>());
         for write in FORMATS.into_iter().chain([newest_first as fn(&[Act]) -> String]) {
             let texts: Vec<String> = all.iter().map(|acts| write(acts)).collect();
-            for ((verdict, holds), text) in verdicts(&texts, words).iter().zip(&holds).zip(&texts) {
-                let expected = if *holds { Verdict::Valid } else { Verdict::Invalid };
-                assert_eq!(*verdict, expected, "{words:?}\n{text}");
+            for (case, verdict) in verdicts(&texts, words).into_iter().enumerate() {
+                let expected = if all[case].iter().all(|act| act.f == "write") {
+                    Verdict::Unknown
+                } else if holds[case] {
+                    Verdict::Valid
+                } else {
+                    Verdict::Invalid
+                };
+                assert_eq!(verdict, expected, "{words:?}\n{}", texts[case]);
             }
         }
     }

@@ -54,6 +54,41 @@ fn a_history_that_cannot_contradict_the_guarantee_is_unknown() {
         .prints("the history contains nothing that this guarantee examines");
 }
 
+#[test]
+fn a_history_with_only_writes_is_unknown_by_default() {
+    for (model, function, asked, answered) in [
+        ("register", "write", "1", "1"),
+        ("register", "write", "1", "\"OK\""),
+        ("counter", "add", "1", "1"),
+        ("g-set", "add", "1", "1"),
+        ("queue", "enqueue", "1", "1"),
+        ("list-append", "txn", "[[:append 0 1]]", "[[:append 0 1]]"),
+        ("rw-register", "txn", "[[:w 0 1]]", "[[:w 0 1]]"),
+    ] {
+        let history = edn(&[(0, function, asked, answered)], true);
+        check_text("a.edn", &history, &["--model", model]).exits(2).prints("add reads");
+    }
+}
+
+#[test]
+fn only_an_observation_makes_a_history_valid_with_or_without_follow() {
+    for (model, function, argument, result, code) in [
+        ("register", "write", "1", "null", 2),
+        ("register", "write", "1", "\"OK\"", 2),
+        ("register", "read", "null", "null", 0),
+        ("cas-register", "cas", "[null,1]", "true", 0),
+        ("set", "add", "1", "null", 2),
+        ("log", "append", "1", "null", 2),
+    ] {
+        let invoke = format!(
+            r#""invoke","ns":0,"id":0,"process":0,"key":"a","function":"{function}","argument":{argument}"#
+        );
+        let history = own(&[&invoke, &format!(r#""ok","ns":1000000,"id":0,"result":{result}"#)]);
+        check_text("a.jsonl", &history, &["--model", model]).exits(code);
+        check_text("a.jsonl", &history, &["--model", model, "--follow"]).exits(code);
+    }
+}
+
 /// A history with a partition from 1 s to 2 s, followed by operations on two keys.
 fn healed(heal: bool, last: &str) -> String {
     let mut lines = vec![

@@ -108,7 +108,7 @@ fn a_field_that_could_change_the_verdict_needs_a_meaning() {
     says(taken, "", 65, "--field result=message");
     let twice = "process,f,value,start,begin,end\n0,write,1,1,2,3\n";
     says(twice, "", 65, "\"start\" and \"begin\" could both mean call");
-    let unknown = "wer,was,wert,von,bis\n0,write,1,1,2\n";
+    let unknown = "wer,was,wert,von,bis\n0,write,1,1,2\n1,read,1,3,4\n";
     says(unknown, "", 65, "--field MEANING=NAME");
     let all =
         "--field process=wer --field f=was --field value=wert --field call=von --field return=bis";

@@ -5,16 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, BufReader, Read};
 
 use serde_json::json;
+use wrack_checkers::blind_writes::is_blind_write;
 use wrack_checkers::online::{Online, online};
 use wrack_history::codec::{CodecError, Completion, Event, Reader};
 use wrack_history::history::Counts;
 use wrack_history::text::Plain;
-use wrack_history::{Anomaly, Operation, Settings, Verdict};
+use wrack_history::{Anomaly, Operation, Settings, Value, Verdict};
 use wrack_history_check::Asked;
 use wrack_plain_text::document::Line;
 use wrack_plain_text::headline::Headline;
 use wrack_plain_text::summary;
 use wrack_runner::Catalogue;
+use wrack_sequential::Specification;
 
 use super::NO_END;
 use super::input::Input;
@@ -42,8 +44,7 @@ struct Judge {
 #[derive(Default)]
 pub struct Stream {
     judges: Vec<Judge>,
-    /// Whether the user named the guarantees.
-    is_asked: bool,
+    model: String,
     open: BTreeMap<u64, Operation>,
     counts: Counts,
     events: u64,
@@ -64,9 +65,9 @@ impl Stream {
     /// default is LOG for the model `log`, else LIN.
     pub fn of(designs: &Catalogue, options: &cli::Check) -> Result<Option<Self>, Failure> {
         let (initial, mut asked) = asked(designs, options)?;
-        let (model, initial, is_asked) =
-            (model(options)?.0, initial.unwrap_or_default(), !asked.is_empty());
-        if !is_asked {
+        let model = model(options)?.0;
+        let initial = initial.unwrap_or_default();
+        if asked.is_empty() {
             let code = if model == "log" { "LOG" } else { "LIN" };
             let guarantee = wrack_checkers::by_code(code).expect("it is in the catalogue");
             asked.push((guarantee, Settings::default()));
@@ -76,7 +77,8 @@ impl Stream {
             Some(Judge { code, checker: online(code, model, &initial, settings)? })
         };
         let judges: Option<Vec<Judge>> = asked.iter().map(judge).collect();
-        let stream = judges.map(|judges| Self { judges, is_asked, ..Self::default() });
+        let stream =
+            judges.map(|judges| Self { judges, model: model.to_owned(), ..Self::default() });
         // Several session guarantees need one order of versions, and each checker has its own.
         Ok(stream.filter(|stream| stream.of_sessions() < 2))
     }
@@ -168,8 +170,11 @@ impl Stream {
         let details = details.or(open.details);
         let operation = Operation { outcome, result, complete: at, details, ..open };
         self.counts.add(outcome);
-        self.has_results |=
-            operation.is_ok() && (operation.function == "read" || !operation.result.is_nil());
+        if !self.has_results && operation.is_ok() {
+            let specification =
+                Specification { model: &self.model, initial: &Value::Nil, own: &[] };
+            self.has_results = !is_blind_write(&operation, specification);
+        }
         // Only LOG depends on processes: a new one may start anywhere in the log.
         if operation.is_info() && self.judges.iter().any(|judge| judge.code == "LOG") {
             self.retired.insert(operation.process);
@@ -192,7 +197,7 @@ impl Stream {
             .collect();
         let vacuous = match self.counts.ok {
             0 => Some("no operation ended ok"),
-            _ if self.is_asked && !self.has_results => Some("no operation returned a result"),
+            _ if !self.has_results => Some("no operation returned a result"),
             _ => None,
         };
         let obstacle = self.obstacle.as_ref().map(|obstacle| {
