@@ -12,6 +12,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::history::History;
 use wrack_history::operation::{Moment, Operation};
 
+use crate::{Assumption, assume};
 pub use unit::{Clock, UNITS};
 
 /// A time as written in a file.
@@ -119,12 +120,14 @@ pub fn date(text: &str) -> Option<u64> {
 /// If the first time is later than this, all times become relative to it.
 const LATE_NS: u64 = 3_600 * SECOND;
 
-/// Makes times relative to the first one if they start late.
-pub fn count_from_first(history: &mut History) {
-    let first = moments(history).map(|one| one.ns).min().filter(|first| *first > LATE_NS);
-    if let Some(first) = first {
-        moments(history).for_each(|one| one.ns -= first);
-    }
+/// Makes times relative to the first one if they start late, and says so.
+pub fn count_from_first(history: &mut History) -> Option<Assumption> {
+    let first = moments(history).map(|one| one.ns).min().filter(|first| *first > LATE_NS)?;
+    moments(history).for_each(|one| one.ns -= first);
+    let seconds = format!("{}.{:09}", first / SECOND, first % SECOND);
+    let seconds = seconds.trim_end_matches('0').trim_end_matches('.');
+    let words = format!("times are shown relative to the first event, recorded at {seconds} s");
+    Some(assume("origin", seconds, words))
 }
 
 /// Multiplies all times.

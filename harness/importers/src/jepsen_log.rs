@@ -13,6 +13,7 @@
 //! logs, a failed cas observed another value.
 //! Source: <https://github.com/jepsen-io/jepsen>, `jepsen.util/log-op` and `op->str`.
 
+mod skipped;
 mod timeline;
 
 use std::borrow::Cow;
@@ -28,6 +29,7 @@ use super::forms::{Form, utf8};
 use super::recorder::Recorder;
 use super::source::{Place, Source, small};
 use super::{FailedCas, Format, Read, Stop, contains, jepsen_edn};
+use skipped::Skipped;
 use timeline::Timeline;
 
 const LOGGER: &str = "jepsen.util";
@@ -56,6 +58,8 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
     recorder.line = Some(line);
     let (mut text, mut events, mut is_blank) = (Vec::new(), 0_u64, true);
     let mut timeline = Timeline::default();
+    let mut skipped = Skipped::default();
+    let mut is_console_log = false;
     let mut is_in_error = false;
     while let Some(place) = source.line(&mut text)? {
         is_blank &= text.trim_ascii().is_empty();
@@ -71,14 +75,17 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
         is_in_error = false;
         if let Some(event) = event(Form { place, text: line })? {
             events += 1;
+            let (fields, is_logged) = said(line);
+            is_console_log |= is_logged;
             // Jepsen writes the error as the fifth of its tab-separated fields.
-            is_in_error = said(line).0.matches('\t').count() >= 4;
+            is_in_error = fields.matches('\t').count() >= 4;
             timeline.add(place, event, recorder)?;
         } else if !line.trim_ascii().is_empty() {
-            recorder.columns.omit("lines without an event", place)?;
+            skipped.add(line, place, recorder)?;
         }
     }
     timeline.finish(recorder)?;
+    skipped.finish(is_console_log, recorder)?;
     match events == 0 && !is_blank {
         true => Err(Stop::at(Place::START, "this file contains no event of Jepsen")
             .suggest("write an event as a line such as 0  :invoke  :write  1")),
@@ -88,12 +95,15 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
 
 /// Whether a line after an error is more of its text. An event is not, even a damaged one, and neither is the next log message.
 fn continues_error(line: &str) -> bool {
-    const LEVELS: [&str; 4] = ["DEBUG", "INFO", "WARN", "ERROR"];
-    let is_message =
-        clock::date(line).is_some() || LEVELS.iter().any(|level| line.starts_with(level));
     let has_fields = line.trim_start().contains("\t:");
     let function = event_of(line).and_then(|event| event.split_whitespace().nth(2));
-    !(is_message || has_fields || function.is_some_and(|function| function.starts_with(':')))
+    !(is_message(line) || has_fields || function.is_some_and(|function| function.starts_with(':')))
+}
+
+/// Whether a line starts like a log message.
+fn is_message(line: &str) -> bool {
+    const LEVELS: [&str; 4] = ["DEBUG", "INFO", "WARN", "ERROR"];
+    clock::date(line).is_some() || LEVELS.iter().any(|level| line.starts_with(level))
 }
 
 /// Removes the color codes of terminals.
@@ -152,6 +162,7 @@ fn event(line: Form<'_>) -> Result<Option<Event>, Stop> {
         return is_no_event(line).map(|()| None);
     };
     let place = Place { column: small(line.text.len() - text.len() + 1), ..line.place };
+    let text = text.trim_end_matches(['\r', '\n']);
     let mut reader = Reader::new(Form { place, text });
     let subject = jepsen_edn::read_subject(&mut reader)?;
     let kind = jepsen_edn::read_kind(&mut reader)?;
@@ -216,6 +227,29 @@ mod tests {
     }
 
     #[test]
+    fn a_completion_whose_start_is_overwritten_is_refused() {
+        let completion = "1\t:ok\t:read\t1";
+        let reading = Reading { model: "register", ..Reading::default() };
+        for filler in ["#", "\0"] {
+            for end in 1..=completion.len() {
+                let damaged = filler.repeat(end) + &completion[end..];
+                let text = format!("1\t:invoke\t:read\tnil\n{damaged}\n0\t:invoke\t:write\t1\n");
+                let error = read("f", text.as_bytes(), &reading).unwrap_err().to_string();
+                assert!(error.starts_with("f:2:"), "{error}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_console_log_names_a_line_that_may_be_a_lost_completion() {
+        unused(
+            "register",
+            "INFO  jepsen.util - 0\t:invoke\t:write\t1\nKilled\n",
+            "not used: lines without an event, line 2 (may be the missing completion of line 1)",
+        );
+    }
+
+    #[test]
     fn the_clock_in_front_of_a_line_is_its_time() {
         let text = "2026-05-02 10:00:00,500{GMT}\tINFO\t[main] jepsen.core: Test version 7\n\
             2026-05-02 10:00:01,000{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:invoke\t:write\t1\n\
@@ -255,6 +289,7 @@ mod tests {
             |line: &str, expected: &str| refused("register", &format!("{start}{line}"), expected);
         check(":o", "f:2:23: unknown :type: use :invoke, :ok, :fail or :info");
         check(":ok", "f:2:26: the text ends within a value");
+        check(":ok\n", "f:2:26: the text ends within a value");
         check(":ok\t:write\t[", "f:2:35: the text ends within a value");
         check(
             ":ok\t:write\t1.5",

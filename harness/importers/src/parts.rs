@@ -151,11 +151,14 @@ impl Recorded {
         })?;
         if names.len() > 1 {
             let words = format!(
-                "{} files are merged by time, as if they had the same clock: --clock-error sets the largest \
-                 difference between their clocks",
+                "{} files are merged by time, as if they had the same clock: --clock-error sets how far \
+                 each clock may be wrong",
                 names.len()
             );
             imported.assumed.push(Assumption { name: "clocks", value: "one".into(), words });
+            let words =
+                "if the files differ in format or time unit, only one of each is shown here";
+            imported.assumed.push(super::assume("parts", "merged", words));
         }
         Ok(imported)
     }

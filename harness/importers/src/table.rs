@@ -18,7 +18,7 @@ use super::fields::{Field, Meaning};
 use super::recorder::Recorder;
 use super::records::{self, Cell, Record};
 use super::source::Source;
-use super::{Format, Layout, Read, Stop};
+use super::{Format, Layout, Read, Stop, assume};
 use rows::{Row, Rows};
 
 pub const FORMAT: Format = Format {
@@ -86,6 +86,10 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
             }
             records::add(&mut record, recorder)?;
         }
+    }
+    if source.place().column > 1 {
+        let words = "the last line has no line break; its last cell is assumed to be complete";
+        recorder.assumed.push(assume("last_line", "complete", words));
     }
     Ok(())
 }

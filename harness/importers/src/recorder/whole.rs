@@ -95,7 +95,7 @@ impl Recorder {
         }
         self.assumed.extend(self.clock.doubt(&self.history.operations, self.by_time));
         if self.timed > 0 {
-            clock::count_from_first(&mut self.history);
+            self.assumed.extend(clock::count_from_first(&mut self.history));
         }
         if self.goes_on || self.by_time {
             self.assumed.extend(order::one_at_a_time(&mut self.history.operations));

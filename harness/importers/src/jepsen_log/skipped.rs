@@ -1,0 +1,50 @@
+//! Tells harmless lines without an event from the remains of an event.
+//!
+//! An operation that loses its completion has an unknown outcome, which can hide an anomaly.
+
+use wrack_history::operation::Moment;
+
+use super::is_message;
+use crate::Stop;
+use crate::recorder::Recorder;
+use crate::source::Place;
+
+const REPAIR: &str = "restore the line, or delete it to check the rest";
+/// A type and the start of a function, as only events have them.
+const EVENT_FRAGMENTS: [&str; 4] = [":invoke\t:", ":ok\t:", ":fail\t:", ":info\t:"];
+
+/// The lines that are neither events nor log messages.
+#[derive(Default)]
+pub struct Skipped {
+    places: Vec<Place>,
+}
+
+impl Skipped {
+    /// Errors: the line is clearly damaged.
+    pub fn add(&mut self, line: &str, place: Place, recorder: &mut Recorder) -> Result<(), Stop> {
+        if !is_message(line) {
+            if line.contains('\0') || EVENT_FRAGMENTS.iter().any(|part| line.contains(part)) {
+                return Err(Stop::at(place, "this line looks like a damaged event").suggest(REPAIR));
+            }
+            self.places.push(place);
+        }
+        recorder.columns.omit("lines without an event", place)
+    }
+
+    /// Reports a skipped line that follows an operation without a completion. In a console log, the
+    /// line can be part of a stack trace, so it is only named.
+    pub fn finish(self, is_console_log: bool, recorder: &mut Recorder) -> Result<(), Stop> {
+        let mut operations = recorder.history.operations.iter().zip(&recorder.places);
+        let Some((_, open)) = operations.find(|(one, _)| one.complete == Moment::NEVER) else {
+            return Ok(());
+        };
+        let Some(place) = self.places.into_iter().find(|place| place.line > open.line) else {
+            return Ok(());
+        };
+        let doubt = format!("may be the missing completion of line {}", open.line);
+        if is_console_log {
+            return recorder.columns.omit(&format!("line {} ({doubt})", place.line), place);
+        }
+        Err(Stop::at(place, format!("this line is not an event, but {doubt}")).suggest(REPAIR))
+    }
+}
