@@ -32,9 +32,9 @@ mod walk;
 
 use std::collections::BTreeSet;
 
-use wrack_history::{History, Judgement, Operation, Settings, Verdict, duration};
+use wrack_history::{Anomaly, History, Judgement, Operation, Settings, Verdict, duration};
 
-use crate::explanation::{PROOF, extend_proof};
+use crate::explanation::{PROOF, extend_headline, extend_proof};
 use crate::isolation::is_level;
 use crate::support::anomaly::anomaly_among;
 use crate::support::changes::Kind;
@@ -216,7 +216,7 @@ impl Rough<'_, '_> {
         }
         match answer {
             Some(Answer::Stuck(operations)) => self.contradict(&mut loose, &operations),
-            _ if is_seen_by_all || !is_valid(&loose) => return loose,
+            _ if is_seen_by_all || !is_valid(&loose) => (),
             _ => {
                 let trials = 1..TRIALS_MAX.min(TRIED_MAX / size);
                 let mut tried = trials.map(|trial| judge(&self.tried(trial, &clients)));
@@ -250,7 +250,29 @@ impl Rough<'_, '_> {
             ),
         };
         extend_proofs(judgement, &clause);
+        for anomaly in &mut judgement.anomalies {
+            if judgement.bound.is_some() {
+                extend_headline(&mut anomaly.explanation, ", after allowing for clock error");
+            }
+            anomaly.at_ns = self.recorded_time(anomaly, client).or(anomaly.at_ns);
+        }
         self.explain_start(judgement);
+    }
+
+    /// The recorded end of the operation that revealed an anomaly. Reports draw the recorded times.
+    fn recorded_time(&self, anomaly: &Anomaly, client: Option<u32>) -> Option<u64> {
+        let is_revealing = |operation: &&Operation| {
+            let extension_ns = match client {
+                Some(client) if client == operation.session => 0,
+                Some(_) => self.gap_ns(),
+                None => self.error_ns,
+            };
+            let shift_ns = extension_ns.saturating_add(self.start_ns);
+            anomaly.at_ns == Some(operation.complete.ns.saturating_add(shift_ns))
+        };
+        let history = self.evidence.history;
+        let mut operations = anomaly.operations.iter().filter_map(|id| history.operation(*id));
+        operations.find(is_revealing).map(|operation| operation.complete.ns)
     }
 
     fn explain_start(&self, judgement: &mut Judgement) {
@@ -346,10 +368,13 @@ fn is_valid(judgement: &Judgement) -> bool {
     judgement.verdict == Verdict::Valid
 }
 
-/// The bound that DELTA finds in a loose history may be too small; that of an exact one holds.
+/// The staleness bound of a loose history may be too small; that of an exact one holds.
 fn measured_as(mut judgement: Judgement, exact: &Judgement) -> Judgement {
-    if judgement.code == "DELTA" {
-        judgement.observed.clone_from(&exact.observed);
+    if matches!(judgement.code.as_str(), "DELTA" | "STALE") && judgement.observed != exact.observed
+    {
+        judgement.observed =
+            exact.observed.as_ref().map(|observed| format!("at the recorded times: {observed}"));
+        judgement.margin = None;
     }
     judgement
 }

@@ -192,10 +192,10 @@ impl Found {
 fn replaced(shown: [&Operation; 2], ns: u64, bound: u64) -> (String, Vec<&Operation>) {
     let ([newer, read], moments) = (shown, Moments::of(shown));
     let words = format!(
-        "{}{PROOF}{} at {}, but {} had replaced that value by {}",
+        "{}{PROOF}{} in a read that began at {}, but {} had replaced that value by {}",
         super::measure::too_stale(read, newer, ns, bound),
         sentence(read),
-        moments.at(read.complete.ns),
+        moments.at(read.invoke.ns),
         noun(newer),
         moments.at(read.invoke.ns - ns),
     );

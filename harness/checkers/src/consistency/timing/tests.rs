@@ -292,6 +292,7 @@ fn a_proof_says_how_its_times_differ_from_the_recorded_ones() {
     let loose = proof(far_apart);
     assert!(loose.contains("0.016 s"), "{loose}");
     assert!(loose.ends_with("each operation extended by 5ms at both ends"), "{loose}");
+    assert_eq!(judge("register", "LIN", far_apart).anomalies[0].at_ns, Some(41 * MILLISECOND));
 
     let seen = proof("p1@1 write x 1 10..11\n p1@1 read x - 12..13");
     assert!(seen.contains("0.011 s"), "{seen}");
@@ -300,6 +301,26 @@ fn a_proof_says_how_its_times_differ_from_the_recorded_ones() {
     let asked = (&["LIN"][..], &Settings::default());
     let exact = judged(&story::history(far_apart), "register", asked, Some(0));
     assert!(!exact[0].anomalies[0].explanation.contains("clock"));
+}
+
+#[test]
+fn the_staleness_bound_that_is_said_to_hold_does_hold() {
+    for reader in ["p1@1", "p2@2"] {
+        let history = story::history(&format!(
+            "p1@1 write x 1 100..110\n p1@1 write x 2 200..210\n {reader} read x - 310..320 1"
+        ));
+        for error_ms in [1, 7, 20, 40] {
+            let with_bound = |bound_ms: u64| {
+                let bound = Setting::Duration(bound_ms * MILLISECOND);
+                let asked = (&["STALE"][..], &Settings::default().with("bound", bound));
+                judged(&history, "register", asked, Some(error_ms * MILLISECOND)).remove(0)
+            };
+            let observed = with_bound(50).observed.unwrap();
+            let said_ms = observed.split(' ').find_map(|word| word.parse().ok()).unwrap();
+            assert!(said_ms <= 100, "{observed}");
+            assert_eq!(with_bound(said_ms).verdict, Verdict::Valid, "{reader}: {observed}");
+        }
+    }
 }
 
 #[test]

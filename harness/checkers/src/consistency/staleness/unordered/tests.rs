@@ -55,8 +55,8 @@ fn a_read_is_matched_with_the_most_favourable_write_of_its_value() {
         flag,
         500,
         "Stale read: process 2 read k = \"on\", which was 590 ms behind write(\"off\") (limit \
-         500ms). Proof: process 2 read k = \"on\" at 0.910 s, but write(\"off\") by process 1 had \
-         replaced that value by 0.310 s",
+         500ms). Proof: process 2 read k = \"on\" in a read that began at 0.900 s, but \
+         write(\"off\") by process 1 had replaced that value by 0.310 s",
     );
     check(&format!("{flag}\n p1 write k on 905..990"), [0, 0]);
 }
