@@ -24,7 +24,8 @@ pub(super) fn ignored(
     answered.retain(|(first, _)| {
         let same =
             operations.iter().filter(|one| one.function == first.function && has_result(one));
-        !same.take(SAMPLE).any(|operation| uses_result(operation, specification))
+        let changed = with_another_result(first);
+        !same.take(SAMPLE).chain([&changed]).any(|operation| uses_result(operation, specification))
     });
     let functions: Vec<String> = answered
         .iter()
@@ -36,6 +37,17 @@ pub(super) fn ignored(
             format!("results of {functions} are not judged: the model {model} does not use them");
         Assumption { name: "answers", value: "ignored".into(), words }
     })
+}
+
+/// The operation with a different result of the same type.
+fn with_another_result(operation: &Operation) -> Operation {
+    let result = match &operation.result {
+        Value::Bool(result) => Value::Bool(!result),
+        Value::Integer(result) => Value::Integer(result.wrapping_add(1)),
+        Value::List(_) => Value::pair(Value::Integer(1), Value::Integer(2)),
+        other => other.clone(),
+    };
+    Operation { result, ..operation.clone() }
 }
 
 /// Whether the result contains more than a confirmation or the argument.

@@ -72,11 +72,34 @@ pub(super) fn doubt_vacuous(
             judgement.doubt("no operation ended ok");
         } else if is_blind && (has_no_results || needs_reads(&judgement.code)) {
             judgement.doubt(
-                "no operation returned a result that could contradict it: add reads to the history",
+                "no operation returned a result that could contradict it: the history needs a successful read",
             );
+        } else if let Some(reason) = too_few_operations(judgement, history, specification.model) {
+            judgement.doubt(reason);
         } else if judgement.examined.values().all(|count| *count == 0) {
             judgement.doubt("the history contains nothing that this guarantee examines");
         }
+    }
+}
+
+/// Why a history has too few operations of some kind to violate a guarantee, if it does.
+fn too_few_operations(
+    judgement: &Judgement,
+    history: &History,
+    model: &str,
+) -> Option<&'static str> {
+    let examined = |what: &str| judgement.examined.get(what).copied();
+    match judgement.code.as_str() {
+        "LOST" if examined("acknowledged writes") == Some(0) => {
+            Some("no write was acknowledged, so none could be lost")
+        }
+        "UNIQ" if examined("identifiers") == Some(1) => {
+            Some("only one identifier was generated, so none could repeat")
+        }
+        "LIN" if matches!(model, "mutex" | "lock") && history.counts().ok == 1 => {
+            Some("only one operation ended ok, so the lock could not have had two holders")
+        }
+        _ => None,
     }
 }
 

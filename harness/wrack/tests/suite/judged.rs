@@ -66,7 +66,7 @@ fn a_history_with_only_writes_is_unknown_by_default() {
         ("rw-register", "txn", "[[:w 0 1]]", "[[:w 0 1]]"),
     ] {
         let history = edn(&[(0, function, asked, answered)], true);
-        check_text("a.edn", &history, &["--model", model]).exits(2).prints("add reads");
+        check_text("a.edn", &history, &["--model", model]).exits(2).prints("successful read");
     }
 }
 
@@ -87,6 +87,37 @@ fn only_an_observation_makes_a_history_valid_with_or_without_follow() {
         check_text("a.jsonl", &history, &["--model", model]).exits(code);
         check_text("a.jsonl", &history, &["--model", model, "--follow"]).exits(code);
     }
+}
+
+#[test]
+fn too_few_operations_for_a_violation_are_unknown() {
+    for (operation, words, reason) in [
+        ((0, "read", "nil", "nil"), "--model register --guarantee LOST", "none could be lost"),
+        ((0, "generate", "nil", "7"), "--model unique-ids", "none could repeat"),
+        ((0, "acquire", "nil", "nil"), "--model mutex", "two holders"),
+    ] {
+        let words = Vec::from_iter(words.split(' '));
+        check_text("a.edn", &edn(&[operation], true), &words).exits(2).prints(reason);
+    }
+}
+
+#[test]
+fn an_empty_result_is_not_reported_as_ignored() {
+    for (model, empty) in [("g-set", "[]"), ("set", "[]"), ("counter", "0")] {
+        let history = edn(&[(0, "add", "1", "1"), (1, "read", "nil", empty)], true);
+        let ran = check_text("a.edn", &history, &["--model", model]);
+        assert!(ran.code == 1 && !ran.out.contains("not judged"), "{}", ran.out);
+    }
+}
+
+#[test]
+fn a_shifted_clock_and_an_unterminated_last_row_are_assumptions() {
+    let table = "process,f,call_ms,return_ms,value\n0,write,1777720000100,1777720000110,12\n\
+                 1,read,1777720000120,1777720000130,1";
+    check_text("a.csv", table, &REGISTER)
+        .prints("recorded at 1777720000.1 s")
+        .prints("the last line has no line break");
+    assert!(!check_text("a.csv", &format!("{table}2\n"), &REGISTER).out.contains("line break"));
 }
 
 /// A history with a partition from 1 s to 2 s, followed by operations on two keys.
