@@ -110,7 +110,12 @@ pub(super) fn found(step: &StepDone) -> String {
     let seeds = text::counted(*seeds, "seeds");
     let missed = step.slos.iter().filter(|slo| slo.met == Some(false));
     let missed = text::list(&Vec::from_iter(missed.map(|slo| text::label(&slo.name))));
-    let found = format!("{} in {found} of {seeds}", text::shown(expected));
+    // A valid seed does not count if an SLO had an unexpected result.
+    let found = if expected == "valid" && *found < step.seeds {
+        format!("as expected in {found} of {seeds}")
+    } else {
+        format!("{} in {found} of {seeds}", text::shown(expected))
+    };
     match step.example_seed {
         Some(_) if missed.is_empty() => found,
         Some(seed) => format!("{found}; seed {seed} misses {missed}"),

@@ -161,6 +161,15 @@ fn lag_grows_with_time_on_the_dashboard_and_in_the_export() {
 }
 
 #[test]
+fn a_seed_that_only_misses_an_slo_is_not_called_invalid() {
+    let (_folder, path) = hidden(OUTAGE, "seeds = \"0..1\"");
+    go("run", &path, &[]).exits(1);
+    go("postmortem", &path, &[]).exits(0);
+    let page = left(&path, "postmortem.html");
+    assert!(page.contains("as expected in 0 of 1 seed; seed 0 misses error-budget"));
+}
+
+#[test]
 fn a_remedy_runs_with_the_seed_of_its_step_and_its_command_repeats_it() {
     let (folder, path) =
         hidden(LAG, &format!("seeds = \"7..9\"\nremedies = [\"sooner\"]\n{LAG_SIGNAL}"));
