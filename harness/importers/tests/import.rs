@@ -289,7 +289,10 @@ fn a_history_without_end_is_refused_once_an_operation_is_too_long() {
         let gzip = gzip.finish().unwrap();
         let reading = Reading { model: "register", ..Reading::default() };
         let error = wrack_importers::read("f", gzip.as_slice(), &reading).unwrap_err();
-        assert!(error.to_string().starts_with("f:1:1: this operation is longer than 16 MiB: look"));
+        assert_eq!(
+            error.to_string(),
+            "f:1:1: this operation is longer than 16 MiB: look for a missing quotation mark or closing bracket"
+        );
     }
 }
 

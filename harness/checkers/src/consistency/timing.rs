@@ -143,7 +143,7 @@ impl<'e, 'a> Timing<'e, 'a> {
 struct Rough<'e, 'a> {
     evidence: &'e Evidence<'a>,
     error_ns: u64,
-    /// Is added to all times.
+    /// The offset that is added to every time.
     start_ns: u64,
     events: Events<'a>,
     /// The history if all clocks were right.
@@ -230,13 +230,14 @@ impl Rough<'_, '_> {
         measured_as(loose, &exact)
     }
 
-    /// Says in each proof how its times differ from the recorded ones. They are those of the loose
-    /// history, or of the history that a client sees.
+    /// Says in each proof how its times differ from the recorded ones. If `client` is set, only the
+    /// other clients' operations were extended.
     fn explain_times(&self, judgement: &mut Judgement, client: Option<u32>) {
         if self.error_ns == 0 {
             return;
         }
-        let own = self.exact.operations.iter().find(|one| Some(one.session) == client);
+        let own = client
+            .and_then(|client| self.exact.operations.iter().find(|one| one.session == client));
         let clause = match own {
             Some(own) => format!(
                 "times follow the clock of process {}, with the operations of other clients \
@@ -368,7 +369,7 @@ fn is_valid(judgement: &Judgement) -> bool {
     judgement.verdict == Verdict::Valid
 }
 
-/// The staleness bound of a loose history may be too small; that of an exact one holds.
+/// Reports the staleness at the recorded times, because extended operations can understate it.
 fn measured_as(mut judgement: Judgement, exact: &Judgement) -> Judgement {
     if matches!(judgement.code.as_str(), "DELTA" | "STALE") && judgement.observed != exact.observed
     {
