@@ -29,7 +29,7 @@ use super::forms::{Form, utf8};
 use super::recorder::Recorder;
 use super::source::{Place, Source, small};
 use super::{FailedCas, Format, Read, Stop, contains, jepsen_edn};
-use skipped::Skipped;
+use skipped::SkippedLines;
 use timeline::Timeline;
 
 const LOGGER: &str = "jepsen.util";
@@ -58,7 +58,7 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
     recorder.line = Some(line);
     let (mut text, mut events, mut is_blank) = (Vec::new(), 0_u64, true);
     let mut timeline = Timeline::default();
-    let mut skipped = Skipped::default();
+    let mut skipped = SkippedLines::default();
     let mut is_console_log = false;
     let mut is_in_error = false;
     while let Some(place) = source.line(&mut text)? {
@@ -66,6 +66,7 @@ fn read(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
         without_colours(&mut text);
         let lossy = String::from_utf8_lossy(&text);
         if is_in_error && continues_error(&lossy) {
+            skipped.add_error_text(&lossy, place)?;
             continue;
         }
         let line = match &lossy {
@@ -238,6 +239,22 @@ mod tests {
                 assert!(error.starts_with("f:2:"), "{error}");
             }
         }
+    }
+
+    #[test]
+    fn an_error_does_not_hide_a_damaged_line_after_it() {
+        let start =
+            "1\t:invoke\t:read\tnil\n2\t:invoke\t:read\tnil\n2\t:fail\t:read\tnil\ttimeout\n";
+        refused(
+            "register",
+            &format!("{start}\0\0\0\n"),
+            "f:4:1: this line looks like a damaged event: restore the line, or delete it to check the rest",
+        );
+        unused(
+            "register",
+            &format!("{start}###ad\t1\n"),
+            "not used: line 4 (may be the missing completion of line 1)",
+        );
     }
 
     #[test]

@@ -15,36 +15,51 @@ const EVENT_FRAGMENTS: [&str; 4] = [":invoke\t:", ":ok\t:", ":fail\t:", ":info\t
 
 /// The lines that are neither events nor log messages.
 #[derive(Default)]
-pub struct Skipped {
-    places: Vec<Place>,
+pub struct SkippedLines {
+    unexplained: Vec<Place>,
+    /// Lines that seem to continue an error message.
+    error_text: Vec<Place>,
 }
 
-impl Skipped {
-    /// Errors: the line is clearly damaged.
+impl SkippedLines {
     pub fn add(&mut self, line: &str, place: Place, recorder: &mut Recorder) -> Result<(), Stop> {
         if !is_message(line) {
-            if line.contains('\0') || EVENT_FRAGMENTS.iter().any(|part| line.contains(part)) {
-                return Err(Stop::at(place, "this line looks like a damaged event").suggest(REPAIR));
-            }
-            self.places.push(place);
+            refuse_if_damaged(line, place)?;
+            self.unexplained.push(place);
         }
         recorder.columns.omit("lines without an event", place)
     }
 
-    /// Reports a skipped line that follows an operation without a completion. In a console log, the
-    /// line can be part of a stack trace, so it is only named.
+    pub fn add_error_text(&mut self, line: &str, place: Place) -> Result<(), Stop> {
+        if !line.trim_ascii().is_empty() {
+            self.error_text.push(place);
+        }
+        refuse_if_damaged(line, place)
+    }
+
+    /// Reports a skipped line that follows an operation without a completion. In a console log or
+    /// after an error, the line can be part of a stack trace, so it is only named.
     pub fn finish(self, is_console_log: bool, recorder: &mut Recorder) -> Result<(), Stop> {
         let mut operations = recorder.history.operations.iter().zip(&recorder.places);
         let Some((_, open)) = operations.find(|(one, _)| one.complete == Moment::NEVER) else {
             return Ok(());
         };
-        let Some(place) = self.places.into_iter().find(|place| place.line > open.line) else {
+        let first_after = |places: Vec<Place>| places.into_iter().find(|one| one.line > open.line);
+        let unexplained = first_after(self.unexplained);
+        let Some(place) = unexplained.or_else(|| first_after(self.error_text)) else {
             return Ok(());
         };
         let doubt = format!("may be the missing completion of line {}", open.line);
-        if is_console_log {
+        if is_console_log || unexplained.is_none() {
             return recorder.columns.omit(&format!("line {} ({doubt})", place.line), place);
         }
         Err(Stop::at(place, format!("this line is not an event, but {doubt}")).suggest(REPAIR))
     }
+}
+
+fn refuse_if_damaged(line: &str, place: Place) -> Result<(), Stop> {
+    if line.contains('\0') || EVENT_FRAGMENTS.iter().any(|part| line.contains(part)) {
+        return Err(Stop::at(place, "this line looks like a damaged event").suggest(REPAIR));
+    }
+    Ok(())
 }
