@@ -2,7 +2,7 @@
 # Copy this file to .github/workflows/release.yml of Wrack's repository, and push a tag of the version in
 # Cargo.toml:
 #
-#   git tag v0.4.0 && git push origin v0.4.0
+#   git tag v0.5.0 && git push origin v0.5.0
 name: release
 on:
   push:
