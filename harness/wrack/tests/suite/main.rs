@@ -16,6 +16,7 @@ mod gate_noise;
 mod init;
 mod isolation;
 mod judged;
+mod laws;
 mod layers;
 mod locks;
 mod maelstrom;

@@ -1,0 +1,1 @@
+//! Laws about actions and derived timers.

@@ -1,0 +1,1 @@
+//! Laws about the gate and its baseline.

@@ -1,0 +1,1 @@
+//! Laws about input that Wrack reads and does not use.
