@@ -7,8 +7,16 @@ stages: [test, merge]
 variables:
   # The wheel that all jobs install, with its checksum. Build it with Wrack's ci/package.sh, and put it on your server.
   WRACK_PACKAGE: https://packages.example.com/wrack-0.5.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
-  SCENARIOS: scenarios
-  SEEDS: 0..1000
+  # What the shards test: by default the folder `scenarios`, or else the general search of the system file in SYSTEM.
+  SCENARIOS: ""
+  SYSTEM: ""
+  # The budget: a range of seeds (0..1000 by default), or the time of each shard, such as 10m.
+  SEEDS: ""
+  TIME_LIMIT: ""
+  POLICY: ci/gate.toml
+  # The baseline of the merged shards. The job wrack:gate runs fewer seeds, so it has its own.
+  BASELINE: ""
+  QUICK_BASELINE: ""
 
 .wrack:
   image: python:3.13
@@ -19,7 +27,7 @@ wrack:gate:
   extends: .wrack
   stage: test
   script:
-    - wrack gate $SCENARIOS --policy ci/gate.toml --out wrack-gate
+    - wrack gate ${SCENARIOS:-scenarios} --policy "$POLICY" ${QUICK_BASELINE:+--baseline "$QUICK_BASELINE"} --out wrack-gate
   artifacts:
     when: always
     paths: [wrack-gate]
@@ -41,6 +49,7 @@ wrack:shard:
     when: always
     paths: [wrack-shards]
 
+# Merges the shards, and runs the gate on all their seeds.
 wrack:merge:
   extends: .wrack
   stage: merge
@@ -50,7 +59,10 @@ wrack:merge:
     - bash ci/merge.sh
   artifacts:
     when: always
-    paths: [wrack-merged]
+    paths: [wrack-merged, wrack-gate]
+    reports:
+      junit: wrack-gate/junit.xml
+      codequality: wrack-gate/gl-code-quality.json
 
 # Runs the regressions and the search of the system of a compose file, if the variable SYSTEM names its description.
 # Without a builder, each service needs an `image` in a registry.

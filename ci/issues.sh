@@ -1,13 +1,25 @@
 #!/usr/bin/env bash
-# Creates one issue on GitHub for each unexpected finding of a sweep, with the commands that replay it. If an open
-# issue has the same title, the new seeds become a comment on it.
+# Creates one issue on GitHub for each finding that fails a gate, or for each unexpected finding of a sweep, with the
+# commands that replay it. If an open issue has the same title, the new seeds become a comment on it.
 #
-# usage: ci/issues.sh SUMMARY
-# SUMMARY is the summary.json in the folder of a sweep. Requires jq and gh.
+# usage: ci/issues.sh FILE
+# FILE is the gate.json of a gate, or the summary.json of a sweep. Requires jq and gh.
 set -euo pipefail
 body=$(mktemp)
 trap 'rm -f "$body"' EXIT
-jq --compact-output --slurpfile plan "$(dirname "$1")/sweep.json" '
+
+findings_of_gate() {
+    jq '
+    def failing($place): .findings[] | select(.level | IN("note", "warning") | not) | {
+        title: "wrack: \(.name) in \($place)",
+        body: (.text + if .replay then "\n\nSeeds: \(.seeds). Replay: `\(.replay)`" else "" end)
+    };
+    [failing("the gate"), (.cases[] | failing("\(.scenario) \(.variant)"))]
+' "$1"
+}
+
+findings_of_sweep() {
+    jq --slurpfile plan "$(dirname "$1")/sweep.json" '
     def group: "\(.scenario) \(.variant)";
     # The plan has the command of each group, with its path, system and settings.
     def replay($seed):
@@ -36,8 +48,14 @@ jq --compact-output --slurpfile plan "$(dirname "$1")/sweep.json" '
             ] | join("\n\n"))
         })
     ]
-    | group_by(.title)[] | { title: .[0].title, body: (map(.body) | join("\n\n")) }
-' "$1" | while IFS= read -r finding; do
+' "$1"
+}
+
+case $1 in
+    *gate.json) findings=$(findings_of_gate "$1") ;;
+    *) findings=$(findings_of_sweep "$1") ;;
+esac
+jq --compact-output 'group_by(.title)[] | { title: .[0].title, body: (map(.body) | join("\n\n")) }' <<<"$findings" | while IFS= read -r finding; do
     title=$(jq --raw-output .title <<<"$finding")
     jq --raw-output .body <<<"$finding" >"$body"
     number=$(gh issue list --state open --limit 1000 --json number,title |

@@ -1,19 +1,47 @@
 #!/usr/bin/env bash
-# Merges all shards into one sweep. The exit code is that of `wrack merge`: 2 if seeds are missing. It is
-# also 2 if a shard did not finish, because its folder may contain the results of an earlier build.
+# Merges all finished shards into one sweep, and runs `wrack gate` on it. The exit code is the gate's, but never 0 if a
+# shard did not finish.
 #
-# usage: ci/merge.sh
-# environment: OUT (wrack-shards), MERGED (wrack-merged; a sweep in it is replaced), WRACK (wrack)
+# usage: ci/merge.sh [OPTION OF THE GATE]...        for example, --write-baseline baseline.json
+# environment:
+#   POLICY, BASELINE   the gate's files; optional
+#   SYSTEM             the system file of the shards. The gate reruns its failing seeds to find their causes
+#   REPORTS            the folder for junit.xml, wrack.sarif and the other reports (wrack-gate)
+#   OUT (wrack-shards), MERGED (wrack-merged; a sweep in it is replaced), WRACK (wrack), JOBS (all cores)
 set -euo pipefail
+out=${OUT:-wrack-shards}
 merged=${MERGED:-wrack-merged}
 bash "$(dirname "$0")/remove-sweep.sh" "$merged"
-out=${OUT:-wrack-shards}
-plans=("$out"/*/sweep.json)
+
+# The folder of an unfinished shard may contain the results of an earlier build.
+shards=()
+for plan in "$out"/*/sweep.json; do
+    shard=${plan%/sweep.json}
+    if [ -f "$plan" ] && [ ! -e "$out/.unfinished-${shard##*/}" ]; then shards+=("$shard"); fi
+done
+merge_code=0
+if [ ${#shards[@]} -eq 0 ]; then
+    echo "$out has no finished shard: nothing was merged" >&2
+else
+    "${WRACK:-wrack}" merge "${shards[@]}" --out "$merged" || merge_code=$?
+fi
+[ "$merge_code" -ne 130 ] || exit 130
+
+# The gate also runs if nothing was merged. It then replaces the reports of the previous build with an unknown result.
+mkdir -p "$merged"
+options=(--out "${REPORTS:-wrack-gate}")
+[ -z "${POLICY:-}" ] || options+=(--policy "$POLICY")
+[ -z "${BASELINE:-}" ] || options+=(--baseline "$BASELINE")
+[ -z "${SYSTEM:-}" ] || options+=(--system "$SYSTEM" --time virtual)
+[ -z "${JOBS:-}" ] || options+=(--jobs "$JOBS")
 code=0
-"${WRACK:-wrack}" merge "${plans[@]%/sweep.json}" --out "$merged" || code=$?
+"${WRACK:-wrack}" gate "$merged" "${options[@]}" ${1+"$@"} || code=$?
+
+# The merge's codes 1 and 2 are verdicts, which the policy can overrule. Higher codes are errors.
+[ "$merge_code" -le 2 ] || code=$merge_code
 for marker in "$out"/.unfinished-*; do
     [ -e "$marker" ] || continue
-    echo "shard ${marker##*-} did not finish, so the result above may be out of date: see its log, and run it again" >&2
+    echo "shard ${marker##*-} did not finish, so the gate has not seen its runs: see its log, and run it again" >&2
     [ "$code" -ne 0 ] || code=2
 done
 exit "$code"

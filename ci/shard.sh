@@ -3,10 +3,23 @@
 # a scenario or an option has changed in the meantime, the shard starts over.
 #
 # usage: ci/shard.sh I N        the I-th of N shards, I from 1
-# environment: SCENARIOS (scenarios), SEEDS (0..1000), OUT (wrack-shards), WRACK (wrack), JOBS (all cores)
+# environment:
+#   SCENARIOS    paths without spaces; by default `scenarios`, or the general search of SYSTEM
+#   SYSTEM       a system file; the system runs in virtual time
+#   SEEDS        A..B; by default 0..1000, or as many as the time allows. A system gets 10 minutes by default
+#   TIME_LIMIT   the real time of each shard, such as 10m
+#   CPU_LIMIT    the CPU time of each shard
+#   OUT (wrack-shards), WRACK (wrack), JOBS (all cores)
 set -euo pipefail
-jobs=()
-[ -z "${JOBS:-}" ] || jobs=(--jobs "$JOBS")
+scenarios=${SCENARIOS:-}
+[ -n "$scenarios${SYSTEM:-}" ] || scenarios=scenarios
+# Bash 3.2 takes an empty array for an unset variable, so this one is never empty.
+options=(--variant all --shard "$1/$2" --resume --replace)
+[ -z "${SYSTEM:-}" ] || options+=(--system "$SYSTEM" --time virtual)
+[ -z "${SEEDS:-}" ] || options+=(--seeds "$SEEDS")
+[ -z "${TIME_LIMIT:-}" ] || options+=(--time-limit "$TIME_LIMIT")
+[ -z "${CPU_LIMIT:-}" ] || options+=(--cpu-limit "$CPU_LIMIT")
+[ -z "${JOBS:-}" ] || options+=(--jobs "$JOBS")
 out=${OUT:-wrack-shards}
 mkdir -p "$out"
 # While this marker exists, the shard's folder may still contain the results of an earlier build. ci/merge.sh checks it.
@@ -22,11 +35,9 @@ for leftover in "$out"/*/sweep.json "$out"/.unfinished-*; do
     fi
 done
 code=0
-# SCENARIOS may contain several paths, which must not contain spaces.
-# shellcheck disable=SC2086
-"${WRACK:-wrack}" sweep ${SCENARIOS:-scenarios} --variant all --seeds "${SEEDS:-0..1000}" \
-    --shard "$1/$2" --out "$out/$1" --resume --replace "${jobs[@]}" || code=$?
-# Exit codes 0, 1 and 2 are verdicts on a part of the seeds; the merge gives the verdict on all of them. Any
+# shellcheck disable=SC2086 # There may be several paths.
+"${WRACK:-wrack}" sweep $scenarios "${options[@]}" --out "$out/$1" || code=$?
+# Exit codes 0, 1 and 2 are verdicts on a part of the seeds; the gate gives the verdict on all of them. Any
 # other code means that the shard is not finished.
 [ "$code" -le 2 ] || exit "$code"
 rm -f "$out/.unfinished-$1"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the templates for GNU parallel and Slurm with a small sweep that contains a planted failure. One shard
-# is killed and run again. The merged result must have the same bytes as a sweep without shards. Exits 77 if
-# a scheduler is missing.
+# is killed and run again. The merged result must have the same bytes as a sweep without shards, and the gate must report
+# the failure. Exits 77 if a scheduler is missing.
 #
 # usage: tools/shards.sh WRACK FOLDER
 set -euo pipefail
@@ -53,12 +53,13 @@ expect() {
     fi
 }
 same() {
-    cmp whole/runs.jsonl "$1/runs.jsonl" && cmp whole/summary.json "$1/summary.json"
+    cmp whole/runs.jsonl "$1/runs.jsonl" && cmp whole/summary.json "$1/summary.json" &&
+        grep -q '<failure' "$REPORTS/junit.xml" && grep -q LUPD "$REPORTS/wrack.sarif"
 }
 
 expect 1 "$REAL" sweep "$SCENARIOS" --variant all --seeds "$SEEDS" --out whole
 
-export OUT="$folder/parallel" MERGED="$folder/parallel-merged" KILLED="$folder/parallel-killed"
+export OUT="$folder/parallel" MERGED="$folder/parallel-merged" REPORTS="$folder/parallel-gate" KILLED="$folder/parallel-killed"
 expect 75 bash "$here/parallel.sh" 4
 expect 1 bash "$here/parallel.sh" 4
 same "$MERGED"
@@ -77,7 +78,7 @@ case "$1 $2" in
 esac
 GH
 chmod +x gh/gh
-for _ in 1 2; do PATH="$PWD/gh:$PATH" bash "$here/issues.sh" "$MERGED/summary.json"; done
+for _ in 1 2; do PATH="$PWD/gh:$PATH" bash "$here/issues.sh" "$REPORTS/gate.json"; done
 grep -q "LUPD" titles
 cmp issues.md comments.md
 replay=$(sed -n 's/.*Replay: `wrack \(.*\)`.*/\1/p' issues.md | head -n 1)
@@ -134,7 +135,7 @@ slurmctld -f "$daemons/slurm.conf"
 slurmd -f "$daemons/slurm.conf"
 export SLURM_CONF="$daemons/slurm.conf"
 
-export OUT="$folder/slurm" MERGED="$folder/slurm-merged" KILLED="$folder/slurm-killed"
+export OUT="$folder/slurm" MERGED="$folder/slurm-merged" REPORTS="$folder/slurm-gate" KILLED="$folder/slurm-killed"
 expect 1 timeout 120 bash "$here/slurm/submit.sh" 4
 if cmp -s whole/runs.jsonl "$MERGED/runs.jsonl"; then
     echo "a shard was killed, but the result is complete" >&2

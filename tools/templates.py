@@ -74,6 +74,16 @@ def steps(template, job):
     return yaml.safe_load((CI / template).read_text())["jobs"][job]["steps"]
 
 
+def kubernetes(template):
+    """The objects of a template, by kind."""
+    return {one["kind"]: one for one in yaml.safe_load_all((CI / f"kubernetes/{template}.yaml").read_text())}
+
+
+def container_of(template):
+    (container,) = kubernetes(template)["Job"]["spec"]["template"]["spec"]["containers"]
+    return container
+
+
 def github():
     action = yaml.safe_load((CI / "github/gate/action.yml").read_text())
     step = action["runs"]["steps"][-1]
@@ -109,13 +119,14 @@ def namespaces() -> None:
     for job, command in [
         (action, '"$WRACK" gate'),
         (steps("github/sweep.yml", "shard"), "ci/shard.sh"),
+        (steps("github/sweep.yml", "merge"), "ci/merge.sh"),
         (steps("github/compose.yml", "search"), "wrack gate"),
     ]:
         before, found, _ = "".join(step.get("run", "") for step in job).partition(command)
         check(f"namespaces are allowed before {command}", found and "apparmor_restrict_unprivileged_userns=0" in before)
-    _, sweep = yaml.safe_load_all((CI / "kubernetes/sweep.yaml").read_text())
-    (container,) = sweep["spec"]["template"]["spec"]["containers"]
-    check("the pods of a sweep can create namespaces", container["securityContext"] == {"privileged": True, "runAsUser": 0})
+    for template in ["sweep", "merge"]:
+        rights = container_of(template)["securityContext"]
+        check(f"the pods of the {template} can create namespaces", rights == {"privileged": True, "runAsUser": 0})
 
 
 def packages():
@@ -165,14 +176,14 @@ def release():
 
 
 def shards_and_merge():
-    """Runs shards as GitLab and Kubernetes do, and the merge that both and GitHub use."""
+    """Runs shards as GitLab and Kubernetes do, and then the merge and the gate of GitLab, Kubernetes and GitHub."""
     gitlab = yaml.safe_load((CI / "gitlab.yml").read_text())
-    pods = list(yaml.safe_load_all((CI / "kubernetes/sweep.yaml").read_text()))
-    (container,) = pods[1]["spec"]["template"]["spec"]["containers"]
-    completions = pods[1]["spec"]["completions"]
+    container = container_of("sweep")
+    completions = kubernetes("sweep")["Job"]["spec"]["completions"]
     (shards,) = [one["value"] for one in container["env"] if one["name"] == "SHARDS"]
     check("the numbers of pods and shards are equal", str(completions) == shards)
-    given = {"SCENARIOS": "bad", "SEEDS": "0..6"}
+    subject = {"SCENARIOS": "bad", "SEEDS": "0..6", "POLICY": "gate.toml"}
+    given = gitlab["variables"] | subject
     for shard in [1, 2]:
         (line,) = gitlab["wrack:shard"]["script"]
         node = {"CI_NODE_INDEX": str(shard), "CI_NODE_TOTAL": "2"}
@@ -181,18 +192,29 @@ def shards_and_merge():
     (line,) = gitlab["wrack:merge"]["script"]
     code, printed = run(["bash", "-c", line], **given)
     check("the merge of GitLab's shards fails", code == 1 and "no-lost-updates" in printed, printed)
+    reports = gitlab["wrack:merge"]["artifacts"]["reports"]
+    check("its gate writes the reports for GitLab", all((FOLDER / report).is_file() for report in reports.values()))
+    check("its JUnit report has the failure", "<failure" in (FOLDER / reports["junit"]).read_text())
+    (step,) = [step for step in steps("github/sweep.yml", "merge") if "ci/merge.sh" in step.get("run", "")]
+    summary = FOLDER / "merge-summary"
+    code, printed = run(["bash", "-e", "-c", step["run"]], POLICY="gate.toml", BASELINE="", GITHUB_STEP_SUMMARY=str(summary))
+    check("the gate on GitHub's shards fails, with annotations", code == 1 and "::error " in printed, printed)
+    check("it writes the summary", summary.read_text().startswith("## wrack gate: FAIL"))
     (line,) = gitlab["wrack:gate"]["script"]
-    code, printed = run(["bash", "-c", line], SCENARIOS="good")
+    code, printed = run(["bash", "-c", line], **gitlab["variables"] | {"SCENARIOS": "good"})
     check("GitLab's gate passes good scenarios", code == 0, printed)
     reports = gitlab["wrack:gate"]["artifacts"]["reports"].values()
     check("all reports for GitLab exist", all((FOLDER / report).is_file() for report in reports))
-    pod = given | {"SHARDS": "2", "OUT": "pods"}
+    settings = kubernetes("sweep")["ConfigMap"]
+    sources = [container_of(template)["envFrom"] for template in ["sweep", "merge"]]
+    check("both Jobs read the same settings", sources == [[{"configMapRef": settings["metadata"]}]] * 2)
+    pod = settings["data"] | subject | {"SHARDS": "2", "OUT": "pods", "MERGED": "pods-merged", "REPORTS": "pods-gate"}
     for index in ["0", "1"]:
         code, printed = run(container["command"], JOB_COMPLETION_INDEX=index, **pod)
         check(f"the pod with index {index} finishes", code == 0, printed)
-    (container,) = yaml.safe_load((CI / "kubernetes/merge.yaml").read_text())["spec"]["template"]["spec"]["containers"]
-    code, printed = run(container["command"], OUT="pods", MERGED="pods-merged")
-    check("the merge of the pods fails", code == 1 and "no-lost-updates" in printed, printed)
+    code, printed = run(container_of("merge")["command"], **pod)
+    check("the gate on the pods' shards fails", code == 1 and "FAIL gate" in printed, printed)
+    check("it writes SARIF", "LUPD" in (FOLDER / "pods-gate/wrack.sarif").read_text())
     merged = [(FOLDER / name / "runs.jsonl").read_bytes() for name in ["wrack-merged", "pods-merged"]]
     check("both merges have the same bytes", merged[0] == merged[1])
 

@@ -1,5 +1,5 @@
-# Runs new seeds every night. Each unexpected finding gets one issue, with the command that replays it; later nights
-# add comments.
+# Runs new seeds every night. Each finding that fails the gate gets one issue, with the command that replays it; later
+# nights add comments.
 # Copy this file to .github/workflows/wrack-nightly.yml, beside wrack-sweep.yml.
 name: wrack nightly
 on:
@@ -25,6 +25,10 @@ jobs:
     uses: ./.github/workflows/wrack-sweep.yml
     with:
       seeds: ${{ needs.plan.outputs.seeds }}
+      # Set `system` to search real programs. To search for a fixed time, replace `seeds` with `time-limit`.
+      system: ""
+      policy: ci/gate.toml
+      baseline: ""
   report:
     needs: sweep
     if: ${{ failure() }}
@@ -37,8 +41,8 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
         with:
-          name: wrack-merged
-          path: wrack-merged
+          name: wrack-gate
+          path: wrack-gate
       - env:
           GH_TOKEN: ${{ github.token }}
-        run: bash ci/issues.sh wrack-merged/summary.json
+        run: bash ci/issues.sh wrack-gate/gate.json

@@ -1,17 +1,38 @@
-# Distributes a sweep over several machines. Copy this file to .github/workflows/wrack-sweep.yml and call it
+# Distributes a sweep over several machines, merges the shards, and runs the gate on them. The artifact wrack-gate has the
+# gate's reports, including JUnit and SARIF. Copy this file to .github/workflows/wrack-sweep.yml and call it
 # from another workflow. The repository must contain Wrack's ci/ folder.
 name: wrack sweep
 on:
   workflow_call:
     inputs:
       scenarios:
-        description: Scenario files or folders
+        description: Scenario files or folders; by default `scenarios`, or the general search of the system
         type: string
-        default: scenarios
+        default: ""
+      system:
+        description: The system file, to test real programs; optional
+        type: string
+        default: ""
       seeds:
-        description: Range of seeds A..B, without B
+        description: Range of seeds A..B, without B; by default 0..1000, or as many as the time allows
         type: string
-        required: true
+        default: ""
+      time-limit:
+        description: The time of each shard, such as 10m; optional
+        type: string
+        default: ""
+      policy:
+        description: The policy file; optional
+        type: string
+        default: ""
+      baseline:
+        description: The baseline file; optional
+        type: string
+        default: ""
+      code-scanning:
+        description: Whether to upload the findings to code scanning. The caller must grant the permission to write security-events
+        type: boolean
+        default: false
       shards:
         description: Number of machines
         type: number
@@ -24,14 +45,14 @@ on:
         description: The command that installs wrack
         type: string
         default: pipx install --force "$WRACK_PACKAGE"
-permissions:
-  contents: read
 env:
   WRACK_PACKAGE: ${{ inputs.package }}
+  SYSTEM: ${{ inputs.system }}
 jobs:
   plan:
     runs-on: ubuntu-latest
     timeout-minutes: 5
+    permissions: {}
     outputs:
       shards: ${{ steps.plan.outputs.shards }}
     steps:
@@ -48,6 +69,8 @@ jobs:
     needs: plan
     runs-on: ubuntu-latest
     timeout-minutes: 120
+    permissions:
+      contents: read
     strategy:
       fail-fast: false
       matrix:
@@ -61,6 +84,7 @@ jobs:
       - env:
           SCENARIOS: ${{ inputs.scenarios }}
           SEEDS: ${{ inputs.seeds }}
+          TIME_LIMIT: ${{ inputs.time-limit }}
           SHARD: ${{ matrix.shard }}
           SHARDS: ${{ inputs.shards }}
         run: bash ci/shard.sh "$SHARD" "$SHARDS"
@@ -71,6 +95,7 @@ jobs:
           path: wrack-shards
           # A job that runs again replaces its result.
           overwrite: true
+  # This job inherits the caller's permissions, because only code scanning needs more than read access.
   merge:
     needs: shard
     if: ${{ !cancelled() }}
@@ -79,21 +104,39 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: ${{ inputs.install }}
+      - name: Allow the namespaces of running systems
+        if: ${{ runner.environment == 'github-hosted' }}
+        run: sudo sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
       - uses: actions/download-artifact@v4
         with:
           pattern: wrack-shard-*
           path: wrack-shards
           # Each artifact contains a folder with the number of its shard.
           merge-multiple: true
-      - run: |
-          set -o pipefail
-          bash ci/merge.sh | tee merged.txt
-      - if: ${{ !cancelled() }}
+      - name: Merge the shards and run the gate
+        env:
+          POLICY: ${{ inputs.policy }}
+          BASELINE: ${{ inputs.baseline }}
         run: |
-          { echo '```'; head --bytes=900K merged.txt; echo '```'; } >> "$GITHUB_STEP_SUMMARY"
+          code=0
+          bash ci/merge.sh || code=$?
+          if [ -f wrack-gate/annotations.txt ]; then cat wrack-gate/annotations.txt; fi
+          if [ -f wrack-gate/summary.md ]; then cat wrack-gate/summary.md >> "$GITHUB_STEP_SUMMARY"; fi
+          exit "$code"
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:
           name: wrack-merged
           path: wrack-merged
           overwrite: true
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: wrack-gate
+          path: wrack-gate
+          overwrite: true
+      - uses: github/codeql-action/upload-sarif@v3
+        if: ${{ !cancelled() && inputs.code-scanning && hashFiles('wrack-gate/wrack.sarif') != '' }}
+        with:
+          sarif_file: wrack-gate/wrack.sarif
+          category: wrack-sweep

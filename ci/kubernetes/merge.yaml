@@ -1,5 +1,6 @@
-# Merges the shards of ci/kubernetes/sweep.yaml into one sweep. The Job fails if a result is unexpected, and
-# its log lists the reasons. It is not retried, because the same shards give the same verdict.
+# Merges the shards of ci/kubernetes/sweep.yaml into one sweep, and runs the gate on it. The Job fails if the gate does, and
+# its log lists the reasons. It is not retried, because the same shards give the same verdict. The gate writes junit.xml,
+# wrack.sarif and its other reports to the folder `gate` of the volume.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -10,6 +11,7 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      automountServiceAccountToken: false
       nodeSelector: { kubernetes.io/os: linux, kubernetes.io/arch: amd64 }
       containers:
         - name: merge
@@ -18,9 +20,13 @@ spec:
           imagePullPolicy: Always
           workingDir: /project
           command: ["bash", "ci/merge.sh"]
-          env:
-            - { name: OUT, value: /shards/parts }
-            - { name: MERGED, value: /shards/merged }
+          envFrom:
+            - configMapRef: { name: wrack-settings }
+          # The gate reruns the failing seeds of a system. If all scenarios simulate designs, delete `securityContext`.
+          securityContext: { privileged: true, runAsUser: 0 }
+          resources:
+            requests: { cpu: "1", memory: 4Gi }
+            limits: { memory: 4Gi }
           volumeMounts:
             - { name: shards, mountPath: /shards }
       volumes:

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Runs the sweep in sweep.yaml and then the merge in merge.yaml, in kubectl's current namespace. Exits with 1 as soon as
-# either Job fails. `kubectl wait --for=condition=complete` would wait for a failed Job until its timeout.
+# Runs the sweep in sweep.yaml and then the merge and the gate in merge.yaml, in kubectl's current namespace. Exits with 1
+# as soon as either Job fails. `kubectl wait --for=condition=complete` would wait for a failed Job until its timeout.
 #
 # usage: ci/kubernetes/run.sh
 set -euo pipefail
-here=$(dirname "$(readlink -f "$0")")
+here=$(dirname "$0")
 
 # run_job NAME LINES: runs a Job until it ends or reaches its deadline, and prints the last lines of each pod.
 run_job() {

@@ -1,6 +1,6 @@
-# Runs a sweep as an Indexed Job. ci/kubernetes/run.sh starts it, waits for it, and merges the shards.
+# Runs a sweep as an Indexed Job. ci/kubernetes/run.sh starts it, waits for it, merges the shards and runs the gate.
 #
-# ci/kubernetes/Dockerfile builds the image. Set its name, the scenarios and the parallelism; `completions`
+# ci/kubernetes/Dockerfile builds the image. Set its name, the settings below and the parallelism; `completions`
 # and SHARDS must be equal. A lost pod is replaced and continues its shard, which is on the volume. A build with
 # other programs or scenarios replaces the shards.
 #
@@ -19,6 +19,25 @@ spec:
   resources:
     requests:
       storage: 10Gi
+---
+# The settings of both Jobs; ci/shard.sh and ci/merge.sh describe them. Paths are relative to the project in the image.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: wrack-settings
+data:
+  SCENARIOS: ""
+  SYSTEM: ""
+  # To search for a fixed time, leave SEEDS empty and set TIME_LIMIT, well below `activeDeadlineSeconds`.
+  SEEDS: 0..10000
+  TIME_LIMIT: ""
+  POLICY: ci/gate.toml
+  BASELINE: ""
+  OUT: /shards/parts
+  MERGED: /shards/merged
+  REPORTS: /shards/gate
+  JOBS: "1"
+  WRACK_SNAPSHOT_MB: "1024"
 ---
 apiVersion: batch/v1
 kind: Job
@@ -56,11 +75,8 @@ spec:
           command: ["bash", "-c", "exec bash ci/shard.sh $((JOB_COMPLETION_INDEX + 1)) \"$SHARDS\""]
           env:
             - { name: SHARDS, value: "8" }
-            - { name: SCENARIOS, value: scenarios }
-            - { name: SEEDS, value: 0..10000 }
-            - { name: OUT, value: /shards/parts }
-            - { name: JOBS, value: "1" }
-            - { name: WRACK_SNAPSHOT_MB, value: "1024" }
+          envFrom:
+            - configMapRef: { name: wrack-settings }
           securityContext: { privileged: true, runAsUser: 0 }
           # The disks of members and their snapshots are in memory.
           resources:

@@ -7,4 +7,4 @@
 set -euo pipefail
 # SLURM_ARRAY_TASK_COUNT would be wrong here: it is 1 if a single shard is submitted again.
 : "${SHARDS:?the number of shards}" "${CI_FOLDER:?the folder of shard.sh}"
-JOBS=${SLURM_CPUS_PER_TASK:-1} exec "$CI_FOLDER/shard.sh" "$SLURM_ARRAY_TASK_ID" "$SHARDS"
+JOBS=${SLURM_CPUS_PER_TASK:-1} exec bash "$CI_FOLDER/shard.sh" "$SLURM_ARRAY_TASK_ID" "$SHARDS"

@@ -43,11 +43,11 @@ runs:
       run: |
         set -uo pipefail
         [ -z "$PACKAGE" ] || pipx install --force "$PACKAGE"
-        words=()
+        words=(--out "$OUT")
         [ -z "$POLICY" ] || words+=(--policy "$POLICY")
         [ -z "$BASELINE" ] || words+=(--baseline "$BASELINE")
         code=0
-        "$WRACK" gate $SCENARIOS "${words[@]}" --out "$OUT" || code=$?
+        "$WRACK" gate $SCENARIOS "${words[@]}" || code=$?
         echo "code=$code" >> "$GITHUB_OUTPUT"
         if [ -f "$OUT/annotations.txt" ]; then cat "$OUT/annotations.txt"; fi
         if [ -f "$OUT/summary.md" ]; then cat "$OUT/summary.md" >> "$GITHUB_STEP_SUMMARY"; fi
