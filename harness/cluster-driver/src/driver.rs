@@ -165,8 +165,6 @@ impl RunningSystem {
             })
         }));
         let tests = context.system.tests.clone().map(|suite| {
-            // The requests of tests are no operations.
-            shared.lock().count_always();
             let host = NodeId(hosts.end);
             let patience = setup.patience;
             let (net, context, shared) = parts();

@@ -55,8 +55,6 @@ pub(crate) struct Testbed {
     pub links: BTreeMap<FaultHandle, u64>,
     /// How many operations had ended at the last [`Self::count`].
     pub ended_operations: u64,
-    /// The faults in `links` that reset connections.
-    pub resets: BTreeSet<FaultHandle>,
     /// Active pauses, and for each the time up to which its milliseconds were counted.
     pub pauses: BTreeMap<FaultHandle, u64>,
     /// Disks that faults fill up, and for each the time up to which its milliseconds were counted.
@@ -109,7 +107,6 @@ impl Testbed {
             paused: vec![BTreeSet::new(); count],
             links: BTreeMap::new(),
             ended_operations: 0,
-            resets: BTreeSet::new(),
             pauses: BTreeMap::new(),
             full: BTreeMap::new(),
             wrong: BTreeMap::new(),
@@ -161,17 +158,18 @@ impl Testbed {
     }
 
     /// Counts the effects of faults since the last call: affected frames, or milliseconds in which a member was paused, its
-    /// disk was full or its clock was wrong. Such a duration counts in full once it has overlapped an operation.
+    /// disk was full or its clock was wrong. The last two may do nothing, so they count once they have overlapped an operation.
     pub fn count(&mut self) {
         let was_busy = self.take_was_busy();
         self.count_full_disks(was_busy);
-        let pauses = self.pauses.iter_mut().map(|(fault, until_ns)| (*fault, until_ns));
-        let wrong = self.wrong.iter_mut().map(|((fault, _), until_ns)| (*fault, until_ns));
-        for (fault, until_ns) in pauses.chain(wrong) {
+        let pauses = self.pauses.iter_mut().map(|(fault, until_ns)| (*fault, until_ns, true));
+        let wrong =
+            self.wrong.iter_mut().map(|((fault, _), until_ns)| (*fault, until_ns, was_busy));
+        for (fault, until_ns, has_acted) in pauses.chain(wrong) {
             self.shared.record(|recorder, now| {
                 let passed_ms = (now - *until_ns) / MILLISECOND;
-                if was_busy || recorder.effect(fault).count > 0 {
-                    recorder.touch_span(fault, passed_ms, (now, now));
+                if has_acted || recorder.effect(fault).count > 0 {
+                    recorder.touch(fault, passed_ms, now);
                     *until_ns += passed_ms * MILLISECOND;
                 }
             });
@@ -179,12 +177,7 @@ impl Testbed {
         for (fault, before) in &mut self.links {
             let touched = self.net.touched(*fault);
             let fresh = touched - std::mem::replace(before, touched);
-            // Lost data and connections stay lost, and a command's partition stays in place, even if no operation is in flight.
-            let is_commanded = self.context.is_given() && !self.context.system.is_proxied();
-            let lasts =
-                is_commanded || self.resets.contains(fault) || self.damages.loses_syncs(*fault);
-            let effects = if lasts || was_busy { fresh } else { 0 };
-            self.shared.record(|recorder, now| recorder.touch_span(*fault, effects, (now, now)));
+            self.shared.record(|recorder, now| recorder.touch(*fault, fresh, now));
         }
     }
 

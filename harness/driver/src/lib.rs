@@ -74,6 +74,11 @@ impl Start {
         for (node, capacity) in &self.capacities {
             engine.limit_capacity(*node, capacity.clone(), self.load_ends_ns);
         }
+        if let Some(reconnects) =
+            self.clients.first().and_then(|plan| plan.operations.options().reconnects)
+        {
+            engine.separate_sessions(reconnects);
+        }
         if let Some(windows) = &self.windows {
             engine.keep_trace_within(windows.clone());
         }

@@ -57,6 +57,7 @@ impl Rewrite for Note {
             Self::CpuidNotTrapped
             | Self::CasNotMeasured
             | Self::OneMemberServesReads
+            | Self::UnevenLoad { clients: _ }
             | Self::EpochWentBack { times: _, before: _, after: _ } => {}
         }
     }

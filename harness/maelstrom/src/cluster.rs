@@ -158,7 +158,6 @@ impl Programs {
         cluster.hub.has_begun.set(true);
         cluster.can_go_on()?;
         cluster.start.configure(&mut cluster.engine);
-        cluster.engine.count_all_effects();
         Ok(cluster)
     }
 

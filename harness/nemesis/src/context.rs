@@ -8,6 +8,7 @@ use wrack_history::sort::OrderBy;
 use wrack_history::{SmolStr, Target};
 use wrack_sim::design::Reconfigurations;
 use wrack_sim::network::{FaultHandle, LinkRule, NodeSet, RuleId};
+use wrack_sim::world::TailChance;
 use wrack_sim::{NodeId, Stream, World};
 
 /// No node matches the target of a fault yet.
@@ -36,6 +37,8 @@ pub struct FaultContext<'a> {
     pub key: u64,
     /// The random stream of the occurrence. It does not depend on the rest of the schedule.
     pub stream: Stream,
+    /// The number of running nodes that the fault has crashed so far.
+    pub(crate) stopped: &'a mut u64,
     /// The node whose fact triggered the fault.
     pub(crate) source: Option<NodeId>,
     /// The targets resolved so far, in order.
@@ -49,6 +52,12 @@ pub struct FaultContext<'a> {
 }
 
 impl FaultContext<'_> {
+    /// Crashes a node and keeps it down.
+    pub(crate) fn crash(&mut self, node: NodeId, tail: TailChance) {
+        *self.stopped += u64::from(self.world.is_up(node));
+        self.world.crash(self.handle, node, tail);
+    }
+
     /// All members: servers, then clients.
     pub fn members(&self) -> Vec<NodeId> {
         ids(0..self.world.names().len())

@@ -114,7 +114,7 @@ impl Down {
         context: &mut FaultContext<'_>,
     ) -> Injected {
         for node in &nodes {
-            context.world.crash(context.handle, *node, tail);
+            context.crash(*node, tail);
         }
         self.0.clone_from(&nodes);
         context.injected(NodeEffect::Plain, &nodes)

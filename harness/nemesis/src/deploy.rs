@@ -83,7 +83,7 @@ impl FaultBehaviour for Deploy {
         let Some(&node) = self.nodes.get(self.upgraded) else { return };
         self.upgraded += 1;
         let control = Control { name: INFO.name, settings: Settings::default(), is_over: false };
-        context.world.crash(context.handle, node, TailChance::default());
+        context.crash(node, TailChance::default());
         context.world.control(context.handle, node, control);
         context.world.release(context.handle, node);
     }
@@ -99,7 +99,7 @@ impl FaultBehaviour for Deploy {
         let mut upgraded = std::mem::take(&mut self.nodes);
         upgraded.truncate(std::mem::take(&mut self.upgraded));
         for &node in &upgraded {
-            context.world.crash(context.handle, node, TailChance::default());
+            context.crash(node, TailChance::default());
             context.world.end_control(context.handle, node);
             context.world.release(context.handle, node);
         }

@@ -126,7 +126,7 @@ impl FaultBehaviour for NodeStop {
                 continue;
             }
             context.world.touch(context.handle, 1);
-            context.world.crash(context.handle, node, TailChance::default());
+            context.crash(node, TailChance::default());
             context.world.end_control(context.handle, node);
             self.stopped.push(node);
         }

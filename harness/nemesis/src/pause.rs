@@ -27,10 +27,7 @@ A pause acts between two callbacks of a node. Use `failpoint` to stop a node bet
 the action that depends on it.
 
 If two pauses of a node overlap, it resumes when the last of them is over. Healing resumes the \
-node, unless it has crashed in the meantime.
-
-The effect counts only the part of the pause in which operations were open, because no client can \
-notice the rest.",
+node, unless it has crashed in the meantime.",
     parameters: &[
         ParameterInfo::required("target", ParameterKind::Target, "Nodes that are paused."),
         ParameterInfo::choice(
@@ -40,7 +37,7 @@ notice the rest.",
             "Whether the node's clocks continue (`runs`) or stop (`stops`).",
         ),
     ],
-    effect: "ms paused while clients waited",
+    effect: "ms paused",
     lasts: Lasting::For,
     needs: Needs::Nothing,
 };
@@ -104,7 +101,7 @@ mod tests {
         assert_eq!((result.times_of("paused"), result.times_of("resumed")), (vec![200], vec![300]));
         assert_eq!(result.faults[0].effect, 100);
         assert_eq!(result.faults[0].effect_span_ns, Some((200 * MS, 300 * MS)));
-        assert_eq!(result.faults[0].unit, "ms paused while clients waited");
+        assert_eq!(result.faults[0].unit, "ms paused");
     }
 
     #[test]

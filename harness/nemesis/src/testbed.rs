@@ -2,7 +2,7 @@
 //!
 //! The five servers `n1` to `n5` send messages to each other every 10 ms. Two clients send requests
 //! to every server every 10 ms and get responses. Each member logs the messages that it receives on
-//! its disk and syncs. One operation is open during the whole run, so that every effect counts.
+//! its disk and syncs. One operation is open during the whole run.
 
 use std::cell::RefCell;
 use std::rc::Rc;

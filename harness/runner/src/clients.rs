@@ -2,10 +2,12 @@
 
 mod homes;
 pub mod keys;
+mod sharing;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use wrack_history::event::Note;
 use wrack_history::load::{Pace, RetryPolicy};
 use wrack_history::run::FINAL_READER;
 use wrack_history::{FaultKind, SmolStr};
@@ -28,6 +30,8 @@ pub struct ClientSet {
     pub readers: Range<u16>,
     /// The longest time for which these reads wait for pending work.
     pub settles_within_ns: u64,
+    /// Says so if equivalent servers or regions get different loads.
+    pub uneven_load: Option<Note>,
 }
 
 impl ClientSet {
@@ -36,9 +40,13 @@ impl ClientSet {
         let readers = final_readers(request, entries);
         let clients = client_plans(request, entries, &readers);
         let names = names_of(&request.scenario.nodes, clients.len() - readers.len(), readers.len());
+        let scenario = request.scenario;
+        let load = &clients[..clients.len() - readers.len()];
+        let mut homes = Homes::new(scenario, entries, &names[scenario.nodes.len()..][..load.len()]);
+        let uneven_load = sharing::uneven_load(scenario, &mut homes, load);
         let readers = (names.len() - readers.len()) as u16..names.len() as u16;
-        let settles_within_ns = timing::settles_within_ns(request.scenario);
-        Self { names, clients, readers, settles_within_ns }
+        let settles_within_ns = timing::settles_within_ns(scenario);
+        Self { names, clients, readers, settles_within_ns, uneven_load }
     }
 }
 
@@ -126,7 +134,11 @@ fn add_options(plans: &mut [ClientPlan], request: &RunRequest<'_>, entries: &[No
     let scenario = request.scenario;
     let has_duplicates = scenario.client.late_duplicate_per_million > 0
         || scenario.faults.iter().any(|entry| entry.fault.kind == FaultKind::Duplicate);
+    let reorder = FaultKind::Reorder.name();
+    let may_reorder = request.design.info.tolerates.iter().any(|fault| fault.name() == reorder)
+        || scenario.faults.iter().any(|entry| entry.fault.kind == FaultKind::Reorder);
     let common = ClientOptions {
+        reconnects: scenario.has_separate_sessions().then_some(may_reorder),
         hedge_after_ns: scenario.hedge_after_ns.filter(|_| scenario.subject.is_none()),
         rate_curve: scenario.rate_curve(),
         rate_per_kilosecond: scenario.workload.rate_per_kilosecond,
@@ -139,9 +151,13 @@ fn add_options(plans: &mut [ClientPlan], request: &RunRequest<'_>, entries: &[No
     let later_budget = scenario.changes("client").find_map(|changes| changes.per_million("budget"));
     let names = names_of(&[], plans.len(), 0);
     let mut homes = Homes::new(scenario, entries, &names);
+    let mut shared_pools = sharing::share(request, &mut homes, &names);
     for (client, plan) in plans.iter_mut().enumerate() {
         let mut options = common.clone();
-        if let Some(nearest_first) = homes.place(client) {
+        if let Some(shared) = shared_pools.remove(&client) {
+            plan.entries = shared.entries;
+            options.pools = Some(shared.pools);
+        } else if let Some(nearest_first) = homes.place(client) {
             // A client starts with the entry at its own index.
             plan.entries = nearest_first;
             plan.entries.rotate_right(plan.client as usize % entries.len());

@@ -11,6 +11,7 @@ use std::rc::Rc;
 
 use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
 use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::event::{Event, EventKind};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Phases;
 use wrack_nemesis::Nemesis;
@@ -51,6 +52,7 @@ pub fn drive(
 ) -> Record {
     let (names, readers) = (client_set.names.clone(), client_set.readers.clone());
     let settles_within_ns = client_set.settles_within_ns;
+    let uneven_load = client_set.uneven_load.clone();
     let Prepared { start, nemesis, watch } = prepare(request, client_set);
     let refused = |refusal| Record::refused(&request.scenario.nodes, refusal);
     let mut driver = match starter(request, start) {
@@ -74,8 +76,21 @@ pub fn drive(
     };
     let early_end = state.load().and_then(|()| state.end(readers, settles_within_ns)).err();
     let RunState { driver, unsettled, is_settled, phases, .. } = state;
-    let Stopped { mut recording, events, logs, transfers, mut doubts, late_ns, end_ns, redactor } =
-        driver.stop();
+    let Stopped {
+        mut recording,
+        mut events,
+        logs,
+        transfers,
+        mut doubts,
+        late_ns,
+        end_ns,
+        redactor,
+    } = driver.stop();
+    events.extend(uneven_load.map(|note| Event {
+        ns: end_ns,
+        node: 0,
+        kind: EventKind::Note(note),
+    }));
     let is_complete = early_end.is_none();
     let ended_early = matches!(early_end, Some(EarlyEnd::Anomaly));
     match early_end {

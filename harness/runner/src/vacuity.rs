@@ -174,7 +174,7 @@ fn too_weak(
     if fault.effect < entry.min_effect {
         let (effect, unit, least) = (fault.effect, &fault.unit, entry.min_effect);
         return Some(format!(
-            "fault {name} had too little effect while operations were open: {effect} {unit}, and its `min_effect` is {least}: check that it hits traffic, raise the load, or set `min_effect = 0` if the fault matters without that"
+            "fault {name} had too little effect: {effect} {unit}, and its `min_effect` is {least}: check that it hits traffic, raise the load, or set `min_effect = 0` if the fault matters without that"
         ));
     }
     let lasted = injected..fault.healed_ns.filter(|healed| *healed > injected)?;

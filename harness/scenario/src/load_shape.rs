@@ -7,6 +7,8 @@ use crate::Scenario;
 
 /// The last revision of the engine in which arrivals were even and clients had no home.
 const SIMPLE_CLIENTS_REVISION: u32 = 21;
+/// The last revision in which all sessions of a client shared one link, and clients shared no connection pools.
+const SHARED_LINK_REVISION: u32 = 23;
 
 impl Scenario {
     /// The arrival process of an open load. The default is Poisson, but a client with one session cannot send bursts.
@@ -25,6 +27,22 @@ impl Scenario {
         self.seed.is_some()
             && self.revision.is_some_and(|revision| revision <= SIMPLE_CLIENTS_REVISION)
             && self.regions.is_empty()
+    }
+
+    /// Whether each session has its own connection. A regression that was kept before they had is repeated as it was.
+    pub fn has_separate_sessions(&self) -> bool {
+        let is_older = self.revision.is_some_and(|revision| revision <= SHARED_LINK_REVISION);
+        self.sessions_max() > 1 && !(self.seed.is_some() && is_older)
+    }
+
+    /// Whether clients only stand for independent users, so that it does not matter which client sends a request.
+    pub fn has_interchangeable_clients(&self) -> bool {
+        // `wrack shrink` states the sessions when it turns a generated load into explicit operations.
+        let is_scripted = self.operations.is_some() && self.sessions.is_none();
+        self.has_separate_sessions()
+            && self.sessions_max() >= self.sessions_for_figures()
+            && self.patience.clients == 0
+            && !is_scripted
     }
 
     /// How the rate changes during a run.

@@ -188,7 +188,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     let mut variants = variants::read(&mut root, &design.parameters, &mut scope);
     let (environment, disk_model) = environment::read(&mut root, &scope);
     let load = workload::read(&mut root, &mut scope);
-    region::read(&mut root, &mut scope);
+    let regions_sharing_clients = region::read(&mut root, &mut scope);
     let routes = route::read(&mut root, &scope);
     let capacities = capacity::read(&mut root, &mut scope);
     let client = client::read(&mut root, &scope);
@@ -274,6 +274,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         disk_model,
         regions: scope.regions.clone(),
         routes,
+        regions_sharing_clients,
         capacities,
         workload: load.workload,
         load_shape: load.load_shape,

@@ -83,6 +83,8 @@ pub struct Scenario {
     pub disk_model: DiskModel,
     /// Where the nodes and clients are.
     pub regions: Regions,
+    /// The regions that state no `clients`, and so share the remaining ones.
+    pub regions_sharing_clients: Vec<SmolStr>,
     /// Links that are slower than the others.
     pub routes: Vec<Route>,
     /// The capacity of nodes. The last entry that targets a node applies.

@@ -1,7 +1,7 @@
 //! A client: it runs the operations of a workload, and applies the retry policy.
 //!
-//! Each of its sessions has one operation open at a time. An operation that is due goes to the first idle session, or to a
-//! new one, and waits only if the plan allows no more. The sessions share what they learn about servers and values.
+//! Each of its sessions has one operation open at a time. An operation that is due goes to the first idle session of its
+//! connection pool, or to a new one, and waits only if the plan allows no more. The sessions share the values that they see.
 //!
 //! An operation ends as its answer says, `ok` or `fail`, even after redirects: those servers did nothing. If an earlier
 //! attempt has an unknown outcome, `fail` and a refused cas end `info`, because that attempt may have had an effect. An
@@ -29,6 +29,7 @@ mod hedge;
 mod home;
 mod operator;
 mod plan;
+mod pools;
 mod sessions;
 mod surge;
 #[cfg(test)]
@@ -48,7 +49,9 @@ pub use operator::{DRAIN, RECONFIGURE, SHED, reconfigure};
 pub use plan::ClientOptions;
 use plan::Coming;
 pub use plan::{Argument, ClientPlan, Operations, PlannedOperation};
-use sessions::{Open, Sessions};
+#[doc(hidden)]
+pub use pools::Pools;
+use sessions::{Lane, Open, Sessions};
 use surge::Surge;
 pub use surge::{SURGE, SurgePlan};
 
@@ -74,14 +77,9 @@ pub struct Client<P> {
     sessions: Sessions,
     timeouts: Alarms,
     backoffs: Alarms,
-    /// Position in `entries` of the server that receives the next operation.
-    target: usize,
-    /// The number of the latest attempt that has chosen `target`. Earlier ones know less.
-    target_attempt: u64,
+    pools: Pools,
     /// The last value that it saw under each key, for a later cas.
     seen: FxHashMap<SmolStr, Value>,
-    attempts: u64,
-    home: Option<Box<Home>>,
     budget: Option<RetryBudget>,
     late: VecDeque<(u64, NodeId, Arc<Request>)>,
     surge: Option<Surge>,
@@ -101,18 +99,15 @@ impl<P> Client<P> {
         let shared_budget = plan.operations.options().budget.clone();
         let mut coming = plan.operations.begin();
         Self {
-            target: plan.client as usize % plan.entries.len(),
-            target_attempt: 0,
+            pools: Pools::from_plan(&plan),
             sessions: Sessions::of(&plan),
             timeouts: Alarms::new(ClientTimer::Timeout),
             backoffs: Alarms::new(ClientTimer::Retry),
-            home: Home::from_plan(&plan).map(Box::new),
             budget: shared_budget.or_else(|| plan.policy.budget_per_million.map(RetryBudget::new)),
             plan,
             next: coming.next(),
             coming,
             seen: FxHashMap::default(),
-            attempts: 0,
             late: VecDeque::new(),
             surge: None,
             routing: None,
@@ -294,7 +289,8 @@ impl<P: Payload> Client<P> {
         let Some(mut planned) = self.next.take() else { return };
         self.next = self.coming.next();
         self.apply_surge(&mut planned, cx);
-        self.pick_target(planned.to, planned.function == "read", cx);
+        let placement = self.pools.place(cx.seed(), self.plan.client, planned.number);
+        let choice = self.pick_target(placement, &planned, cx);
         if let Some(budget) = &self.budget {
             budget.deposit();
         }
@@ -312,7 +308,7 @@ impl<P: Payload> Client<P> {
             RetryKey::Colliding => Some(number / 2),
             RetryKey::None => None,
         };
-        let session = self.sessions.take_idle();
+        let session = self.sessions.take_idle(Lane { pool: placement.pool, rank: choice.rank });
         let (session_id, process) = self.sessions.ids(session);
         let request = Request {
             tag: Tag::of(id),
@@ -337,7 +333,7 @@ impl<P: Payload> Client<P> {
             complete: Moment::NEVER,
             details: None,
         });
-        self.sessions.begin(session, Open::new(id, request, self.target));
+        self.sessions.begin(session, Open::new(id, request, placement, choice.server));
         let is_shed = self.is_shed(number, cx);
         if !is_shed {
             self.attempt(session, cx);
@@ -358,8 +354,10 @@ impl<P: Payload> Client<P> {
         let open = &mut self.sessions[session];
         open.attempts += 1;
         open.is_waiting = true;
-        self.attempts += 1;
-        open.last_attempt = self.attempts;
+        let mut pool = self.pools.lock(open.placement);
+        pool.attempts += 1;
+        open.last_attempt = pool.attempts;
+        drop(pool);
         let to = self.plan.entries[open.target];
         cx.send(to, Wire::Request(Arc::clone(&open.request)));
         self.timeouts.set(session, self.plan.policy.timeout_ns, cx);

@@ -17,6 +17,7 @@ use capacity::Workers;
 use driver::{AnyDriver, Driver};
 use nodes::NodesOf;
 use outside::Outside;
+use session_order::SessionOrder;
 use state::State;
 
 mod apply;
@@ -29,6 +30,7 @@ mod hold;
 mod life;
 mod nodes;
 mod outside;
+mod session_order;
 mod state;
 mod under_way;
 
@@ -142,15 +144,20 @@ impl<N: Node> Engine<N> {
         self.0.state.member(node).workers = Some(Box::new(Workers::new(capacity, load_ends_ns)));
     }
 
+    /// Gives each session of a client its own connection. Call it before the run begins.
+    #[doc(hidden)]
+    pub fn separate_sessions(&mut self, reconnects: bool) {
+        self.0.state.network.separate_sessions();
+        self.0.state.session_order = (!reconnects).then(SessionOrder::default);
+    }
+
     /// From now on, this seed determines all random draws.
     pub fn reseed(&mut self, seed: u64) {
         self.0.state.reseed(seed);
     }
 
-    /// Counts effects of faults also while no operation is open.
-    pub fn count_all_effects(&mut self) {
-        self.0.state.record.count_always();
-    }
+    /// Does nothing: the effects of faults always count, also while no operation is open.
+    pub fn count_all_effects(&mut self) {}
 
     /// Records trace events only within these time windows.
     pub fn keep_trace_within(&mut self, windows: Vec<(u64, u64)>) {

@@ -1,5 +1,7 @@
 //! The network: a FIFO link for each ordered pair of nodes, and the rules of faults.
 //!
+//! Clients with several sessions have a connection for each, so one slow message does not hold back their other messages.
+//!
 //! The nemesis decides which nodes a partition separates. This module drops the messages.
 
 use serde::{Deserialize, Serialize};
@@ -216,6 +218,8 @@ pub struct Network {
     client_latency: Delay,
     rules: Vec<Rule>,
     next_rule: u32,
+    /// Whether the messages of a client travel on separate connections, and so can overtake each other.
+    has_sessions: bool,
 }
 
 impl Network {
@@ -234,7 +238,13 @@ impl Network {
             client_latency,
             rules: Vec::new(),
             next_rule: 0,
+            has_sessions: false,
         }
+    }
+
+    /// Lets the messages to and from a client overtake each other.
+    pub fn separate_sessions(&mut self) {
+        self.has_sessions = true;
     }
 
     pub fn reseed(&mut self, noise: Noise) {
@@ -330,7 +340,9 @@ impl Network {
         let link = self.links.get(from, to, now);
         let (bucket, index) = link.number(now);
         let word = self.noise.word(from.0, to.0, NoisePurpose::Latency, bucket, index);
-        (link.in_order(now + delay_of(delay, word)), tie(word))
+        let at = now + delay_of(delay, word);
+        let is_ordered = between_servers || !self.has_sessions;
+        (if is_ordered { link.in_order(at) } else { at }, tie(word))
     }
 
     /// Sends a message on a link with rules.
@@ -361,8 +373,9 @@ impl Network {
         let word = |purpose| noise.word(from.0, to.0, purpose, bucket, index);
         let mut routed = Routed::default();
         let mut at = now + self.latency(from, to, word(NoisePurpose::Latency));
-        let mut in_order = true;
-        let mut lost = false;
+        let mut is_reordered = false;
+        let mut shares_link = !(self.has_sessions && self.has_client(from, to));
+        let mut lost_by = smallvec::SmallVec::<[FaultHandle; 2]>::new();
         let mut copies = smallvec::SmallVec::<[(u32, u64); 2]>::new();
         let covered = |rule: &&Rule| rule.covers(class, ports);
         for rule in self.matching(from, to).filter(covered) {
@@ -370,6 +383,7 @@ impl Network {
             let hit = |purpose, per_million: u32| {
                 scale(word(purpose), 1_000_000) < u64::from(per_million)
             };
+            let mut lost = false;
             let touches = match &rule.rule.action {
                 // The message is refused on arrival, so that a refusal takes a round trip.
                 LinkAction::Cut if rule.refuses && self.has_client(from, to) => false,
@@ -383,7 +397,7 @@ impl Network {
                 }
                 LinkAction::Lose { per_million } => {
                     let hit = hit(NoisePurpose::Loss, *per_million);
-                    lost |= hit;
+                    lost = hit;
                     hit
                 }
                 LinkAction::Delay { delay, per_million } => {
@@ -407,7 +421,8 @@ impl Network {
                 }
                 LinkAction::Limit { each_ns, queue } => {
                     let wait_ns = (busy_until + each_ns).saturating_sub(at);
-                    lost |= wait_ns > each_ns.saturating_mul(u64::from(*queue));
+                    shares_link = true;
+                    lost = wait_ns > each_ns.saturating_mul(u64::from(*queue));
                     at += wait_ns;
                     wait_ns > 0
                 }
@@ -416,7 +431,7 @@ impl Network {
                     if hit {
                         let again = finish(word(NoisePurpose::Reorder));
                         at += scale(again, window_ns + 1);
-                        in_order = false;
+                        is_reordered = true;
                     }
                     hit
                 }
@@ -424,12 +439,15 @@ impl Network {
             if touches {
                 routed.touched.push(rule.fault);
             }
+            if lost {
+                lost_by.push(rule.fault);
+            }
         }
-        if lost {
-            routed.held_by = None;
-            return routed;
+        // A message that never arrives has not been delayed, held or duplicated.
+        if !lost_by.is_empty() {
+            return Routed { touched: lost_by, ..Routed::default() };
         }
-        if in_order {
+        if shares_link && !is_reordered {
             at = match lane {
                 Some(lane) => self.lanes[lane].1.in_order(at),
                 None => self.links.get(from, to, now).in_order(at),
@@ -491,6 +509,19 @@ mod tests {
             assert!(at > last);
             last = at;
         }
+    }
+
+    #[test]
+    fn only_the_messages_of_separate_sessions_overtake_each_other() {
+        let mut network = network();
+        network.separate_sessions();
+        let mut is_fifo = |from, to| {
+            (0..100)
+                .map(|step| network.route(step * 100_000, NodeId(from), NodeId(to)).0)
+                .is_sorted()
+        };
+        assert!(is_fifo(0, 1));
+        assert!(!is_fifo(3, 0) && !is_fifo(0, 3));
     }
 
     #[test]

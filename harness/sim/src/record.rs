@@ -30,7 +30,7 @@ pub enum TraceLevel {
     Texts,
 }
 
-/// The effects of a fault while operations were open.
+/// The effects of a fault.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FaultEffect {
     /// Number of effects, in the unit of the fault.
@@ -121,7 +121,6 @@ pub struct Recorder {
     /// Time during which at least one operation was open, up to `open_since`.
     open_ns: u64,
     open_since: u64,
-    counts_always: bool,
     monitor: Option<Box<Monitor>>,
 }
 
@@ -253,6 +252,12 @@ impl Recorder {
         self.complete(completed, ns);
     }
 
+    /// The session of the operation with this id, if it was invoked.
+    pub(crate) fn session_of(&self, id: u64) -> Option<u32> {
+        let place = *self.places.get(id as usize)?;
+        Some(self.history.operations.get(place as usize)?.session)
+    }
+
     /// Number of operations that are currently open.
     pub fn open_operations(&self) -> u64 {
         self.open
@@ -340,21 +345,16 @@ impl Recorder {
         self.faults.len() - 1
     }
 
-    /// Counts effects of faults also while no operation is open. Nodes that exchange their state in the background need
-    /// it.
-    pub fn count_always(&mut self) {
-        self.counts_always = true;
-    }
+    /// Does nothing: the effects of faults always count, also while no operation is open.
+    pub fn count_always(&mut self) {}
 
-    /// Counts effects of a fault, if an operation is open.
+    /// Counts effects of a fault at one instant.
     #[inline]
     pub fn touch(&mut self, fault: FaultHandle, count: u64, ns: u64) {
-        if self.open > 0 || self.counts_always {
-            self.touch_span(fault, count, (ns, ns));
-        }
+        self.touch_span(fault, count, (ns, ns));
     }
 
-    /// Counts effects of a fault between two times, whether or not an operation is open.
+    /// Counts effects of a fault between two times.
     pub fn touch_span(&mut self, fault: FaultHandle, count: u64, (from, to): (u64, u64)) {
         if count == 0 {
             return;

@@ -175,7 +175,7 @@ pub trait World {
 
     /// Starts to count the effects of a fault.
     fn open_fault(&mut self) -> FaultHandle;
-    /// Counts effects of a fault, if an operation is open.
+    /// Counts effects of a fault.
     fn touch(&mut self, fault: FaultHandle, count: u64);
     /// The effects of the fault so far.
     fn effect(&self, fault: FaultHandle) -> FaultEffect;

@@ -232,7 +232,7 @@ fn client_set(request: &RunRequest<'_>) -> ClientSet {
     clients.iter_mut().for_each(|plan| plan.clients = hosts as u32);
     let stated_ns = system.settles_within_ns.unwrap_or(0);
     let settles_within_ns = timing::SETTLES_WITHIN_NS.max(stated_ns) + workload.staleness_ns;
-    ClientSet { names, clients, readers: 0..0, settles_within_ns }
+    ClientSet { names, clients, readers: 0..0, settles_within_ns, uneven_load: None }
 }
 
 fn setup(request: &RunRequest<'_>, start: &Start) -> Setup {

@@ -197,13 +197,12 @@ impl Hosts {
             for (fault, what) in &member.clock_faults {
                 // The runtime of a host reads its clock in every tick.
                 let uses = wall_reads + u64::from(*what == ClockUse::Any && member.is_up());
-                // A wrong timestamp can do harm later, so it counts even if no operation is open.
-                recorder.touch_span(*fault, uses, (*now_ns, *now_ns));
+                recorder.touch(*fault, uses, *now_ns);
             }
         }
     }
 
-    /// The effect of a pause is the number of milliseconds in which clients waited.
+    /// The effect of a pause is its length in milliseconds.
     fn count_pauses(&mut self) {
         let State { members, recorder, now_ns, .. } = &mut self.state;
         for fault in members.iter().flat_map(|member| member.pauses.keys()) {

@@ -119,7 +119,7 @@ impl State {
         self.events.push(Event { ns: self.now_ns, node: node.0, kind });
     }
 
-    /// Counts effects of these faults, if an operation is open.
+    /// Counts effects of these faults.
     pub fn touch(&mut self, faults: impl IntoIterator<Item = FaultHandle>, count: u64) {
         for fault in faults {
             self.recorder.touch(fault, count, self.now_ns);

@@ -36,7 +36,7 @@ impl Hosts {
         }
     }
 
-    /// Counts damage, which does harm whether or not an operation is open.
+    /// Counts damage to a disk.
     fn count_damage(&mut self, fault: FaultHandle, count: usize) {
         self.state.recorder.touch_span(fault, count as u64, (self.state.now_ns, self.state.now_ns));
     }

@@ -1,7 +1,10 @@
 //! The words for notes and warnings.
 
+use wrack_history::SmolStr;
 use wrack_history::duration::seconds;
 use wrack_history::event::{Leadership, Note};
+
+use crate::text::{counted, first_few, list};
 
 /// The whole note: its title, followed by its details.
 pub fn sentence(note: &Note) -> String {
@@ -26,6 +29,7 @@ pub fn title(note: &Note) -> String {
         }
         Note::RacesNotSearched { .. } => "not searched for races in memory".into(),
         Note::CasNotMeasured => "availability, latency and recovery time exclude `cas`".into(),
+        Note::UnevenLoad { .. } => "the load is uneven".into(),
         Note::OneMemberServesReads => "convergence was not checked".into(),
     }
 }
@@ -52,8 +56,20 @@ pub fn details(note: &Note) -> Option<String> {
             distinguish that from an error; answer `{\"ok\": false}` instead"
                 .into()
         }
+        Note::UnevenLoad { clients } => uneven_load(clients),
         Note::OneMemberServesReads => "only one member serves reads".into(),
     })
+}
+
+fn uneven_load(clients: &[(SmolStr, u32)]) -> String {
+    let counts = clients.iter().map(|(name, count)| format!("{name} has {count}"));
+    let all: u32 = clients.iter().map(|(_, count)| count).sum();
+    format!(
+        "of {}, {}; choose `workload.clients` so that they divide by {}",
+        counted(all.into(), "clients"),
+        list(&first_few(counts, 5)),
+        clients.len()
+    )
 }
 
 fn leadership(Leadership { member, epoch, ns }: &Leadership) -> String {

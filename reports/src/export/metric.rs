@@ -53,8 +53,11 @@ pub(crate) const SERVICE: Metric = Metric {
 };
 pub(crate) const FAULT: Metric =
     metric("wrack_fault_active", "gauge", "Whether a fault is active.");
-pub(crate) const FAULT_EFFECT: Metric =
-    metric("wrack_fault_effect", "gauge", "The effect of a fault while operations were open.");
+pub(crate) const FAULT_EFFECT: Metric = metric(
+    "wrack_fault_effect",
+    "gauge",
+    "The effect of a fault, such as the messages that it dropped.",
+);
 pub(crate) const NODE_UP: Metric =
     metric("wrack_node_up", "gauge", "Whether a node is running, neither crashed nor paused.");
 pub(crate) const NODE_ROLE: Metric =

@@ -2,6 +2,7 @@
 
 use askama::Template;
 use wrack_history::check::Check;
+use wrack_history::event::{Event, Note};
 use wrack_history::picture::CauseAccount;
 use wrack_history::{Run, Verdict};
 use wrack_plain_text::{human, objective};
@@ -168,6 +169,9 @@ fn remarks(run: &Run) -> Vec<String> {
     let mut remarks = Vec::from_iter(surprise(run));
     remarks.extend(wrack_plain_text::capacity::note(run).map(text::full_sentence));
     remarks.extend(objective::notes(run).iter().map(|note| text::full_sentence(note)));
+    let notes = run.events.iter().filter_map(Event::note);
+    let uneven = notes.filter(|note| matches!(note, Note::UnevenLoad { .. }));
+    remarks.extend(uneven.map(|note| text::full_sentence(&wrack_plain_text::note::sentence(note))));
     if Headline::of(run) == Headline::Valid {
         remarks.push(format!("Confidence: {}", summary::confidence(run)));
     }

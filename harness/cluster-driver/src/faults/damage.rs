@@ -47,11 +47,6 @@ impl Damages {
         };
         self.of_syncs.insert((fault, node.index()), Some(damage));
     }
-
-    /// Whether the effects of a fault are syncs that have lost data.
-    pub fn loses_syncs(&self, fault: FaultHandle) -> bool {
-        self.of_syncs.keys().any(|(other, _)| *other == fault)
-    }
 }
 
 impl Testbed {

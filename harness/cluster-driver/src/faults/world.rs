@@ -76,7 +76,6 @@ impl Testbed {
                 self.begin_stop(fault, member, control.settings.duration("grace").unwrap_or(0));
             }
             CONNECTION_RESET => {
-                self.resets.insert(fault);
                 self.links.entry(fault).or_default();
                 self.count();
                 let share = control.settings.per_million("share").filter(|_| is_injected);

@@ -43,6 +43,11 @@ pub enum Note {
     OneMemberServesReads,
     /// A client program reports cas mismatches like errors, so the metrics exclude every cas.
     CasNotMeasured,
+    /// Equivalent servers or regions get different loads, because the clients do not divide evenly among them.
+    UnevenLoad {
+        /// Each server or region, with its number of clients.
+        clients: Vec<(SmolStr, u32)>,
+    },
 }
 
 /// A member's claim to lead.
@@ -76,6 +81,7 @@ impl Note {
             Self::Info(_) | Self::OneMemberServesReads => Severity::Info,
             Self::NoIdempotencyKey { .. }
             | Self::CasNotMeasured
+            | Self::UnevenLoad { .. }
             | Self::EpochWentBack { .. }
             | Self::UnexplainedAnswers { .. }
             | Self::RacesNotSearched { .. } => Severity::Warning,
@@ -91,6 +97,7 @@ impl Note {
             Self::EpochWentBack { .. } => "the leader's epoch went back",
             Self::UnexplainedAnswers { .. } => "the system file does not explain",
             Self::RacesNotSearched { .. } => "not searched for races in memory",
+            Self::UnevenLoad { .. } => "the load is uneven",
             Self::CasNotMeasured => "cas not measured",
             Self::OneMemberServesReads => "one member serves reads",
         }

@@ -72,7 +72,7 @@ impl FaultBehaviour for Set {
         let Some(&node) = self.nodes.get(self.restarted) else { return };
         self.restarted += 1;
         context.reconfigurations.add(node, &self.settings);
-        context.world.crash(context.handle, node, TailChance::default());
+        context.crash(node, TailChance::default());
         context.world.release(context.handle, node);
     }
 

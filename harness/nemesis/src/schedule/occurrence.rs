@@ -53,6 +53,8 @@ pub(super) struct Occurrence {
     /// The node whose fact triggered it.
     pub source: Option<NodeId>,
     handle: Option<FaultHandle>,
+    /// The number of running nodes that it has crashed.
+    stopped: u64,
     /// Its parameters. After the injection, targets are replaced by the names of nodes.
     pub settings: Settings,
     pub nodes: Vec<SmolStr>,
@@ -76,6 +78,7 @@ impl Occurrence {
             state: State::Planned,
             source: None,
             handle: None,
+            stopped: 0,
             settings: settings.clone(),
             nodes: Vec::new(),
             released: Vec::new(),
@@ -250,7 +253,11 @@ impl Occurrence {
     /// The final state of the occurrence.
     pub fn resolved(self, effects: &[FaultEffect]) -> ResolvedFault {
         let effect = self.handle.map(|handle| effects[handle]).unwrap_or_default();
-        let count = self.changes_of_action().unwrap_or(effect.count);
+        let (count, unit) = match self.changes_of_action().unwrap_or(effect.count) {
+            // A crash has an effect even if the node loses nothing and receives nothing, as a relay that only polls.
+            0 if self.stopped > 0 => (self.stopped, "nodes stopped"),
+            count => (count, self.info.effect),
+        };
         ResolvedFault {
             id: self.name.id,
             occurrence: self.name.occurrence,
@@ -261,7 +268,7 @@ impl Occurrence {
             delay_ns: self.delay_ns,
             healed_ns: self.healed_ns,
             effect: count,
-            unit: self.info.effect.into(),
+            unit: unit.into(),
             operations_open: 0,
             effect_span_ns: effect.span_ns,
             settings: self.settings,
@@ -312,6 +319,7 @@ impl Occurrence {
             handle: self.handle.expect("a fault that acts has a handle"),
             key: u64::from(self.name.id) << 32 | u64::from(self.name.occurrence),
             stream,
+            stopped: &mut self.stopped,
             source: self.source,
             resolved: Vec::new(),
             stays_down: if at_the_end { &terms.stays_down } else { &[] },

@@ -36,7 +36,33 @@ impl<'a> Homes<'a> {
         self.regions.get(member).map(|region| &region.name)
     }
 
-    /// The servers of a client: those in its region first, then by latency.
+    /// The number of servers that take requests.
+    pub fn servers(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// The servers that are equally near to a client: those in its region first, then by latency.
+    pub fn tiers(&mut self, client: usize) -> Vec<Vec<NodeId>> {
+        let scenario = self.scenario;
+        let region = self.region_of(&self.clients[client]);
+        if region.is_none() && scenario.routes.is_empty() {
+            return vec![self.entries.to_vec()];
+        }
+        if self.distances_ns.is_empty() {
+            let servers = self.entries.iter().map(|entry| &scenario.nodes[entry.index()]);
+            self.distances_ns =
+                servers.map(|server| scenario.distances_ns(server, self.clients)).collect();
+        }
+        let mut tiers = BTreeMap::<_, Vec<NodeId>>::new();
+        for (entry, distances_ns) in self.entries.iter().zip(&self.distances_ns) {
+            let server = &scenario.nodes[entry.index()];
+            let is_remote = region.is_some() && self.region_of(server) != region;
+            tiers.entry((is_remote, distances_ns[client])).or_default().push(*entry);
+        }
+        tiers.into_values().collect()
+    }
+
+    /// The servers of a client that shares no connection pools, in the order in which it tries them.
     ///
     /// `None` if it does not matter which server a client uses: all are equally near, and have unlimited capacity.
     pub fn place(&mut self, client: usize) -> Option<Vec<NodeId>> {
@@ -50,22 +76,12 @@ impl<'a> Homes<'a> {
         {
             return None;
         }
-        if self.distances_ns.is_empty() {
-            let servers = self.entries.iter().map(|entry| &scenario.nodes[entry.index()]);
-            self.distances_ns =
-                servers.map(|server| scenario.distances_ns(server, self.clients)).collect();
-        }
-        let mut tiers = BTreeMap::<_, Vec<NodeId>>::new();
-        for (entry, distances_ns) in self.entries.iter().zip(&self.distances_ns) {
-            let server = &scenario.nodes[entry.index()];
-            let is_remote = region.is_some() && self.region_of(server) != region;
-            tiers.entry((is_remote, distances_ns[client])).or_default().push(*entry);
-        }
+        let mut tiers = self.tiers(client);
         if tiers.len() < 2 && !must_spread {
             return None;
         }
-        let turn = self.placed.entry(tiers.values().flatten().copied().collect()).or_default();
-        for tier in tiers.values_mut() {
+        let turn = self.placed.entry(tiers.concat()).or_default();
+        for tier in &mut tiers {
             let first = *turn % tier.len();
             tier.rotate_left(first);
             // The clients of a failed server spread over all the others.
@@ -75,6 +91,6 @@ impl<'a> Homes<'a> {
             }
         }
         *turn += 1;
-        Some(tiers.into_values().flatten().collect())
+        Some(tiers.concat())
     }
 }

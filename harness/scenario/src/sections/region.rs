@@ -30,8 +30,9 @@ pub(crate) fn outline(root: &mut Fields) -> Regions {
     Regions(regions)
 }
 
-/// Reads the regions into `scope`. Every node and client ends up in exactly one region.
-pub(crate) fn read(root: &mut Fields, scope: &mut Scope) {
+/// Reads the regions into `scope`. Every node and client ends up in exactly one region. Returns the regions that state no
+/// `clients`.
+pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Vec<SmolStr> {
     scope.regions = Regions::default();
     let mistakes_before = root.findings.count();
     let mut section = root.section("regions");
@@ -50,7 +51,24 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) {
         }
     }
     scope.are_regions_incomplete = root.findings.count() > mistakes_before;
+    let sharing = drafts.iter().filter(|draft| draft.further_clients.is_none());
+    let sharing = sharing.map(|draft| draft.region.name.clone()).collect();
     scope.regions = Regions(drafts.into_iter().map(|draft| draft.region).collect());
+    sharing
+}
+
+/// The number of regions that share all clients evenly; 1 if there are none, or if a region asks for clients of its own.
+pub(crate) fn count_sharing_all_clients(root: &mut Fields) -> u32 {
+    let table = root.get("regions").and_then(|item| item.get_ref().as_table());
+    let mut count = 0;
+    for (_, region) in table.into_iter().flatten() {
+        match region.get_ref().get("clients") {
+            None => count += 1,
+            Some(clients) if value::whole(clients, 0, 0).is_ok() => {}
+            Some(_) => return 1,
+        }
+    }
+    count.max(1)
 }
 
 /// The members that regions list by name, and where they do so.

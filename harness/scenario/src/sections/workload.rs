@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use toml::de::DeValue;
 use wrack_history::SmolStr;
-use wrack_history::catalogue::{ParameterInfo, ParameterKind, WorkloadInfo};
+use wrack_history::catalogue::{DefaultSetting, ParameterInfo, ParameterKind, WorkloadInfo};
 
 use wrack_history::load::{ExplicitOperation, KeyDistribution, Pace, Workload};
 use wrack_history::load_shape::{Arrivals, LoadShape};
@@ -71,8 +71,22 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Option<WorkloadSecti
     }
 }
 
+/// The common keys, with a default number of clients that gives each of these regions the same load.
+fn keys_for(regions: u32, scope: &Scope) -> Vec<ParameterInfo> {
+    let mut keys = KEYS.to_vec();
+    for key in keys.iter_mut().filter(|key| key.name == "clients") {
+        if let Some(DefaultSetting::Integer(clients)) = &mut key.default {
+            // A load of the swarm is read later, and must keep the clients that the regions have placed.
+            let placed = scope.clients.filter(|_| !scope.regions.is_empty());
+            *clients = placed.unwrap_or((*clients as u32).next_multiple_of(regions)).into();
+        }
+    }
+    keys
+}
+
 /// Reads a section that generates its operations.
 pub(crate) fn generated(root: &mut Fields, scope: &mut Scope) -> Option<WorkloadSection> {
+    let regions = super::region::count_sharing_all_clients(root);
     let mut fields = if scope.has_only_tests() {
         root.section("workload")
     } else {
@@ -80,7 +94,7 @@ pub(crate) fn generated(root: &mut Fields, scope: &mut Scope) -> Option<Workload
     };
     let info = info(&mut fields, scope);
     scope.workload = info;
-    let common = parameters::read(&mut fields, KEYS, scope);
+    let common = parameters::read(&mut fields, &keys_for(regions, scope), scope);
     let clients = common.integer("clients") as u32;
     scope.clients = common.sound.then_some(clients);
     let rate = rate::read(&mut fields, scope);

@@ -1,10 +1,12 @@
 //! Which server gets an attempt: at first, and after a timeout, a refusal or a redirect.
 //!
-//! A client with a [`Home`](super::Home) prefers near servers. Any other client stays with the server that answered last.
+//! A pool with a [`Home`](super::Home) prefers near servers. Any other pool stays with the server that answered last.
 
 use wrack_history::SmolStr;
 
-use super::Client;
+use super::home::Choice;
+use super::pools::Placement;
+use super::{Client, PlannedOperation};
 use crate::node::{Cx, NodeId, Payload};
 
 /// How many redirects of an operation are followed immediately before one counts as an attempt.
@@ -17,12 +19,21 @@ impl<P: Payload> Client<P> {
     }
 
     /// Picks the server for a new operation, unless the plan names one.
-    pub(super) fn pick_target(&mut self, named: Option<NodeId>, is_read: bool, cx: &Cx<'_, Self>) {
-        if let Some(home) = &mut self.home {
+    pub(super) fn pick_target(
+        &self,
+        placement: Placement,
+        planned: &PlannedOperation,
+        cx: &Cx<'_, Self>,
+    ) -> Choice {
+        let mut pool = self.pools.lock(placement);
+        let mut choice = Choice { server: pool.target, rank: 0 };
+        if let Some(home) = &mut pool.home {
             let can_connect = |server| Self::can_connect(self.plan.entries[server], cx);
-            self.target = home.pick(is_read, cx.now(), can_connect);
+            choice = home.choose(placement, planned.function == "read", cx.now(), can_connect);
         }
-        self.target = named.and_then(|named| self.entry(named)).unwrap_or(self.target);
+        choice.server = planned.to.and_then(|named| self.entry(named)).unwrap_or(choice.server);
+        pool.target = choice.server;
+        choice
     }
 
     fn can_connect(server: NodeId, cx: &Cx<'_, Self>) -> bool {
@@ -30,8 +41,9 @@ impl<P: Payload> Client<P> {
     }
 
     /// Avoids all servers that do not accept connections, so that a dead region costs one timeout and not one per server.
-    pub(super) fn check_health(&mut self, cx: &Cx<'_, Self>) {
-        let Some(home) = &mut self.home else { return };
+    pub(super) fn check_health(&self, session: usize, cx: &Cx<'_, Self>) {
+        let mut pool = self.pools.lock(self.sessions[session].placement);
+        let Some(home) = &mut pool.home else { return };
         for (server, id) in self.plan.entries.iter().enumerate() {
             if !Self::can_connect(*id, cx) {
                 home.avoid(server, cx.now());
@@ -42,8 +54,10 @@ impl<P: Payload> Client<P> {
     /// Remembers the server that has served the operation of a session.
     pub(super) fn note_success(&mut self, session: usize, server: usize) {
         self.turn_to(session, server);
-        let Some(home) = &mut self.home else { return };
         let open = &self.sessions[session];
+        let mut pool = self.pools.lock(open.placement);
+        pool.note_served(server, open.is_read(), open.last_attempt);
+        let Some(home) = &mut pool.home else { return };
         home.trust(server);
         if open.was_redirected {
             home.begin_detour(server, open.is_read());
@@ -56,9 +70,10 @@ impl<P: Payload> Client<P> {
     fn turn_to(&mut self, session: usize, target: usize) {
         let open = &mut self.sessions[session];
         open.target = target;
-        if open.last_attempt >= self.target_attempt {
-            self.target = target;
-            self.target_attempt = open.last_attempt;
+        let mut pool = self.pools.lock(open.placement);
+        if open.last_attempt >= pool.target_attempt {
+            pool.target = target;
+            pool.target_attempt = open.last_attempt;
         }
     }
 
@@ -68,8 +83,9 @@ impl<P: Payload> Client<P> {
         let servers = self.plan.entries.len();
         let in_turn = (1..=servers).map(|step| (open.target + step) % servers);
         let mut untried = in_turn.filter(|server| !open.refused_by.contains(server));
-        let preferred = self.home.as_ref().and_then(|home| {
-            home.alternative(open.target, open.is_read())
+        let pool = self.pools.lock(open.placement);
+        let preferred = pool.home.as_ref().and_then(|home| {
+            home.alternative_for(open.placement, open.target, open.is_read())
                 .filter(|server| !open.refused_by.contains(server))
                 .or_else(|| {
                     untried.clone().find(|server| Self::can_connect(self.plan.entries[*server], cx))
@@ -80,10 +96,15 @@ impl<P: Payload> Client<P> {
 
     /// Leaves the server of a session, which has failed.
     pub(super) fn fail_over(&mut self, session: usize, cx: &Cx<'_, Self>) {
-        if let Some(home) = &mut self.home {
-            home.avoid(self.sessions[session].target, cx.now());
+        let open = &self.sessions[session];
+        let mut pool = self.pools.lock(open.placement);
+        if !pool.has_served_since(open.target, open.is_read(), open.last_attempt)
+            && let Some(home) = &mut pool.home
+        {
+            home.avoid(open.target, cx.now());
         }
-        self.check_health(cx);
+        drop(pool);
+        self.check_health(session, cx);
         self.turn_to(session, self.next_server(session, cx));
     }
 
@@ -110,7 +131,7 @@ impl<P: Payload> Client<P> {
         let open = &mut self.sessions[session];
         open.why = SmolStr::new_static("no server accepts it");
         open.was_redirected = true;
-        if let Some(home) = &mut self.home {
+        if let Some(home) = &mut self.pools.lock(open.placement).home {
             if named.is_some() {
                 home.trust(open.target);
             }

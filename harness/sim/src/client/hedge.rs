@@ -37,7 +37,7 @@ impl<P: Payload> Client<P> {
         self.sessions[session].hedge = Hedge::None;
         if self.pay_for_retry() {
             // If hedges always win, no timeout reveals that the home is dead.
-            self.check_health(cx);
+            self.check_health(session, cx);
             self.send_hedge(session, self.next_server(session, cx), cx);
         }
     }

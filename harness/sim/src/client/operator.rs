@@ -119,7 +119,8 @@ impl<P: Payload> Client<P> {
         if others.is_empty() {
             return;
         }
-        let turn = self.plan.client as usize + open.attempts as usize + open.refused_by.len();
+        let first = open.placement.pick(others.len()).unwrap_or(self.plan.client as usize);
+        let turn = first + open.attempts as usize + open.refused_by.len();
         open.target = others[turn % others.len()];
         cx.touched(ROUTED_BY, position as u64);
     }

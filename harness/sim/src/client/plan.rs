@@ -7,7 +7,7 @@ use wrack_history::load::{Pace, RetryPolicy};
 use wrack_history::load_shape::RateCurve;
 use wrack_history::{SmolStr, Value};
 
-use super::{RetryBudget, SurgePlan};
+use super::{Pools, RetryBudget, SurgePlan};
 use crate::node::NodeId;
 
 /// An operation that a client is to run.
@@ -51,6 +51,10 @@ pub struct Operations {
 pub struct ClientOptions {
     /// Whether the plan's `entries` are in order of distance, from the client's own index on.
     pub has_home: bool,
+    /// The connection pools that it shares with other clients. They replace its own home.
+    pub pools: Option<Pools>,
+    /// Present if each session has its own connection: whether a session opens a new one after a timeout.
+    pub reconnects: Option<bool>,
     /// The retry budget that it shares with other clients. If absent, a policy with a budget gets a bucket of its own.
     pub budget: Option<RetryBudget>,
     /// The bucket that it shares with other clients once an operator sets a retry budget.

@@ -13,16 +13,18 @@ use wrack_history::{Outcome, SmolStr};
 
 use super::ClientPlan;
 use super::hedge::Hedge;
+use super::pools::Placement;
 use crate::wire::Request;
 
 /// An open operation.
 pub(super) struct Open {
     pub id: u64,
     pub request: Arc<Request>,
+    pub placement: Placement,
     /// Position in `entries` of the server that receives the next attempt.
     pub target: usize,
     pub attempts: u32,
-    /// The number of its last attempt among all attempts of the client.
+    /// The number of its last attempt among all attempts of its pool.
     pub last_attempt: u64,
     pub redirects: u32,
     pub was_redirected: bool,
@@ -38,10 +40,11 @@ pub(super) struct Open {
 }
 
 impl Open {
-    pub fn new(id: u64, request: Request, target: usize) -> Self {
+    pub fn new(id: u64, request: Request, placement: Placement, target: usize) -> Self {
         Self {
             id,
             request: Arc::new(request),
+            placement,
             target,
             attempts: 0,
             last_attempt: 0,
@@ -66,14 +69,24 @@ impl Open {
     }
 }
 
+/// Sessions that use the same server. A session never changes its lane, so it only moves when its pool fails over.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Lane {
+    pub pool: usize,
+    /// Which of the remaining servers the sessions use while the pool's own server is down.
+    pub rank: usize,
+}
+
 struct Session {
     process: u32,
+    /// The position of its lane in `idle`.
+    lane: usize,
     open: Option<Open>,
 }
 
 pub(super) struct Sessions {
     all: Vec<Session>,
-    idle: BinaryHeap<Reverse<usize>>,
+    idle: Vec<(Lane, BinaryHeap<Reverse<usize>>)>,
     /// The others, by the numbers of their requests.
     busy: FxHashMap<u64, usize>,
     count_max: usize,
@@ -117,11 +130,15 @@ impl Sessions {
         (self.client + session as u32 * self.clients, self.all[session].process)
     }
 
-    /// The first idle session, or a new one. So a client that keeps up has a single, long session.
-    pub fn take_idle(&mut self) -> usize {
-        self.idle.pop().map(|Reverse(session)| session).unwrap_or_else(|| {
+    /// The first idle session of a lane, or a new one. So a client that keeps up has a single, long session in each lane.
+    pub fn take_idle(&mut self, wanted: Lane) -> usize {
+        let lane = self.idle.iter().position(|(lane, _)| *lane == wanted).unwrap_or_else(|| {
+            self.idle.push((wanted, BinaryHeap::new()));
+            self.idle.len() - 1
+        });
+        self.idle[lane].1.pop().map(|Reverse(session)| session).unwrap_or_else(|| {
             let process = self.new_process();
-            self.all.push(Session { process, open: None });
+            self.all.push(Session { process, lane, open: None });
             self.all.len() - 1
         })
     }
@@ -134,7 +151,7 @@ impl Sessions {
     pub fn end(&mut self, session: usize, outcome: Outcome) -> Open {
         let open = self.all[session].open.take().expect("the session is busy");
         self.busy.remove(&open.request.number);
-        self.idle.push(Reverse(session));
+        self.idle[self.all[session].lane].1.push(Reverse(session));
         if outcome == Outcome::Info {
             self.all[session].process = self.new_process();
         }

@@ -76,8 +76,7 @@ impl State {
                 ClockUse::Wall => wall_reads,
                 ClockUse::Any => wall_reads + now_reads + timers,
             };
-            // A wrong timestamp can do harm later, so it counts even if no operation is open.
-            self.record.touch_span(*fault, count, (self.now, self.now));
+            self.record.touch(*fault, count, self.now);
         }
     }
 
@@ -176,6 +175,7 @@ impl State {
         self.dispatch(place, Flight { number, from, to, cause: self.cause });
         if self.network.calm(from, to) {
             let (at, tie) = self.network.route(self.now, from, to);
+            let at = self.in_session_order(at, place, effects);
             self.queue_message(at, tie, place);
         } else {
             self.send_by_rules((from, to), place, effects);
@@ -208,7 +208,8 @@ impl State {
             self.dispatch(copy, self.flights[place as usize]);
             self.queue_message(*at, *tie, copy);
         }
-        self.queue_message(*at, *tie, place);
+        let at = self.in_session_order(*at, place, effects);
+        self.queue_message(at, *tie, place);
     }
 
     #[inline(always)]

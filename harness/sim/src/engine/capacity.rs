@@ -163,19 +163,21 @@ impl AnyDriver<'_> {
         Some((place, jobs))
     }
 
-    /// Discards the queue and the jobs of a node that has crashed.
-    pub fn discard_jobs(&mut self, node: NodeId) {
+    /// Discards the queue and the jobs of a node that has crashed, and returns the number of lost messages.
+    pub fn discard_jobs(&mut self, node: NodeId) -> usize {
         let now_ns = self.state.now;
-        let Some(workers) = &mut self.state.member(node).workers else { return };
+        let Some(workers) = &mut self.state.member(node).workers else { return 0 };
         workers.jobs.clear();
         workers.batch = None;
         let unfinished = std::mem::take(&mut workers.unfinished);
         let waiting = std::mem::take(&mut workers.waiting);
         workers.last_done_ns.clear();
         workers.measure(now_ns);
+        let lost = unfinished.len() + waiting.len();
         for place in unfinished.into_keys().chain(waiting) {
             self.state.drop_message(place, self.nodes.effects());
         }
+        lost
     }
 }
 

@@ -148,13 +148,11 @@ impl AnyDriver<'_> {
         let class = || self.nodes.effects().messages.class(place);
         if let Some(Stop { rule, fault, is_held }) = state.network.stopped((from, to), class) {
             cold_path();
-            state.record.touch(fault, 1, state.now);
             if is_held {
                 state.held_messages.push((rule, place));
-                return;
             }
-            if !self.arrive_at_cut(place) {
-                return;
+            if is_held || !self.arrive_at_cut(place) {
+                return self.state.record.touch(fault, 1, self.state.now);
             }
         }
         if !self.state.closed_ports.is_empty() && self.refuse_at_closed_port(place) {

@@ -13,8 +13,6 @@ pub(super) struct Hold {
     pub clock_stops: bool,
     /// When it began.
     pub since_ns: u64,
-    /// For a pause: how long operations had been open by then.
-    pub open_ns_before: u64,
 }
 
 impl Hold {
@@ -26,8 +24,7 @@ impl Hold {
 
 impl State {
     pub fn hold(&self, fault: FaultHandle, until_ns: Option<u64>, clock_stops: bool) -> Hold {
-        let (since_ns, open_ns_before) = (self.now, self.record.open_ns(self.now));
-        Hold { fault, until_ns, clock_stops, since_ns, open_ns_before }
+        Hold { fault, until_ns, clock_stops, since_ns: self.now }
     }
 
     /// Adds a hold to a node that is down or paused, unless the same fault holds it already.
@@ -83,11 +80,10 @@ impl State {
         !gone.is_empty()
     }
 
-    /// Counts, for each fault that paused the node, the milliseconds with open operations.
+    /// Counts, for each fault that paused the node, the milliseconds of the pause.
     pub fn count_pauses(&mut self, holds: &[Hold]) {
-        let open_ns = self.record.open_ns(self.now);
         for hold in holds {
-            let paused_ms = (open_ns - hold.open_ns_before) / 1_000_000;
+            let paused_ms = (self.now - hold.since_ns).div_ceil(1_000_000);
             if let Some(fault) = hold.counts_for() {
                 self.record.touch_span(fault, paused_ms, (hold.since_ns, self.now));
             }

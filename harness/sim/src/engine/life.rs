@@ -64,7 +64,7 @@ impl AnyDriver<'_> {
         self.call((id, Cause::ROUTINE), |nodes, seen| nodes.on_control(seen, &control));
     }
 
-    /// Crashes a node, and returns how many unsynced records its disk lost.
+    /// Crashes a node, and returns how many unsynced records and waiting messages it lost.
     pub fn crash_node(&mut self, id: NodeId, tail: CrashTail) -> usize {
         let state = &mut self.state;
         let member = &mut state.members[id.index()];
@@ -79,6 +79,7 @@ impl AnyDriver<'_> {
         member.sync_done_ns = state.now;
         member.role = None;
         let lost = member.disk.crash(tail);
+        let mut dropped = 0;
         let pause = member.pause.take();
         member.clock.go_on(state.now);
         if let Some(pause) = pause {
@@ -91,16 +92,17 @@ impl AnyDriver<'_> {
             for held in pause.held {
                 if let Held::Message(place) = held {
                     state.drop_message(place, effects);
+                    dropped += 1;
                 }
             }
         }
         let event = traced(TraceKind::Crash, state.now, (id, id), lost as u64);
         state.record.trace_content(event, || EventContent::Plain);
-        self.discard_jobs(id);
+        dropped += self.discard_jobs(id);
         self.note(id, Fact::Crashed);
         self.nodes.effects().messages.reachability().stop(id);
         self.reset_after_crash(id);
-        lost
+        lost + dropped
     }
 
     pub fn pause_node(&mut self, id: NodeId, hold: Hold, deferred: Option<Rest>) {
@@ -162,7 +164,7 @@ impl AnyDriver<'_> {
     #[cold]
     pub fn cut(&mut self, id: NodeId, Cut { fault, action, rest }: Cut) {
         let now = self.state.now;
-        self.state.record.touch_span(fault, 1, (now, now));
+        self.state.record.touch(fault, 1, now);
         match action {
             FailpointAction::Crash { down_ns } => {
                 let effects = self.nodes.effects();

@@ -24,12 +24,6 @@ impl Outside<'_, '_> {
         self.driver.state.record.monitor(|monitor| monitor.see_control(node, &control, now));
         self.driver.tell_control(node, control);
     }
-
-    /// Counts damage to a disk. It shows later, so it needs no open operation.
-    fn damage(&mut self, fault: FaultHandle, count: u64) {
-        let now = self.driver.state.now;
-        self.driver.state.record.touch_span(fault, count, (now, now));
-    }
 }
 
 impl World for Outside<'_, '_> {
@@ -108,6 +102,7 @@ impl World for Outside<'_, '_> {
         for (_, slot) in released {
             let Flight { from, to, .. } = state.flights[slot as usize];
             let (at, tie) = state.network.route(state.now, from, to);
+            let at = state.in_session_order(at, slot, self.driver.nodes.effects());
             state.queue_message(at, tie, slot);
         }
     }
@@ -188,26 +183,26 @@ impl World for Outside<'_, '_> {
 
     fn damage_record(&mut self, fault: FaultHandle, node: NodeId, record: usize, damage: Damage) {
         let is_another = self.driver.state.members[node.index()].disk.damage(record, damage);
-        self.damage(fault, u64::from(is_another));
+        self.touch(fault, u64::from(is_another));
     }
 
     fn replace_disk(&mut self, fault: FaultHandle, node: NodeId) {
         assert!(!self.is_up(node), "only the disk of a node that is down can be replaced");
         let held = self.driver.state.members[node.index()].disk.replace();
-        self.damage(fault, held as u64);
+        self.touch(fault, held as u64);
     }
 
     fn back_up(&mut self, fault: FaultHandle, node: NodeId) {
         let member = self.driver.state.member(node);
         member.backup = Some(Box::new(member.disk.backup()));
-        self.damage(fault, 1);
+        self.touch(fault, 1);
     }
 
     fn restore(&mut self, fault: FaultHandle, node: NodeId) {
         assert!(!self.is_up(node), "only the disk of a node that is down can be restored");
         let member = self.driver.state.member(node);
         let lost = member.disk.restore(member.backup.get_or_insert_default());
-        self.damage(fault, lost as u64);
+        self.touch(fault, lost as u64);
     }
 
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {

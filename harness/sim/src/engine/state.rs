@@ -9,6 +9,7 @@ use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
 use super::budget::Budget;
 use super::capacity::Workers;
 use super::hold::Hold;
+use super::session_order::SessionOrder;
 use super::under_way::UnderWay;
 use super::{EngineConfig, LimitError, NodeId};
 use crate::callbacks::Current;
@@ -154,6 +155,8 @@ pub(super) struct State {
     /// Determines the order of simultaneous timers.
     pub noise: Noise,
     pub network: Network,
+    /// Present if sessions keep their connections after a timeout.
+    pub session_order: Option<SessionOrder>,
     pub sync_latency: Delay,
     pub messages: Queue<Place>,
     /// Messages in flight, by their place. Entries of other places are meaningless.
@@ -208,6 +211,7 @@ impl State {
             members: (0..nodes).map(|_| Member::new(config.seed)).collect(),
             noise,
             network: Network::new(nodes, config.servers, noise, latency),
+            session_order: None,
             sync_latency: environment.sync_latency,
             callback: Current::new(config.seed, config.names.clone()),
             names: config.names,

@@ -111,7 +111,7 @@ impl Rerun {
         for fault in &mut self.scenario.faults {
             fault.min_effect = fault.min_effect.max(u64::from(had_effect(fault)));
         }
-        // The run can need the others: an effect counts only while an operation is open.
+        // The run can need the others, because even a fault without an effect can change the timing.
         let mut without = self.scenario.clone();
         without.faults.retain(|fault| fault.min_effect > 0);
         let case = Case { scenario: &without, design: self.design(), variant: self.variant()? };

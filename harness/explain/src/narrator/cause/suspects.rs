@@ -33,7 +33,7 @@ pub struct Suspect {
 /// The signs against a fault, the strongest first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Likelihood {
-    /// Effects are only counted while an operation is open, so a fault without one may still have acted.
+    /// Wrack cannot see all that a fault does to a real program, so a fault without an effect may still have acted.
     pub has_effect: bool,
     /// It acted between the first change of the anomaly and the moment when that showed, or was over only just before.
     pub is_near: bool,
