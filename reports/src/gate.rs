@@ -61,12 +61,16 @@ fn title(name: &str) -> String {
 /// `new violation of linearizable (LIN)`, `availability regressed`.
 fn heading(finding: &Finding) -> String {
     let name = finding.name.as_str();
-    let class = finding.class.word();
+    let is_growing = finding.class == Class::Ongoing && finding.level == Level::Regression;
+    let class = if is_growing { "growing" } else { finding.class.word() };
     match finding.class {
         Class::Unknown => return "inconclusive".into(),
         Class::Nondeterminism => return class.into(),
-        Class::Metric if finding.level == Level::Regression => return format!("{name} regressed"),
-        Class::Metric | Class::Policy => return name.into(),
+        Class::Metric if finding.level == Level::Regression => {
+            return format!("{} regressed", text::metric_name(name));
+        }
+        Class::Metric => return text::metric_name(name),
+        Class::Policy => return name.into(),
         Class::New | Class::Ongoing | Class::Resolved | Class::Rare => {}
     }
     if let Some(metric) = slo_of(finding) {

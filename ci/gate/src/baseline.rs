@@ -13,7 +13,7 @@ use crate::problem::Problem;
 
 const FORMAT: u32 = 1;
 /// The revision of the engine with which the definition of a metric last changed.
-const DEFINITIONS: u32 = 22;
+const DEFINITIONS: u32 = 24;
 
 /// Findings and metrics of all groups at the time of writing. A group is a scenario with one variant.
 ///
@@ -55,6 +55,9 @@ pub struct BaselineGroup {
     pub seeds: u64,
     /// Unexpected findings by name, each with the number of seeds that showed it.
     pub findings: BTreeMap<String, u64>,
+    /// For the findings whose violations can be counted, their number in each seed that showed the finding.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub violations: BTreeMap<String, Vec<u64>>,
     /// Whether its findings list duplicates separately from losses. Earlier releases used one name for both.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub separates_too_many: bool,
@@ -119,6 +122,9 @@ impl Baseline {
                         findings.entry(name.clone()).or_insert(group.seeds.min(*count));
                     }
                 }
+                let counted = group.seen.iter().filter(|(_, seen)| !seen.violations.is_empty());
+                let violations =
+                    counted.map(|(name, seen)| (name.clone(), seen.violations.clone()));
                 BaselineGroup {
                     scenario: group.scenario.clone(),
                     scenario_hash: group.scenario_hash.clone(),
@@ -127,6 +133,7 @@ impl Baseline {
                     seeds: group.seeds,
                     separates_too_many: !findings.is_empty(),
                     findings,
+                    violations: violations.collect(),
                     metrics: group.metrics.clone(),
                     by_seed: group
                         .metrics

@@ -1,5 +1,6 @@
 //! The decision: compares results with policy and baseline.
 
+mod growth;
 mod metrics;
 mod moved;
 #[cfg(test)]
@@ -13,6 +14,7 @@ use wrack_scenario::regression::Notice;
 use wrack_scenario::{Allowance, Date, Policy};
 use wrack_search::sweep::Breach;
 
+use self::growth::Recurrence;
 use self::metrics::Comparison;
 use crate::baseline::{Baseline, BaselineGroup};
 use crate::observed::{Observed, Seen};
@@ -62,11 +64,13 @@ impl<'a> Known<'a> {
 /// | unexpected anomaly, missed anomaly, missed objective | no | any | new | failure |
 /// | | yes | not allowed, or no longer allowed | ongoing | failure |
 /// | | yes | allowed | ongoing | warning |
+/// | | yes, but with fewer seeds or violations than chance explains | allowed | ongoing | regression |
 /// | not found, although this many seeds would show it with 95 % probability | yes | any | resolved | note |
 /// | not found, but the seeds are too few to show it | yes | allowed | rare | warning |
 /// | | yes | not allowed | rare | unknown |
 /// | two different runs of one seed | any | any | nondeterminism | failure |
 /// | metric worse beyond its tolerance, or without one beyond the spread of its seeds | yes | any | metric | regression |
+/// | the number of messages has changed | yes | no tolerance | metric | note |
 /// | metric missing, or too few seeds to compare it | yes | any | metric | unknown |
 /// | metric with other terms, or its objective was removed | yes | any | metric | warning |
 /// | after an upgrade: a rare finding, a missing group, an allowed finding that is new | | | as without | warning |
@@ -79,14 +83,20 @@ impl<'a> Known<'a> {
 pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
     let (policy, baseline, mut findings) = moved::follow(known, observed);
     let known = &Known { policy: &policy, baseline: baseline.as_ref(), ..*known };
-    let cases: Vec<Case> = observed.iter().map(|group| case(known, group)).collect();
+    let mut cases: Vec<Case> = observed.iter().map(|group| case(known, group)).collect();
     findings.extend(whole(known, observed));
     findings.order_by(|finding| Reverse(finding.level));
     let levels = cases.iter().map(|case| case.level).chain(findings.iter().map(|one| one.level));
+    let level = levels.max().unwrap_or_default();
+    // A baseline that locks in an improvement would also accept whatever fails now.
+    for (case, group) in cases.iter_mut().zip(observed).filter(|_| level.passes()) {
+        let comparison = known.before(group).map(|baseline| Comparison { known, group, baseline });
+        case.findings.extend(comparison.and_then(|comparison| comparison.improvement()));
+    }
     Gate {
         format: GATE_FORMAT,
         wrack_version: env!("CARGO_PKG_VERSION").into(),
-        level: levels.max().unwrap_or_default(),
+        level,
         findings,
         cases,
     }
@@ -116,7 +126,7 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
     match baseline {
         Some(baseline) => {
             findings.extend(unseen(known, group, baseline));
-            findings.extend(Comparison { known, group, baseline }.findings());
+            findings.extend(Comparison { known, group, baseline }.findings(&findings));
         }
         None if known.baseline.is_some() => findings.push(plain(
             Level::Warning,
@@ -241,7 +251,12 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
                 old.ends_with(Breach::TOO_MANY) == name.ends_with(Breach::TOO_MANY);
             *old == name || is_same_direction && allowance.is_some_and(|one| covers(one, old))
         };
-        let is_known = baseline.is_some_and(|base| base.findings.keys().any(is_it));
+        let names = baseline.iter().flat_map(|baseline| baseline.findings.keys());
+        let former_names = &Vec::from_iter(names.filter(|old| is_it(old)));
+        let is_known = !former_names.is_empty();
+        let growth = baseline.and_then(|baseline| {
+            Recurrence { group, name: &name, seeds: count, baseline, former_names }.growth(known)
+        });
         let is_stricter = group.seen.get(&name).is_some_and(|seen| is_stricter(known, group, seen));
         let (level, class, more) = match (is_known, allowance) {
             (false, _) if is_stricter || is_corrected(known, group, &name) => {
@@ -259,6 +274,10 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
             (_, Some(one)) if one.until < known.today => {
                 (Level::Failure, Class::Ongoing, format!(" (was allowed until {})", one.until))
             }
+            (_, Some(_)) if growth.as_ref().is_some_and(|growth| growth.is_real) => {
+                let more = "the policy allows only as much as the baseline has";
+                (Level::Regression, Class::Ongoing, format!(" ({more})"))
+            }
             (_, Some(one)) => {
                 let more = format!(" (allowed until {}: {})", one.until, one.because);
                 (Level::Warning, Class::Ongoing, more)
@@ -273,7 +292,8 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
         };
         let seen = group.seen.get(&name).unwrap_or(&missed);
         let finding = finding(level, class, &name, seen, group);
-        Finding { text: finding.text.clone() + &more, seeds: count, ..finding }
+        let change = growth.map(|growth| growth.text + ": ").unwrap_or_default();
+        Finding { text: format!("{change}{}{more}", finding.text), seeds: count, ..finding }
     };
     let mut findings = Vec::from_iter(group.findings());
     findings.order_by(|(name, _)| {

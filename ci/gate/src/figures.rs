@@ -1,13 +1,18 @@
 //! The figures of one run, or of several together.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hdrhistogram::Histogram;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
+use wrack_history::figure::Figure;
 use wrack_history::gate::{Measured, Unit};
+use wrack_scenario::metric_of;
 use wrack_search::sweep::{Caveat, Durations, SweepRecord, Traffic};
 
-/// Metrics of all groups that are expected to be valid beside the declared objectives.
+/// The metrics of a sweep that [`METRICS`] already cover.
+const COVERED: [&str; 4] = ["availability", "latency", "retry-amplification", "service-time"];
+
+/// The metrics that the gate measures over all seeds together. It also compares SLOs, and the other metrics of a sweep.
 pub const METRICS: &[&MetricInfo] = &[
     &count("attempts", "Attempts of clients per 1,000 operations over all seeds, rounded up."),
     &share(
@@ -62,13 +67,17 @@ pub(crate) struct Figures {
     alerted: (u64, u64),
     /// Whether the clients of a run could not keep the rate. Figures from due times would measure them.
     pub is_too_fast: bool,
-    /// The worst figure of each objective.
-    objectives: BTreeMap<String, Measured>,
+    /// The worst value of each SLO, and of each other metric that a sweep shows.
+    worst: BTreeMap<String, Measured>,
+    /// The names of those other metrics.
+    pub without_slo: BTreeSet<String>,
+    /// The metrics that are only a lower bound in some run.
+    pub lower_bounds: BTreeSet<String>,
 }
 
 impl Figures {
     pub fn new() -> Self {
-        let (operations, messages, attempts, served, alerted, objectives) = Default::default();
+        let (operations, messages, attempts, served, alerted) = Default::default();
         let [latency_ns, service_ns] =
             [(); 2].map(|()| Histogram::new(3).expect("three digits are allowed"));
         Self {
@@ -80,7 +89,9 @@ impl Figures {
             served,
             alerted,
             is_too_fast: false,
-            objectives,
+            worst: BTreeMap::new(),
+            without_slo: BTreeSet::new(),
+            lower_bounds: BTreeSet::new(),
         }
     }
 
@@ -91,7 +102,7 @@ impl Figures {
         self.alerted.0 += u64::from(traffic.paged.is_some());
         self.alerted.1 += u64::from(traffic.paged == Some(true));
         add_durations(&mut self.service_ns, &traffic.service_times);
-        self.add_objectives(record);
+        self.add_metrics_of_sweep(record);
         self.is_too_fast |= record.caveats.contains(&Caveat::ReducedLoad);
         if self.is_too_fast {
             self.latency_ns.reset();
@@ -129,24 +140,39 @@ impl Figures {
                 Measured { number, unit, higher_is_better: unit == Unit::PerMillion, events },
             )
         });
-        own.into_iter()
-            .filter(|(_, figure)| figure.events > 0)
-            .chain(self.objectives.clone())
-            .collect()
+        own.into_iter().filter(|(_, figure)| figure.events > 0).chain(self.worst.clone()).collect()
     }
 
-    fn add_objectives(&mut self, record: &SweepRecord) {
+    fn add_metrics_of_sweep(&mut self, record: &SweepRecord) {
         for slo in &record.slos {
             if let Some(measured) = slo.measured {
-                let worst = self.objectives.entry(slo.name.clone()).or_insert(measured);
-                let is_worse = match measured.higher_is_better {
-                    true => measured.number < worst.number,
-                    false => measured.number > worst.number,
-                };
-                if is_worse {
-                    *worst = measured;
-                }
+                self.keep_worst(&slo.name, measured);
             }
+        }
+        for Figure { name, amount, unit, higher_is_better } in record.figures.iter().cloned() {
+            if amount.at_least {
+                self.lower_bounds.insert(name.to_string());
+            }
+            let has_slo = record.slos.iter().any(|slo| slo.name == name);
+            if !has_slo && !COVERED.contains(&metric_of(&name)) {
+                // A record has only the value, which counts as one measurement.
+                let measured =
+                    Measured { number: amount.number, unit, higher_is_better, events: 1 };
+                self.keep_worst(&name, measured);
+                self.without_slo.insert(name.into());
+            }
+        }
+    }
+
+    fn keep_worst(&mut self, name: &str, measured: Measured) {
+        let worst = self.worst.entry(name.into()).or_insert(measured);
+        let is_worse = if measured.higher_is_better {
+            measured.number < worst.number
+        } else {
+            measured.number > worst.number
+        };
+        if is_worse {
+            *worst = measured;
         }
     }
 }

@@ -32,8 +32,10 @@ impl Meaning {
     }
 
     /// The settings of the figure with this name.
-    pub(crate) fn terms_of(&self, name: &str) -> Option<&String> {
-        self.terms.get(name).or_else(|| self.terms.get(metric_of(name)))
+    pub(crate) fn terms_of(&self, name: &str) -> Option<&str> {
+        let terms = self.terms.get(name).or_else(|| self.terms.get(metric_of(name)));
+        // Without an SLO, event lag is measured at a quantile that its name does not show.
+        terms.map(String::as_str).or((name == "event-lag").then_some("p99"))
     }
 }
 

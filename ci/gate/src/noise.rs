@@ -24,6 +24,8 @@ pub(crate) struct Samples<'a> {
     pub are_paired: bool,
     /// Whether seeds fall into clusters, as when only some of them draw a harmful fault.
     pub is_clustered: bool,
+    /// The smallest difference between two durations that means something.
+    pub step_ns: u64,
     /// The figure of any one seed, for its unit, its direction and its events.
     pub example: Measured,
 }
@@ -103,11 +105,11 @@ impl Samples<'_> {
         libm::log(bad as f64 + self.step())
     }
 
-    /// The smallest change that a seed can show: one event, or a microsecond.
+    /// The smallest change that a seed can show: one event, or one step of time.
     fn step(&self) -> f64 {
         match self.example.unit {
             Unit::Count => 1.0,
-            Unit::Ns => 1_000.0,
+            Unit::Ns => self.step_ns as f64,
             Unit::PerMillion => 1_000_000.0 / self.example.events.max(1) as f64,
         }
     }
@@ -126,6 +128,36 @@ impl Difference {
 /// The probability that each seed of one side is worse than all of the other, whatever their distribution.
 fn chance_of_separation(one: usize, other: usize) -> f64 {
     (1..=one).map(|count| count as f64 / (count + other) as f64).product()
+}
+
+/// In how many of its seeds a group showed something.
+#[derive(Clone, Copy)]
+pub(crate) struct Frequency {
+    pub hits: u64,
+    pub seeds: u64,
+}
+
+/// The probability that at least as many of all hits are in the seeds of `now`, if nothing has changed: Fisher's exact
+/// test, one-sided.
+pub(crate) fn chance_of_as_many(before: Frequency, now: Frequency) -> f64 {
+    let log_factorial = |number: u64| libm::lgamma(number as f64 + 1.0);
+    let log_choose = |all: u64, some: u64| {
+        log_factorial(all) - log_factorial(some) - log_factorial(all.saturating_sub(some))
+    };
+    let hits = before.hits + now.hits;
+    let log_all_ways = log_choose(before.seeds + now.seeds, hits);
+    let chance = |hits_now: u64| {
+        let log_ways = log_choose(now.seeds, hits_now) + log_choose(before.seeds, hits - hits_now);
+        libm::exp(log_ways - log_all_ways)
+    };
+    (now.hits..=hits.min(now.seeds)).map(chance).sum()
+}
+
+/// The median by nearest rank, as a sweep shows it.
+pub(crate) fn median(samples: &[Option<u64>]) -> Option<u64> {
+    let mut rising = Vec::from_iter(samples.iter().flatten().copied());
+    rising.sort_unstable();
+    rising.get(rising.len().checked_sub(1)? / 2).copied()
 }
 
 fn mean(values: &[f64]) -> f64 {
@@ -159,14 +191,22 @@ fn student_tail(t: f64, degrees: usize) -> f64 {
 mod tests {
     use wrack_history::gate::{Measured, Unit};
 
-    use super::{Change, Samples, student_tail};
+    use super::{Change, Frequency, Samples, chance_of_as_many, student_tail};
 
     fn change(unit: Unit, both: [&[u64]; 2], are_paired: bool) -> Change {
         let scale = if unit == Unit::Count { 1 } else { 1_000 };
         let [before, now] = both.map(|all| Vec::from_iter(all.iter().map(|one| Some(one * scale))));
         let example =
             Measured { number: 0, unit, higher_is_better: unit == Unit::PerMillion, events: 1_000 };
-        Samples { before: &before, now: &now, are_paired, is_clustered: false, example }.change(10)
+        Samples {
+            before: &before,
+            now: &now,
+            are_paired,
+            is_clustered: false,
+            step_ns: 1_000,
+            example,
+        }
+        .change(10)
     }
 
     #[test]
@@ -188,6 +228,20 @@ mod tests {
     }
 
     #[test]
+    fn fishers_test_agrees_with_counting_all_ways_to_place_the_hits() {
+        // The lowest 5 bits are the seeds of the baseline, and the next 7 are the seeds now.
+        for (hits_before, hits_now) in
+            (0..=5).flat_map(|before| (0..=7).map(move |now| (before, now)))
+        {
+            let ways = (0..1_u32 << 12).filter(|way| way.count_ones() == hits_before + hits_now);
+            let as_many = ways.clone().filter(|way| (way >> 5).count_ones() >= hits_now).count();
+            let before = Frequency { hits: hits_before.into(), seeds: 5 };
+            let chance = chance_of_as_many(before, Frequency { hits: hits_now.into(), seeds: 7 });
+            assert!((chance - as_many as f64 / ways.count() as f64).abs() < 1e-9);
+        }
+    }
+
+    #[test]
     fn a_change_counts_if_it_is_beyond_the_spread() {
         let check =
             |before, now, expected| assert_eq!(change(Unit::Ns, [before, now], false), expected);
@@ -203,7 +257,8 @@ mod tests {
         let example = Measured { number: 0, unit: Unit::Count, higher_is_better: false, events: 1 };
         for (seeds, expected) in [(3, Change::PerhapsWorse), (8, Change::Worse)] {
             let (before, now) = (&vec![Some(10); seeds], &vec![Some(900); seeds]);
-            let samples = Samples { before, now, are_paired: false, is_clustered: true, example };
+            let samples =
+                Samples { before, now, are_paired: false, is_clustered: true, step_ns: 0, example };
             assert_eq!(samples.change(10), expected);
         }
     }

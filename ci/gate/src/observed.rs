@@ -1,6 +1,6 @@
 //! The results of a group over all its seeds, which are the input of the decision.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::gate::{Level, Measured};
 use wrack_scenario::regression::Notice;
@@ -12,6 +12,8 @@ use crate::meaning::Meaning;
 pub struct Seen {
     /// The seeds that show it, in the order in which they ran.
     pub seeds: Vec<u64>,
+    /// The number of violations in each of them; empty if they were not counted.
+    pub violations: Vec<u64>,
     /// The explanation from the first of them.
     pub text: String,
     /// The command that replays the first of them.
@@ -86,6 +88,10 @@ pub struct Observed {
     pub different: Option<Seen>,
     /// Metrics over all seeds.
     pub metrics: BTreeMap<String, Measured>,
+    /// The metrics that a sweep shows although the scenario has no SLO on them.
+    pub metrics_without_slo: BTreeSet<String>,
+    /// The metrics that are only a lower bound in some seed.
+    pub lower_bounds: BTreeSet<String>,
     /// The metrics of each seed, in their order.
     pub by_seed: Vec<BTreeMap<String, Measured>>,
     /// A digest of the runs from which they are measured.
@@ -94,6 +100,8 @@ pub struct Observed {
     pub is_search: bool,
     /// Whether the records come from a stored sweep, so that no seed ran twice.
     pub is_stored: bool,
+    /// Whether some runs branch off from others, so that the seeds are not a random sample.
+    pub is_guided: bool,
     /// Whether a record has no metrics, so that the group has none.
     pub lacks_metrics: bool,
     /// The seeds, situations and effects that the group lacks.

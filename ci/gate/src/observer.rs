@@ -56,10 +56,12 @@ impl Observer {
 
     /// Adds the record of the next seed. Returns whether it is the first to show a finding, so that the caller stores its run.
     pub fn add(&mut self, record: &SweepRecord) -> bool {
+        self.measure(record);
         let Self { tally, observed, against, .. } = self;
         let unknown_before = tally.group().unknown();
         tally.add(record);
         observed.ok_operations += record.ok_operations;
+        observed.is_guided |= !record.seed.branches.is_empty();
         let mut is_first = false;
         let mut note = |seen: &mut Seen, text: &str| {
             is_first |= seen.seeds.is_empty();
@@ -101,7 +103,6 @@ impl Observer {
                 note(against.entry(slo.name.clone()).or_default(), &text);
             }
         }
-        self.measure(record);
         is_first
     }
 
@@ -158,6 +159,8 @@ impl Observer {
         if !observed.lacks_metrics {
             observed.metrics = self.figures.by_name();
             observed.is_too_fast = self.figures.is_too_fast;
+            observed.metrics_without_slo = self.figures.without_slo;
+            observed.lower_bounds = self.figures.lower_bounds;
         }
         let share = match group.share_standing() {
             Standing::AsExpected | Standing::Open => Level::Note,

@@ -1,10 +1,10 @@
 //! The figures that a sweep keeps of each run.
 
-use wrack_history::Run;
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::figure::{Amount, Figure};
 use wrack_history::gate::Measured;
 use wrack_history::served::{Demand, Pacing};
+use wrack_history::{Fact, Run};
 use wrack_scenario::{Bound, Objective, Scenario};
 
 use crate::{MetricSources, Observed, clients, observe};
@@ -13,12 +13,14 @@ const P50: u32 = 500_000;
 const P99: u32 = 990_000;
 
 /// The metrics that are kept without an objective, with their quantiles.
-const USUAL: [(&str, u32); 12] = [
+const USUAL: [(&str, u32); 14] = [
     ("availability", P99),
     ("latency", P50),
     ("latency", P99),
     ("staleness", P99),
     ("event-lag", P99),
+    ("backlog", P99),
+    ("peak-backlog", P99),
     ("failover-time", P99),
     ("recovery", P99),
     ("service-time", P99),
@@ -78,6 +80,10 @@ fn is_meaningful(metric: &str, run: &Run) -> bool {
             !matches!(Demand::pacing_of(run), Some(Pacing::Closed | Pacing::TooFast))
         }
         "failover-time" => clients::writes(run).next().is_some(),
+        // Following events through their queues takes time, even if there are none.
+        "backlog" | "peak-backlog" => {
+            run.facts.iter().any(|record| matches!(record.fact, Fact::Queued { .. }))
+        }
         _ => true,
     }
 }

@@ -108,8 +108,11 @@ impl Plan {
 
     fn record(&self, case: Case<'_>, run: Run, reached: Reached) -> Executed {
         let may_be_partial = self.purpose == Purpose::EarlySweep && run.verdict == Verdict::Invalid;
-        let has_traffic =
-            self.measures_traffic && case.variant.anomaly.is_none() && !may_be_partial;
+        // Nobody watches the metrics of a variant that only shows a bug beside the correct design.
+        let is_deliberate_bug = case.variant.anomaly.is_some()
+            && run.slos.is_empty()
+            && case.scenario.variants.iter().any(|variant| variant.anomaly.is_none());
+        let has_traffic = self.measures_traffic && !is_deliberate_bug && !may_be_partial;
         let record = SweepRecord {
             group: self.group,
             states: reached.states,

@@ -82,6 +82,23 @@ pub fn quantity(number: u64, unit: Unit, limit: Option<u64>) -> String {
     }
 }
 
+/// The name of a metric of a sweep or a gate, for readers: `latency p99` for `latency p99 of all` and `latency-p99`.
+pub fn metric_name(metric: &str) -> String {
+    let name = match metric {
+        "attempts" => "attempts per request",
+        "invoked-ok-share" => "success rate",
+        "latency-p50" => "latency p50",
+        "latency-p99" => "latency p99",
+        "messages" => "messages per request",
+        "ok-share" => "availability",
+        "pages" => "seeds with a page",
+        "service-time-p50" => "service-time p50",
+        "service-time-p99" => "service-time p99",
+        _ => metric.strip_suffix(" of all").unwrap_or(metric),
+    };
+    name.replace("dual-belief", "time with two leaders")
+}
+
 /// A share of any size, rounded up: to whole percents from 10% on.
 pub fn share_rounded_up(per_million: u128) -> String {
     match u32::try_from(per_million) {

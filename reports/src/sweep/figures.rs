@@ -51,14 +51,9 @@ fn amount_beside(Amount { number, at_least }: Amount, unit: Unit, limit: Option<
     if at_least { format!("≥ {words}") } else { words }
 }
 
-/// The name of a metric for readers: `latency p99` for `latency p99 of all`.
-pub(crate) fn name(metric: &str) -> String {
-    metric.strip_suffix(" of all").unwrap_or(metric).replace("dual-belief", "time with two leaders")
-}
-
 /// The name of a metric, with its unit if the number does not show it.
 pub(crate) fn heading(metric: &str) -> String {
-    let name = name(metric);
+    let name = text::metric_name(metric);
     match wrack_scenario::metric_of(metric) {
         "db-reads" | "retry-amplification" | "write-amplification" => format!("{name} (%)"),
         wrack_scenario::slo::THROUGHPUT => format!("{name} (requests/s)"),
@@ -112,7 +107,7 @@ pub fn human(metrics: &[&MetricSummary], seeds: u64) -> Document {
         if let Some(command) =
             metric.command.as_ref().filter(|_| index == 0 || metric.objective.is_some())
         {
-            commands.entry(command).or_default().push(name(&metric.name));
+            commands.entry(command).or_default().push(text::metric_name(&metric.name));
         }
     }
     for (command, names) in commands {

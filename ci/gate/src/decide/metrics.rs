@@ -1,17 +1,23 @@
-//! A figure must not be worse than in the baseline: beyond the policy's tolerance, or else beyond the spread of its seeds.
+//! A metric must not be worse than in the baseline: beyond the policy's tolerance, or else beyond the spread of its seeds.
+
+mod summary;
+mod values;
 
 use std::collections::BTreeMap;
 
-use wrack_history::duration;
-use wrack_history::gate::{Class, Finding, Level, Measured, Unit};
-use wrack_history::setting::{percent_beside, rounded_percent};
+use wrack_history::duration::{MICROSECOND, MILLISECOND};
+use wrack_history::gate::{Class, Finding, Level, Measured};
+use wrack_plain_text::text::metric_name;
 use wrack_scenario::{Policy, Tolerance, metric_of};
 
+use self::summary::{Difference, Outcome};
+use self::values::Values;
 use super::{Known, plain};
 use crate::baseline::BaselineGroup;
 use crate::figures::METRICS;
-use crate::noise::{Change, Samples};
+use crate::noise::{Change, Samples, median};
 use crate::observed::Observed;
+use crate::problem::Problem;
 
 /// A metric that has the earlier definition of another one, and that one.
 const FORMERLY: [(&str, &str); 5] = [
@@ -22,10 +28,15 @@ const FORMERLY: [(&str, &str); 5] = [
     ("service-time-p99", "latency-p99"),
 ];
 
+/// The lengths of outages. A seed has only a few outages, which can be long or short depending on what its faults hit.
+const OUTAGES: [&str; 3] = ["dual-belief", "failover-time", "recovery"];
+/// An outage is measured between requests, so smaller differences are chance.
+const OUTAGE_STEP_NS: u64 = 10 * MILLISECOND;
+
 /// With fewer seeds, even a large regression can look like chance.
 const SEEDS_MIN: u64 = 3;
-
-const BETTER: &str = "an improvement; update the baseline to lock it in";
+/// This many seeds are enough, even if the baseline has more. A sweep with a time limit never has the same number twice.
+const SEEDS_ENOUGH: u64 = 20;
 
 /// A group, and the same group of the baseline.
 pub(super) struct Comparison<'a> {
@@ -34,25 +45,12 @@ pub(super) struct Comparison<'a> {
     pub baseline: &'a BaselineGroup,
 }
 
-/// A figure of the baseline, and the same figure now.
-struct Pair<'a> {
-    name: &'a str,
-    before: &'a Measured,
-    now: Option<&'a Measured>,
-}
-
-impl Comparison<'_> {
-    pub fn findings(&self) -> Vec<Finding> {
-        let all = self.baseline.metrics.iter();
-        let all =
-            all.map(|(name, before)| Pair { name, before, now: self.group.metrics.get(name) });
+impl<'a> Comparison<'a> {
+    /// What has become worse, in one finding, and what could not be compared. `earlier` are the group's other findings.
+    pub fn findings(&self, earlier: &[Finding]) -> Vec<Finding> {
         if self.known.is_upgraded() {
-            let head = "these metrics changed by 10% or more, possibly because Wrack was upgraded";
-            return Vec::from_iter(side_by_side(
-                Level::Note,
-                head,
-                &Vec::from_iter(all.filter(Pair::differs_much)),
-            ));
+            let all = self.baseline.metrics.keys().filter_map(|name| self.overall(name));
+            return Vec::from_iter(summary::after_upgrade(all));
         }
         if self.baseline.metrics.is_empty() {
             return Vec::new();
@@ -62,14 +60,9 @@ impl Comparison<'_> {
                         of Wrack, without --guided or --stop-early";
             return vec![plain(Level::Unknown, Class::Metric, "baseline", text)];
         }
-        let (mut pairs, mut left_out) = (Vec::new(), BTreeMap::<&str, Vec<&str>>::new());
-        for pair in all {
-            match self.obstacle(pair.name) {
-                None => pairs.push(pair),
-                Some(why) => left_out.entry(why).or_default().push(pair.name),
-            }
-        }
-        let mut findings = Vec::from_iter(pairs.iter().filter_map(|pair| self.judge(pair)));
+        let mut differences = self.differences();
+        differences.retain(|difference| !has_failed_slo(earlier, difference.values.name));
+        let mut findings = Vec::from_iter(summary::worse(differences));
         let seeds_min = SEEDS_MIN.min(self.baseline.seeds);
         if self.group.seeds < seeds_min && !self.group.pins_seed {
             let text = format!(
@@ -77,150 +70,195 @@ impl Comparison<'_> {
             );
             findings.push(plain(Level::Unknown, Class::Metric, "baseline", &text));
         }
-        if !self.baseline.has_runs_of(self.group) {
-            let head = "the scenario has changed since the baseline, and so have its metrics; if they are acceptable, \
+        let has_failed = earlier.iter().chain(&findings).any(|one| one.level >= Level::Regression);
+        if !has_failed && self.has_other_values_after_an_edit() {
+            let text = "the scenario has changed since the baseline, and so have its metrics; if they are acceptable, \
                         write the baseline again";
-            findings.extend(side_by_side(Level::Warning, head, &pairs));
+            findings.push(plain(Level::Warning, Class::Metric, "baseline", text));
         }
-        findings.extend(left_out.into_iter().map(|(why, names)| {
-            let text = format!(
-                "not compared, because {why}: {}; write the baseline again",
-                names.join(", ")
-            );
-            plain(Level::Warning, Class::Metric, "baseline", &text)
-        }));
+        findings.extend(self.not_compared());
         findings
     }
 
-    /// Why nothing that is measured now is like this figure of the baseline.
-    fn obstacle(&self, name: &str) -> Option<&'static str> {
+    /// What has become better, unless anything in the group has become worse.
+    pub fn improvement(&self) -> Option<Finding> {
+        let Self { known, group, baseline } = self;
+        let is_more_frequent = |(name, count): (String, u64)| {
+            count * baseline.seeds > baseline.findings.get(&name).unwrap_or(&0) * group.seeds
+        };
+        if known.is_upgraded() || group.findings().into_iter().any(is_more_frequent) {
+            return None;
+        }
+        summary::better(self.differences())
+    }
+
+    fn differences(&self) -> Vec<Difference<'a>> {
+        let names = self.baseline.metrics.keys().filter(|name| self.obstacle(name).is_none());
+        names.filter_map(|name| self.judge(self.overall(name)?)).collect()
+    }
+
+    fn has_other_values_after_an_edit(&self) -> bool {
+        let names = self.baseline.metrics.keys().filter(|name| self.obstacle(name).is_none());
+        let mut all = names.filter_map(|name| self.overall(name));
+        !self.baseline.has_runs_of(self.group) && all.any(|values| values.loss() != 0)
+    }
+
+    /// One finding for each reason.
+    fn not_compared(&self) -> impl Iterator<Item = Finding> {
+        let mut by_reason = BTreeMap::<_, Vec<String>>::new();
+        for name in self.baseline.metrics.keys() {
+            if let Some(obstacle) = self.obstacle(name) {
+                by_reason.entry(obstacle).or_default().push(metric_name(name));
+            }
+        }
+        by_reason.into_iter().map(|((level, why), names)| {
+            let advice = if level == Level::Note { "" } else { "; write the baseline again" };
+            let text = format!("not compared, because {why}: {}{advice}", names.join(", "));
+            plain(level, Class::Metric, "baseline", &text)
+        })
+    }
+
+    /// Why nothing that is measured now is like this metric of the baseline.
+    fn obstacle(&self, name: &str) -> Option<(Level, &'static str)> {
         let Self { group, baseline, .. } = self;
-        let is_declared = group.metrics.contains_key(name) || group.undecided.contains_key(name);
-        let is_own = name != "pages" && METRICS.iter().any(|metric| metric.name == name);
-        if !is_declared && !is_own && baseline.scenario_hash != group.scenario_hash {
-            return Some("the scenario no longer has their SLO");
+        let Some(by_seed) = baseline.by_seed.get(name) else {
+            return Some((Level::Unknown, "the baseline has no per-seed values"));
+        };
+        let now = group.metrics.get(name);
+        let is_required = group.undecided.contains_key(name) || name != "pages" && is_pooled(name);
+        if now.is_none() && !is_required {
+            if baseline.scenario_hash != group.scenario_hash {
+                return Some((Level::Warning, "the scenario no longer measures them"));
+            }
+            if group.has_swarm || by_seed.contains(&None) {
+                return Some((Level::Note, "none of these seeds has data for them"));
+            }
         }
-        let are_alike = baseline.meaning.as_ref()?.terms_of(name) == group.meaning.terms_of(name);
-        (!are_alike).then_some("the scenario now measures them with other settings")
-    }
-
-    fn judge(&self, pair: &Pair<'_>) -> Option<Finding> {
-        let Pair { name, before, now } = *pair;
-        let unknown = |text: &str| Some(plain(Level::Unknown, Class::Metric, name, text));
+        let meaning = baseline.meaning.as_ref();
+        if meaning.is_some_and(|meaning| meaning.terms_of(name) != group.meaning.terms_of(name)) {
+            return Some((Level::Warning, "the scenario now measures them with other settings"));
+        }
         let Some(now) = now else {
-            return unknown(&format!("was {} and is no longer measured", formatted(before)));
+            return Some((Level::Unknown, "they are no longer measured"));
         };
-        if now.unit != before.unit || now.higher_is_better != before.higher_is_better {
-            return unknown("the baseline has another unit for this metric: write it again");
-        }
+        let before = &baseline.metrics[name];
+        let is_alike = now.unit == before.unit && now.higher_is_better == before.higher_is_better;
+        (!is_alike).then_some((Level::Unknown, "the baseline has another unit for them"))
+    }
+
+    /// The values that baseline and `gate.json` have for the group as a whole.
+    fn overall(&self, name: &'a str) -> Option<Values<'a>> {
+        Some(Values {
+            name,
+            before: *self.baseline.metrics.get(name)?,
+            now: *self.group.metrics.get(name)?,
+            is_lower_bound: self.group.lower_bounds.contains(name),
+            scope: "",
+        })
+    }
+
+    fn judge(&self, overall: Values<'a>) -> Option<Difference<'a>> {
+        let name = overall.name;
+        let tolerance = tolerance(self.known.policy, name);
         let has_same_runs = !self.group.may_differ && self.baseline.traces == self.group.traces;
-        let (level, why) = match (tolerance(self.known.policy, name), pair.loss()?) {
-            (Some(tolerance), loss) if loss <= slack(tolerance, before) => return None,
-            (Some(_), _) => (Level::Regression, "worse than the policy tolerates".into()),
-            (None, _) if !has_same_runs => self.against_noise(name)?,
-            (None, 0) => return None,
-            (None, ..0) => (Level::Note, BETTER.into()),
-            (None, _) => {
-                (Level::Regression, "worse, and the policy has no tolerance for it".into())
+        let clearest = self.clearest(overall);
+        let (outcome, values) = match (tolerance, overall.loss()) {
+            (Some(tolerance), loss) if loss > slack(tolerance, &overall.before) => {
+                (Outcome::BeyondTolerance, overall)
             }
+            (Some(_), _) if clearest.is_clearly_worse() => (Outcome::Tolerated, clearest),
+            (Some(_), _) => return None,
+            (None, 0) if has_same_runs => return None,
+            (None, ..0) if has_same_runs => (Outcome::Better, overall),
+            (None, _) if has_same_runs => (Outcome::WorseInSameRuns, overall),
+            (None, loss) => match self.against_noise(name)? {
+                Change::Worse => (Outcome::BeyondNoise, clearest),
+                Change::PerhapsWorse => (self.in_doubt(), clearest),
+                _ if clearest.is_twice_as_bad() => (Outcome::PerhapsNoise, clearest),
+                Change::Better if loss < 0 => (Outcome::Better, overall),
+                Change::Better | Change::Noise => return None,
+            },
         };
-        let [before, now] = pair.words();
-        let text = format!("was {before}, now {now}: {why}");
-        Some(plain(level, Class::Metric, name, &text))
+        // More messages are a cost and fewer can be a stalled relay, but users notice neither.
+        let is_mere_count = name == "messages" && tolerance.is_none();
+        let outcome = if is_mere_count { Outcome::MessageCount } else { outcome };
+        let has_slo = !is_pooled(name) && !self.group.metrics_without_slo.contains(name);
+        Some(Difference { outcome, has_slo, values })
     }
 
-    fn against_noise(&self, name: &str) -> Option<(Level, String)> {
-        let (Self { known, group, baseline }, whole) = (self, self.known.baseline?);
-        let Some(before) = baseline.by_seed.get(name) else {
-            return Some((
-                Level::Unknown,
-                "the baseline has no per-seed values: write it again".into(),
-            ));
-        };
-        let example = *group.by_seed.iter().find_map(|seed| seed.get(name))?;
-        let (now, are_paired) = (&group.samples(name), whole.seeds.0 == known.seeds.0);
-        let figures = whole.groups.iter().map(|group| group.metrics.len()).sum();
+    fn against_noise(&self, name: &str) -> Option<Change> {
+        let Self { known, group, baseline } = self;
+        let whole = known.baseline?;
+        let is_outage = OUTAGES.contains(&metric_of(name));
         // Faults hardly move the median of the operations that succeed.
-        let is_clustered = group.has_swarm && name != "service-time-p50";
-        let samples = Samples { before, now, are_paired, is_clustered, example };
-        let lacks_seeds = group.seeds < baseline.seeds || baseline.seeds < SEEDS_MIN;
-        let (level, why) = match samples.change(figures) {
-            Change::Noise => return None,
-            Change::Better => return Some((Level::Note, BETTER.into())),
-            Change::PerhapsWorse if before.len() + now.len() == 2 => {
-                let level = if group.pins_seed { Level::Warning } else { Level::Unknown };
-                let why = "one seed cannot tell a regression from chance; run more seeds, or set a tolerance in the policy";
-                return Some((level, why.into()));
-            }
-            Change::PerhapsWorse if lacks_seeds => (
-                Level::Unknown,
-                "too few seeds to tell a regression from chance; use 3 or more, and as many as in the baseline",
-            ),
-            Change::PerhapsWorse => (Level::Note, "this may be noise; run more seeds to find out"),
-            Change::Worse => (Level::Regression, "worse than seed-to-seed noise explains"),
+        let is_clustered = group.has_swarm && name != "service-time-p50"
+            || is_outage && group.metrics_without_slo.contains(name);
+        let samples = Samples {
+            before: baseline.by_seed.get(name)?,
+            now: &group.samples(name),
+            are_paired: whole.seeds.0 == known.seeds.0,
+            is_clustered,
+            step_ns: if is_outage { OUTAGE_STEP_NS } else { MICROSECOND },
+            example: *group.by_seed.iter().find_map(|seed| seed.get(name))?,
         };
-        Some((
-            level,
-            format!(
-                "{why} (per seed: was {}, now {})",
-                range(before, example),
-                range(now, example)
-            ),
-        ))
-    }
-}
-
-impl Pair<'_> {
-    /// By how much it is worse; negative if it is better.
-    fn loss(&self) -> Option<i128> {
-        let rise = i128::from(self.now?.number) - i128::from(self.before.number);
-        Some(if self.before.higher_is_better { -rise } else { rise })
+        Some(samples.change(whole.groups.iter().map(|group| group.metrics.len()).sum()))
     }
 
-    /// The old and the new figure. Values that differ never look the same.
-    fn words(&self) -> [String; 2] {
-        let words = [formatted(self.before), self.now.map_or("-".into(), formatted)];
-        let Some(now) = self.now.filter(|_| words[0] == words[1] && self.loss() != Some(0)) else {
-            return words;
-        };
-        let numbers = [self.before.number, now.number];
-        match now.unit {
-            Unit::Ns => numbers.map(|ns| duration::beside(ns, ns)),
-            Unit::PerMillion => numbers.map(|share| percent_beside(share, share)),
-            Unit::Count => words,
+    /// What it means if a metric is worse, but perhaps by chance.
+    fn in_doubt(&self) -> Outcome {
+        let Self { group, baseline, .. } = self;
+        if group.pins_seed {
+            return Outcome::PinnedSeed;
         }
+        if group.seeds < baseline.seeds.min(SEEDS_ENOUGH) || baseline.seeds < SEEDS_MIN {
+            return Outcome::TooFewSeeds;
+        }
+        Outcome::PerhapsNoise
     }
 
-    fn differs_much(&self) -> bool {
-        self.loss()
-            .is_some_and(|loss| loss != 0 && loss.abs() * 10 >= i128::from(self.before.number))
-    }
-}
-
-/// Old and new figures, one line each; `None` if all are the same.
-fn side_by_side(level: Level, head: &str, pairs: &[Pair<'_>]) -> Option<Finding> {
-    pairs.iter().find(|pair| pair.loss() != Some(0))?;
-    let cells = |pair: &Pair<'_>| {
-        let [before, now] = pair.words();
-        [pair.name.to_owned(), before, now]
-    };
-    let [a, b, c] =
-        [0, 1, 2].map(|at| pairs.iter().map(|pair| cells(pair)[at].len()).max().unwrap_or(0));
-    let mut text = format!("{head}:");
-    for pair in pairs {
-        let [name, before, now] = cells(pair);
-        let change = match pair.loss() {
-            None => "no longer measured",
-            Some(0) => "",
-            Some(..0) => "better",
-            Some(_) => "worse",
+    /// The overall values, unless they hide most of what the median or the worst seed has lost.
+    fn clearest(&self, overall: Values<'a>) -> Values<'a> {
+        let name = overall.name;
+        let before = &self.baseline.by_seed[name];
+        let now = &self.group.samples(name);
+        let worst = |samples: &[Option<u64>]| {
+            let numbers = samples.iter().flatten().copied();
+            if overall.now.higher_is_better { numbers.min() } else { numbers.max() }
         };
-        text += format!("\n{name:a$}  was {before:b$}  now {now:c$}  {change}").trim_end();
+        let of_median = overall.with(median(before), median(now), " in the median seed");
+        let of_worst = overall.with(worst(before), worst(now), " in the worst seed");
+        // The worst of more seeds is worse even if nothing has changed.
+        let has_more_seeds = now.len() > before.len();
+        let mut clearest = overall;
+        if has_more_seeds && !is_pooled(name) {
+            clearest = of_median.unwrap_or(overall);
+        }
+        for other in of_median.into_iter().chain(of_worst.filter(|_| !has_more_seeds)) {
+            let hides_doubling = other.is_twice_as_bad() && !clearest.is_twice_as_bad();
+            if hides_doubling || other.is_clearly_worse() && !clearest.is_clearly_worse() {
+                clearest = other;
+            }
+        }
+        clearest
     }
-    Some(plain(level, Class::Metric, "baseline", &text))
 }
 
-/// The tolerance of a figure. A metric that took over a definition has the tolerance of its old name, unless it has its own.
+/// Whether the metric is measured over all seeds together. The others have the value of their worst seed.
+fn is_pooled(name: &str) -> bool {
+    METRICS.iter().any(|metric| metric.name == name)
+}
+
+/// Whether a missed SLO on this metric already fails the gate.
+fn has_failed_slo(findings: &[Finding], name: &str) -> bool {
+    findings.iter().any(|finding| match Problem::named(&finding.name) {
+        Problem::Objective(slo) => {
+            finding.level == Level::Failure && metric_name(slo) == metric_name(name)
+        }
+        _ => false,
+    })
+}
+
+/// The tolerance of a metric. A metric that took over a definition has the tolerance of its old name, unless it has its own.
 fn tolerance<'a>(policy: &'a Policy, name: &str) -> Option<&'a Tolerance> {
     let of = |metric: &str| policy.tolerances.iter().find(|one| one.metric == metric);
     let metric = metric_of(name);
@@ -230,22 +268,4 @@ fn tolerance<'a>(policy: &'a Policy, name: &str) -> Option<&'a Tolerance> {
 fn slack(tolerance: &Tolerance, before: &Measured) -> i128 {
     i128::from(before.number) * i128::from(tolerance.ratio_per_million) / 1_000_000
         + i128::from(tolerance.floor)
-}
-
-/// `12 ms to 14 ms`.
-fn range(samples: &[Option<u64>], like: Measured) -> String {
-    let ends = [samples.iter().flatten().min(), samples.iter().flatten().max()];
-    let mut ends = Vec::from_iter(
-        ends.into_iter().flatten().map(|&number| formatted(&Measured { number, ..like })),
-    );
-    ends.dedup();
-    ends.join(" to ")
-}
-
-fn formatted(measured: &Measured) -> String {
-    match measured.unit {
-        Unit::Ns => duration::short(measured.number),
-        Unit::PerMillion => rounded_percent(measured.number),
-        Unit::Count => measured.number.to_string(),
-    }
 }

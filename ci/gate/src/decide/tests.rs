@@ -136,6 +136,31 @@ fn an_ongoing_finding_fails_unless_the_policy_allows_it() {
     check(&allowed, Level::Warning, Class::Ongoing, "allowed until 2026-11-20: issue 12");
 }
 
+/// A group whose first seeds show LIN with these numbers of violations.
+fn damaged(violations: &[u64]) -> Observed {
+    let mut group = bad(&Vec::from_iter(0..violations.len() as u64));
+    group.seen.get_mut("LIN").unwrap().violations = violations.to_vec();
+    group
+}
+
+#[test]
+fn an_allowed_finding_fails_again_if_it_grows_beyond_chance() {
+    let mut before = baseline(&[damaged(&[2, 5, 6, 8])]);
+    let now = |before: &Baseline, group| gate(&allowing(), Some(before), &[group]);
+    for (violations, level, text) in [
+        (&[5; 20][..], Level::Regression, "was 4 of 20 seeds, now 20 of 20: n1 read 4"),
+        (&[5; 8], Level::Warning, "was 4 of 20 seeds, now 8 of 20"),
+        (&[40, 90, 70, 150], Level::Regression, "had 5 violations, now 70"),
+        (&[1, 10, 12, 30], Level::Warning, "had 5 violations, now 10"),
+    ] {
+        check(&now(&before, damaged(violations)), level, Class::Ongoing, text);
+    }
+    let guided = Observed { is_guided: true, ..damaged(&[5; 20]) };
+    assert_eq!(now(&before, guided).level, Level::Warning);
+    before.wrack_version = "0.4.0".into();
+    assert_eq!(now(&before, damaged(&[50; 20])).level, Level::Warning);
+}
+
 #[test]
 fn an_allowance_ends() {
     let mut policy = allowing();

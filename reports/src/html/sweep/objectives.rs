@@ -9,7 +9,7 @@ use wrack_history::sort::OrderBy;
 
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
-use crate::sweep::{Sweep, SweepObjective, figures};
+use crate::sweep::{Sweep, SweepObjective};
 use crate::text;
 
 /// The headline names this many missed SLOs, and counts the others.
@@ -44,7 +44,7 @@ pub(super) fn panel(sweep: &Sweep) -> Option<Panel> {
 pub(super) fn missed(sweep: &Sweep) -> Option<String> {
     let all = sweep.groups.iter().flat_map(|group| &group.objectives);
     let missed = all.filter(|slo| slo.standing == Standing::NotAsExpected && !slo.is_miss_expected);
-    let names = BTreeSet::from_iter(missed.map(|slo| figures::name(&slo.name)));
+    let names = BTreeSet::from_iter(missed.map(|slo| text::metric_name(&slo.name)));
     let noun = match names.len() {
         0 => return None,
         1 => "SLO",

@@ -5,7 +5,6 @@ use wrack_history::gameday::Standing;
 
 use super::selection::{Selection, Thresholds};
 use super::{configuration_name, guarantees, metrics, missed_seeds, seeds_min};
-use crate::sweep::figures;
 use crate::text;
 
 /// One sentence that says which configurations pass. It says "only" if all others are known to fail.
@@ -107,7 +106,7 @@ pub(crate) fn reasons(comparison: &Comparison) -> Vec<String> {
             point.metric(&metric.name).is_some_and(|own| missed_seeds(own) > 0)
         });
         if missing.count > 0 {
-            let name = figures::name(&metric.name);
+            let name = text::metric_name(&metric.name);
             reasons.push(format!("The SLO for {name} is missed {}.", missing.brief("by")));
         }
     }

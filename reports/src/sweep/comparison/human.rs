@@ -35,7 +35,7 @@ pub fn human(comparison: &Comparison) -> Document {
     for metric in key_metrics(comparison) {
         let ranking = ranking(comparison, &metric.name).filter(|ranking| !ranking.worse.is_empty());
         if let Some(ranking) = ranking {
-            let name = Line::from(format!("{}: ", figures::name(&metric.name)));
+            let name = Line::from(format!("{}: ", text::metric_name(&metric.name)));
             document.push(name.hang().text(difference(comparison, ranking)));
         }
     }

@@ -45,7 +45,7 @@ fn a_metric_that_cannot_be_compared_is_unknown() {
     let mut gone = good();
     gone.metrics.remove("ok-share");
     let now = gate(&default(), Some(&before), &[gone]);
-    check(&now, Level::Unknown, Class::Metric, "is no longer measured");
+    check(&now, Level::Unknown, Class::Metric, "no longer measured: availability");
 }
 
 /// A group of other runs, whose seeds have these latencies in milliseconds.
@@ -62,8 +62,8 @@ fn other_runs_fail_beyond_their_spread_or_beyond_the_tolerance_if_there_is_one()
     let before = baseline(&[with_seeds(&[100, 98, 103])]);
     let [alike, slower] = [[102, 104, 99], [120, 123, 118]].map(|all| with_seeds(&all));
     assert_eq!(against(&before, alike.clone()).all().len(), 0);
-    let spread = "was 98 ms to 103 ms, now 118 ms to 123 ms";
-    check(&against(&before, slower.clone()), Level::Regression, Class::Metric, spread);
+    let values = "was 100 ms, now 120 ms: worse than seed-to-seed noise";
+    check(&against(&before, slower.clone()), Level::Regression, Class::Metric, values);
     for (now, ratio_per_million, level) in
         [(alike, 10_000, Level::Regression), (slower, 300_000, Level::Note)]
     {
@@ -84,7 +84,7 @@ fn edited(figures: &[(&str, u64)]) -> Observed {
 }
 
 #[test]
-fn after_an_edit_figures_are_judged_and_those_of_other_runs_also_shown_side_by_side() {
+fn after_an_edit_figures_are_judged_and_other_values_that_pass_are_a_warning() {
     let before = baseline(&[good()]);
     let slower = edited(&[("latency-p99", 2_000)]);
     check(
@@ -94,9 +94,10 @@ fn after_an_edit_figures_are_judged_and_those_of_other_runs_also_shown_side_by_s
         "was 1 us, now 2 us",
     );
     let meaning = Meaning { runs: "89ab".into(), ..Meaning::default() };
-    let table = "\nlatency-p99  was 1 us  now 2 us  worse\nok-share     was 99%   now 99%";
     let other_runs = Observed { meaning: meaning.clone(), ..slower };
-    assert!(against(&before, other_runs).all()[1].1.text.ends_with(table));
+    assert_eq!(against(&before, other_runs).all().len(), 1);
+    let faster = Observed { meaning: meaning.clone(), ..edited(&[("latency-p99", 500)]) };
+    check(&against(&before, faster), Level::Warning, Class::Metric, "the scenario has changed");
     assert_eq!(against(&before, Observed { meaning, ..edited(&[]) }).all().len(), 0);
 }
 
@@ -108,7 +109,7 @@ fn a_figure_without_its_objective_or_with_other_terms_is_left_out() {
         &gate(edited(&[])),
         Level::Warning,
         Class::Metric,
-        "no longer has their SLO: reconciliation;",
+        "no longer measures them: reconciliation;",
     );
     let mut stricter = edited(&[("reconciliation", 9)]);
     stricter.meaning.terms.insert("reconciliation".into(), "deadline 1s".into());
@@ -178,6 +179,39 @@ fn a_scenario_that_only_the_upgrade_has_changed_counts_as_unchanged() {
     let imported = Observed { former_hash: Some(good().scenario_hash), ..changed.clone() };
     assert_eq!(against(&before, imported).level, Level::Warning);
     assert_eq!(against(&before, Observed { is_built_in: true, ..changed }).level, Level::Warning);
+}
+
+#[test]
+fn one_finding_names_all_that_is_worse_and_nothing_is_praised_beside_it() {
+    let times = |lag, staleness, convergence| {
+        edited(&[
+            ("event-lag", lag),
+            ("staleness p99", staleness),
+            ("convergence p99", convergence),
+        ])
+    };
+    let other = |group| Observed { variant: "other".into(), ..group };
+    let before = baseline(&[times(2_000, 2_000, 2_000), other(times(2_000, 2_000, 2_000))]);
+    let better = other(times(1_000, 2_000, 2_000));
+    let now = gate(&default(), Some(&before), &[times(3_000, 9_000, 1_000), better]);
+    let [(_, finding)] = now.all()[..] else { panic!("{now:?}") };
+    assert_eq!((finding.level, finding.name.as_str()), (Level::Regression, "staleness p99"));
+    assert!(finding.text.ends_with("Also worse: event-lag (was 2 us, now 3 us)"), "{finding:?}");
+}
+
+#[test]
+fn the_number_of_messages_is_a_note_unless_the_policy_limits_it() {
+    let with_messages = |number| {
+        let messages = Measured { number, unit: Unit::Count, higher_is_better: false, events: 100 };
+        Observed { metrics: [("messages".into(), messages)].into(), ..good() }
+    };
+    let before = baseline(&[with_messages(4_020)]);
+    check(&against(&before, with_messages(8_470)), Level::Note, Class::Metric, "was 4, now 8.5");
+    let fewer = against(&before, with_messages(2_000));
+    assert!(fewer.all().iter().all(|(_, finding)| !finding.text.contains("improvement")));
+    let limit = Tolerance { metric: "messages".into(), ratio_per_million: 100_000, floor: 0 };
+    let policy = Policy { tolerances: vec![limit], ..default() };
+    assert_eq!(gate(&policy, Some(&before), &[with_messages(8_470)]).level, Level::Regression);
 }
 
 #[test]

@@ -1,1 +1,124 @@
 //! Laws about the gate and its baseline.
+
+mod draw;
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use self::draw::Case;
+use super::check_law;
+use crate::program::{Ran, run_in, write};
+
+fn wrack(folder: &Path, line: &str) -> Ran {
+    run_in(folder, &Vec::from_iter(line.split(' ').chain(["--jobs", "1"])))
+}
+
+/// The metrics that a sweep of the case shows.
+fn sweep(folder: &Path, case: &Case, out: &str) -> Vec<Value> {
+    write(folder, "case.toml", case.text());
+    let summary =
+        wrack(folder, &format!("sweep case.toml --seeds 0..4 --format json --out {out}")).json();
+    summary["groups"][0]["metrics"].as_array().unwrap().clone()
+}
+
+/// Whether the median seed or the worst seed is twice as bad. Of an availability, the share that failed counts.
+fn is_twice_as_bad(before: &Value, after: &Value) -> bool {
+    let is_share = before["higher_is_better"] == true;
+    let cost = |all: &Value, column: &str| {
+        let number = all[column]["number"].as_u64()?;
+        Some(if is_share { 1_000_000 - number } else { number })
+    };
+    let smallest = if before["unit"] == "ns" { 1_000 } else { 1 };
+    ["median", if is_share { "min" } else { "max" }].into_iter().any(|column| {
+        let costs = cost(before, column).zip(cost(after, column));
+        costs.is_some_and(|(before, after)| after >= 2 * before.max(smallest))
+    })
+}
+
+/// The names by which the gate may call a metric of a sweep.
+fn names_in_the_gate(metric: &str) -> Vec<&str> {
+    match metric {
+        "availability" => vec![metric, "ok-share"],
+        "latency p50 of all" => vec!["latency p50", "latency-p50"],
+        "latency p99 of all" => vec!["latency p99", "latency-p99"],
+        "service-time p99 of all" => vec!["service-time p99", "service-time-p99"],
+        "retry-amplification" => vec!["attempts"],
+        "dual-belief" => vec!["time with two leaders"],
+        _ => vec![metric],
+    }
+}
+
+/// If a metric that `sweep` shows gets twice as bad, the gate fails or names it, and does not speak of an improvement.
+/// All metrics that got worse share one finding. Half of the cases judge a stored sweep against a live baseline, and the others
+/// a live run against the baseline of a stored sweep.
+///
+/// It does not apply to a variant that only shows a bug beside the correct design, to the general search of a system, to a
+/// baseline of another release, or to the worst seed if more seeds ran than for the baseline.
+#[test]
+fn tier_ci_the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
+    check_law(0..14, |number, folder| {
+        let [before, after] = Case::before_and_after(number);
+        let live = "case.toml --seeds 0..4";
+        let [first, second] = if number % 4 < 2 { [live, "after"] } else { ["before", live] };
+        let metrics_before = sweep(folder, &before, "before");
+        if wrack(folder, &format!("gate {first} --write-baseline baseline.json")).code != 0 {
+            println!("case {number} does not pass before the change");
+            return Ok(());
+        }
+        let metrics_after = sweep(folder, &after, "after");
+        let gate = wrack(folder, &format!("gate {second} --baseline baseline.json"));
+        let has_doubled = |now: &&Value| {
+            let old = metrics_before.iter().find(|old| old["name"] == now["name"]);
+            old.is_some_and(|old| is_twice_as_bad(&old["distribution"], &now["distribution"]))
+        };
+        // A table of all old and new values does not single out any of them.
+        let lines = Vec::from_iter(gate.out.lines().filter(|line| !line.starts_with("    ")));
+        for metric in metrics_after.iter().filter(has_doubled) {
+            let metric = metric["name"].as_str().unwrap();
+            println!("case {number}: {metric} has doubled, and the gate exits with {}", gate.code);
+            let is_named = |name: &&str| lines.iter().any(|line| line.contains(*name));
+            if ![1, 3].contains(&gate.code) && !names_in_the_gate(metric).iter().any(is_named) {
+                return Err(format!("the gate does not name {metric}:\n{}", gate.out));
+            }
+            if gate.out.contains("improvement") {
+                return Err(format!("{metric} is worse, but the gate praises:\n{}", gate.out));
+            }
+        }
+        if gate.out.matches(" regressed: ").count() > 1 {
+            return Err(format!("one change gives several findings:\n{}", gate.out));
+        }
+        Ok(())
+    });
+}
+
+/// An unchanged scenario on other seeds does not fail against its baseline. That may happen by chance to 5 of 100 gates,
+/// so only two failures in a row, each with a new baseline, break the law.
+///
+/// It does not apply to findings and unknown verdicts, which other seeds may reveal, or to tolerances in a policy.
+#[test]
+fn tier_ci_other_seeds_do_not_fail_the_gate() {
+    check_law(0..14, |number, folder| {
+        let [case, _] = Case::before_and_after(number);
+        write(folder, "case.toml", case.text());
+        let gate = |first_seed: u64, more: &str| {
+            wrack(
+                folder,
+                &format!("gate case.toml --seeds {first_seed}..{} {more}", first_seed + 4),
+            )
+        };
+        let false_alarm = |first_seed: u64| {
+            if gate(first_seed, "--write-baseline baseline.json").code != 0 {
+                return None;
+            }
+            let decision = gate(first_seed + 4, "--baseline baseline.json --format json").json();
+            let findings = decision["cases"][0]["findings"].as_array().unwrap();
+            let fails =
+                |finding: &&Value| finding["class"] == "metric" && finding["level"] != "note";
+            let alarm = findings.iter().find(fails)?.to_string();
+            println!("case {number} fails by chance: {alarm}");
+            Some(alarm)
+        };
+        false_alarm(0).and_then(|_| false_alarm(8)).map_or(Ok(()), Err)
+    });
+}

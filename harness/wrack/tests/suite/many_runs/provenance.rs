@@ -179,8 +179,8 @@ fn the_scripts_judge_each_build_in_a_kept_workspace() {
 
     project.edit(file, "title", "titel");
     project.script("shard.sh", &["2", "2"]).exits(65);
-    project.script("merge.sh", &[]).exits(2).eprints("shard 2 did not finish");
-    project.run("gate wrack-merged").exits(65).eprints("scenarios/short.toml changed");
+    let stale = project.script("merge.sh", &[]);
+    stale.exits(65).eprints("shard 2 did not finish").eprints("scenarios/short.toml changed");
 
     let broken = TWO_SERVICES.replace("variants.reference", "variants.blind_rmw");
     for (text, code) in [(broken.as_str(), 1), (TWO_SERVICES, 0)] {

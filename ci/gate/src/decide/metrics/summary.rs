@@ -1,0 +1,150 @@
+//! One change usually moves several metrics. They become one finding, which is named after the most telling metric.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use wrack_history::gate::{Class, Finding, Level};
+use wrack_history::sort::OrderBy;
+use wrack_plain_text::text::metric_name;
+
+use super::values::Values;
+use crate::decide::plain;
+
+/// What a difference from the baseline means, the most severe first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Outcome {
+    BeyondTolerance,
+    WorseInSameRuns,
+    BeyondNoise,
+    TooFewSeeds,
+    PinnedSeed,
+    PerhapsNoise,
+    Tolerated,
+    Better,
+    MessageCount,
+}
+
+impl Outcome {
+    fn level(self) -> Level {
+        match self {
+            Self::BeyondTolerance | Self::WorseInSameRuns | Self::BeyondNoise => Level::Regression,
+            Self::TooFewSeeds => Level::Unknown,
+            Self::PinnedSeed => Level::Warning,
+            Self::PerhapsNoise | Self::Tolerated | Self::Better | Self::MessageCount => Level::Note,
+        }
+    }
+
+    fn reason(self) -> &'static str {
+        match self {
+            Self::BeyondTolerance => "worse than the policy tolerates",
+            Self::WorseInSameRuns => "worse, and the policy has no tolerance for it",
+            Self::BeyondNoise => "worse than seed-to-seed noise explains",
+            Self::TooFewSeeds => {
+                "too few seeds to tell a regression from chance; run more seeds, here and for the baseline"
+            }
+            Self::PinnedSeed => {
+                "one seed cannot tell a regression from chance; run more seeds, or set a tolerance in the policy"
+            }
+            Self::PerhapsNoise => "this may be noise; run more seeds to find out",
+            Self::Tolerated => "within the policy's tolerance",
+            Self::Better => "an improvement; update the baseline to lock it in",
+            Self::MessageCount => "the policy sets no limit for `messages`",
+        }
+    }
+
+    /// The words in front of further metrics with this outcome.
+    fn label(self) -> &'static str {
+        match self {
+            Self::BeyondTolerance | Self::WorseInSameRuns | Self::BeyondNoise => "Also worse",
+            Self::TooFewSeeds | Self::PinnedSeed | Self::PerhapsNoise => "Possibly worse",
+            Self::Tolerated => "Worse, but tolerated",
+            Self::Better => "Also better",
+            Self::MessageCount => "Also changed",
+        }
+    }
+}
+
+/// A metric that differs from the baseline.
+pub(super) struct Difference<'a> {
+    pub outcome: Outcome,
+    pub has_slo: bool,
+    pub values: Values<'a>,
+}
+
+/// The finding about all metrics that are worse, or may be. Beside a regression, it names only doubts that are large.
+pub(super) fn worse(mut differences: Vec<Difference<'_>>) -> Option<Finding> {
+    let is_regression =
+        |difference: &Difference<'_>| difference.outcome.level() == Level::Regression;
+    let has_regression = differences.iter().any(is_regression);
+    differences.retain(|difference| match difference.outcome {
+        Outcome::Better => false,
+        _ if is_regression(difference) || difference.values.is_twice_as_bad() => true,
+        Outcome::Tolerated => false,
+        _ => !has_regression,
+    });
+    finding(differences)
+}
+
+/// The finding about all metrics that are better, unless another one is worse, or may be.
+pub(super) fn better(mut differences: Vec<Difference<'_>>) -> Option<Finding> {
+    differences.retain(|one| one.outcome != Outcome::MessageCount || one.values.loss() > 0);
+    if differences.iter().any(|difference| difference.outcome != Outcome::Better) {
+        return None;
+    }
+    // A lower bound can fall while the true value rises.
+    differences.retain(|difference| !difference.values.is_lower_bound);
+    finding(differences)
+}
+
+fn finding(mut differences: Vec<Difference<'_>>) -> Option<Finding> {
+    differences.order_by(|Difference { outcome, has_slo, values }| {
+        // The factor says little if the old value is 0.
+        let size = (values.before.number > 0, (libm::log(values.factor()).abs() * 10.0) as u64);
+        (*outcome, Reverse(*has_slo), values.name == "invoked-ok-share", Reverse(size))
+    });
+    remove_repetitions(&mut differences);
+    let (Difference { outcome, values, .. }, others) = differences.split_first()?;
+    let mut text = format!("{}: {}", values.words(), outcome.reason());
+    for alike in others.chunk_by(|one, next| one.outcome.label() == next.outcome.label()) {
+        let named = |Difference { values, .. }: &Difference<'_>| {
+            format!("{} ({})", metric_name(values.name), values.words())
+        };
+        let names = Vec::from_iter(alike.iter().map(named));
+        text += &format!(". {}: {}", alike[0].outcome.label(), names.join(", "));
+    }
+    Some(plain(outcome.level(), Class::Metric, values.name, &text))
+}
+
+/// Keeps the first of the metrics that say the same, such as an SLO on availability and `ok-share`.
+fn remove_repetitions(differences: &mut Vec<Difference<'_>>) {
+    let mut subjects = BTreeSet::new();
+    differences.retain(|Difference { values, .. }| {
+        let name = if values.name == "invoked-ok-share" { "ok-share" } else { values.name };
+        subjects.insert(metric_name(name))
+    });
+}
+
+/// A table of the metrics that differ by a tenth or more from the baseline of another version.
+pub(super) fn after_upgrade<'a>(all: impl Iterator<Item = Values<'a>>) -> Option<Finding> {
+    let differs_much = |values: &Values<'_>| {
+        values.loss() != 0 && values.loss().abs() * 10 >= i128::from(values.before.number)
+    };
+    let mut names = BTreeSet::new();
+    let mut rows = Vec::new();
+    for values in all.filter(differs_much) {
+        let name = metric_name(values.name);
+        let [before, now] = values.rounded();
+        if names.insert(name.clone()) {
+            rows.push([name, before, now]);
+        }
+    }
+    let width = |column: usize| rows.iter().map(|row| row[column].len()).max();
+    let name_width = width(0)?;
+    let before_width = width(1)?;
+    let mut text =
+        "these metrics changed by 10% or more, possibly because Wrack was upgraded:".to_owned();
+    for [name, before, now] in &rows {
+        text += &format!("\n{name:name_width$}  was {before:before_width$}  now {now}");
+    }
+    Some(plain(Level::Note, Class::Metric, "baseline", &text))
+}
