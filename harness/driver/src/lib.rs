@@ -47,6 +47,19 @@ pub struct Start {
     pub reconfigurations: Reconfigurations,
     /// Whether a simulator also collects logs, link traffic and sync times.
     pub is_monitored: bool,
+    /// Which requests of simulated clients share a connection, and so arrive in order.
+    pub connections: Connections,
+}
+
+/// What has an ordered connection of its own between a simulated client and a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Connections {
+    /// The client, for all its sessions.
+    PerClient,
+    /// Each session, which keeps its connection after a timeout.
+    PerSession,
+    /// Each attempt, because a session has one request in flight and reconnects after a timeout.
+    PerAttempt,
 }
 
 impl Start {
@@ -64,6 +77,7 @@ impl Start {
             load_ends_ns: 0,
             reconfigurations: Reconfigurations::default(),
             is_monitored: false,
+            connections: Connections::PerClient,
         }
     }
 
@@ -74,10 +88,8 @@ impl Start {
         for (node, capacity) in &self.capacities {
             engine.limit_capacity(*node, capacity.clone(), self.load_ends_ns);
         }
-        if let Some(reconnects) =
-            self.clients.first().and_then(|plan| plan.operations.options().reconnects)
-        {
-            engine.separate_sessions(reconnects);
+        if self.connections != Connections::PerClient {
+            engine.separate_sessions(self.connections == Connections::PerAttempt);
         }
         if let Some(windows) = &self.windows {
             engine.keep_trace_within(windows.clone());

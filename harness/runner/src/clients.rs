@@ -7,6 +7,7 @@ mod sharing;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use wrack_driver::Connections;
 use wrack_history::event::Note;
 use wrack_history::load::{Pace, RetryPolicy};
 use wrack_history::run::FINAL_READER;
@@ -129,16 +130,24 @@ pub fn client_plans(
     all
 }
 
+/// The connections of the clients. A design that relies on ordered links gets the requests of each session in order.
+pub(crate) fn connections(request: &RunRequest<'_>) -> Connections {
+    let scenario = request.scenario;
+    if !scenario.has_separate_sessions() {
+        return Connections::PerClient;
+    }
+    let reorder = FaultKind::Reorder.name();
+    let may_reorder = request.design.info.tolerates.iter().any(|fault| fault.name() == reorder)
+        || scenario.faults.iter().any(|entry| entry.fault.kind == reorder);
+    if may_reorder { Connections::PerAttempt } else { Connections::PerSession }
+}
+
 /// Gives the clients of the workload their homes, retry budgets and other options.
 fn add_options(plans: &mut [ClientPlan], request: &RunRequest<'_>, entries: &[NodeId]) {
     let scenario = request.scenario;
     let has_duplicates = scenario.client.late_duplicate_per_million > 0
         || scenario.faults.iter().any(|entry| entry.fault.kind == FaultKind::Duplicate);
-    let reorder = FaultKind::Reorder.name();
-    let may_reorder = request.design.info.tolerates.iter().any(|fault| fault.name() == reorder)
-        || scenario.faults.iter().any(|entry| entry.fault.kind == FaultKind::Reorder);
     let common = ClientOptions {
-        reconnects: scenario.has_separate_sessions().then_some(may_reorder),
         hedge_after_ns: scenario.hedge_after_ns.filter(|_| scenario.subject.is_none()),
         rate_curve: scenario.rate_curve(),
         rate_per_kilosecond: scenario.workload.rate_per_kilosecond,

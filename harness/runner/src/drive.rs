@@ -194,6 +194,7 @@ pub fn prepare(request: &RunRequest<'_>, ClientSet { names, clients, .. }: Clien
         windows: sampling.map(|sampling| sampling.windows.clone()),
         events_max: scenario.budget.events,
         capacities: capacities.collect(),
+        connections: crate::clients::connections(request),
         load_ends_ns: quiet_end_ns,
         reconfigurations: nemesis.borrow().reconfigurations(),
         is_monitored: sampling.is_some_and(|sampling| sampling.is_monitored),

@@ -53,8 +53,6 @@ pub struct ClientOptions {
     pub has_home: bool,
     /// The connection pools that it shares with other clients. They replace its own home.
     pub pools: Option<Pools>,
-    /// Present if each session has its own connection: whether a session opens a new one after a timeout.
-    pub reconnects: Option<bool>,
     /// The retry budget that it shares with other clients. If absent, a policy with a budget gets a bucket of its own.
     pub budget: Option<RetryBudget>,
     /// The bucket that it shares with other clients once an operator sets a retry budget.
