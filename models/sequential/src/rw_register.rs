@@ -14,14 +14,15 @@ use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, Value};
 
 use crate::values::number_in;
-use crate::{Model, ModelError, Values, learned};
+use crate::{INITIAL, Model, ModelError, Values, learned};
 
 /// Transactions of reads and writes; every register has the same initial value, nil by default.
 #[derive(Clone, Debug, Default)]
 pub struct RwRegister {
     keys: FxHashMap<Value, u32>,
     values: Values,
-    initial: Value,
+    /// The number of nil.
+    nil: u32,
 }
 
 /// An operation on one register. Registers and values are identified by their numbers.
@@ -29,7 +30,7 @@ pub struct RwRegister {
 pub enum Micro {
     /// Writes this value.
     Write(u32, u32),
-    /// Reads this value; `None` is the initial one.
+    /// Reads this value; `None` is nil, which a register returns until it is written, whatever its initial value.
     Read(u32, Option<u32>),
 }
 
@@ -51,7 +52,8 @@ impl Model for RwRegister {
     }
 
     fn start_at(&mut self, initial: &Value) -> Result<(), ModelError> {
-        self.initial = initial.clone();
+        self.values.start_at(initial);
+        self.nil = self.values.number(&Value::Nil);
         Ok(())
     }
 
@@ -68,12 +70,11 @@ impl Model for RwRegister {
                 return Err(wrong());
             };
             let key = number_in(&mut self.keys, key);
-            let initial = value.is_nil() || *value == self.initial;
             match function.as_str() {
                 "w" => micros.push(Micro::Write(key, self.values.number(value))),
                 "r" if known.is_none() => (),
                 "r" => {
-                    let value = (!initial).then(|| self.values.number(value));
+                    let value = (!value.is_nil()).then(|| self.values.number(value));
                     micros.push(Micro::Read(key, value));
                 }
                 _ => return Err(wrong()),
@@ -89,8 +90,12 @@ impl Model for RwRegister {
                 Micro::Write(key, value) => {
                     next.insert(*key, *value);
                 }
-                Micro::Read(key, found) if next.get(key) != found.as_ref() => return None,
-                Micro::Read(..) => (),
+                Micro::Read(key, found) => {
+                    let unwritten = if found.is_some() { INITIAL } else { self.nil };
+                    if *next.get(key).unwrap_or(&unwritten) != found.unwrap_or(self.nil) {
+                        return None;
+                    }
+                }
             }
         }
         Some(next)
@@ -100,7 +105,7 @@ impl Model for RwRegister {
 #[cfg(test)]
 mod tests {
     use super::RwRegister;
-    use crate::testing::{check, check_refused, txn};
+    use crate::testing::{check, check_from, check_refused, txn};
 
     #[test]
     fn a_transaction_reads_earlier_writes_and_its_own() {
@@ -108,6 +113,18 @@ mod tests {
         check::<RwRegister>(&format!("{write}; {read}"), true);
         check::<RwRegister>(&format!("{read}; {write}"), false);
         check::<RwRegister>("txn [[w, 1, 7], [r, 1, 7]] = ?", true);
+    }
+
+    #[test]
+    fn the_initial_value_can_be_written_again() {
+        let write = |value: &str| txn(&format!("[[w, x, {value}]]"));
+        let read = |value: &str| txn(&format!("[[r, x, {value}]]"));
+        let restored =
+            |value: &str| [read(value), write("1"), write(value), read(value)].join("; ");
+        check::<RwRegister>(&restored("nil"), true);
+        check_from::<RwRegister>("0", &restored("0"), true);
+        check_from::<RwRegister>("0", &[write("0"), write("1"), read("0")].join("; "), false);
+        check_from::<RwRegister>("0", &[write("0"), read("nil")].join("; "), false);
     }
 
     #[test]

@@ -78,8 +78,8 @@ struct Observer<'a> {
     initial: &'a Value,
     /// Whether a transaction must read its own last write.
     own_writes_count: bool,
-    /// Whether the first transaction only writes the initial value. It then defines the initial
-    /// versions.
+    /// Whether the first transaction only writes the initial value, and ends before the others begin.
+    /// It then defines the initial versions.
     starts_keys: bool,
     key_numbers: FxHashMap<&'a Value, u32>,
     keys: Vec<&'a Value>,

@@ -33,7 +33,10 @@ impl<'a> Observer<'a> {
     pub(super) fn starts_keys(&self) -> bool {
         let reads = self.found.first().is_some_and(|read| read.operation == 0);
         let mut first = self.versions.iter().take_while(|version| version.operation == 0);
-        self.operations.first().is_some_and(Operation::is_ok)
+        // A transaction that overlaps it may have read the initial value instead.
+        let is_before_all =
+            |first: &Operation| self.operations.get(1).is_none_or(|next| first.precedes(next));
+        self.operations.first().is_some_and(|first| first.is_ok() && is_before_all(first))
             && !reads
             && first.all(|version| self.is_initial(version.value))
     }
