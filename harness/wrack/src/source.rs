@@ -7,11 +7,11 @@
 use std::io::{Error, ErrorKind, Read, Result};
 use std::path::{Component, Path, PathBuf};
 
-use wrack_history::sort::OrderBy;
 use wrack_history::{Catalogue, ScenarioKind, shell, text};
 use wrack_scenario::{Diagnostics, Given, SEARCH, Scenario, nearest, search};
 
 mod aliases;
+pub mod folder;
 
 // The built-in files.
 include!(concat!(env!("OUT_DIR"), "/built-in.rs"));
@@ -224,31 +224,12 @@ fn name(path: &Path) -> String {
 
 /// All scenarios and game days: files in the folder `scenarios`, and built-in ones that none replaces.
 pub fn all() -> Result<Vec<Source>> {
-    let folder = Path::new(FOLDERS[1]);
-    let files = if folder.is_dir() { files(folder)? } else { Vec::new() };
+    let scenarios = Path::new(FOLDERS[1]);
+    let files = if scenarios.is_dir() { folder::list(scenarios)?.files } else { Vec::new() };
     // File and folder are the name of a scenario, regardless of the path to that folder.
     let is_file = |name: &str| files.iter().any(|file| file.with_extension("").ends_with(name));
     let built_in = SCENARIOS.iter().filter(|(name, _)| !is_file(name)).map(source);
     Ok(built_in.chain(files.iter().cloned().map(Source::File)).collect())
-}
-
-/// All TOML files below a folder, sorted by name. Hidden files and links to folders are skipped.
-pub fn files(folder: &Path) -> Result<Vec<PathBuf>> {
-    let mut entries = std::fs::read_dir(folder)?.collect::<Result<Vec<_>>>()?;
-    entries.order_by(std::fs::DirEntry::file_name);
-    let mut found = Vec::new();
-    for entry in entries {
-        let path = entry.path();
-        if entry.file_name().as_encoded_bytes().starts_with(b".") {
-            continue;
-        }
-        if entry.file_type()?.is_dir() {
-            found.extend(files(&path)?);
-        } else if path.extension().is_some_and(|extension| extension == "toml") {
-            found.push(path);
-        }
-    }
-    Ok(found)
 }
 
 /// The built-in scenario of this name, or all of this family. The name of a game day may omit its family.

@@ -16,6 +16,7 @@ use super::system::{compose, is_repeated};
 use crate::cli::SchemaKind;
 use crate::exit::{Exit, Failure};
 use crate::output::{print, read_text, unreadable};
+use crate::source::folder::{self, Listing, Skipped};
 use crate::source::{self, Source};
 
 /// Reads the scenarios with these paths and names.
@@ -252,8 +253,17 @@ pub fn scenario_text(source: &Source, catalogue: &Names) -> Result<String, Failu
 fn find(source: Source, found: &mut Vec<Source>) -> Result<(), Failure> {
     match &source {
         Source::File(folder) if folder.is_dir() => {
-            let files = source::files(folder);
-            let files = files.map_err(|error| Failure::file(folder.display(), error))?;
+            let Listing { files, skipped } =
+                folder::list(folder).map_err(|error| Failure::file(folder.display(), error))?;
+            for (path, why) in skipped {
+                let path = path.display();
+                if why == Skipped::BrokenLink {
+                    let message =
+                        format!("{path} {why}, so scenarios may be missing: repair or remove it");
+                    return Err(Failure::input(message));
+                }
+                remark(format_args!("skipped: {path} {why}"));
+            }
             for file in files.into_iter().map(Source::File) {
                 match is_gameday(&file)? {
                     true => {

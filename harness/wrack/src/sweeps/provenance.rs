@@ -113,7 +113,7 @@ impl Provenance {
 /// The scenario files below a folder, relative to it; `None` if there is no such folder.
 fn scenarios_in(folder: &Path) -> Option<BTreeSet<String>> {
     let folder = folder.canonicalize().ok().filter(|folder| folder.is_dir())?;
-    let files = crate::source::files(&folder).ok()?;
+    let files = crate::source::folder::list(&folder).ok()?.files;
     let relative = files.iter().filter_map(|file| file.strip_prefix(&folder).ok());
     Some(relative.map(|file| file.display().to_string()).collect())
 }
