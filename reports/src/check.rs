@@ -23,8 +23,8 @@ pub fn text(check: &Check, explain: bool) -> Document {
         Document::from(Line::default().verbatim(&check.path).text(": ").join(verdict).hang_at(4));
     lines.extend(proof(run).map(|proof| Line::from("  proof: ").hang().text(proof)));
     lines.extend(scope(run, None).map(Line::indented));
-    let (unused, assumed): (Vec<_>, Vec<_>) = check.assumed.iter().partition(|one| is_unused(one));
-    lines.extend(unused.iter().map(|one| format!("  {}", one.words)));
+    let (caveats, assumed): (Vec<_>, Vec<_>) = check.assumed.iter().partition(|one| is_caveat(one));
+    lines.extend(caveats.iter().map(|one| format!("  {}", one.words)));
     if run.verdict != Verdict::Valid {
         lines.push(format!("  {}", summary::examined_of(run)));
     }
@@ -69,9 +69,9 @@ pub fn text(check: &Check, explain: bool) -> Document {
     lines
 }
 
-/// Whether an assumption names a part of the input that was not judged.
-fn is_unused(Assumption { name, value, .. }: &Assumption) -> bool {
-    *name == UNUSED || *name == "answers" && *value == "ignored".into()
+/// Whether an assumption names a part of the input that was not judged, or a guess that decides the verdict.
+fn is_caveat(Assumption { name, value, .. }: &Assumption) -> bool {
+    matches!(*name, UNUSED | "guess") || *name == "answers" && *value == "ignored".into()
 }
 
 fn heading(anomaly: &Anomaly) -> String {

@@ -1,6 +1,7 @@
 //! `wrack check`: checks a history that was recorded elsewhere.
 
 pub mod document;
+mod guesses;
 mod outcome;
 mod watch;
 
@@ -122,12 +123,33 @@ fn check_source(
     let guess = Guess::of(source, options)?;
     let named = guess.as_ref().map_or(options.model.as_str(), |guess| guess.model);
     let options = cli::Check { model: named.to_owned(), ..options.clone() };
-    let Plan { initial, guarantees, ignored } = Plan::of(designs, &options)?;
+    let mut check = judge(designs, &options, source, guess, watch)?;
+    check.run.replay = again(&options, source);
+    if check.run.verdict == Verdict::Invalid
+        && let Some(source) = source.again()
+    {
+        let verdict = |other: &cli::Check| {
+            Some(judge(designs, other, &source, None, &Watch::default()).ok()?.run.verdict)
+        };
+        check.assumed.extend(guesses::find(&check, &options, verdict));
+    }
+    Ok((check, options))
+}
+
+/// Reads and judges one history with options that name its model.
+fn judge(
+    designs: &Catalogue,
+    options: &cli::Check,
+    source: &Source,
+    guess: Option<Guess>,
+    watch: &Watch,
+) -> Result<Check, Failure> {
+    let Plan { initial, guarantees, ignored } = Plan::of(designs, options)?;
     let (known, recorded) = guess.map(|guess| (guess.known, guess.recorded)).unzip();
-    let imported = read(source, recorded.flatten(), initial, &options, known)?;
+    let imported = read(source, recorded.flatten(), initial, options, known)?;
     watch.has_read(&imported);
     let question = Question {
-        model: model(&options)?.0,
+        model: model(options)?.0,
         guarantees: &guarantees,
         consistency: options.consistency.as_deref(),
         states_max: options.max_states,
@@ -137,10 +159,7 @@ fn check_source(
     let report = |progress: wrack_history_check::Progress<'_>| watch.update(&progress);
     let clock_error_ns = options.clock_error;
     let beside = CheckOptions { ignored: &ignored, clock_error_ns, watch: Some(&report) };
-    let mut check =
-        wrack_history_check::check_beside(&source.name, imported.into(), &question, &beside);
-    check.run.replay = again(&options, source);
-    Ok((check, options))
+    Ok(wrack_history_check::check_beside(&source.name, imported.into(), &question, &beside))
 }
 
 /// What the options ask of a history with their model.

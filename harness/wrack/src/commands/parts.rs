@@ -1,15 +1,16 @@
 //! Finds the files that form one history, and opens them.
 
+use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use wrack_importers::{Assumption, ImportError, Layout, Reading, Recorded};
 
 use crate::cli;
 use crate::exit::Failure;
-use crate::source::STANDARD_INPUT;
+use crate::source::{STANDARD_INPUT, is_pipe};
 
 /// Prefixes of the files that each client writes, plain or compressed.
 const PART: &str = "operations.json";
@@ -21,8 +22,11 @@ const OF_JEPSEN: [&str; 5] =
 const RESULTS: &str = "results.edn";
 /// The largest file that is checked at the same time as others.
 const SMALL_BYTES_MAX: u64 = 1 << 17;
+/// The most bytes of a pipe that are kept for a second reading.
+const COPY_BYTES_MAX: usize = 32 << 20;
 
 /// One history: a single file, or several files that are parts of it.
+#[derive(Clone, Default)]
 pub struct Source {
     /// The name in output and errors.
     pub name: String,
@@ -34,6 +38,22 @@ pub struct Source {
     has_parts: bool,
     /// The content of the single file, if it has been read already.
     text: Option<Arc<[u8]>>,
+    /// What was read from the single file, if that is a pipe.
+    copy: Arc<Mutex<Vec<u8>>>,
+}
+
+/// Copies what it reads, until the copy exceeds [`COPY_BYTES_MAX`].
+struct Copying<'a>(Box<dyn BufRead>, &'a Mutex<Vec<u8>>);
+
+impl Read for Copying<'_> {
+    fn read(&mut self, to: &mut [u8]) -> std::io::Result<usize> {
+        let length = self.0.read(to)?;
+        let mut copy = self.1.lock().expect("copying does not panic");
+        if copy.len() <= COPY_BYTES_MAX {
+            copy.extend_from_slice(&to[..length]);
+        }
+        Ok(length)
+    }
 }
 
 /// The histories at these paths. Each file is one history, and so is each folder of a Jepsen run.
@@ -49,7 +69,7 @@ pub fn sources(paths: &[PathBuf], joined: bool) -> Result<Vec<Source>, Failure> 
         let others = sources.iter().flat_map(|source| source.others.clone()).collect();
         let paths = sources.iter().flat_map(|source| source.paths.clone()).collect();
         let files = sources.into_iter().flat_map(|source| source.files).collect();
-        sources = vec![Source { name, paths, files, others, has_parts: true, text: None }];
+        sources = vec![Source { name, paths, files, others, has_parts: true, ..Source::default() }];
     }
     Ok(sources)
 }
@@ -58,20 +78,20 @@ fn source(path: &Path) -> Result<Source, Failure> {
     let (name, paths) = (path.display().to_string(), vec![path.to_owned()]);
     if !path.is_dir() {
         let files = vec![path.to_owned()];
-        return Ok(Source { name, paths, files, others: Vec::new(), has_parts: false, text: None });
+        return Ok(Source { name, paths, files, ..Source::default() });
     }
     let inside = |file: PathBuf| file.strip_prefix(path).map_or(file.clone(), Path::to_owned);
     if let Some(file) = of_jepsen(path) {
         let others =
             entries(path)?.into_iter().filter(|other| *other != file).map(inside).collect();
         let name = file.display().to_string();
-        return Ok(Source { name, paths, files: vec![file], others, has_parts: false, text: None });
+        return Ok(Source { name, paths, files: vec![file], others, ..Source::default() });
     }
     let (mut files, mut others) = (Vec::new(), Vec::new());
-    find(path, &mut files, &mut others)?;
+    find(path, &mut files, &mut others, &mut BTreeSet::new())?;
     if !files.is_empty() {
         let others = others.into_iter().map(inside).collect();
-        return Ok(Source { name, paths, files, others, has_parts: true, text: None });
+        return Ok(Source { name, paths, files, others, has_parts: true, ..Source::default() });
     }
     Err(Failure::input(match runs(path).as_slice() {
         [] => format!(
@@ -114,11 +134,21 @@ fn entries(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     Ok(paths)
 }
 
-/// Finds all parts and all other files below a folder, sorted by name.
-fn find(folder: &Path, files: &mut Vec<PathBuf>, others: &mut Vec<PathBuf>) -> Result<(), Failure> {
+/// Finds all parts and all other files below a folder, sorted by name. A folder that links lead to again is read once.
+fn find(
+    folder: &Path,
+    files: &mut Vec<PathBuf>,
+    others: &mut Vec<PathBuf>,
+    visited: &mut BTreeSet<PathBuf>,
+) -> Result<(), Failure> {
+    if !visited
+        .insert(folder.canonicalize().map_err(|error| Failure::file(folder.display(), error))?)
+    {
+        return Ok(());
+    }
     for path in entries(folder)? {
         if path.is_dir() {
-            find(&path, files, others)?;
+            find(&path, files, others, visited)?;
         } else if path.file_name().is_some_and(|name| {
             [PART, WATCHES].iter().any(|part| name.to_string_lossy().starts_with(part))
         }) {
@@ -157,14 +187,7 @@ impl Source {
     /// The history in a file whose content has been read already.
     pub fn of_text(path: &Path, text: Arc<[u8]>) -> Self {
         let (name, files) = (path.display().to_string(), vec![path.to_owned()]);
-        Self {
-            name,
-            paths: files.clone(),
-            files,
-            others: Vec::new(),
-            has_parts: false,
-            text: Some(text),
-        }
+        Self { name, paths: files.clone(), files, text: Some(text), ..Self::default() }
     }
 
     /// Reads the events as recorded. `reading` does not need to name a model.
@@ -176,12 +199,26 @@ impl Source {
         let parts = self.files.iter().map(|path| open(path));
         let mut parts = parts.collect::<Result<Vec<_>, _>>()?;
         let recorded = match (self.has_parts, parts.pop()) {
+            (false, Some((name, file))) if is_pipe(&self.files[0]) => {
+                let file = BufReader::new(Copying(file, &self.copy));
+                Recorded::of_file_as(&name, file, reading, layout)
+            }
             (false, Some((name, file))) => Recorded::of_file_as(&name, file, reading, layout),
             (_, last) => {
                 Recorded::of_parts_as(&self.name, parts.into_iter().chain(last), reading, layout)
             }
         };
         recorded.map_err(failure)
+    }
+
+    /// A source from which the history can be read again; `None` if it came from a pipe and was not copied.
+    pub fn again(&self) -> Option<Self> {
+        if self.text.is_some() || !self.files.iter().any(|path| is_pipe(path)) {
+            return Some(self.clone());
+        }
+        let copy = self.copy.lock().expect("copying does not panic");
+        let is_whole = (1..=COPY_BYTES_MAX).contains(&copy.len());
+        is_whole.then(|| Self::of_text(&self.files[0], copy.as_slice().into()))
     }
 
     /// Whether the history is a single small file.

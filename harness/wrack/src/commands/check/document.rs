@@ -65,7 +65,8 @@ fn judgement(judgement: &Judgement) -> Json {
     })
 }
 
-fn plain(value: &Value) -> Json {
+/// A value as JSON, which `--initial` reads, too.
+pub(super) fn plain(value: &Value) -> Json {
     match value {
         Value::Nil => Json::Null,
         Value::Bool(bool) => (*bool).into(),
