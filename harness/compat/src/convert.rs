@@ -68,6 +68,8 @@ impl From<released::Run> for Run {
             usage: Default::default(),
             regions: Default::default(),
             expected_misses: Vec::new(),
+            slo_terms: Default::default(),
+            is_barely_tested: false,
             overrides: Vec::new(),
             had_overtime: false,
             refusal: None,

@@ -15,6 +15,7 @@ use wrack_history::picture::{Cause, DiskSync};
 use wrack_history::refusal::Refusal;
 use wrack_history::region::Regions;
 use wrack_history::served::Demand;
+use wrack_history::slo_terms::SloTerms;
 use wrack_history::{Picture, Run, ScenarioKind};
 
 use crate::released;
@@ -48,6 +49,10 @@ struct TypedResult {
     #[serde(default, skip_serializing_if = "Regions::is_empty")]
     regions: Regions,
     expected_misses: Vec<String>,
+    #[serde(default)]
+    slo_terms: SloTerms,
+    #[serde(default)]
+    is_barely_tested: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     set: Vec<String>,
     had_overtime: bool,
@@ -82,6 +87,8 @@ pub fn result_json(run: &mut Run) -> String {
         usage: bare.usage.clone(),
         regions: bare.regions.clone(),
         expected_misses: bare.expected_misses.clone(),
+        slo_terms: bare.slo_terms.clone(),
+        is_barely_tested: bare.is_barely_tested,
         set: bare.overrides.clone(),
         had_overtime: bare.had_overtime,
         refusal: bare.refusal.clone(),
@@ -110,6 +117,8 @@ pub fn read_result(text: &str) -> serde_json::Result<Run> {
         usage: typed.usage,
         regions: typed.regions,
         expected_misses: typed.expected_misses,
+        slo_terms: typed.slo_terms,
+        is_barely_tested: typed.is_barely_tested,
         overrides: typed.set,
         had_overtime: typed.had_overtime,
         refusal: typed.refusal,

@@ -5,6 +5,7 @@ use smol_str::SmolStr;
 
 use crate::gate::Unit;
 use crate::seed::Seed;
+use crate::slo_terms::SeedShare;
 
 /// A measured number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -60,6 +61,16 @@ pub struct Attainment {
     pub unknown: u64,
     /// The share of all seeds that met it, from 0 to 1.
     pub share: f64,
+    /// The result over all seeds, if only a share of them must meet it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub over_seeds: Option<SeedShare>,
+}
+
+impl Attainment {
+    /// Whether more seeds missed the objective than it allows.
+    pub fn is_missed(&self) -> bool {
+        self.over_seeds.map_or(self.missed > 0, |share| share.met == Some(false))
+    }
 }
 
 /// The distribution of a figure over seeds. Each quantile is the figure of a seed, by nearest rank.

@@ -48,6 +48,7 @@ pub mod served;
 pub mod setting;
 pub mod shared;
 pub mod shell;
+pub mod slo_terms;
 pub mod sort;
 pub mod stack;
 pub mod swarm;

@@ -18,6 +18,7 @@ use crate::refusal::Refusal;
 use crate::region::Regions;
 use crate::seed::{Branch, Seed};
 use crate::served::Demand;
+use crate::slo_terms::SloTerms;
 use crate::typed_trace::TypedTrace;
 use crate::verdict::{Anomaly, Judgement, Verdict};
 
@@ -135,6 +136,10 @@ pub struct Run {
     pub demand: Option<Demand>,
     /// The names of the objectives that the scenario expects the run to miss.
     pub expected_misses: Vec<String>,
+    /// How the SLOs of the scenario apply to the variant.
+    pub slo_terms: SloTerms,
+    /// Whether the run had too few reads or overlaps to test consistency, in a scenario that only asks about SLOs.
+    pub is_barely_tested: bool,
     /// Whether the run was given more time for its end.
     pub had_overtime: bool,
     /// Why the run did not begin, if it did not.

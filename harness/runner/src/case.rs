@@ -89,6 +89,11 @@ impl Case<'_> {
         let looked_for = self.variant.anomaly.as_ref().is_none_or(|code| code == early::CODE);
         let is_promised =
             || promises(scenario, self.design).iter().any(|(code, _)| code == early::CODE);
+        // The expected anomaly must not end a run whose SLOs decide the result.
+        let needs_slos = purpose == Purpose::EarlySweep
+            && self.variant.anomaly.is_some()
+            && scenario.has_objectives()
+            && scenario.slo_exemption(self.variant).is_none();
         let is_swept = matches!(purpose, Purpose::Sweep | Purpose::Comparison | Purpose::Search);
         let request = RunRequest {
             trace: if let Purpose::Trace(level) = purpose { level } else { TraceLevel::Hash },
@@ -103,6 +108,7 @@ impl Case<'_> {
             is_trial: purpose == Purpose::Trial,
             early: matches!(purpose, Purpose::Finding | Purpose::EarlySweep)
                 && looked_for
+                && !needs_slos
                 && is_promised(),
             ..RunRequest::new(Case { scenario, ..self }, seed)
         };

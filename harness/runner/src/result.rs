@@ -7,6 +7,7 @@ use wrack_history::event::LogEntry;
 use wrack_history::figure::Figure;
 use wrack_history::gameday::Standing;
 use wrack_history::run::{RESULT_FORMAT, Run, Slo};
+use wrack_history::slo_terms::SloTerms;
 use wrack_history::{Fact, FactRecord, Judgement, Seed, SmolStr, Verdict, shell};
 use wrack_scenario::Objective;
 use wrack_scenario::regression::Notice;
@@ -15,6 +16,7 @@ use wrack_sim::TraceLevel;
 use crate::judge::JudgedRecord;
 use crate::record::Record;
 use crate::request::RunRequest;
+use crate::vacuity::Vacuity;
 use crate::{Case, demand, determinism, excerpt, functions, vacuity};
 
 /// A line for each guarantee that is unknown.
@@ -47,9 +49,12 @@ pub(crate) fn describe_with_figures(
     let recorded_doubts: Vec<String> = doubts.map(Doubt::to_string).collect();
     let mut doubts = recorded_doubts.clone();
     doubts.extend(undecided_lines(&judgements));
-    if is_whole {
-        doubts.extend(vacuity::doubts(scenario, &recording.history, &faults, &recording.sometimes));
-    }
+    let vacuity = if is_whole {
+        vacuity::assess(scenario, &recording.history, &faults, &recording.sometimes)
+    } else {
+        Vacuity::default()
+    };
+    doubts.extend(vacuity.doubts);
     let untested = scenario.notices.iter().filter(|notice| matches!(notice, Notice::Doubt(_)));
     doubts.extend(untested.map(|notice| notice.text().to_owned()));
     let judged = judgements.iter().map(|judgement| judgement.verdict).max().unwrap_or_default();
@@ -106,6 +111,8 @@ pub(crate) fn describe_with_figures(
         demand: record.demand,
         had_overtime: record.had_overtime,
         refusal,
+        slo_terms: scenario.slo_terms(variant, design.info),
+        is_barely_tested: vacuity.is_barely_tested,
         ..Run::default()
     };
     // A costly run can bring a trace unasked. Its cause would otherwise need one more run.
@@ -148,10 +155,7 @@ fn measure(request: &RunRequest<'_>, run: &mut Run) {
     if run.demand.is_none() {
         run.demand = Some(demand::from_run(request.scenario, run));
     }
-    // SLOs do not decide for a variant that expects an anomaly. If the file is about that variant, they show what it cost.
-    let is_subject = request.scenario.chosen_variant.is_some()
-        || request.scenario.variants.iter().all(|variant| variant.anomaly.is_some());
-    if request.variant.anomaly.is_some() && !request.observed && !is_subject {
+    if !run.slo_terms.are_measured() && !request.observed {
         return;
     }
     let case =
@@ -206,8 +210,9 @@ fn compare(run: &mut Run, RunRequest { variant, design, .. }: &RunRequest<'_>) {
     foreign.sort();
     foreign.dedup();
     let good = variant.anomaly.is_some() || run.verdict == Verdict::Valid;
-    let judged = variant.anomaly.is_none() && design.abilities.objectives_decide;
-    let standing = |slo: &Slo| objective_standing(slo, variant.misses.contains(&slo.name));
+    let judged = run.slo_terms.exemption.is_none() && design.abilities.objectives_decide;
+    let standing =
+        |slo: &Slo| objective_standing(slo, &run.slo_terms, variant.misses.contains(&slo.name));
     let slos = !judged || run.slos.iter().all(|slo| standing(slo) == Standing::AsExpected);
     run.as_expected = foreign.is_empty() && good && slos;
     run.foreign = foreign;
@@ -229,8 +234,10 @@ fn is_for_the_report(record: &FactRecord) -> bool {
 }
 
 /// The result of an objective in one run. Like an expected anomaly, an expected miss need not show in each run.
-pub fn objective_standing(slo: &Slo, is_miss_expected: bool) -> Standing {
+/// No single run decides an objective that only a share of seeds must meet.
+pub fn objective_standing(slo: &Slo, terms: &SloTerms, is_miss_expected: bool) -> Standing {
     match slo.met {
+        _ if terms.share_of(&slo.name).is_some() => Standing::AsExpected,
         Some(false) if !is_miss_expected => Standing::NotAsExpected,
         None if slo.pooled.is_none() => Standing::Unknown,
         _ => Standing::AsExpected,

@@ -28,7 +28,48 @@ pub fn doubts(
     faults: &[ResolvedFault],
     reached: &Situations,
 ) -> Vec<String> {
-    let minimum = minimum(scenario, faults);
+    doubts_below(minimum(scenario, faults), scenario, history, faults, reached)
+}
+
+/// What a run lacks for a meaningful result.
+#[derive(Default)]
+pub(crate) struct Vacuity {
+    /// The reasons why a valid verdict becomes unknown.
+    pub doubts: Vec<String>,
+    /// Whether it only lacks what a test of consistency needs, and the scenario does not ask for that test.
+    pub is_barely_tested: bool,
+}
+
+/// Like [`doubts`], but a scenario that only asks about SLOs is exempt from the default minimums that serve consistency checks.
+pub(crate) fn assess(
+    scenario: &Scenario,
+    history: &History,
+    faults: &[ResolvedFault],
+    reached: &Situations,
+) -> Vacuity {
+    let all = doubts(scenario, history, faults, reached);
+    if all.is_empty() || !scenario.asks_only_about_slos() {
+        return Vacuity { doubts: all, is_barely_tested: false };
+    }
+    let usual = minimum(scenario, faults);
+    let if_stated = |path: &str, least: u64| if scenario.is_default(path) { 0 } else { least };
+    let for_slos = Minimum {
+        reads: if_stated("minimum.reads", usual.reads),
+        overlapping_pairs: if_stated("minimum.overlapping_pairs", usual.overlapping_pairs),
+        open_in_fault: if_stated("minimum.open_in_fault", usual.open_in_fault),
+        ..usual
+    };
+    let doubts = doubts_below(for_slos, scenario, history, faults, reached);
+    Vacuity { is_barely_tested: doubts.len() < all.len(), doubts }
+}
+
+fn doubts_below(
+    minimum: Minimum,
+    scenario: &Scenario,
+    history: &History,
+    faults: &[ResolvedFault],
+    reached: &Situations,
+) -> Vec<String> {
     let mut doubts = too_little(scenario, minimum, history);
     for (entry, fault) in with_entries(scenario, faults) {
         let is_explained = changed_clock(scenario, entry).is_some() && is_unread(fault);
@@ -71,8 +112,7 @@ fn minimum(scenario: &Scenario, faults: &[ResolvedFault]) -> Minimum {
         return given;
     }
     let lowered = |key: &str, value: u64, least: u64| {
-        let is_default =
-            scenario.defaults.iter().any(|(path, _)| path.strip_prefix("minimum.") == Some(key));
+        let is_default = scenario.is_default(&format!("minimum.{key}"));
         if is_default || scenario.kind == ScenarioKind::Search { value.min(least) } else { value }
     };
     Minimum {

@@ -1,6 +1,7 @@
 //! The SLOs and the alerting of a scenario.
 
 pub mod selection;
+mod terms;
 
 use wrack_history::SmolStr;
 
@@ -49,6 +50,8 @@ pub struct Objective {
     pub period_days: Option<u32>,
     /// For [`BUDGET_SPENT`] and [`TIME_TO_ALERT`]: the error budget that they refer to.
     pub budget: Option<Alerting>,
+    /// The share of seeds that must meet the limit, in millionths, unless every seed must.
+    pub share_per_million: Option<u32>,
 }
 
 impl Objective {
@@ -64,6 +67,7 @@ impl Objective {
             selection: Selection::default(),
             period_days: None,
             budget: None,
+            share_per_million: None,
         }
     }
 

@@ -1,6 +1,7 @@
 //! The runs of one scenario and variant with many seeds, and the expected result. All commands take their answer from here.
 
 pub mod objective;
+mod share;
 #[cfg(test)]
 mod tests;
 
@@ -10,10 +11,13 @@ use serde::Serialize;
 use wrack_history::gameday::Standing;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::setting::percent;
+use wrack_history::slo_terms::{SloExemption, SloTerms};
 use wrack_history::{Seed, SmolStr, Verdict};
+use wrack_plain_text::objective::terms;
 use wrack_plain_text::text;
 use wrack_runner::result::objective_standing;
 
+use self::objective::Demand;
 pub use self::objective::ObjectiveSummary;
 use crate::sweep::SweepRecord;
 
@@ -40,6 +44,12 @@ pub struct Group {
     pub misses: BTreeSet<String>,
     /// Whether objectives count for the result. Otherwise they are warnings.
     pub objectives_decide: bool,
+    /// How the SLOs of the scenario apply to the variant.
+    pub slo_terms: SloTerms,
+    /// Whether a guide chose the seeds: then shares of seeds have no statistical meaning.
+    pub(crate) is_guided: bool,
+    /// The number of valid seeds that had too few reads or overlaps to test consistency.
+    barely_tested: u64,
     /// The measurements of the first objective that is judged over all seeds together.
     pub pooled: Option<Pooled>,
     required_per_million: u64,
@@ -58,9 +68,15 @@ pub struct Group {
 struct Quota {
     seeds: u64,
     per_million: u64,
+    /// Whether the expected result is an anomaly.
+    is_of_anomaly: bool,
 }
 
 impl Quota {
+    fn all(seeds: u64) -> Self {
+        Self { seeds, per_million: 1_000_000, is_of_anomaly: false }
+    }
+
     fn is_reached_by(self, count: u64) -> bool {
         count * 1_000_000 >= self.seeds * self.per_million
     }
@@ -118,6 +134,9 @@ impl Group {
             foreign: BTreeMap::new(),
             misses: BTreeSet::new(),
             objectives_decide: true,
+            slo_terms: SloTerms::default(),
+            is_guided: false,
+            barely_tested: 0,
             pooled: None,
             required_per_million,
             worst: Standing::AsExpected,
@@ -137,13 +156,10 @@ impl Group {
         if self.expected == "valid" {
             standing = standing.max(self.add_verdict(run)).max(self.add_objectives(run));
             self.found += u64::from(standing == Standing::AsExpected && !self.lacks_a_miss(run));
-        } else if run.cut_short {
-            // The rest of the run could have shown the expected anomaly, or an unexpected one.
-            standing = standing.max(self.add_unknown(run));
         } else {
-            self.found += u64::from(run.found);
-            self.verdicts = self.found;
+            standing = standing.max(self.add_anomaly(run)).max(self.add_objectives(run));
         }
+        self.barely_tested += u64::from(run.barely_tested && run.verdict == Verdict::Valid);
         for code in &run.foreign {
             *self.foreign.entry(code.clone()).or_default() += 1;
         }
@@ -166,6 +182,17 @@ impl Group {
         }
     }
 
+    /// Adds the verdict of a run that is expected to show an anomaly.
+    fn add_anomaly(&mut self, run: &SweepRecord) -> Standing {
+        // The rest of a run that was cut short could have shown the expected anomaly, or an unexpected one.
+        if run.cut_short || self.slo_terms.is_loss_optional && run.verdict == Verdict::Unknown {
+            return self.add_unknown(run);
+        }
+        self.found += u64::from(run.found);
+        self.verdicts = self.found;
+        Standing::AsExpected
+    }
+
     fn add_unknown(&mut self, run: &SweepRecord) -> Standing {
         self.unknown
             .add(&run.seed, run.doubts.first().map_or("a limit was reached", String::as_str));
@@ -173,11 +200,14 @@ impl Group {
     }
 
     fn add_objectives(&mut self, run: &SweepRecord) -> Standing {
+        if !self.slo_terms.are_measured() {
+            return Standing::AsExpected;
+        }
         let mut worst = Standing::AsExpected;
         for slo in run.objectives().iter() {
-            let is_miss_expected = self.misses.contains(&slo.name);
-            objective::add(&mut self.objectives, (&run.seed, slo), is_miss_expected);
-            worst = worst.max(objective_standing(slo, is_miss_expected));
+            let demand = self.demand(&slo.name);
+            objective::add(&mut self.objectives, (&run.seed, slo), demand);
+            worst = worst.max(objective_standing(slo, &self.slo_terms, demand.is_miss_expected));
         }
         self.pooled = self.objectives.iter().find_map(|one| one.pooled);
         if let Some(missed) = &run.missed
@@ -189,6 +219,15 @@ impl Group {
         if self.objectives_decide { worst } else { Standing::AsExpected }
     }
 
+    /// What the group demands of the objective with this name.
+    pub(crate) fn demand(&self, name: &str) -> Demand {
+        Demand {
+            is_miss_expected: self.misses.contains(name),
+            share_per_million: self.slo_terms.share_of(name),
+            is_guided: self.is_guided,
+        }
+    }
+
     fn lacks_a_miss(&self, run: &SweepRecord) -> bool {
         let is_met = |slo: &Slo| slo.met == Some(true) && self.misses.contains(&slo.name);
         self.objectives_decide && run.slos.iter().any(is_met)
@@ -197,20 +236,26 @@ impl Group {
     /// The result of what no single run decides: shares of seeds, and pooled objectives.
     fn standing_of_all_seeds(&self) -> Standing {
         let objectives = self.objectives.iter().filter(|_| self.objectives_decide);
-        let objectives = objectives.filter_map(|one| Some(one.shortfall(self.quota())?.0));
+        let objectives = objectives.map(|one| one.standing(self.quota()));
         let verdicts = (!self.has_enough_verdicts()).then_some(Standing::Unknown);
         objectives.chain(verdicts).fold(self.share_standing(), Standing::max)
     }
 
     fn quota(&self) -> Quota {
-        Quota { seeds: self.seeds, per_million: self.required_per_million }
+        Quota {
+            seeds: self.seeds,
+            per_million: self.required_per_million,
+            is_of_anomaly: self.expected != "valid",
+        }
     }
 
-    /// Each objective over all seeds, in the order of the scenario. A variant with an expected anomaly has none.
+    /// Each objective over all seeds, in the order of the scenario. A control variant has none.
     pub fn objectives(&self) -> Vec<ObjectiveSummary> {
         let summary = |objective: &objective::Tally| {
             let mut summary = objective.summary(self.quota());
-            let needs_all_seeds = summary.miss_expected || summary.worst_seed.is_none();
+            let needs_all_seeds = summary.miss_expected
+                || summary.worst_seed.is_none()
+                || summary.over_seeds.is_some();
             if needs_all_seeds && self.absent > 0 {
                 summary.standing = summary.standing.min(Standing::Unknown);
             }
@@ -231,16 +276,20 @@ impl Group {
     /// Whether the anomaly was found in enough seeds. The result is unknown if it was not found and
     /// there are too few seeds to expect it. Seeds that are missing or were cut short do not count against it.
     pub fn share_standing(&self) -> Standing {
-        if self.expected == "valid" || self.absent > 0 {
+        if !self.requires_anomaly() || self.absent > 0 {
             return Standing::AsExpected;
         }
         self.quota().standing(self.found + self.unknown.count)
     }
 
+    fn requires_anomaly(&self) -> bool {
+        self.expected != "valid" && !self.slo_terms.is_loss_optional
+    }
+
     /// Whether the required share of seeds is reached without the inconclusive ones.
     pub fn has_enough_verdicts(&self) -> bool {
         let conclusive =
-            if self.expected == "valid" { self.seeds - self.unknown.count } else { self.found };
+            if self.requires_anomaly() { self.found } else { self.seeds - self.unknown.count };
         self.unknown.count == 0 || self.quota().is_reached_by(conclusive)
     }
 
@@ -275,6 +324,40 @@ impl Group {
             .chain(self.missing.iter().cloned())
             .chain(objectives.map(|line| format!("{warning}{line}")))
             .collect()
+    }
+
+    /// What a reader must know about how the SLOs count, one line each. None of it is a shortfall.
+    pub fn notes(&self) -> Vec<String> {
+        let objectives = self.objectives();
+        let has_shortfall = objectives.iter().any(|slo| slo.standing != Standing::AsExpected);
+        let mut notes = Vec::new();
+        if let Some(reason) = self.slo_terms.exemption
+            && (has_shortfall || reason == SloExemption::Control)
+        {
+            notes.push(terms::exemption(reason, &self.variant));
+        }
+        let missed = Vec::from_iter(objectives.iter().filter(|slo| slo.is_missed()));
+        let is_surprise = missed.iter().any(|slo| !slo.miss_expected);
+        if self.objectives_decide && self.requires_anomaly() && is_surprise {
+            let names = missed.iter().map(|slo| &slo.name);
+            notes.push(terms::how_to_expect_misses(&self.variant, names));
+        }
+        notes.extend(terms::how_to_accept_loss(
+            &self.slo_terms,
+            &self.variant,
+            self.foreign.keys(),
+        ));
+        notes.extend(self.barely_tested());
+        notes
+    }
+
+    /// The warning that seeds were valid without testing consistency well, if any were.
+    pub(crate) fn barely_tested(&self) -> Option<String> {
+        if self.barely_tested == 0 {
+            return None;
+        }
+        let seeds = text::counted(self.seeds, "seeds");
+        Some(format!("in {} of {seeds}, {}", text::count(self.barely_tested), terms::BARELY_TESTED))
     }
 
     /// The number of seeds that could not be judged.
@@ -323,6 +406,9 @@ pub struct GroupSummary {
     /// What else falls short of the expected result, one line each.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reasons: Vec<String>,
+    /// What a reader must know about how the SLOs count, one line each.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 impl From<&Group> for GroupSummary {
@@ -341,6 +427,7 @@ impl From<&Group> for GroupSummary {
             pooled: group.pooled,
             objectives: group.objectives(),
             reasons: group.reasons(),
+            notes: group.notes(),
         }
     }
 }

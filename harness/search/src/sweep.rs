@@ -167,8 +167,6 @@ pub struct Tally {
     places: SweepCallSites,
     coverage: Coverage,
     functions: CoverageTally,
-    /// Whether a guide chose the seeds: then the share of failures has no statistical meaning.
-    guided: bool,
     /// From this number of seeds on, a gap in the required coverage makes the result unknown.
     coverage_seeds_min: u64,
     kinds: Kinds,
@@ -204,7 +202,6 @@ impl Tally {
             places: SweepCallSites::default(),
             coverage,
             functions: CoverageTally::default(),
-            guided: false,
             coverage_seeds_min: COVERAGE_SEEDS_MIN,
             kinds: Kinds::default(),
             figures: Figures::default(),
@@ -214,8 +211,9 @@ impl Tally {
     }
 
     /// Sets whether a guide chose the seeds.
-    pub fn guided(self, guided: bool) -> Self {
-        Self { guided, ..self }
+    pub fn guided(mut self, guided: bool) -> Self {
+        self.group.is_guided = guided;
+        self
     }
 
     /// Lists these findings as skipped. They count for the result like any others.
@@ -252,7 +250,7 @@ impl Tally {
             Standing::NotAsExpected => self.failures.push(record.seed.clone()),
         }
         self.simulated_ns += record.simulated_ns;
-        self.figures.add(record);
+        self.figures.add(record, &self.group);
         self.verdicts.add(record);
         self.functions.add(&record.functions);
         for name in &record.sometimes {
@@ -415,7 +413,12 @@ pub fn report(tallies: &[Tally]) -> Report {
     let groups = tallies.iter().map(|tally| {
         let group = &tally.group;
         let is_valid = group.expected == "valid" && group.standing == Standing::AsExpected;
-        let is_fair_sample = !tally.guided && tally.outages.iter().all(|cell| cell.seeds > 0);
+        let is_fair_sample = !group.is_guided && tally.outages.iter().all(|cell| cell.seeds > 0);
+        let summary = GroupSummary::from(group);
+        // A failure rate would seem to cover tolerated misses, and guarantees that were barely tested.
+        let has_tolerated_misses =
+            summary.objectives.iter().any(|slo| slo.over_seeds.is_some() && slo.missed > 0);
+        let is_flawless = is_valid && !has_tolerated_misses && group.barely_tested().is_none();
         let standing = tally.standing();
         let as_expected = standing == Standing::AsExpected;
         let ineffective = tally.faults.iter().filter(|(_, had_effect)| !**had_effect);
@@ -426,11 +429,11 @@ pub fn report(tallies: &[Tally]) -> Report {
             findings: tally.sightings.findings(),
             effective: effective.map(|(kind, _)| kind.clone()).collect(),
             ineffective: ineffective.map(|(kind, _)| kind.clone()).collect(),
-            summary: GroupSummary { as_expected, ..GroupSummary::from(group) },
+            summary: GroupSummary { as_expected, ..summary },
             standing,
             failures: sorted(&tally.failures),
             unknown: sorted(&tally.unknown),
-            at_most: (is_valid && is_fair_sample).then(|| at_most(group.verdicts)),
+            at_most: (is_flawless && is_fair_sample).then(|| at_most(group.verdicts)),
             simulated_ns: tally.simulated_ns,
             sometimes: tally.sometimes.clone(),
             cells: tally.cells.clone(),

@@ -68,7 +68,7 @@ pub fn outcome(group: &GroupSummary, runs: &str) -> String {
     let violations = |code: &str, count| format!("{} {}", text::shown(code), share(count));
     let mut parts =
         Vec::from_iter(group.foreign.iter().map(|(code, count)| violations(code, *count)));
-    for slo in group.objectives.iter().filter(|slo| slo.missed > 0 && !slo.miss_expected) {
+    for slo in group.objectives.iter().filter(|slo| slo.is_missed() && !slo.miss_expected) {
         parts.push(format!("missed the {} SLO {}", slo.name, share(slo.missed)));
     }
     if group.unknown > 0 {
@@ -76,7 +76,9 @@ pub fn outcome(group: &GroupSummary, runs: &str) -> String {
     }
     let is_broken = group.expected != "valid";
     if parts.is_empty() || group.verdicts > 0 {
-        let note = if is_broken && group.as_expected { ", as expected" } else { "" };
+        let has_only_slo_problems = group.foreign.is_empty() && group.verdicts == group.seeds;
+        let is_expected = is_broken && (group.as_expected || has_only_slo_problems);
+        let note = if is_expected { ", as expected" } else { "" };
         let only_missed_slos =
             !is_broken && !group.as_expected && !parts.is_empty() && group.verdicts == group.seeds;
         let link = if only_missed_slos { "otherwise " } else { "" };
@@ -86,7 +88,7 @@ pub fn outcome(group: &GroupSummary, runs: &str) -> String {
     parts.join("; ")
 }
 
-/// An indented line for each SLO of a group.
+/// An indented line for each SLO of a group, and for each note on how they count.
 pub fn objectives(group: &GroupSummary) -> Document {
     let line = |slo: &ObjectiveSummary| {
         let line = Line::from(format!("  SLO {} {}: ", slo.name, slo.objective));
@@ -94,7 +96,8 @@ pub fn objectives(group: &GroupSummary) -> Document {
         // The reasons of the group explain an SLO that no seed could measure.
         if slo.met + slo.missed == 0 { line } else { line.text(format!("; {}", slo.figure())) }
     };
-    group.objectives.iter().map(line).collect()
+    let note = |note: &String| Line::from("  note: ").hang().text(note);
+    group.objectives.iter().map(line).chain(group.notes.iter().map(note)).collect()
 }
 
 /// The table that `wrack explain exit-codes` prints.

@@ -218,6 +218,9 @@ fn notes(run: &Run, lowest: Severity) -> Vec<String> {
         let wanted = match run.expected.as_str() {
             "valid" if run.verdict == Verdict::Valid => "to meet its SLOs".to_owned(),
             "valid" => "to be valid".to_owned(),
+            _ if run.foreign.is_empty() => {
+                format!("to meet its SLOs, even if it violates {expected}")
+            }
             _ => format!("to violate {expected}"),
         };
         notes.push(format!("not as expected: the scenario expects {subject} {wanted}"));

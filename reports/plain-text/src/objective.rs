@@ -2,6 +2,7 @@
 
 mod gaps;
 mod mechanism;
+pub mod terms;
 
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::objective_chart::Blame;
@@ -140,5 +141,6 @@ pub fn notes(run: &Run) -> Vec<String> {
             "in real time, the results also depend on this machine, so SLOs only warn".into(),
         );
     }
+    notes.extend(terms::notes(run));
     notes
 }

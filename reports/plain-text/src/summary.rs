@@ -288,6 +288,9 @@ pub fn confidence(run: &Run) -> String {
         Verdict::Unknown => {
             "none. The run produced too little data or hit a limit; see the reason above.".into()
         }
+        Verdict::Valid if run.is_barely_tested => {
+            "low for the guarantees. To test them, raise the `rate` or use fewer `keys`.".into()
+        }
         Verdict::Valid => format!(
             "high, but only for this seed. {examined} found no anomaly in the whole run. Use `{} \
              sweep` to test more seeds.",

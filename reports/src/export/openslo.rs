@@ -65,6 +65,9 @@ fn document(
     if let Some(budget) = objective.budget {
         annotations.insert("wrack-objective".into(), json!(percent(budget.objective_per_million)));
     }
+    if let Some(share) = objective.share_per_million {
+        annotations.insert("wrack-share".into(), json!(percent(share)));
+    }
     if let Some(ns) = objective.deadline_ns {
         annotations.insert("wrack-deadline".into(), json!(wrack_history::duration::format(ns)));
     }

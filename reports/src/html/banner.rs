@@ -197,6 +197,12 @@ fn surprise(run: &Run) -> Option<String> {
     if run.as_expected || summary::is_plain(run) || run.verdict == Verdict::Valid {
         return None;
     }
+    if run.found() && run.foreign.is_empty() {
+        let violation = text::name_of(&run.expected);
+        return Some(format!(
+            "The scenario allows {subject} to violate {violation}, but it must still meet its SLOs."
+        ));
+    }
     let expects = format!("Expected of {subject}: {}", text::shown(&run.expected));
     let lines: Vec<_> = [expects].into_iter().chain(summary::not_listed_of(run)).collect();
     Some(lines.join("; ") + ".")

@@ -84,9 +84,9 @@ pub(crate) fn is_broken(point: &Point) -> bool {
     point.guarantees.values().any(|counts| counts.broken > 0)
 }
 
-/// The number of seeds that missed the metric's SLO.
+/// The number of seeds that missed the metric's SLO, or 0 if the SLO allows that many.
 pub(crate) fn missed_seeds(metric: &MetricSummary) -> u64 {
-    metric.objective.as_ref().map_or(0, |objective| objective.missed)
+    metric.objective.as_ref().filter(|slo| slo.is_missed()).map_or(0, |slo| slo.missed)
 }
 
 /// The result word of a configuration.

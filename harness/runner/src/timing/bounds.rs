@@ -74,7 +74,8 @@ fn outage_ns(scenario: &Scenario) -> u64 {
     starts.min().map_or(0, |ns| scenario.phases.faults_ns.saturating_sub(ns))
 }
 
-/// Judges a guarantee. If the run misses a deadline that is only a default, the one that follows from the settings decides.
+/// Judges a guarantee. If the run misses a deadline that is only a default, the one that follows from the settings
+/// and the recovery SLOs decides.
 pub(crate) fn judge(
     request: &RunRequest<'_>,
     checker: fn(&Evidence<'_>, &Settings) -> Judgement,
@@ -84,16 +85,25 @@ pub(crate) fn judge(
     let judgement = checker(evidence, settings);
     let code = judgement.code.as_str();
     let Some(&Setting::Duration(default_ns)) = settings.0.get("within") else { return judgement };
-    let is_required =
-        request.design.abilities.is_black_box || is_stated(request.scenario, code, "within");
-    if judgement.verdict != Verdict::Invalid || is_required {
+    if judgement.verdict != Verdict::Invalid || is_stated(request.scenario, code, "within") {
         return judgement;
     }
+    let slo = request.scenario.longest_recovery_slo(request.variant).filter(|(_, limit_ns)| {
+        *limit_ns > default_ns && wrack_checkers::profile(code).is_liveness
+    });
+    if request.design.abilities.is_black_box && slo.is_none() {
+        return judgement;
+    }
+    // An SLO counts until the first successful request is sent, but the bound until its response.
+    let of_slo_ns = slo.map_or(0, |(_, limit_ns)| {
+        limit_ns.saturating_add(client_timeout_ns(request.scenario).next_multiple_of(SECOND))
+    });
+    let usual_ns = service_ns(request).max(default_ns);
+    let extended_ns = usual_ns.max(of_slo_ns);
     let within = |ns| checker(evidence, &settings.clone().with("within", Setting::Duration(ns)));
-    match code {
+    let mut again = match code {
         "LIVE" => {
-            let mut late =
-                wrack_checkers::judge_late_progress(evidence, service_ns(request).max(default_ns));
+            let mut late = wrack_checkers::judge_late_progress(evidence, extended_ns);
             if late.verdict == Verdict::Unknown {
                 let short = || {
                     "the run ended before the time limit was up: lengthen `quiet`, or set \
@@ -104,12 +114,18 @@ pub(crate) fn judge(
             }
             late
         }
-        "RETRY" => within(service_ns(request).max(default_ns)),
+        "RETRY" => within(extended_ns),
         _ if request.has_overtime && CLEAN_UPS.contains(&code) => {
             within(clean_up_ns(request).max(default_ns))
         }
-        _ => judgement,
+        _ => return judgement,
+    };
+    if let (Some((slo, _)), Some(bound)) = (slo, &mut again.bound)
+        && extended_ns > usual_ns
+    {
+        *bound += &format!(" (extended by the {} SLO)", slo.metric);
     }
+    again
 }
 
 /// The time in which the design has repaired what a fault did to it.

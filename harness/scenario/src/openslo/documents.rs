@@ -35,6 +35,7 @@ const ANNOTATIONS: &[&str] = &[
     "wrack-function",
     "wrack-metric",
     "wrack-objective",
+    "wrack-share",
     "wrack-region",
     "wrack-target",
     "wrack-unit",

@@ -78,6 +78,7 @@ impl Reading<'_> {
             selection: self.selection()?,
             period_days: None,
             budget: self.parsed("wrack-objective", "99.9%", decimal::share)?.map(Alerting::new),
+            share_per_million: self.parsed("wrack-share", "90%", decimal::share)?,
         };
         if objective.implied_budget().is_some() || info.name == BUDGET_SPENT {
             objective.period_days = self.period_days();

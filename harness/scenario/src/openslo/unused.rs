@@ -62,6 +62,7 @@ fn annotations(document: &Value, objective: &Objective) -> impl Iterator<Item = 
         ("wrack-after", true),
         ("wrack-window", true),
         ("wrack-objective", true),
+        ("wrack-share", true),
         ("wrack-deadline", objective.deadline_ns.is_some()),
         ("wrack-unit", is_duration),
         ("wrack-target", is_duration || !has_value),

@@ -95,7 +95,7 @@ pub(super) struct PlainWords(String);
 pub(super) struct Variant {
     /// `valid`, or the code of the anomaly that must be found.
     expect: Expected,
-    /// With `valid`: the objectives that must be missed, by name or by metric.
+    /// The objectives that must be missed, by name or by metric.
     misses: Option<Vec<Words>>,
     /// The minimum share of seeds that must show the expected result. Default: 100%.
     share: Option<Share>,

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::metric;
+use wrack_history::run::Pooled;
 
 use crate::schema::forms;
 use crate::schema::sections::Builder;
@@ -40,6 +41,9 @@ impl Builder<'_> {
         }
         if matches!(info.name, BUDGET_SPENT | TIME_TO_ALERT) {
             object = object.optional("objective", self.form::<forms::Share>());
+        }
+        if info.name != Pooled::METRIC {
+            object = object.optional("share", self.form::<forms::Share>());
         }
         for key in selection::keys_of(info.name) {
             let value = match *key {

@@ -27,20 +27,12 @@ pub(crate) fn read(root: &mut Fields, variants: &mut [Expectation], slos: &[Obje
     let names = objective::names(slos, root.get("alert").is_some());
     for variant in variants {
         if let Some(item) = item(root, &variant.variant) {
-            variant.misses = root.accept(misses(item, variant, &names)).unwrap_or_default();
+            variant.misses = root.accept(misses(item, &names)).unwrap_or_default();
         }
     }
 }
 
-fn misses(
-    item: &Item,
-    variant: &Expectation,
-    names: &[String],
-) -> Result<BTreeSet<String>, ParseError> {
-    if variant.anomaly.is_some() {
-        let title = "objectives are not judged if an anomaly is expected";
-        return Err(ParseError::new(item.span(), title, "only valid with `expect = \"valid\"`"));
-    }
+fn misses(item: &Item, names: &[String]) -> Result<BTreeSet<String>, ParseError> {
     let expected = "a list of objectives, such as [\"availability\"]";
     Ok(value::list(item, expected, |one| named(one, names))?.into_iter().flatten().collect())
 }
@@ -91,15 +83,11 @@ mod tests {
     }
 
     #[test]
-    fn only_a_valid_variant_misses_objectives_and_only_those_of_its_scenario() {
+    fn a_variant_misses_only_objectives_of_its_scenario() {
         check(&valid("[«\"latancy\"»]"), "unknown objective `latancy`\ndid you mean `latency`?");
         check(
             "[variants.reference]\nexpect = \"valid\"\nmisses = [«\"latency\"»]",
             "the scenario has no objective",
-        );
-        check(
-            "[variants.stale_local_read]\nexpect = \"LIN\"\nmisses = «[\"latency\"]»",
-            "objectives are not judged if an anomaly is expected",
         );
         check(
             "[variants.reference]\nexpect = «\"latency\"»",

@@ -3,6 +3,7 @@
 mod selection;
 
 use wrack_history::catalogue::{Catalogue, MetricInfo, ParameterKind};
+use wrack_history::run::Pooled;
 use wrack_history::{ScheduledFault, SmolStr};
 
 use self::selection::Schedule;
@@ -97,6 +98,7 @@ fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<O
     let slices = slices(&mut fields, info);
     let bound = bound(&mut fields, info);
     let budget = own_budget(&mut fields, info);
+    let share_per_million = share_of_seeds(&mut fields, info);
     fields.finish();
     Some(Objective {
         metric: info.name.into(),
@@ -108,7 +110,24 @@ fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<O
         selection,
         period_days,
         budget,
+        share_per_million,
     })
+}
+
+/// Reads `share`; `None` if every seed must meet the SLO.
+fn share_of_seeds(fields: &mut Fields, info: &MetricInfo) -> Option<u32> {
+    if info.name == Pooled::METRIC {
+        fields.refuse("share", "does not apply to a metric that combines the effects of all seeds");
+        return None;
+    }
+    let share = fields.read("share", value::share)?;
+    if share == 0 {
+        let title = "a share of 0% demands nothing";
+        let help = "`share` is the share of seeds that must meet the SLO, such as \"90%\"";
+        let mistake = ParseError::new(fields.place_of("share"), title, "must be above 0%");
+        fields.report(mistake.help(help));
+    }
+    (share < 1_000_000).then_some(share)
 }
 
 /// The metric with this name or code.
@@ -289,6 +308,20 @@ mod tests {
             Bound::AtMostShare(100)
         );
         assert_eq!(bound("[[slo]]\nmetric = \"siblings\"\nat_most = 0"), Bound::AtMostCount(0));
+    }
+
+    #[test]
+    fn a_share_of_seeds_is_above_zero_and_not_for_a_pooled_metric() {
+        let recovery = "metric = \"recovery\"\nat_most = \"2s\"";
+        let share = |text: &str| {
+            read_good(&format!("[[slo]]\n{recovery}\nshare = \"{text}\"")).slos[0].share_per_million
+        };
+        assert_eq!([share("90%"), share("100%")], [Some(900_000), None]);
+        slo(&format!("{recovery}\nshare = «\"0%\"»"), "a share of 0% demands nothing");
+        slo(
+            "metric = \"duplicate-effects\"\nat_most = \"1%\"\nshare = «\"90%\"»",
+            "`share` does not apply",
+        );
     }
 
     #[test]

@@ -35,7 +35,8 @@ pub(crate) fn objective(objective: &Objective) -> String {
     let lines = lines.optional("slice", objective.slices.map(|one| quoted(&time(one.length_ns))));
     let good = objective.slices.and_then(|slices| slices.good_per_million);
     let lines = lines.optional("good_slice", good.map(|share| quoted(&percent(share))));
-    lines.optional("quantile", quantile).key(key, bound).0
+    let share = objective.share_per_million.map(|share| quoted(&percent(share)));
+    lines.optional("quantile", quantile).key(key, bound).optional("share", share).0
 }
 
 fn selection(lines: Lines, selection: &Selection) -> Lines {

@@ -5,7 +5,8 @@
 //! | that it is met | a seed misses it | less than the required share of seeds can judge it |
 //! | that it is missed | so many seeds meet it that the required share cannot miss it | less than that share misses it |
 //!
-//! A pooled objective is judged by the events of all seeds together.
+//! A pooled objective is judged by the events of all seeds together, and an objective with its own `share` by a confidence
+//! interval.
 
 use std::cmp::Reverse;
 
@@ -15,19 +16,31 @@ use wrack_history::gameday::Standing;
 use wrack_history::gate::Measured;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::setting::percent;
+use wrack_history::slo_terms::SeedShare;
 use wrack_plain_text::text::counted;
 
+use super::share::{Sample, interval};
 use super::{Quota, Seeds};
 
 /// Collects one objective over seeds, in any order.
 #[derive(Clone, Debug)]
 pub(crate) struct Tally {
-    is_miss_expected: bool,
+    demand: Demand,
     met: u64,
     missed: Seeds,
     unknown: Seeds,
     pub pooled: Option<Pooled>,
     worst: (Seed, Slo),
+}
+
+/// What a group demands of an objective.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Demand {
+    pub is_miss_expected: bool,
+    /// The share of seeds that must meet it, unless every seed must.
+    pub share_per_million: Option<u32>,
+    /// Whether a guide chose the seeds. Their share then estimates nothing.
+    pub is_guided: bool,
 }
 
 /// An objective over all seeds of a group.
@@ -53,15 +66,18 @@ pub struct ObjectiveSummary {
     pub observed: String,
     /// The figure of that seed.
     pub measured: Option<Measured>,
+    /// The result over all seeds, if only a share of them must meet it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub over_seeds: Option<SeedShare>,
     /// Why it is not as expected, or unknown. JSON has it among the reasons of the group.
     #[serde(skip)]
     pub reason: Option<String>,
 }
 
 /// Adds an objective of a seed to the tally of its name.
-pub(crate) fn add(all: &mut Vec<Tally>, (seed, slo): (&Seed, &Slo), is_miss_expected: bool) {
+pub(crate) fn add(all: &mut Vec<Tally>, (seed, slo): (&Seed, &Slo), demand: Demand) {
     let index = all.iter().position(|one| one.name() == slo.name).unwrap_or_else(|| {
-        all.push(Tally::new(seed, slo, is_miss_expected));
+        all.push(Tally::new(seed, slo, demand));
         all.len() - 1
     });
     all[index].add(seed, slo);
@@ -69,9 +85,9 @@ pub(crate) fn add(all: &mut Vec<Tally>, (seed, slo): (&Seed, &Slo), is_miss_expe
 
 impl Tally {
     /// An empty tally of the objective that this seed has.
-    fn new(seed: &Seed, slo: &Slo, is_miss_expected: bool) -> Self {
+    fn new(seed: &Seed, slo: &Slo, demand: Demand) -> Self {
         let (met, missed, unknown, pooled) = Default::default();
-        Self { is_miss_expected, met, missed, unknown, pooled, worst: (seed.clone(), slo.clone()) }
+        Self { demand, met, missed, unknown, pooled, worst: (seed.clone(), slo.clone()) }
     }
 
     pub fn name(&self) -> &str {
@@ -84,13 +100,16 @@ impl Tally {
 
     /// Why it could not be judged, if that happened.
     pub fn doubt(&self) -> Option<String> {
+        if self.demand.share_per_million.is_some() {
+            return Some(self.of_share()?.1);
+        }
         let first = || Some(self.unknown.first.as_ref()?.1.clone());
         self.pooled.map(|pooled| pooled.to_string()).or_else(first)
     }
 
     /// The summary, if all of these seeds are to meet it.
     pub fn over(&self, seeds: u64) -> ObjectiveSummary {
-        self.summary(Quota { seeds, per_million: 1_000_000 })
+        self.summary(Quota::all(seeds))
     }
 
     fn add(&mut self, seed: &Seed, slo: &Slo) {
@@ -105,11 +124,88 @@ impl Tally {
         }
     }
 
+    /// The result alone, which is cheap enough to compute after every seed.
+    pub(super) fn standing(&self, quota: Quota) -> Standing {
+        let Some(sample) = self.sample() else {
+            return self.shortfall(quota).map_or(Standing::AsExpected, |(standing, _)| standing);
+        };
+        self.standing_of(sample)
+    }
+
+    fn sample(&self) -> Option<Sample> {
+        Some(Sample {
+            seeds: self.met + self.missed.count + self.unknown.count,
+            met: self.met,
+            missed: self.missed.count,
+            required_per_million: self.demand.share_per_million?,
+        })
+    }
+
+    fn standing_of(&self, sample: Sample) -> Standing {
+        match sample.is_met() {
+            _ if self.demand.is_guided => Standing::Unknown,
+            None => Standing::Unknown,
+            Some(is_met) if is_met == self.demand.is_miss_expected => Standing::NotAsExpected,
+            Some(_) => Standing::AsExpected,
+        }
+    }
+
+    fn share_of(&self, sample: Sample) -> SeedShare {
+        let share = sample.share();
+        if self.demand.is_guided {
+            return SeedShare {
+                low_per_million: 0,
+                high_per_million: 1_000_000,
+                met: None,
+                ..share
+            };
+        }
+        share
+    }
+
+    fn of_share(&self) -> Option<(Standing, String)> {
+        let sample = self.sample()?;
+        let standing = self.standing_of(sample);
+        let Slo { name, objective, .. } = &self.worst.1;
+        let slo = format!("the {name} SLO ({objective})");
+        let reason = match (standing, &self.unknown.first) {
+            (Standing::AsExpected | Standing::Open, _) => return None,
+            (Standing::NotAsExpected, _) if self.demand.is_miss_expected => {
+                format!("{slo} {}, but the scenario expects a miss (`misses`)", sample.words())
+            }
+            (Standing::NotAsExpected, _) => format!("{slo} {}", sample.words()),
+            (Standing::Unknown, _) if self.demand.is_guided => {
+                format!(
+                    "{slo} needs a random sample of seeds, so it cannot be judged with `--guided` or a fixed `seed`"
+                )
+            }
+            (Standing::Unknown, Some((seed, why))) => format!(
+                "{slo} {}; it could not be evaluated in {}; seed {seed}: {why}; {}",
+                sample.words(),
+                counted(self.unknown.count, "seeds"),
+                sample.advice()
+            ),
+            (Standing::Unknown, None) => {
+                format!("too few seeds: {slo} {}; {}", sample.words(), sample.advice())
+            }
+        };
+        Some((standing, reason))
+    }
+
     /// The result with its reason, unless it is as expected.
     pub(super) fn shortfall(&self, quota: Quota) -> Option<(Standing, String)> {
+        if self.demand.share_per_million.is_some() {
+            return self.of_share();
+        }
+        // The `share` of an expected anomaly says how often that shows, and excuses no seed from an SLO.
+        let quota = if quota.is_of_anomaly && !self.demand.is_miss_expected {
+            Quota { per_million: 1_000_000, ..quota }
+        } else {
+            quota
+        };
         let Slo { name, objective, .. } = &self.worst.1;
         if let Some((seed, observed)) =
-            self.missed.first.as_ref().filter(|_| !self.is_miss_expected)
+            self.missed.first.as_ref().filter(|_| !self.demand.is_miss_expected)
         {
             let first = format!("seed {seed}: {name} was {observed}; the SLO is {objective}");
             return Some((
@@ -119,14 +215,14 @@ impl Tally {
         }
         match self.pooled {
             Some(pooled) => self.of_pool(pooled, quota),
-            None if self.is_miss_expected => self.of_expected_miss(quota),
+            None if self.demand.is_miss_expected => self.of_expected_miss(quota),
             None if quota.is_reached_by(self.met) => None,
             None => self.of_unknown_seeds(quota),
         }
     }
 
     fn of_pool(&self, pooled: Pooled, quota: Quota) -> Option<(Standing, String)> {
-        let what = match (pooled.met(), self.is_miss_expected) {
+        let what = match (pooled.met(), self.demand.is_miss_expected) {
             (Some(true), false) | (Some(false), true) => return None,
             (Some(false), false) => "missed an SLO",
             (Some(true), true) => "met an SLO that the scenario expects to be missed",
@@ -168,14 +264,18 @@ impl Tally {
         })
     }
 
-    fn of_unknown_seeds(&self, Quota { seeds, .. }: Quota) -> Option<(Standing, String)> {
+    fn of_unknown_seeds(
+        &self,
+        Quota { seeds, is_of_anomaly, .. }: Quota,
+    ) -> Option<(Standing, String)> {
         let (name, count, (seed, why)) =
             (self.name(), self.unknown.count, self.unknown.first.as_ref()?);
+        let remedy = if is_of_anomaly { "set the SLO's" } else { "lower the variant's" };
         let reason = match self.met + self.missed.count {
             0 => format!("the {name} SLO could not be evaluated in any seed: {why}"),
             _ => format!(
                 "the {name} SLO could not be evaluated in {count} of {seeds} seeds; seed {seed}: {why}; to \
-                 accept such seeds, lower the variant's `share`"
+                 accept such seeds, {remedy} `share`"
             ),
         };
         Some((Standing::Unknown, reason))
@@ -183,10 +283,12 @@ impl Tally {
 
     pub(super) fn summary(&self, quota: Quota) -> ObjectiveSummary {
         let ((seed, slo), (standing, reason)) = (&self.worst, self.shortfall(quota).unzip());
+        let required = self.demand.share_per_million;
+        let in_seeds = required.map(|share| format!(" in {} of seeds", percent(share)));
         let summary = ObjectiveSummary {
             name: slo.name.clone(),
-            objective: slo.objective.clone(),
-            miss_expected: self.is_miss_expected,
+            objective: slo.objective.clone() + &in_seeds.unwrap_or_default(),
+            miss_expected: self.demand.is_miss_expected,
             standing: standing.unwrap_or_default(),
             met: self.met,
             missed: self.missed.count,
@@ -194,9 +296,10 @@ impl Tally {
             worst_seed: Some(seed.clone()),
             observed: slo.observed.clone(),
             measured: slo.measured,
+            over_seeds: self.sample().map(|sample| self.share_of(sample)),
             reason,
         };
-        let is_decided_by_a_seed = self.missed.count > 0 && !self.is_miss_expected;
+        let is_decided_by_a_seed = self.missed.count > 0 && !self.demand.is_miss_expected;
         let Some(pooled) = self.pooled.filter(|_| !is_decided_by_a_seed) else { return summary };
         let [met, missed, unknown] = [Some(true), Some(false), None]
             .map(|result| if pooled.met() == result { quota.seeds } else { 0 });
@@ -221,13 +324,26 @@ fn badness(slo: &Slo) -> (bool, bool, Option<u64>) {
 }
 
 impl ObjectiveSummary {
-    /// `met in 18 seeds, missed in 2 seeds`.
+    /// Whether more seeds missed it than it allows.
+    pub fn is_missed(&self) -> bool {
+        self.over_seeds.map_or(self.missed > 0, |share| share.met == Some(false))
+    }
+
+    /// `met in 18 seeds, missed in 2 seeds`, and the confidence interval if it has one.
     pub fn seeds(&self) -> String {
-        let missed = if self.miss_expected { "missed as expected" } else { "MISSED" };
+        let missed = match (self.is_missed(), self.miss_expected) {
+            (false, _) => "missed",
+            (true, false) => "MISSED",
+            (true, true) => "missed as expected",
+        };
         let counts = [(missed, self.missed), ("unknown", self.unknown), ("met", self.met)];
         let counts = counts.into_iter().filter(|(_, count)| *count > 0);
-        Vec::from_iter(counts.map(|(word, count)| format!("{word} in {}", counted(count, "seeds"))))
-            .join(", ")
+        let counts = counts.map(|(word, count)| format!("{word} in {}", counted(count, "seeds")));
+        let counts = Vec::from_iter(counts).join(", ");
+        match self.over_seeds {
+            Some(share) => format!("{counts} ({})", interval(share)),
+            None => counts,
+        }
     }
 
     /// `worst in seed 3: 97% (970 of 1000)`.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::SmolStr;
+use wrack_history::slo_terms::{SloExemption, SloTerms};
 use wrack_runner::Case;
 use wrack_runner::swarm::Coverage;
 
@@ -31,6 +32,9 @@ pub struct PlannedGroup {
     /// Whether SLOs are only warnings, because they also measure this machine.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub excuses_objectives: bool,
+    /// How the SLOs apply to the variant. Absent without SLOs, and in sweeps of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slo_terms: Option<SloTerms>,
 }
 
 impl PlannedGroup {
@@ -47,6 +51,7 @@ impl PlannedGroup {
             follows: variant.consequences(),
             coverage: Coverage::new(scenario, design.info),
             excuses_objectives: !design.abilities.objectives_decide,
+            slo_terms: scenario.has_objectives().then(|| scenario.slo_terms(variant, design.info)),
         }
     }
 
@@ -55,7 +60,11 @@ impl PlannedGroup {
         let required = u64::from(self.share_per_million);
         let mut group = Group::new(&self.scenario, &self.variant, &self.expected, required);
         group.misses.clone_from(&self.misses);
-        group.objectives_decide = !self.excuses_objectives;
+        group.slo_terms = self.slo_terms.clone().unwrap_or_else(|| SloTerms {
+            exemption: (self.expected != "valid").then_some(SloExemption::EarlierRelease),
+            ..SloTerms::default()
+        });
+        group.objectives_decide = !self.excuses_objectives && group.slo_terms.exemption.is_none();
         let mut codes = self.follows.clone();
         codes.insert(self.expected.as_str().into());
         Tally::new(group, codes, self.coverage.clone())

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wrack_history::comparison::{Boundary, ComparedKey, Comparison, GuaranteeCounts, Point};
-use wrack_history::figure::MetricSummary;
+use wrack_history::figure::{Attainment, MetricSummary};
 use wrack_history::gameday::Standing;
 use wrack_history::{Seed, SmolStr, Verdict};
 use wrack_plain_text::text::counted;
@@ -172,7 +172,8 @@ impl Grid {
 fn point(planned: &GridPoint, tally: &Tally, earlier: &[Tally]) -> Point {
     let (metrics, Verdicts { guarantees, digest, .. }) = (tally.metrics(), &tally.verdicts);
     let broken = guarantees.values().filter_map(|counts| counts.first_broken.as_ref()).min();
-    let missed = metrics.iter().find(|one| one.objective.as_ref().is_some_and(|it| it.missed > 0));
+    let missed =
+        metrics.iter().find(|one| one.objective.as_ref().is_some_and(Attainment::is_missed));
     let failing = broken.or(missed.map(|metric| &metric.worst_seed));
     let unknown = tally.verdicts.first_unknown.as_ref().map(|(seed, _)| seed);
     let shown = failing.or(unknown).or(metrics.first().map(|metric| &metric.worst_seed));
@@ -188,7 +189,7 @@ fn point(planned: &GridPoint, tally: &Tally, earlier: &[Tally]) -> Point {
             doubts.is_empty().then_some(true)
         },
         doubts,
-        caveats: tally.figures.caveats(),
+        caveats: tally.figures.caveats().into_iter().chain(tally.group.barely_tested()).collect(),
         guarantees: guarantees.clone(),
         same_runs_as: earlier.iter().position(|it| it.seeds() > 0 && it.verdicts.digest == *digest),
         command: shown.and_then(|seed| tally.command(seed)),
@@ -212,9 +213,12 @@ fn doubts(tally: &Tally, metrics: &[MetricSummary]) -> Vec<String> {
         ));
     }
     for MetricSummary { name, objective, .. } in metrics {
-        if let Some(objective) =
-            objective.as_ref().filter(|it| !tally.group.permits_unknown(it.unknown))
-        {
+        let Some(objective) = objective else { continue };
+        if let Some(share) = objective.over_seeds {
+            if share.met.is_none() {
+                doubts.extend(tally.figures.doubt(name));
+            }
+        } else if !tally.group.permits_unknown(objective.unknown) {
             let why = tally.figures.doubt(name).map(|why| format!(": {why}")).unwrap_or_default();
             doubts.push(format!(
                 "{name} could not be measured in {}{why}",

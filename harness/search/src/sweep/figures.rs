@@ -7,7 +7,8 @@ use wrack_history::figure::{Amount, Attainment, Figure, MetricSummary, Quantiles
 use wrack_history::{Seed, SmolStr};
 
 use super::{Caveat, SweepRecord};
-use crate::group::objective::{self, ObjectiveSummary};
+use crate::group::Group;
+use crate::group::objective::{self, Demand, ObjectiveSummary};
 
 /// Collects figures and objectives, in any order.
 #[derive(Clone, Debug, Default)]
@@ -15,7 +16,7 @@ pub(super) struct Figures {
     /// In the order of their records.
     seeds: Vec<Seed>,
     columns: BTreeMap<SmolStr, Column>,
-    /// Also those of a broken variant, which its group does not judge.
+    /// Also those of a control variant, which its group does not judge.
     objectives: Vec<objective::Tally>,
     caveats: BTreeSet<Caveat>,
 }
@@ -30,7 +31,7 @@ struct Column {
 }
 
 impl Figures {
-    pub fn add(&mut self, record: &SweepRecord) {
+    pub fn add(&mut self, record: &SweepRecord, group: &Group) {
         for figure in &record.figures {
             let new = || Column { example: figure.clone(), amounts: Vec::new() };
             let amounts = &mut self.columns.entry(figure.name.clone()).or_insert_with(new).amounts;
@@ -40,7 +41,8 @@ impl Figures {
         self.caveats.extend(&record.caveats);
         self.seeds.push(record.seed.clone());
         for slo in &record.slos {
-            objective::add(&mut self.objectives, (&record.seed, slo), false);
+            let demand = Demand { is_miss_expected: false, ..group.demand(&slo.name) };
+            objective::add(&mut self.objectives, (&record.seed, slo), demand);
         }
     }
 
@@ -94,7 +96,7 @@ impl Figures {
 
     /// A seed that has not measured the objective, because it was stopped, cannot judge it.
     fn attainment(&self, summary: ObjectiveSummary, limit: Option<u64>) -> Attainment {
-        let (ObjectiveSummary { objective: bound, met, missed, .. }, seeds) =
+        let (ObjectiveSummary { objective: bound, met, missed, over_seeds, .. }, seeds) =
             (summary, self.seeds.len() as u64);
         Attainment {
             bound,
@@ -103,6 +105,7 @@ impl Figures {
             missed,
             unknown: seeds - met - missed,
             share: met as f64 / seeds as f64,
+            over_seeds,
         }
     }
 

@@ -10,8 +10,10 @@ use wrack_history::event::late_recovery_ns;
 use wrack_history::figure::Figure;
 use wrack_history::outage_matrix::OutageCase;
 use wrack_history::run::{Pooled, Slo};
+use wrack_history::slo_terms::SloTarget;
 use wrack_history::{Run, Seed, SmolStr, Verdict};
 use wrack_plain_text::asserted;
+use wrack_plain_text::objective::terms::NOT_MEASURED;
 use wrack_runner::states::Moment;
 use wrack_runner::{Purpose, swarm};
 use wrack_scenario::system::BACKGROUND;
@@ -54,6 +56,9 @@ pub struct SweepRecord {
     /// Whether the run exceeded its budget before the load ended.
     #[serde(default, skip_serializing_if = "is_false")]
     pub cut_short: bool,
+    /// Whether it had too few reads or overlaps to test consistency, in a scenario that only asks about SLOs.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub barely_tested: bool,
     /// Why the verdict is unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub doubts: Vec<String>,
@@ -164,6 +169,20 @@ fn only_collapsed(run: &Run) -> bool {
             .all(|judgement| judgement.algorithm.as_deref() == Some(wrack_checkers::COLLAPSE_RULE))
 }
 
+/// The SLOs of a run. If it ended before it could measure them, each is unknown.
+fn slos(run: &Run) -> Vec<Slo> {
+    if !run.slos.is_empty() || !run.slo_terms.are_measured() {
+        return run.slos.clone();
+    }
+    let unknown = |target: &SloTarget| Slo {
+        name: target.name.clone(),
+        objective: target.bound.clone(),
+        observed: NOT_MEASURED.into(),
+        ..Slo::default()
+    };
+    run.slo_terms.targets.iter().map(unknown).collect()
+}
+
 fn is_false(flag: &bool) -> bool {
     !flag
 }
@@ -211,7 +230,8 @@ impl SweepRecord {
             only_collapsed: only_collapsed(run),
             foreign: run.foreign.clone(),
             doubts: run.doubts.clone(),
-            slos: run.slos.clone(),
+            barely_tested: run.is_barely_tested,
+            slos: slos(run),
             caveats: Caveat::all_of(run),
             guarantees: guarantees(run),
             missed: missed.map(|slo| {

@@ -261,9 +261,33 @@ impl<'a> ResultStore<'a> {
         Ok(())
     }
 
+    /// The result of all seeds, with its reasons and SLOs. A failure lists the SLOs that it met only with `--verbose`.
+    fn group_summary(&self, group: &Group) -> Document {
+        let mut summary = GroupSummary::from(group);
+        let mut document = Document::default();
+        if self.case.design.abilities.is_black_box {
+            let system = self.case.design.info.name;
+            let result = format!(" {} on {system}: {}", group.scenario, outcome(&summary, "runs"));
+            document.push(Line::from(group.standing).text(result).hang_at(2));
+            document.extend(summary.reasons.iter().map(|reason| format!("  {reason}")));
+        } else {
+            document.push(headline(&summary, group.standing));
+            document.append(shortfalls(&summary));
+        }
+        if group.standing == Standing::NotAsExpected && !self.options.verbose {
+            summary.objectives.retain(|slo| slo.met < group.seeds || slo.miss_expected);
+        }
+        // The text of a single run has the same notes.
+        if self.is_single {
+            summary.notes.clear();
+        }
+        document.append(objectives(&summary));
+        document
+    }
+
     /// What is printed for the group of these runs.
     fn text_of(self, group: &Group, system_notes: &str) -> Document {
-        let mut summary = group_summary(group, self.case, self.options.verbose);
+        let mut summary = self.group_summary(group);
         let mut text = self.text.unwrap_or_default();
         if !self.is_single {
             summary.append(self.too_fast.unwrap_or_default() + &self.design_notes + system_notes);
@@ -298,26 +322,6 @@ pub(super) fn explain(group: &Group) {
         show_diagnostic(headline(&summary, group.standing));
         show_diagnostic(shortfalls(&summary));
     }
-}
-
-/// The result of all seeds, with its reasons and SLOs. A failure lists the SLOs that it met only if `is_verbose`.
-fn group_summary(group: &Group, case: Case<'_>, is_verbose: bool) -> Document {
-    let mut summary = GroupSummary::from(group);
-    let mut document = Document::default();
-    if case.design.abilities.is_black_box {
-        let system = case.design.info.name;
-        let result = format!(" {} on {system}: {}", group.scenario, outcome(&summary, "runs"));
-        document.push(Line::from(group.standing).text(result).hang_at(2));
-        document.extend(summary.reasons.iter().map(|reason| format!("  {reason}")));
-    } else {
-        document.push(headline(&summary, group.standing));
-        document.append(shortfalls(&summary));
-    }
-    if group.standing == Standing::NotAsExpected && !is_verbose {
-        summary.objectives.retain(|slo| slo.met < group.seeds || slo.miss_expected);
-    }
-    document.append(objectives(&summary));
-    document
 }
 
 /// The default values that the scenario uses.

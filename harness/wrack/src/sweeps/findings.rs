@@ -54,7 +54,7 @@ pub fn is_first_miss(tally: &Tally, record: &SweepRecord) -> bool {
         !group.misses.contains(name)
             && !group.objectives().iter().any(|known| known.name == *name && known.missed > 0)
     };
-    group.expected == "valid"
+    group.slo_terms.exemption.is_none()
         && record.slos.iter().any(|slo| slo.met == Some(false) && is_new(&slo.name))
 }
 

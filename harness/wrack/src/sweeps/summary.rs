@@ -132,7 +132,7 @@ fn group_data(group: &GroupReport) -> SweepGroup {
         unreached: never(sometimes).collect(),
         ineffective: ineffective.iter().map(SmolStr::to_string).collect(),
         unreached_cells: never(cells).filter(had_effect).collect(),
-        reasons: [&summary.reasons[..], &group.missing].concat(),
+        reasons: [&summary.reasons[..], &group.missing, &summary.notes].concat(),
         objectives: summary.objectives.iter().map(objective_data).collect(),
         metrics: group.metrics.clone(),
         caveats: group.caveats.iter().cloned().chain(group.late_recoveries.line()).collect(),

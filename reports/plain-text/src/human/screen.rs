@@ -27,7 +27,12 @@ pub(super) fn of_failure(run: &Run) -> Document {
         omitted: Vec::new(),
     };
     screen.sections.section("guarantees", sections::guarantees(run, Verdict::Unknown));
-    screen.sections.section("SLOs", sections::slos(run, objective::unmet(run)));
+    let mut slos = objective::worst_first(run);
+    // If the anomaly is expected, the SLOs are the news, whether or not they are met.
+    if !run.found() {
+        slos.retain(|(_, slo)| slo.met != Some(true));
+    }
+    screen.sections.section("SLOs", sections::slos(run, slos));
     let account = cause::leading(run);
     let mut observations = sections::observations(run, false);
     // The extent already counts the anomalies that share the first one's cause.

@@ -128,10 +128,12 @@ impl Fitting<'_> {
         }
     }
 
-    /// Unless the scenario states a bound for LIVE, that is the time for which a run waits. It stays a default.
+    /// Unless the scenario states a bound for LIVE, that is the time for which a run waits, or a longer recovery SLO. It stays a default.
     fn allow_slow_recovery(&mut self, promises: &[SmolStr]) {
-        let settings = Settings::default()
-            .with("within", Setting::Duration(patience::recovery_ns(self.system)));
+        let variants = self.scenario.variants.iter();
+        let slos = variants.filter_map(|variant| self.scenario.longest_recovery_slo(variant));
+        let within_ns = slos.map(|(_, ns)| ns).fold(patience::recovery_ns(self.system), u64::max);
+        let settings = Settings::default().with("within", Setting::Duration(within_ns));
         let unstated = Promise { code: "LIVE".into(), defaults: settings.clone(), settings };
         match self.scenario.guarantees.iter_mut().find(|promise| promise.code == unstated.code) {
             Some(named) if !named.defaults.0.is_empty() => *named = unstated,

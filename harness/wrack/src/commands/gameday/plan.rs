@@ -40,11 +40,16 @@ pub fn run(
 ) -> Result<PlanRuns, Failure> {
     let Plan { scenario, variant, seeds } = plan;
     let case = Case { scenario, design: designs.of(scenario), variant };
-    let mut tally = PlannedGroup::of(case).tally();
     let mut announced = scenario.objective_names();
     announced.retain(|name| {
         !variant.misses.contains(name) && signals.iter().any(|it| it.allows_miss(name))
     });
+    let mut planned = PlannedGroup::of(case);
+    // The tally does not see announced misses, so it cannot estimate their share.
+    for target in planned.slo_terms.iter_mut().flat_map(|terms| &mut terms.targets) {
+        target.share_per_million.take_if(|_| announced.contains(&target.name));
+    }
+    let mut tally = planned.tally();
     let mut tolerant = variant.clone();
     tolerant.misses.extend(announced.iter().cloned());
     let case = Case { variant: &tolerant, ..case };

@@ -46,8 +46,15 @@ fn axis(text: &str) -> ComparedKey {
 
 fn point(values: Vec<String>, result: char) -> Point {
     let missed = u64::from(result == '-');
-    let slo =
-        Attainment { bound: String::new(), limit: None, met: 0, missed, unknown: 0, share: 0.0 };
+    let slo = Attainment {
+        bound: String::new(),
+        limit: None,
+        met: 0,
+        missed,
+        unknown: 0,
+        share: 0.0,
+        over_seeds: None,
+    };
     let counts = GuaranteeCounts { broken: u64::from(result == '!'), ..GuaranteeCounts::default() };
     Point {
         scenario: values.join(","),

@@ -56,8 +56,10 @@ fn range(comparison: &Comparison, index: usize, name: &str, at: u64) -> Range {
     let quantiles = metric.and_then(|metric| metric.distribution);
     let slo = metric.and_then(|metric| metric.objective.as_ref());
     let (color, result) = match slo {
-        Some(slo) if slo.missed > 0 => ("beyond", ", SLO missed"),
-        Some(slo) if slo.met == point.seeds => ("within", ", SLO met"),
+        Some(slo) if slo.is_missed() => ("beyond", ", SLO missed"),
+        Some(slo) if slo.over_seeds.map_or(slo.met == point.seeds, |share| share.met.is_some()) => {
+            ("within", ", SLO met")
+        }
         _ => ("", ""),
     };
     let is_uncertain = quantiles.is_some_and(|all| all.median.at_least || all.seeds < point.seeds);

@@ -180,6 +180,13 @@ fn median(point: &Point, name: &str) -> Cell {
         cell.class = "bad";
         cell.details.push(format!("missed{}", words::in_some_seeds(slo.missed, point)));
     }
+    if let Some(share) = slo.over_seeds {
+        cell.class = match share.met {
+            Some(true) => "good",
+            Some(false) => "bad",
+            None => "doubt",
+        };
+    }
     cell
 }
 
