@@ -21,6 +21,8 @@ pub const WATCH: &str = "WATCH";
 /// The number in `examined` of the operations that ended ok and are lost; absent if there are none.
 /// The anomalies name only some of them.
 pub const LOST_WRITES: &str = "lost writes";
+/// The number in `examined` of the anomalies that a checker found beyond those it lists; absent if there are none.
+pub const UNLISTED_ANOMALIES: &str = "unlisted anomalies";
 /// The number in `examined` of the acknowledged writes whose loss a run could not have shown; absent if there are none.
 pub const UNVERIFIED_WRITES: &str = "unverified writes";
 

@@ -100,10 +100,10 @@ impl Case<'_> {
             observed: matches!(purpose, Purpose::Observation | Purpose::Comparison),
             states: purpose == Purpose::Search,
             functions: is_swept,
-            figures: is_swept || purpose == Purpose::EarlySweep,
+            figures: is_swept || matches!(purpose, Purpose::EarlySweep | Purpose::Gate),
             is_one_of_many: !matches!(
                 purpose,
-                Purpose::Result | Purpose::Trace(_) | Purpose::Observation
+                Purpose::Result | Purpose::Gate | Purpose::Trace(_) | Purpose::Observation
             ),
             is_trial: purpose == Purpose::Trial,
             early: matches!(purpose, Purpose::Finding | Purpose::EarlySweep)
@@ -160,6 +160,8 @@ impl Case<'_> {
 pub enum Purpose {
     /// An ordinary result.
     Result,
+    /// An ordinary result, with the metrics that a sweep shows.
+    Gate,
     /// A result with this part of the trace. With texts, it also has all facts and the members' logs.
     Trace(TraceLevel),
     /// Also measures the SLOs and alerts of a broken variant. They do not affect the result.

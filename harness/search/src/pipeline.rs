@@ -14,6 +14,7 @@ use std::convert::identity;
 use std::ops::Range;
 use std::sync::Arc;
 
+use wrack_history::slo_terms::SloExemption;
 use wrack_history::{Run, Seed, Verdict};
 use wrack_runner::{Case, Purpose, Reached, result};
 
@@ -108,10 +109,11 @@ impl Plan {
 
     fn record(&self, case: Case<'_>, run: Run, reached: Reached) -> Executed {
         let may_be_partial = self.purpose == Purpose::EarlySweep && run.verdict == Verdict::Invalid;
-        // Nobody watches the metrics of a variant that only shows a bug beside the correct design.
-        let is_deliberate_bug = case.variant.anomaly.is_some()
-            && run.slos.is_empty()
-            && case.scenario.variants.iter().any(|variant| variant.anomaly.is_none());
+        // Nobody watches the metrics of a variant that is only there to show a bug.
+        let is_deliberate_bug = matches!(
+            case.scenario.slo_exemption(case.variant),
+            Some(SloExemption::Control | SloExemption::KnownBug)
+        );
         let has_traffic = self.measures_traffic && !is_deliberate_bug && !may_be_partial;
         let record = SweepRecord {
             group: self.group,

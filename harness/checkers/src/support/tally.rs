@@ -6,11 +6,11 @@ use hdrhistogram::Histogram;
 use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Distribution, Judgement, Operation, Share, SmolStr};
 
-use crate::ANOMALIES_MAX;
 use crate::explanation::is_excess;
 use crate::extent::census;
 pub(crate) use crate::support::anomaly::some_ids;
 use crate::support::words::list;
+use crate::{ANOMALIES_MAX, UNLISTED_ANOMALIES};
 
 pub(crate) trait KeepFirst {
     /// Adds an anomaly, and keeps the first [`ANOMALIES_MAX`] in time, in whatever order they are found.
@@ -22,6 +22,9 @@ impl KeepFirst for Judgement {
     fn keep_first(&mut self, anomaly: Anomaly) {
         census::note_anomaly(&anomaly);
         self.contradict(anomaly);
+        if self.anomalies.len() > ANOMALIES_MAX {
+            self.examine(UNLISTED_ANOMALIES, 1);
+        }
         if let Some(last) = self.anomalies.get(ANOMALIES_MAX).map(is_excess)
             && self.anomalies[..ANOMALIES_MAX].iter().all(|kept| is_excess(kept) != last)
         {

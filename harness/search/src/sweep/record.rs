@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wrack_checkers::explanation::{headline, is_excess};
+use wrack_checkers::{LOST_WRITES, UNLISTED_ANOMALIES};
 use wrack_coverage::FunctionCoverage;
 use wrack_history::event::late_recovery_ns;
 use wrack_history::figure::Figure;
 use wrack_history::outage_matrix::OutageCase;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::slo_terms::SloTarget;
-use wrack_history::{Run, Seed, SmolStr, Verdict};
+use wrack_history::{Judgement, Run, Seed, SmolStr, Verdict};
 use wrack_plain_text::asserted;
 use wrack_plain_text::objective::terms::NOT_MEASURED;
 use wrack_runner::states::Moment;
@@ -119,7 +120,7 @@ pub struct SweepRecord {
     /// The operations that ended ok; 0 in records of earlier versions.
     #[serde(default)]
     pub ok_operations: u64,
-    /// The input of the gate's metrics, if the plan asks for it and the variant must be valid.
+    /// The input of the gate's metrics, if the plan asks for it and the variant is not a deliberate bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<Traffic>,
     /// The simulated time, in virtual nanoseconds.
@@ -137,6 +138,9 @@ pub struct Unexpected {
     pub text: String,
     /// When clients could first observe it.
     pub at_ns: Option<u64>,
+    /// How many violations of this kind the run has. Records of earlier versions have no number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub violations: Option<u64>,
 }
 
 impl Unexpected {
@@ -146,11 +150,13 @@ impl Unexpected {
             let anomaly = run
                 .anomalies()
                 .find(|anomaly| anomaly.code == *code && is_excess(anomaly) == too_many)?;
+            let judgements = run.judgements.iter().filter(|judgement| judgement.code == *code);
             let suffix = if too_many { Breach::TOO_MANY } else { "" };
             Some(Self {
                 name: format!("{code}{suffix}"),
                 text: headline(anomaly).to_owned(),
                 at_ns: anomaly.at_ns,
+                violations: Some(judgements.map(|one| violations(one, too_many)).sum()),
             })
         };
         run.foreign
@@ -159,6 +165,17 @@ impl Unexpected {
             .flatten()
             .collect()
     }
+}
+
+/// The number of excesses, or else of the other violations. Unlisted anomalies are taken to be like the listed ones.
+fn violations(judgement: &Judgement, too_many: bool) -> u64 {
+    let Judgement { anomalies, examined, .. } = judgement;
+    if let Some(lost) = examined.get(LOST_WRITES).filter(|_| !too_many) {
+        return *lost;
+    }
+    let listed = anomalies.iter().filter(|anomaly| is_excess(anomaly) == too_many).count() as u64;
+    let unlisted = examined.get(UNLISTED_ANOMALIES).copied().unwrap_or(0);
+    listed + unlisted * listed / anomalies.len().max(1) as u64
 }
 
 fn only_collapsed(run: &Run) -> bool {
@@ -214,7 +231,8 @@ impl SweepRecord {
     /// The part of the record that follows from the result of the run.
     pub(crate) fn new(run: &Run, scenario: &Scenario, purpose: Purpose) -> Self {
         // Sightings need a timeline of the run, and only searches use them.
-        let has_sightings = !matches!(purpose, Purpose::Result | Purpose::Observation);
+        let has_sightings =
+            !matches!(purpose, Purpose::Result | Purpose::Gate | Purpose::Observation);
         let missed = run.slos.iter().find(|slo| slo.met == Some(false));
         Self {
             seed: run.whole_seed(),

@@ -137,8 +137,11 @@ impl Job<'_> {
         case: Case<'a>,
         context: Context,
     ) -> Result<GroupRun<'a>, Failure> {
-        let plan =
-            Plan { measures_traffic: true, ..Plan::new(case, case.scenario.seeds(self.seeds())) };
+        let plan = Plan {
+            purpose: Purpose::Gate,
+            measures_traffic: true,
+            ..Plan::new(case, case.scenario.seeds(self.seeds()))
+        };
         let mut observer =
             self.observer(PlannedGroup::of(case), context, Some(result::command(case, None)));
         let mut digests = Vec::new();

@@ -117,7 +117,12 @@ impl Job<'_> {
                 let Observed { scenario, variant, .. } = &observer.observed;
                 self.locations.add([scenario, variant, &name], location);
             }
-            example.record.unexpected.push(Unexpected { name, text, at_ns: None });
+            example.record.unexpected.push(Unexpected {
+                name,
+                text,
+                at_ns: None,
+                violations: None,
+            });
         }
         self.folder.offer(&example.run)?;
         if observer.add(&example.record) {

@@ -53,7 +53,7 @@ fn names_in_the_gate(metric: &str) -> Vec<&str> {
 /// All metrics that got worse share one finding. Half of the cases judge a stored sweep against a live baseline, and the others
 /// a live run against the baseline of a stored sweep.
 ///
-/// It does not apply to a variant that only shows a bug beside the correct design, to the general search of a system, to a
+/// It does not apply to a variant that is only there to show a bug, to the general search of a system, to a
 /// baseline of another release, or to the worst seed if more seeds ran than for the baseline.
 #[test]
 fn tier_ci_the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
@@ -62,8 +62,9 @@ fn tier_ci_the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
         let live = "case.toml --seeds 0..4";
         let [first, second] = if number % 4 < 2 { [live, "after"] } else { ["before", live] };
         let metrics_before = sweep(folder, &before, "before");
-        if wrack(folder, &format!("gate {first} --write-baseline baseline.json")).code != 0 {
-            println!("case {number} does not pass before the change");
+        let baseline = wrack(folder, &format!("gate {first} --write-baseline baseline.json"));
+        if baseline.code != 0 {
+            println!("case {number} does not pass before the change: {}", baseline.out);
             return Ok(());
         }
         let metrics_after = sweep(folder, &after, "after");

@@ -10,6 +10,8 @@ use wrack_scenario::{Minimum, Remarks, Scenario};
 /// Every second case has one of these designs, which have leaders, queues, replicas or caches.
 const CENTRAL: [&str; 7] =
     ["outbox", "crdt", "single-writer", "replicas", "raft", "projection", "cache"];
+/// Only some builds have these designs.
+const OPTIONAL: [&str; 3] = ["crdts", "raft-tikv", "yrs"];
 
 #[derive(Clone)]
 pub struct Case {
@@ -26,10 +28,12 @@ impl Case {
     pub fn before_and_after(number: u64) -> [Self; 2] {
         let catalogue = Catalogue::builtin();
         let names = catalogue.names();
+        let all = names.designs.iter().map(|design| design.name);
+        let all = Vec::from_iter(all.filter(|name| !OPTIONAL.contains(name)));
         let turn = number as usize / 2;
         let design = match number % 2 {
             0 => CENTRAL[turn % CENTRAL.len()],
-            _ => names.designs[turn % names.designs.len()].name,
+            _ => all[turn % all.len()],
         };
         let search = wrack_scenario::search(names.design(design).unwrap(), &names).unwrap();
         let mut search = wrack_scenario::read("search.toml", &search, &names).unwrap();
@@ -52,6 +56,8 @@ impl Case {
     fn around(mut scenario: Scenario, names: &Names, stream: &mut Stream) -> Self {
         scenario.seed = None;
         scenario.swarm = None;
+        scenario.sessions = None;
+        scenario.patience.clients = 0;
         scenario.variants.truncate(1);
         scenario.faults.clear();
         scenario.stays_down.clear();
