@@ -10,6 +10,7 @@ use std::cmp::Reverse;
 
 use wrack_history::gate::{Case, Class, Finding, GATE_FORMAT, Gate, Level};
 use wrack_history::sort::OrderBy;
+use wrack_plain_text::text;
 use wrack_scenario::regression::Notice;
 use wrack_scenario::{Allowance, Date, Policy};
 use wrack_search::sweep::Breach;
@@ -22,6 +23,9 @@ use crate::problem::Problem;
 
 /// A finding that is absent with a smaller probability than this counts as resolved.
 const CHANCE: f64 = 0.05;
+
+/// The name of the notes on SLOs.
+const SLO_NOTE: &str = "SLOs";
 
 /// Why an SLO or liveness does not fail the gate yet.
 const CORRECTED: &str = " (Wrack has corrected how it measures since the baseline was written; with a new \
@@ -107,6 +111,9 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
     let mut findings = doubts(known, group);
     findings.extend(undecided(known, group));
     findings.extend(group.notices.iter().filter_map(of_variations));
+    findings.extend(
+        group.slo_notes.iter().map(|note| plain(Level::Note, Class::Policy, SLO_NOTE, note)),
+    );
     if let Some(limits) = &group.limits {
         let text = format!("`[system.search]` has narrowed the search: {limits}");
         findings.push(plain(Level::Note, Class::Policy, "search", &text));
@@ -377,6 +384,7 @@ fn whole(known: &Known<'_>, observed: &[Observed]) -> Vec<Finding> {
     if known.is_upgraded() {
         findings.push(plain(Level::Warning, Class::Metric, "baseline", UPGRADED));
     }
+    findings.extend(skipped_slos(observed));
     // A release can rename or remove built-in scenarios and variants.
     let if_missing = if known.is_upgraded() { Level::Warning } else { Level::Unknown };
     for group in known.baseline.iter().flat_map(|baseline| &baseline.groups) {
@@ -402,6 +410,21 @@ fn whole(known: &Known<'_>, observed: &[Observed]) -> Vec<Finding> {
         }
     }
     findings
+}
+
+/// One note for all variants whose SLOs are not judged. A gate can have hundreds of them.
+fn skipped_slos(observed: &[Observed]) -> Option<Finding> {
+    const NAMED_MAX: usize = 3;
+    let skipping = observed.iter().filter(|group| group.skips_slos);
+    let names = text::first_few(
+        skipping.map(|group| text::case(&group.scenario, &group.variant)),
+        NAMED_MAX,
+    );
+    if names.is_empty() {
+        return None;
+    }
+    let text = format!("not judged, as these variants are meant to fail: {}", text::list(&names));
+    Some(plain(Level::Note, Class::Policy, SLO_NOTE, &text))
 }
 
 fn allowance<'a>(policy: &'a Policy, group: &Observed, name: &str) -> Option<&'a Allowance> {

@@ -76,6 +76,10 @@ pub struct Observed {
     pub may_differ: bool,
     /// Whether missed and unknown objectives are only warnings.
     pub excuses_objectives: bool,
+    /// Whether the scenario has SLOs that are not judged for this variant.
+    pub skips_slos: bool,
+    /// What a reader must know about the SLOs, besides the findings.
+    pub slo_notes: Vec<String>,
     /// Whether worse metrics and stalls of the machine are only warnings.
     pub excuses_times: bool,
     /// Runs in which only LIVE is unknown, because the machine stalled, with the reason of the first one.

@@ -8,6 +8,7 @@ use wrack_history::run::Slo;
 use wrack_history::setting::percent_beside;
 use wrack_history::{Seed, Verdict};
 use wrack_scenario::regression::Notice;
+use wrack_search::group::{Group, ObjectiveSummary};
 use wrack_search::pipeline::PlannedGroup;
 use wrack_search::sweep::{SweepRecord, Tally};
 
@@ -36,7 +37,7 @@ impl Observer {
             variant: planned.variant.clone(),
             expected: tally.group().expected.clone(),
             pins_seed: planned.seed.is_some(),
-            excuses_objectives: planned.excuses_objectives,
+            excuses_objectives: !tally.group().objectives_decide,
             path: context.path,
             line: context.line,
             is_built_in: context.is_built_in,
@@ -89,10 +90,13 @@ impl Observer {
             let doubt = record.doubts.first().map_or("no reason given", String::as_str);
             note(unknown_finding(observed, record), doubt);
         }
-        if observed.expected != "valid" {
+        if !tally.group().slo_terms.are_measured() {
             return is_first;
         }
-        if record.verdict == Verdict::Invalid && record.foreign.is_empty() {
+        if observed.expected == "valid"
+            && record.verdict == Verdict::Invalid
+            && record.foreign.is_empty()
+        {
             let seen = observed.seen.entry(Problem::Invalid.name()).or_default();
             note(seen, "a checker reports a violation without an anomaly");
         }
@@ -141,13 +145,17 @@ impl Observer {
         }
         let group = self.tally.group();
         let mut observed = self.observed;
+        observed.skips_slos = !group.slo_terms.are_measured();
+        if !observed.skips_slos {
+            observed.slo_notes = slo_notes(group);
+        }
         for objective in group.objectives() {
             let reason = objective.reason.unwrap_or_default();
             if objective.standing == Standing::Unknown {
                 observed.undecided.insert(objective.name, reason);
             } else if objective.standing == Standing::NotAsExpected {
                 let mut seen = self.against.remove(&objective.name).unwrap_or_default();
-                if seen.text.is_empty() {
+                if seen.text.is_empty() || objective.over_seeds.is_some() {
                     seen.text = reason;
                 }
                 observed.seen.insert(Problem::Objective(&objective.name).name(), seen);
@@ -169,6 +177,20 @@ impl Observer {
         };
         Observed { seeds: group.seeds, found: group.found, share, missing, ..observed }
     }
+}
+
+/// What a pass would hide: how the SLOs count, and the result of those that pass although something went wrong.
+fn slo_notes(group: &Group) -> Vec<String> {
+    let mut passed = group.objectives();
+    passed.retain(|slo| {
+        let is_ordinary =
+            group.expected == "valid" && slo.over_seeds.is_none() && slo.met == group.seeds;
+        slo.standing == Standing::AsExpected && !is_ordinary
+    });
+    let line = |slo: &ObjectiveSummary| {
+        format!("{} {}: {}; {}", slo.name, slo.objective, slo.seeds(), slo.figure())
+    };
+    passed.iter().map(line).chain(group.notes()).collect()
 }
 
 fn add_seed(seen: &mut Seen, seed: &Seed, text: &str, replay: Option<String>) {

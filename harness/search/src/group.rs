@@ -46,7 +46,7 @@ pub struct Group {
     pub objectives_decide: bool,
     /// How the SLOs of the scenario apply to the variant.
     pub slo_terms: SloTerms,
-    /// Whether a guide chose the seeds: then shares of seeds have no statistical meaning.
+    /// Whether a guide chose the seeds, or the scenario fixes its seed: then shares of seeds have no statistical meaning.
     pub(crate) is_guided: bool,
     /// The number of valid seeds that had too few reads or overlaps to test consistency.
     barely_tested: u64,

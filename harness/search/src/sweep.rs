@@ -212,7 +212,7 @@ impl Tally {
 
     /// Sets whether a guide chose the seeds.
     pub fn guided(mut self, guided: bool) -> Self {
-        self.group.is_guided = guided;
+        self.group.is_guided |= guided;
         self
     }
 

@@ -83,7 +83,10 @@ impl Scenario {
             variant.expected() == *code
                 && self.slos.iter().any(|slo| slo.metric == *metric && slo.allows_none())
         };
-        let is_incident = variant.expects_outage() || COUNTED.iter().any(is_forbidden);
+        // Without alternatives, a limit of zero is a target like any other: tightening an SLO must not switch it off.
+        let is_compared = !self.alternatives.is_empty();
+        let is_incident =
+            variant.expects_outage() || is_compared && COUNTED.iter().any(is_forbidden);
         is_incident.then_some(SloExemption::Incident)
     }
 

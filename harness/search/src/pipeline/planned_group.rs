@@ -65,6 +65,7 @@ impl PlannedGroup {
             ..SloTerms::default()
         });
         group.objectives_decide = !self.excuses_objectives && group.slo_terms.exemption.is_none();
+        group.is_guided = self.seed.is_some();
         let mut codes = self.follows.clone();
         codes.insert(self.expected.as_str().into());
         Tally::new(group, codes, self.coverage.clone())

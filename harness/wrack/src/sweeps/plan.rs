@@ -181,7 +181,7 @@ impl Plan {
         self.grid.as_ref().is_some_and(|grid| grid.points[group].permits(code))
     }
 
-    pub(super) fn is_guided(&self) -> bool {
+    pub fn is_guided(&self) -> bool {
         self.guided
     }
 
@@ -239,7 +239,7 @@ impl Plan {
                 .skipping(self.skipped_in(index))
                 .run_by(self.commands.get(index).cloned())
                 // Chosen seeds, like the single seed of a scenario file, do not represent the share of all seeds.
-                .guided(self.guided || group.seed.is_some())
+                .guided(self.guided)
         };
         self.groups.iter().enumerate().map(tally).collect()
     }

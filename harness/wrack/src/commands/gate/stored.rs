@@ -67,7 +67,7 @@ impl Job<'_> {
                 self.observer(group.clone(), context, plan.commands.get(index).cloned());
             observer.observed.is_stored = true;
             // A gate never passes a sweep that was itself unknown.
-            observer.tally = observer.tally.requiring_coverage();
+            observer.tally = observer.tally.requiring_coverage().guided(plan.is_guided());
             match search {
                 Some(search) => self.explain_all(&mut observer, &own, search.case())?,
                 None => own
