@@ -39,9 +39,19 @@ type Stored<'a> = BTreeMap<&'a SmolStr, Vec<(u64, NodeIndex, u64)>>;
 impl Reports<'_> {
     /// When another node applied the event.
     fn applied_ns(&self, queued: &FactRecord) -> Option<u64> {
-        let later =
-            self.effects.values().filter(|(_, one)| one.node != queued.node && one.ns >= queued.ns);
-        later.map(|(_, one)| one.ns).min()
+        self.later_effects(queued).map(|effect| effect.ns).min()
+    }
+
+    /// The effects at other nodes since the event was queued.
+    fn later_effects(&self, queued: &FactRecord) -> impl Iterator<Item = &FactRecord> {
+        let effects = self.effects.values().map(|(_, effect)| *effect);
+        effects.filter(move |effect| effect.node != queued.node && effect.ns >= queued.ns)
+    }
+
+    /// Whether one of these nodes had already applied the event when it was queued, and will drop it as a duplicate.
+    fn was_applied_before(&self, queued: &FactRecord, consumers: &BTreeSet<NodeIndex>) -> bool {
+        let mut effects = self.effects.values();
+        effects.any(|(_, effect)| effect.ns < queued.ns && consumers.contains(&effect.node))
     }
 
     /// When another node stored its effect, or a newer version of the key.
@@ -100,15 +110,20 @@ impl Queues {
     fn follow(&mut self, run: &Run, all: &BTreeMap<u64, Reports<'_>>, stored: &Stored<'_>) {
         let events =
             || all.values().flat_map(|one| one.queued.values().map(move |queued| (one, queued)));
+        let effects = events().flat_map(|(one, queued)| one.later_effects(queued));
+        let consumers: BTreeSet<_> = effects.map(|effect| effect.node).collect();
         let has_consumers = match self.effects.len() {
             0 => promises_effects(run),
-            _ => events().any(|(one, queued)| one.applied_ns(queued).is_some()),
+            _ => !consumers.is_empty(),
         };
         let has_copies = events().any(|(one, queued)| one.copied_ns(queued, stored).is_some());
         let refused = run.history.operations.iter().filter(|one| one.result == Value::Bool(false));
         let refused = BTreeSet::from_iter(refused.map(|one| one.id));
         for (operation, one) in all {
             for (queue, queued) in &one.queued {
+                if one.was_applied_before(queued, &consumers) {
+                    continue;
+                }
                 let taken_ns = one.taken_ns.get(queue).copied();
                 let (consumed_ns, arrived_ns) = match one.applied_ns(queued) {
                     None if refused.contains(operation) => (taken_ns, taken_ns),
@@ -196,6 +211,12 @@ mod tests {
         let queues = queues("MISS", &facts);
         assert_eq!(queues.arrived, [Delay::new(10, Some(25))]);
         assert_eq!(queues.duplicates().to_string(), "50% (1 of 2)");
+    }
+
+    #[test]
+    fn an_event_that_its_consumer_has_already_applied_does_not_wait() {
+        let facts = [(5, effect(1, 1)), (10, queued(1)), (10, queued(2)), (20, effect(2, 2))];
+        assert_eq!(queues("MISS", &facts).arrived, [Delay::new(10, Some(20))]);
     }
 
     #[test]

@@ -25,14 +25,16 @@
 //! PostgreSQL, and show there what the variants do here.
 //!
 //! # Limits
-//! The monitor is a single point of failure for failovers, not for data: without it, the last primary continues. Reads
+//! The monitor is a single point of failure for automatic failovers, not for data: without it, the last primary continues,
+//! and an operator can still promote a replica. That replica then fences the others itself. Reads
 //! cost as much as writes. Read replicas for sessions are a design of their own, `replicas`.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use wrack_design_kit::declare::Parameter;
-use wrack_design_kit::{MILLISECOND, Node, SECOND, calls, crash_recovery, design, join};
+use wrack_design_kit::{MILLISECOND, Node, SECOND, calls, crash_recovery, design};
 use wrack_history::Setting;
 use wrack_history::catalogue::{NamedDoc, ParameterKind};
 use wrack_sim::NodeId;
@@ -140,8 +142,11 @@ impl Parameter for FirstPrimary {
 }
 
 calls! {
-    /// Joins this epoch, to accept nothing from earlier ones. Returns the end of the durable log.
-    Fence { epoch: u64 } -> Option<Place>;
+    /// Joins this epoch, to accept nothing from earlier ones. Only the first caller of an epoch succeeds, so that the
+    /// monitor and an operator cannot promote two databases in the same epoch.
+    Fence { epoch: u64 } -> Fenced;
+    /// Returns where a log with this history parts from the own log, and the entries from there on.
+    Fetch { epoch: u64, history: Vec<Place> } -> (usize, Vec<Entry>);
     /// The log of the primary after a position; the entries up to `committed` are on enough disks. Returns the history of
     /// the durable log.
     Stream { epoch: u64, after: usize, entries: Vec<Entry>, committed: usize } -> Vec<Place>;
@@ -160,62 +165,75 @@ const ANSWER_NS: u64 = 200 * MILLISECOND;
 const CHECK_NS: u64 = 100 * MILLISECOND;
 const REPORTS_NS: u64 = 5 * SECOND;
 
+/// The answer to [`Fence`].
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+enum Fenced {
+    /// The database has joined the epoch, and its durable log ends here.
+    Joined(Option<Place>),
+    /// The database was already in this epoch or a later one, whose primary it may know.
+    Taken { epoch: u64, primary: Option<NodeId> },
+}
+
+/// The result of an attempt to begin an epoch.
+enum Fencing {
+    /// A majority has joined it. This is the most advanced of them, so it has every acknowledged write.
+    Begun(NodeId),
+    /// Somebody else has begun this epoch or a later one.
+    Taken {
+        epoch: u64,
+        primary: Option<NodeId>,
+    },
+    NoMajority,
+}
+
 async fn monitor(node: &Node, rules: Rules) {
-    let promoted = Cell::new(None);
-    join!(
-        replace_primaries(node, rules, &promoted),
-        node.on_control(promote::CONTROL.name, async |settings| promoted
-            .set(promote::successor(&settings))),
-    );
-}
-
-/// A failover that an operator has asked for.
-#[derive(Clone, Copy)]
-struct Forced {
-    from: NodeId,
-    to: NodeId,
-}
-
-async fn replace_primaries(node: &Node, rules: Rules, promoted: &Cell<Option<NodeId>>) {
-    let mut forced = None;
-    let last: u64 = node.cell(EPOCH).expect("the disk of the monitor is sound").unwrap_or(0);
+    let mut epoch: u64 = node.cell(EPOCH).expect("the disk of the monitor is sound").unwrap_or(0);
     let mut report_due_ns = node.now() + REPORTS_NS;
-    for epoch in last + 1.. {
+    loop {
+        epoch += 1;
         node.put(EPOCH, &epoch);
-        if node.sync().await.is_ok()
-            && let Some(primary) = fence(node, epoch, rules, forced.take()).await
-        {
-            let stays = || promoted.get().is_none_or(|successor| successor == primary);
-            watch(node, rules, Term { primary, epoch }, stays, &mut report_due_ns).await;
-            forced =
-                promoted.take().filter(|to| *to != primary).map(|to| Forced { from: primary, to });
-            if forced.is_none() {
-                node.sometimes("the primary is gone");
+        if node.sync().await.is_err() {
+            continue;
+        }
+        let primary = match fence(node, epoch, rules).await {
+            // In the first epoch all logs are empty, so any database can lead.
+            Fencing::Begun(best) if epoch == 1 => {
+                Some(rules.first_leader.map_or(best, |first| first.0))
             }
+            Fencing::Begun(best) => Some(best),
+            // An operator has promoted a database, which the monitor watches from now on.
+            Fencing::Taken { epoch: later, primary } => {
+                epoch = later;
+                primary
+            }
+            Fencing::NoMajority => None,
+        };
+        if let Some(primary) = primary {
+            watch(node, rules, Term { primary, epoch }, &mut report_due_ns).await;
+            node.sometimes("the primary is gone");
         }
     }
 }
 
-/// Makes a majority join an epoch, and returns the most advanced of them. It has every acknowledged write.
-/// A forced failover leaves out the old primary, and prefers the operator's choice if no other log is longer.
-async fn fence(node: &Node, epoch: u64, rules: Rules, forced: Option<Forced>) -> Option<NodeId> {
-    let mut databases = node.all(DATABASES);
-    databases.retain(|database| forced.is_none_or(|forced| forced.from != *database));
+/// Tries to make a majority join an epoch.
+async fn fence(node: &Node, epoch: u64, rules: Rules) -> Fencing {
     let ends = RefCell::new(BTreeMap::new());
+    let taken = Cell::new(None);
     let is_minority = || ends.borrow().len() <= rules.databases / 2;
-    let fencing = node.share(databases, rules.databases, async |database| {
-        let end = node.call_within(node.timeout_ns(FENCE_NS), database, Fence { epoch }).await?;
-        ends.borrow_mut().insert(database, end)
+    let fencing = node.share(node.all(DATABASES), rules.databases, async |database| {
+        match node.call_within(node.timeout_ns(FENCE_NS), database, Fence { epoch }).await? {
+            Fenced::Joined(end) => _ = ends.borrow_mut().insert(database, end),
+            Fenced::Taken { epoch, primary } => taken.set(taken.get().max(Some((epoch, primary)))),
+        }
+        Some(())
     });
     node.during(is_minority, fencing).await;
-    (!is_minority()).then_some(())?;
-    // In the first epoch all logs are empty, so any database can lead.
-    if let Some(FirstPrimary(first)) = rules.first_leader.filter(|_| epoch == 1) {
-        return Some(first);
+    if is_minority() {
+        let taken = taken.get().map(|(epoch, primary)| Fencing::Taken { epoch, primary });
+        return taken.unwrap_or(Fencing::NoMajority);
     }
-    let is_chosen = |database| forced.is_some_and(|forced| forced.to == database);
-    let best = ends.take().into_iter().max_by_key(|(database, end)| (*end, is_chosen(*database)));
-    best.map(|(database, _)| database)
+    let best = ends.take().into_iter().max_by_key(|(_, end)| *end);
+    Fencing::Begun(best.expect("a majority has answered").0)
 }
 
 struct Term {
@@ -223,20 +241,14 @@ struct Term {
     epoch: u64,
 }
 
-/// Returns once the primary has not answered for the time `patience`, or no longer `stays`. Meanwhile it requests the reports.
-async fn watch(
-    node: &Node,
-    rules: Rules,
-    Term { primary, epoch }: Term,
-    stays: impl Fn() -> bool,
-    report_due_ns: &mut u64,
-) {
+/// Returns once the primary has not answered for the time `patience`. Meanwhile it requests the reports.
+async fn watch(node: &Node, rules: Rules, Term { primary, epoch }: Term, report_due_ns: &mut u64) {
     let reader = match rules.variant {
         Variant::AnalyticsOnPrimary => primary,
         _ => NodeId((primary.0 + 1) % rules.databases as u16),
     };
     let mut answered_ns = node.now();
-    while node.now() < answered_ns + rules.patience && stays() {
+    while node.now() < answered_ns + rules.patience {
         if node.call_within(node.timeout_ns(ANSWER_NS), primary, Lead { epoch }).await.is_some() {
             answered_ns = node.now();
         }

@@ -41,8 +41,9 @@ use wrack_design_kit::{
 use wrack_history::catalogue::{NamedDoc, ParameterKind};
 use wrack_history::fact::Reported;
 use wrack_history::{Fact, Setting, SmolStr};
-use wrack_sim::{Reply, Request};
+use wrack_sim::{NodeId, Reply, Request};
 
+mod connection;
 mod delivery;
 mod relay;
 mod retry;
@@ -164,6 +165,12 @@ design! {
         /// with slow links
         redelivery: u64 = duration(500 * MILLISECOND)
             .drawn_from(200 * MILLISECOND as i64, 500 * MILLISECOND as i64),
+        /// how often the broker checks its connection to the consumer, so that it need not wait for `redelivery` after a
+        /// restart or a lost message; 0s is never, and Wrack sets it if it raises `redelivery` for a busy consumer
+        heartbeat: u64 = duration(0),
+        /// whether a restart frees the rows that a relay has claimed, without waiting for `timeout` and `lease`; Wrack
+        /// sets it if it raises them for a busy broker
+        reconnect: bool = flag(false),
         /// how long a relay waits for the order service or the broker; the default grows with slow links
         timeout: u64 = duration(200 * MILLISECOND),
         /// how long a row waits after its publication times out, doubled after each further timeout; by default, it
@@ -222,6 +229,10 @@ calls! {
     Deliver { events: BTreeMap<u64, Event> } -> ();
     /// The consumer has these events on its disk.
     Acknowledge { offsets: Vec<u64> } -> ();
+    /// The sender has a new connection, and has dropped whatever was in flight on its previous one.
+    Connect {} -> ();
+    /// The consumer sends this back once it has worked through the deliveries before it.
+    Heartbeat { sent_ns: u64 } -> ();
 }
 
 /// The queue in the facts `queued` and `taken`.
@@ -241,6 +252,11 @@ enum Transaction {
     Fail {
         rows: Vec<u64>,
     },
+    /// An order of the variant `dual_write`. It gets its row only when a release with an outbox reads the log.
+    PlaceWithoutRow {
+        order: Arc<Request>,
+        placed_ns: u64,
+    },
 }
 
 struct Orders {
@@ -258,12 +274,20 @@ struct Scheduled {
     due_ns: Cell<u64>,
     /// Whether it was handed out since its last failure, so that a duplicated report counts once.
     is_out: Cell<bool>,
+    /// The relay that claimed it last.
+    holder: Cell<Option<NodeId>>,
     failures: u32,
 }
 
 impl Scheduled {
     fn new(event: Event) -> Self {
-        Self { event, due_ns: Cell::new(0), is_out: Cell::new(false), failures: 0 }
+        Self {
+            event,
+            due_ns: Cell::new(0),
+            is_out: Cell::new(false),
+            holder: Cell::new(None),
+            failures: 0,
+        }
     }
 
     /// The event if it is due. It is then due again after `wait_ns`.
@@ -296,13 +320,16 @@ impl State for Orders {
     type Outcome = Option<Event>;
 
     fn apply(&mut self, transaction: Transaction, node: &Node) -> Option<Event> {
+        let has_row = self.rules.variant != Variant::DualWrite
+            || matches!(transaction, Transaction::Place { .. });
         match transaction {
-            Transaction::Place { order, placed_ns } => {
+            Transaction::Place { order, placed_ns }
+            | Transaction::PlaceWithoutRow { order, placed_ns } => {
                 (self.machine.sessions.recall(order.idempotency) == Recall::New).then_some(())?;
                 self.machine.execute(&order);
                 self.count += 1;
                 let event = Event { row: self.count, order, placed_ns };
-                if self.rules.variant != Variant::DualWrite {
+                if has_row {
                     node.note(Fact::Queued {
                         queue: QUEUE,
                         operation: event.order.tag.operation(),
@@ -339,11 +366,22 @@ async fn orders(node: &Node, rules: Rules) {
         Variant::DeadRelay => u64::MAX,
         _ => rules.lease,
     };
-    let claim = async |Claim {}, _| {
+    let claim = async |Claim {}, relay| {
         let outbox = &store.get().outbox;
-        let free = outbox.values().filter_map(|row| row.take(node, lease_ns));
-        Some(free.take(rules.batch).collect())
+        let claim =
+            |row: &Scheduled| row.take(node, lease_ns).inspect(|_| row.holder.set(Some(relay)));
+        Some(outbox.values().filter_map(claim).take(rules.batch).collect())
     };
+    let release = async |Connect {}, relay| {
+        if rules.variant != Variant::DeadRelay {
+            let outbox = &store.get().outbox;
+            let claimed =
+                outbox.values().filter(|row| row.is_out.get() && row.holder.get() == Some(relay));
+            claimed.for_each(|row| row.due_ns.set(0));
+        }
+        None
+    };
+    relay::announce_start(node, rules);
     let fail = async |Fail { mut rows }, _| {
         rows.retain(|row| store.get().outbox.get(row).is_some_and(|row| row.is_out.take()));
         store.write(Transaction::Fail { rows }).await.map(drop)
@@ -355,7 +393,11 @@ async fn orders(node: &Node, rules: Rules) {
         let key = request.idempotency;
         if store.get().machine.sessions.recall(key) == Recall::New {
             node.failpoint("outbox.received");
-            let place = Transaction::Place { order: request, placed_ns: node.wall() };
+            let place = if has_outbox {
+                Transaction::Place { order: request, placed_ns: node.wall() }
+            } else {
+                Transaction::PlaceWithoutRow { order: request, placed_ns: node.wall() }
+            };
             if let Some(event) = store.write(place).await? {
                 node.log(|| {
                     format!(
@@ -377,6 +419,7 @@ async fn orders(node: &Node, rules: Rules) {
         node.serve(serve),
         node.on(claim),
         node.on(fail),
+        node.on(release),
         node.on(async |Mark { rows }, _| store.write(Transaction::Mark { rows }).await.map(drop)),
     );
 }

@@ -113,6 +113,8 @@ wrack_sim::timers! {
         Reconfigure,
         /// A node that was asked to stop gives up waiting, and exits.
         Stop,
+        /// A node that an operator promotes stops waiting for the leader to hand over.
+        Promote,
     }
 }
 
@@ -151,6 +153,8 @@ pub struct Raft {
     leader_active_until_ns: u64,
     /// The node to which this leader transfers its leadership.
     transferring: Option<NodeId>,
+    /// The term in which an operator last promoted this node.
+    promoted_in_term: u64,
     /// Highest index known to be committed.
     commit: u64,
     machine: Machine,
@@ -194,6 +198,7 @@ impl Raft {
             lease,
             leader_active_until_ns: 0,
             transferring: None,
+            promoted_in_term: 0,
             hard: HardState::default(),
             log: Log::default(),
             role: Role::Follower { leader: None },
@@ -361,6 +366,7 @@ impl Node for Raft {
             Timer::Reconfigure => self.reconfigure(cx),
             Timer::Heartbeat => self.heartbeat(cx),
             Timer::Stop => self.exit(cx),
+            Timer::Promote => self.on_timeout_now(self.promoted_in_term, cx),
         }
         self.finish_step(cx);
     }
@@ -370,11 +376,12 @@ impl Node for Raft {
             self.begin_stop(cx);
             self.finish_step(cx);
         }
-        let is_promoted = control.name == crate::promote::CONTROL.name
+        if control.name == crate::promote::CONTROL.name
             && !control.is_over
-            && crate::promote::successor(&control.settings) == Some(cx.id());
-        if is_promoted && self.membership.current().contains(&cx.id()) {
-            self.on_timeout_now(self.hard.term, cx);
+            && let Some(successor) = crate::promote::successor(&control.settings)
+            && self.membership.current().contains(&successor)
+        {
+            self.promote(successor, cx);
             self.finish_step(cx);
         }
     }

@@ -1,4 +1,4 @@
-//! A database: primary or replica, as the monitor decides.
+//! A database: primary or replica, as the monitor or an operator decides.
 //!
 //! - *Durable before visible.* What a node reports to others is on its disk.
 //! - *Committed before answered.* The primary answers a request once a majority has it on disk. Reads are entries of
@@ -18,20 +18,28 @@ use wrack_history::Fact;
 use wrack_history::fact::Reported;
 use wrack_sim::{NodeId, Reply, Request};
 
-use super::log::{Change, Log, Place, common, history, matching};
-use super::{DATABASES, Fence, Lead, Report, Rules, Stream, Variant};
+use super::log::{Change, Entry, Log, Place, common, history, matching};
+use super::{
+    DATABASES, Fence, Fenced, Fencing, Fetch, Lead, Report, Rules, Stream, Variant, fence,
+};
+use crate::promote;
 
 /// The interval at which a primary sends to a replica without news or without an answer.
 const STREAM_NS: u64 = 50 * MILLISECOND;
 const STREAM_ENTRIES_MAX: usize = 1_000;
 /// After this time without replicas, the variant `falls_back_to_async` continues alone.
 const ALONE_NS: u64 = SECOND;
+/// How often a database tries to take over after an operator has promoted it.
+const TAKEOVER_ATTEMPTS: usize = 3;
 
 struct Database<'a> {
     node: &'a Node,
     rules: Rules,
     log: GroupCommit<'a, Log>,
     epoch: Cell<u64>,
+    /// The newest epoch for which it has accepted a fence, even if that is not durable yet, and who asked for it.
+    fenced: Cell<u64>,
+    fenced_by: Cell<Option<NodeId>>,
     /// The result of the committed entries, and their number.
     machine: RefCell<Machine>,
     committed: Cell<usize>,
@@ -52,12 +60,31 @@ pub(super) async fn run(node: &Node, rules: Rules) {
     let log = GroupCommit::recover(node, Log::default());
     let (epoch, reported) = (Cell::new(log.get().epoch), Cell::new((0, 0)));
     let (machine, committed, leader, busy) = Default::default();
-    let this = Database { node, rules, log, epoch, machine, committed, leader, busy };
+    let this = Database {
+        node,
+        rules,
+        log,
+        epoch,
+        fenced: Cell::new(0),
+        fenced_by: Cell::new(None),
+        machine,
+        committed,
+        leader,
+        busy,
+    };
     node.note(Reported::Reset.into());
     join!(
-        node.on(async |Fence { epoch }, _| {
+        node.on(async |Fence { epoch }, caller| this.accept_fence(epoch, caller).await),
+        node.on(async |Fetch { epoch, history }, _| {
             this.join(epoch).await?;
-            Some(history(&this.log.get().entries).first().copied())
+            let entries = &this.log.get().entries;
+            let after = common(entries, &history);
+            Some((after, entries[after..].to_vec()))
+        }),
+        node.on_control(promote::CONTROL.name, async |settings| {
+            if promote::successor(&settings) == Some(node.id()) {
+                this.take_over().await;
+            }
         }),
         node.on(async |Lead { epoch }, _| this.promote(epoch).await),
         node.on(async |stream, primary| this.follow(stream, primary).await),
@@ -107,6 +134,45 @@ impl Database<'_> {
         (epoch == self.epoch.get()).then_some(())
     }
 
+    async fn accept_fence(&self, epoch: u64, caller: NodeId) -> Option<Fenced> {
+        self.busy.take(self.node).await;
+        let newest = self.epoch.get().max(self.fenced.get());
+        let is_duplicate = epoch == self.fenced.get() && self.fenced_by.get() == Some(caller);
+        if epoch <= newest && !is_duplicate {
+            let primary = self.leader.get().filter(|_| self.epoch.get() == newest);
+            return Some(Fenced::Taken { epoch: newest, primary });
+        }
+        self.fenced.set(epoch);
+        self.fenced_by.set(Some(caller));
+        self.join(epoch).await?;
+        Some(Fenced::Joined(history(&self.log.get().entries).first().copied()))
+    }
+
+    /// Carries out an operator's failover, without the monitor. It needs a majority, like any other failover.
+    async fn take_over(&self) {
+        let mut newest = 0;
+        for _ in 0..TAKEOVER_ATTEMPTS {
+            if self.is_primary() && self.epoch.get() >= newest {
+                return;
+            }
+            let epoch = newest.max(self.epoch.get()).max(self.fenced.get()) + 1;
+            match fence(self.node, epoch, self.rules).await {
+                Fencing::Begun(best) => _ = self.catch_up_and_lead(epoch, best).await,
+                Fencing::Taken { epoch, .. } => newest = epoch,
+                Fencing::NoMajority => {}
+            }
+        }
+    }
+
+    /// Copies the entries that only the most advanced database has, so that no acknowledged write is lost.
+    async fn catch_up_and_lead(&self, epoch: u64, best: NodeId) -> Option<()> {
+        self.join(epoch).await?;
+        let history = history(&self.log.get().entries);
+        let (after, entries) = self.node.call(best, Fetch { epoch, history }).await?;
+        self.copy(epoch, after, entries).await?;
+        self.promote(epoch).await
+    }
+
     async fn promote(&self, epoch: u64) -> Option<()> {
         self.join(epoch).await?;
         if self.is_primary() {
@@ -135,25 +201,32 @@ impl Database<'_> {
     }
 
     async fn follow(&self, stream: Stream, primary: NodeId) -> Option<Vec<Place>> {
-        let Stream { epoch, after, mut entries, committed } = stream;
+        let Stream { epoch, after, entries, committed } = stream;
         self.join(epoch).await?;
         self.leader.set(Some(primary));
-        let known = matching(self.log.get().entries.get(after..).unwrap_or_default(), &entries);
-        let (first, end) = (after + known, after + entries.len());
-        if first < end {
-            if first < self.log.get().entries.len() {
-                self.node.sometimes("a former primary discards what was never acknowledged");
-            }
-            // Only a broken variant discards committed entries.
-            if first < self.committed.get() {
-                self.machine.take();
-                self.committed.take();
-                self.node.note(Reported::Reset.into());
-            }
-            self.write(epoch, Change::Follow(first, entries.split_off(known))).await?;
-        }
+        let end = after + entries.len();
+        self.copy(epoch, after, entries).await?;
         self.apply(committed.min(end), usize::MAX);
         Some(history(&self.log.get().entries))
+    }
+
+    /// Writes the entries of another log that follow a position, and discards its own entries that differ.
+    async fn copy(&self, epoch: u64, after: usize, mut entries: Vec<Entry>) -> Option<()> {
+        let known = matching(self.log.get().entries.get(after..).unwrap_or_default(), &entries);
+        if known == entries.len() {
+            return Some(());
+        }
+        let first = after + known;
+        if first < self.log.get().entries.len() {
+            self.node.sometimes("a former primary discards what was never acknowledged");
+        }
+        // Only a broken variant discards committed entries.
+        if first < self.committed.get() {
+            self.machine.take();
+            self.committed.take();
+            self.node.note(Reported::Reset.into());
+        }
+        self.write(epoch, Change::Follow(first, entries.split_off(known))).await
     }
 
     /// Streams to all replicas, and commits, for ever.

@@ -7,7 +7,11 @@ use serde::{Deserialize, Serialize};
 use wrack_design_kit::{GroupCommit, Node, State, join};
 use wrack_history::{Fact, Settings};
 
-use super::{Acknowledge, BROKER, CONSUMER, Deliver, Event, Publish, Rules, Scheduled, Variant};
+use super::connection::Connection;
+use super::{
+    Acknowledge, BROKER, CONSUMER, Connect, Deliver, Event, Heartbeat, Publish, Rules, Scheduled,
+    Variant,
+};
 
 const OUTAGE: &str = "bus-outage";
 
@@ -50,6 +54,13 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
     let topic =
         GroupCommit::recover(node, Topic::default()).with_failpoint("outbox.events_appended");
     let in_service = || node.fault(OUTAGE).is_none().then_some(());
+    let connection = Connection::default();
+    let sent_ns = |event: &Scheduled| event.due_ns.get().saturating_sub(rules.redelivery);
+    // Each event of a backlog gets a message of its own, so that the oldest does not wait for the work on all the others.
+    let send_one = |offset: u64, event: Event| {
+        connection.note_sent(node);
+        node.tell(CONSUMER, &Deliver { events: [(offset, event)].into() });
+    };
     let deliver_due = || {
         let waiting = &topic.get().waiting;
         let due = waiting
@@ -65,9 +76,44 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
                     waiting.len()
                 )
             });
-            node.tell(CONSUMER, &Deliver { events });
+            if rules.heartbeat > 0 && events.len() > rules.batch {
+                events.into_iter().for_each(|(offset, event)| send_one(offset, event));
+            } else {
+                connection.note_sent(node);
+                node.tell(CONSUMER, &Deliver { events });
+            }
         }
     };
+    let redeliver = |sent_before_ns: u64| {
+        for (offset, lost) in topic.get().waiting.iter().take(rules.window) {
+            if lost.is_out.get() && sent_ns(lost) < sent_before_ns {
+                lost.due_ns.set(node.now().saturating_add(rules.redelivery));
+                send_one(*offset, lost.event.clone());
+            }
+        }
+    };
+    let watch_connection = async {
+        if rules.heartbeat == 0 {
+            return;
+        }
+        loop {
+            let lost_before_ns = connection.lost_before_ns(node, rules.heartbeat).await;
+            if node.control(OUTAGE).is_none() && !topic.get().waiting.is_empty() {
+                redeliver(lost_before_ns);
+                connection.probe_if_idle(node, rules.heartbeat);
+            }
+        }
+    };
+    let connect = async |Connect {}, _| {
+        in_service()?;
+        redeliver(u64::MAX);
+        None
+    };
+    let heartbeat = async |Heartbeat { sent_ns }, _| {
+        connection.note_answer(node, sent_ns);
+        None
+    };
+    super::relay::announce_start(node, rules);
     let has_news = Cell::new(false);
     let publish = async |Publish { events }, _| {
         in_service()?;
@@ -91,6 +137,11 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
         in_service()?;
         node.failpoint("outbox.acknowledged_before_forget");
         let has_backlog = topic.get().waiting.len() > rules.window;
+        if let Some(sent_ns) =
+            offsets.last().and_then(|offset| topic.get().waiting.get(offset).map(sent_ns))
+        {
+            connection.note_answer(node, sent_ns);
+        }
         topic.write_unsynced(Entry::Acknowledged(offsets));
         if has_backlog {
             deliver_due();
@@ -106,7 +157,15 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
             topic.write_unsynced(Entry::Acknowledged(oldest));
         }
     };
-    join!(node.on(publish), node.on(forget), node.on_control(OUTAGE, drop_oldest), deliver);
+    join!(
+        node.on(publish),
+        node.on(forget),
+        node.on_control(OUTAGE, drop_oldest),
+        deliver,
+        node.on(connect),
+        node.on(heartbeat),
+        watch_connection
+    );
 }
 
 /// The effects, and the rows by which duplicates are recognised. Both come from one record: with two, a crash between
@@ -156,7 +215,7 @@ impl State for Inbox {
     }
 }
 
-pub(super) async fn consumer(node: &Node, Rules { variant, order, .. }: Rules) {
+pub(super) async fn consumer(node: &Node, Rules { variant, order, heartbeat, .. }: Rules) {
     let new = Inbox {
         recognises_duplicates: !matches!(
             variant,
@@ -166,7 +225,14 @@ pub(super) async fn consumer(node: &Node, Rules { variant, order, .. }: Rules) {
         ..Inbox::default()
     };
     let inbox = GroupCommit::recover(node, new).with_failpoint("outbox.effects_appended");
-    node.on(async |Deliver { events }, _| {
+    if heartbeat > 0 {
+        node.tell(BROKER, &Connect {});
+    }
+    let echo = async |heartbeat: Heartbeat, _| {
+        node.tell(BROKER, &heartbeat);
+        None
+    };
+    let consume = async |Deliver { events }, _| {
         let offsets: Vec<_> = events.keys().copied().collect();
         let new: Vec<_> =
             events.into_values().filter(|event| !inbox.get().recognises(event)).collect();
@@ -185,6 +251,6 @@ pub(super) async fn consumer(node: &Node, Rules { variant, order, .. }: Rules) {
         node.failpoint("outbox.consumed_before_acknowledge");
         node.tell(BROKER, &Acknowledge { offsets });
         None
-    })
-    .await;
+    };
+    join!(node.on(consume), node.on(echo));
 }

@@ -3,21 +3,48 @@
 //! After a timeout the relay goes on polling, but still acts on the answer if it arrives. Otherwise a
 //! broker that is slightly slower than the timeout would get the same rows for ever.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::pin::pin;
 
-use wrack_design_kit::Node;
 use wrack_design_kit::declare::Task;
+use wrack_design_kit::{Node, join};
 
-use super::{BROKER, Claim, Event, Fail, Mark, ORDERS, Publish, RELAYS, Rules, Variant};
+use super::{BROKER, Claim, Connect, Event, Fail, Mark, ORDERS, Publish, RELAYS, Rules, Variant};
 
 const SCALE: &str = "relay-scale";
 /// The number of timed-out calls whose answers a relay still accepts. It forgets the oldest first.
 const LATE_CALLS_MAX: usize = 256;
 
+/// Tells the relays that their connections to this node, which has just booted, are new.
+pub(super) fn announce_start(node: &Node, rules: Rules) {
+    if rules.reconnect {
+        node.all(RELAYS).into_iter().for_each(|relay| node.tell(relay, &Connect {}));
+    }
+}
+
 pub(super) async fn run(node: &Node, rules: Rules) {
+    if !rules.reconnect {
+        return relay(node, rules).await;
+    }
+    let is_connected = Cell::new(true);
+    let start_again = async {
+        loop {
+            is_connected.set(true);
+            // The order service frees the rows that this relay has claimed.
+            node.tell(ORDERS, &Connect {});
+            node.during(|| is_connected.get(), relay(node, rules)).await;
+        }
+    };
+    let disconnect = async |Connect {}, _| {
+        is_connected.set(false);
+        None
+    };
+    join!(node.on(disconnect), start_again);
+}
+
+async fn relay(node: &Node, rules: Rules) {
     let late = RefCell::new(VecDeque::new());
     let mut polling = pin!(poll_outbox(node, rules, &late));
     poll_fn(|context| {

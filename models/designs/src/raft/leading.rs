@@ -1,11 +1,15 @@
 //! The duties of a leader: it steps down if no majority follows it (check-quorum: thesis §6.2), and
 //! transfers its leadership when that is due (leadership transfer: thesis §3.10).
 
-use wrack_sim::Cx;
+use wrack_history::duration::MILLISECOND;
+use wrack_sim::{Cx, NodeId};
 
 use super::info::Variant;
 use super::message::{Rpc, VoteKind};
 use super::{Raft, Role, Timer};
+
+/// How long a promoted node waits for the leader to bring its log up to date and hand over.
+const HANDOVER_NS: u64 = 100 * MILLISECOND;
 
 impl Raft {
     /// Starts the timers of a leader after its election.
@@ -58,6 +62,18 @@ impl Raft {
         let successor = answering.max_by_key(|follower| follower.matched);
         self.transferring = successor.map(|follower| follower.peer);
         self.hand_over(cx);
+    }
+
+    /// Carries out an operator's failover. A working leader hands over; without one, the successor starts an election itself.
+    pub(super) fn promote(&mut self, successor: NodeId, cx: &mut Cx<'_, Self>) {
+        if successor == cx.id() {
+            self.promoted_in_term = self.hard.term;
+            cx.arm(Timer::Promote, HANDOVER_NS);
+        } else if self.is_leader() {
+            self.transferring = Some(successor);
+            cx.arm(Timer::Election, self.longest_election_ns);
+            self.hand_over(cx);
+        }
     }
 
     /// Asks the successor to start an election, once it has the whole log.

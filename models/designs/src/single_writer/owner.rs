@@ -23,6 +23,7 @@ use super::lease::{Acquire, Granted, Refused, Release};
 use super::store::{Confirm, Fenced, Get, Load, Put, Write};
 use super::{LEASE, Rules, STORE, Variant};
 use crate::graceful_stop;
+use crate::promote;
 
 /// The number of confirmations that are under way at once. Further reads share the next one.
 const CONFIRMATIONS_MAX: usize = 8;
@@ -109,6 +110,11 @@ pub(super) async fn run(node: &Node, rules: Rules) {
         owner.sync_journal(),
         node.every(rules.lease / 25, async || owner.bid_when_due().await),
         node.on(async |grant, _| owner.take(grant).await),
+        node.on_control(promote::CONTROL.name, async |settings| {
+            if promote::successor(&settings) == Some(node.id()) {
+                owner.bid_when_due().await;
+            }
+        }),
         node.on(async |Refused { holder }, _| {
             owner.holder.set(Some(holder));
             None
