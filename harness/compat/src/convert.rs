@@ -61,6 +61,8 @@ impl From<released::Run> for Run {
         let mut run = Self {
             scenario_kind: scenario_kind(&released),
             recorded_doubts: None,
+            actions: Vec::new(),
+            derived_timers: Vec::new(),
             facts: Vec::new(),
             events: Vec::new(),
             functions: Functions::default(),

@@ -4,8 +4,10 @@
 //! and Wrack reads it in their place. A file of an earlier release lacks that key.
 
 use serde::{Deserialize, Serialize};
+use wrack_history::action::outcome::ActionOutcome;
 use wrack_history::capacity::Usage;
 use wrack_history::cluster::Cluster;
+use wrack_history::derived_timer::DerivedTimer;
 use wrack_history::event::{Event, LogLine};
 use wrack_history::extent::Extent;
 use wrack_history::fault_detail::FaultDetail;
@@ -57,6 +59,10 @@ struct TypedResult {
     set: Vec<String>,
     had_overtime: bool,
     refusal: Option<Refusal>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    actions: Vec<ActionOutcome>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    derived_timers: Vec<DerivedTimer>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -92,6 +98,8 @@ pub fn result_json(run: &mut Run) -> String {
         set: bare.overrides.clone(),
         had_overtime: bare.had_overtime,
         refusal: bare.refusal.clone(),
+        actions: bare.actions.clone(),
+        derived_timers: bare.derived_timers.clone(),
     };
     let stored = Stored { released: released::Run::from(bare), typed };
     serde_json::to_string_pretty(&stored).expect("a run is plain data") + "\n"
@@ -122,6 +130,8 @@ pub fn read_result(text: &str) -> serde_json::Result<Run> {
         overrides: typed.set,
         had_overtime: typed.had_overtime,
         refusal: typed.refusal,
+        actions: typed.actions,
+        derived_timers: typed.derived_timers,
         ..run
     })
 }

@@ -3,6 +3,8 @@
 //! The nemesis executes an action like a fault, so actions are [`ScheduledFault`]s of their own kinds. Causes, shrinking
 //! and reports therefore handle an action that makes things worse without any further code.
 
+pub mod outcome;
+
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
@@ -227,6 +229,35 @@ pub fn needs_restart(settings: &Settings) -> bool {
     settings.0.contains_key(VARIANT) || !changes_in("design", settings).0.is_empty()
 }
 
+/// The schedule of a rolling restart, which takes one node down at a time.
+#[derive(Clone, Copy, Debug)]
+pub struct RollingPace {
+    /// How long each node is down.
+    pub down_ns: u64,
+    /// The time from the start of one node until the next one stops.
+    pub gap_ns: u64,
+}
+
+impl RollingPace {
+    /// The pace of a `set` or `roll-back` action. The actions in older results restarted their nodes in no time.
+    pub fn from_settings(settings: &Settings) -> Self {
+        Self {
+            down_ns: settings.duration("down").unwrap_or(0),
+            gap_ns: settings.duration("gap").unwrap_or(0),
+        }
+    }
+
+    /// The time from the start of the action until the node at this position stops.
+    pub fn stop_ns(self, position: usize) -> u64 {
+        self.down_ns.saturating_add(self.gap_ns).saturating_mul(position as u64)
+    }
+
+    /// The time that it takes to restart this number of nodes.
+    pub fn length_ns(self, nodes: usize) -> u64 {
+        nodes.checked_sub(1).map_or(0, |last| self.stop_ns(last).saturating_add(self.down_ns))
+    }
+}
+
 /// The crash or partition that stops or cuts off the same nodes at the same time as an action, if it does that.
 ///
 /// `catalogue` looks up the description of a fault. A rolling restart becomes the crash of one node.
@@ -277,6 +308,14 @@ const CLIENTS: ParameterInfo = ParameterInfo::new(
     "The clients whose requests it affects.",
 );
 
+const DOWN: ParameterInfo =
+    ParameterInfo::duration("down", SECOND, "How long each node is down while it restarts.");
+const GAP: ParameterInfo = ParameterInfo::duration(
+    "gap",
+    200 * MILLISECOND,
+    "The time from the start of one node until the next one stops.",
+);
+
 const ADD_CAPACITY: FaultInfo = info(
     "operator-add-capacity",
     Lasting::Instant,
@@ -300,8 +339,8 @@ const FAIL_OVER: FaultInfo = info(
         "The node to promote. Default: the first standby or follower that is up.",
     )],
     "Promotes another node without waiting for a lease or a timeout. The design needs the control `promote`. \
-     Its own rules still apply: Raft does not elect a node whose log is behind. A forced failover is unsafe \
-     for a design that relies on a lease alone.",
+     Its own rules still apply: Raft does not elect a node whose log is behind. The action fails if the node \
+     does not take over. A forced failover is unsafe for a design that relies on a lease alone.",
 );
 
 const ISOLATE: FaultInfo = FaultInfo {
@@ -353,18 +392,15 @@ const RESTART: FaultInfo = FaultInfo {
 const ROLL_BACK: FaultInfo = info(
     "operator-roll-back",
     Lasting::Instant,
-    &[],
-    "Halts the latest `deploy` fault, and restarts its nodes with the previous version. Data that the new \
-     version wrote stays as it is.",
+    &[DOWN, GAP],
+    "Halts the latest `deploy` fault, and restarts its nodes with the previous version, one after the other. \
+     Data that the new version wrote stays as it is.",
 );
 
 const SET: FaultInfo = info(
     "operator-set",
     Lasting::Instant,
-    &[
-        all_nodes("The nodes that get new settings of the design."),
-        ParameterInfo::duration("gap", 200 * MILLISECOND, "The time between two restarts."),
-    ],
+    &[all_nodes("The nodes that get new settings of the design."), DOWN, GAP],
     "Changes settings for the rest of the run: `client.attempts = 1`, `workload.rate = \"200/s\"`, \
      `design.lease = \"3s\"` or `variant = \"reference\"`. Nodes read their settings when they boot, so a \
      setting of the design or a variant restarts them one after the other.",
@@ -401,8 +437,9 @@ const SHIFT_LOAD: FaultInfo = FaultInfo {
             ),
             CLIENTS,
         ],
-        "Takes nodes out of rotation, so that clients send their requests to the other nodes. Requests that \
-         only a drained node can serve fail. Clients ignore it if no other node is left.",
+        "Takes nodes out of rotation, so that clients send their requests to the other nodes. A drained \
+         leader still serves the requests that the other nodes redirect to it. Clients ignore the action if no \
+         other node is left.",
     )
 };
 

@@ -15,6 +15,7 @@ pub mod check;
 pub mod cluster;
 pub mod codec;
 pub mod comparison;
+pub mod derived_timer;
 pub mod diagram;
 pub mod digest;
 pub mod duration;

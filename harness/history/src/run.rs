@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::action::outcome::ActionOutcome;
 use crate::alert::Alert;
 use crate::capacity::Usage;
+use crate::derived_timer::DerivedTimer;
 use crate::event::Event;
 use crate::fact::FactRecord;
 use crate::fault::ResolvedFault;
@@ -108,6 +110,10 @@ pub struct Run {
     pub judgements: Vec<Judgement>,
     /// The faults as they were injected.
     pub faults: Vec<ResolvedFault>,
+    /// How each action among them ended.
+    pub actions: Vec<ActionOutcome>,
+    /// The timers that Wrack derived or raised.
+    pub derived_timers: Vec<DerivedTimer>,
     /// The service level objectives.
     pub slos: Vec<Slo>,
     /// The alerts that the run would have fired, if the scenario asks for them.
@@ -177,6 +183,11 @@ impl Run {
     pub fn first_fault_ns(&self) -> Option<u64> {
         let disturbances = self.faults.iter().filter(|fault| !fault.is_instant_action());
         disturbances.filter_map(|fault| fault.injected_ns).min()
+    }
+
+    /// How an entry of `faults` ended, if it is an action. Results of earlier releases do not say.
+    pub fn outcome_of(&self, action: &ResolvedFault) -> Option<&ActionOutcome> {
+        self.actions.iter().find(|outcome| outcome.id == action.id)
     }
 
     /// Whether the expected anomaly was found.

@@ -2,6 +2,8 @@
 
 mod load;
 mod nodes;
+mod roll_back;
+mod rolling;
 mod set;
 
 use wrack_history::action::{ActionKind, needs_restart};
@@ -46,7 +48,7 @@ pub(crate) fn entry(kind: ActionKind) -> FaultEntry {
         ActionKind::Restart | ActionKind::Stop => {
             entry(restarting(StopTime::AtInjection), nodes::kill)
         }
-        ActionKind::RollBack => entry(restarting(StopTime::AtInjection), nodes::roll_back),
+        ActionKind::RollBack => entry(restarting(StopTime::Rolling), roll_back::build),
         ActionKind::Set => entry(restarting(StopTime::Rolling), set::build),
         ActionKind::ShedLoad => entry(of_load, load::shed),
         ActionKind::ShiftLoad => entry(of_load, load::shift),

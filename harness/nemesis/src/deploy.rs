@@ -5,6 +5,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::fault_detail::NodeEffect;
 use wrack_history::stack::Hit;
 use wrack_history::{FaultKind, Settings, Target};
+use wrack_sim::network::FaultHandle;
 use wrack_sim::world::TailChance;
 use wrack_sim::{Control, NodeId};
 
@@ -58,6 +59,14 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     })
 }
 
+/// The nodes that run the version of a halted deploy.
+pub struct Deployed {
+    /// The deploy.
+    pub fault: FaultHandle,
+    /// Its nodes, in the order in which they were upgraded.
+    pub nodes: Vec<NodeId>,
+}
+
 struct Deploy {
     target: Target,
     gap_ns: u64,
@@ -92,17 +101,16 @@ impl FaultBehaviour for Deploy {
         if !self.rolls_back {
             return (self.upgraded..self.nodes.len()).for_each(|_| self.turn(context));
         }
-        self.roll_back(context);
-    }
-
-    fn roll_back(&mut self, context: &mut FaultContext<'_>) -> Vec<NodeId> {
-        let mut upgraded = std::mem::take(&mut self.nodes);
-        upgraded.truncate(std::mem::take(&mut self.upgraded));
-        for &node in &upgraded {
+        for node in self.halt() {
             context.crash(node, TailChance::default());
             context.world.end_control(context.handle, node);
             context.world.release(context.handle, node);
         }
+    }
+
+    fn halt(&mut self) -> Vec<NodeId> {
+        let mut upgraded = std::mem::take(&mut self.nodes);
+        upgraded.truncate(std::mem::take(&mut self.upgraded));
         upgraded
     }
 }

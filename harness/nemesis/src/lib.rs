@@ -187,10 +187,14 @@ pub trait FaultBehaviour {
         0
     }
 
-    /// Restarts the nodes that a deploy has changed with their previous version, and returns them.
-    fn roll_back(&mut self, context: &mut FaultContext<'_>) -> Vec<NodeId> {
-        let _ = context;
+    /// Stops a deploy, and returns the nodes that have its version. It leaves them alone from then on.
+    fn halt(&mut self) -> Vec<NodeId> {
         Vec::new()
+    }
+
+    /// Begins to restart the nodes of a halted deploy with their previous version.
+    fn roll_back(&mut self, deployed: deploy::Deployed, context: &mut FaultContext<'_>) {
+        let _ = (deployed, context);
     }
 
     /// Whether the fault is never healed, as when nodes stay down.

@@ -214,6 +214,9 @@ impl Nemesis {
             return;
         }
         self.waiting.remove(&name);
+        // The length of a rollback depends on the deploy that it finds.
+        self.mend(name, world);
+        let occurrence = &self.occurrences[&name];
         if let Some(turn_ns) = occurrence.next_turn_ns(now) {
             self.agenda.push(turn_ns, Step::Turn, name);
         }
@@ -221,7 +224,6 @@ impl Nemesis {
             let heal_ns = now.saturating_add(length_ns).min(self.terms.heal_ns);
             self.agenda.push(heal_ns, Step::Heal, name);
         }
-        self.mend(name, world);
     }
 }
 

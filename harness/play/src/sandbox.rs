@@ -198,6 +198,7 @@ impl Sandbox {
                 result: timed
                     .until_ns
                     .map(|ns| format!("until {}", play::clock(ns)))
+                    .or_else(|| self.stage.result(&self.outcome, index, &timed.what))
                     .unwrap_or_default(),
                 buttons: end
                     .into_iter()

@@ -134,6 +134,13 @@ impl Stage {
         outcome.observation.run.faults.iter().find(|fault| fault.id == id)
     }
 
+    /// How the move with this index ends in the whole run, if it is an action: `failed: n1 did not come back up`.
+    pub fn result(&self, outcome: &Outcome, index: usize, what: &Move) -> Option<String> {
+        let action = self.resolved(outcome, index, what)?;
+        let ending = outcome.observation.run.outcome_of(action)?;
+        Some(wrack_plain_text::fault::outcome::result(action, ending))
+    }
+
     pub fn title(&self, what: &Move) -> String {
         self.offered(what).map_or_else(|| what.title(), |offered| offered.title.clone())
     }

@@ -16,8 +16,9 @@ use wrack_sim::TraceLevel;
 use crate::judge::JudgedRecord;
 use crate::record::Record;
 use crate::request::RunRequest;
+use crate::timing::derived;
 use crate::vacuity::Vacuity;
-use crate::{Case, demand, determinism, excerpt, functions, vacuity};
+use crate::{Case, actions, demand, determinism, excerpt, functions, vacuity};
 
 /// A line for each guarantee that is unknown.
 pub fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String> {
@@ -36,12 +37,14 @@ pub fn describe(request: &RunRequest<'_>, judged: JudgedRecord) -> Run {
 /// Also returns its figures, if the request asks for them.
 pub(crate) fn describe_with_figures(
     request: &RunRequest<'_>,
-    JudgedRecord { record, judgements }: JudgedRecord,
+    JudgedRecord { mut record, judgements }: JudgedRecord,
 ) -> (Run, Vec<Figure>) {
     let RunRequest { scenario, design, variant, .. } = *request;
     let is_whole = !record.ended_early && !record.is_void();
     let is_cut_short = is_cut_short(&record);
     let refusal = refusal(&record);
+    let actions = actions::outcomes(scenario, &mut record);
+    let derived_timers = derived::of_run(request, &record, &judgements);
     let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
     vacuity::count_open_operations(&recording.history, &mut faults, phases.end_ns);
     // A stall concerns only the guarantees about time, which name it.
@@ -54,6 +57,9 @@ pub(crate) fn describe_with_figures(
     } else {
         Vacuity::default()
     };
+    if is_whole {
+        doubts.extend(actions::doubts(scenario, &faults, &actions));
+    }
     doubts.extend(vacuity.doubts);
     let untested = scenario.notices.iter().filter(|notice| matches!(notice, Notice::Doubt(_)));
     doubts.extend(untested.map(|notice| notice.text().to_owned()));
@@ -87,6 +93,8 @@ pub(crate) fn describe_with_figures(
         counts: recording.history.counts(),
         judgements,
         faults,
+        actions,
+        derived_timers,
         phases,
         nodes: names,
         usage: Usage {

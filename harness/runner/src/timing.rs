@@ -4,6 +4,7 @@
 //! with such settings says nothing about the guarantees that have a deadline.
 
 pub(crate) mod bounds;
+pub mod derived;
 pub(crate) mod overtime;
 #[cfg(all(test, feature = "designs"))]
 mod tests;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use wrack_history::catalogue::DesignInfo;
+use wrack_history::derived_timer::{DerivedTimer, TimerName, TimerReason};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::setting::Delay;
 use wrack_history::{Setting, Settings, SmolStr, Target};
@@ -33,6 +35,9 @@ const OUTBOX_WORK: &[(&str, &str, &str, u64)] = &[
     ("redelivery", "consumer", "window", 2),
     ("timeout", "broker", "batch", 2),
 ];
+/// The outbox's heartbeat is at least this long, and covers this many service times of the consumer.
+const HEARTBEAT_NS_MIN: u64 = 250 * MILLISECOND;
+const HEARTBEAT_SERVICE_TIMES: u64 = 5;
 const NEAR_NS: u64 = 50 * MILLISECOND;
 /// A default grows by at most this factor, which keeps it within the bounds of its parameter.
 const FACTOR_MAX: u64 = 1_000;
@@ -145,7 +150,103 @@ impl Scenario {
         let usual = self.parameters.clone();
         self.replace_defaults(self.stretched(usual.clone()));
         // Timeouts also depend on the sizes of batches, which the first pass may have raised.
-        self.replace_defaults(self.stretched(usual));
+        self.replace_defaults(self.stretched(usual.clone()));
+        self.replace_defaults(self.outbox_connections(&usual));
+    }
+
+    /// A timeout that covers the work of a busy node is too long to recover from a restart. Where Wrack has raised one, the
+    /// nodes of the outbox notice a broken connection instead. A timeout that the file states keeps its meaning.
+    fn outbox_connections(&self, usual: &Settings) -> Settings {
+        let is_raised = |name: &str| {
+            self.work_ns(name).is_some_and(|work_ns| {
+                self.has_default(name, &Setting::Duration(work_ns))
+                    && Some(work_ns) > usual.duration(name)
+            })
+        };
+        let mut settings = Settings::default();
+        if let Some(consumer) = self.capacity_of("consumer").filter(|_| is_raised("redelivery")) {
+            let heartbeat_ns = HEARTBEAT_NS_MIN.max(self.round_trip_ns().saturating_mul(2)).max(
+                typical_ns(&consumer.peer_service_time).saturating_mul(HEARTBEAT_SERVICE_TIMES),
+            );
+            settings = settings.with("heartbeat", Setting::Duration(heartbeat_ns));
+        }
+        if is_raised("lease")
+            || (is_raised("timeout") && self.has_default("lease", &self.parameters.0["lease"]))
+        {
+            settings = settings.with("reconnect", Setting::Flag(true));
+        }
+        settings
+    }
+
+    /// Whether the file does not set this parameter, and Wrack has given it this value.
+    fn has_default(&self, name: &str, value: &Setting) -> bool {
+        let default =
+            self.defaults.iter().find(|(path, _)| path.strip_prefix("design.") == Some(name));
+        default.is_some_and(|(_, text)| *text == value.to_string())
+    }
+
+    /// Those of the design's `parameters` in a run whose values Wrack has derived.
+    pub fn derived_parameters(
+        &self,
+        design: &DesignInfo,
+        parameters: &Settings,
+    ) -> Vec<DerivedTimer> {
+        let raised = design.parameters.iter().filter_map(|info| {
+            let default = Setting::from(info.default?);
+            let value = parameters.0.get(info.name)?;
+            if *value == default || !self.has_default(info.name, value) {
+                return None;
+            }
+            Some(DerivedTimer {
+                name: TimerName::Parameter(info.name.into()),
+                reason: self.reason_for(info.name, value)?,
+                default: Some(default),
+                value: value.clone(),
+            })
+        });
+        raised.chain(self.dependent_parameter(parameters)).collect()
+    }
+
+    fn reason_for(&self, name: &str, value: &Setting) -> Option<TimerReason> {
+        let key = (self.design.as_str(), name);
+        let node = match key {
+            ("outbox", "heartbeat") => Some("consumer"),
+            ("outbox", "reconnect") => Some("broker"),
+            _ if self.work_ns(name).is_some_and(|ns| *value == Setting::Duration(ns)) => {
+                OUTBOX_WORK.iter().find(|(timeout, ..)| *timeout == name).map(|(_, node, ..)| *node)
+            }
+            _ => None,
+        };
+        if let Some(node) = node {
+            return Some(TimerReason::Capacity { node: node.into() });
+        }
+        let follows_links = BATCHES.contains(&key)
+            || TIMEOUTS.iter().any(|(design, name, _)| (*design, *name) == key);
+        follows_links.then(|| TimerReason::RoundTrip { ns: self.round_trip_ns() })
+    }
+
+    /// A timer that a reference design derives from another of its parameters.
+    fn dependent_parameter(&self, parameters: &Settings) -> Option<DerivedTimer> {
+        let timer = |name: &str, value_ns, source: &str| DerivedTimer {
+            name: TimerName::Parameter(name.into()),
+            default: parameters.0.get(name).cloned(),
+            value: Setting::Duration(value_ns),
+            reason: TimerReason::Parameter { name: source.into() },
+        };
+        match self.design.as_str() {
+            "outbox" if parameters.duration("backoff_max").is_none() => {
+                let backoff_ns = parameters.duration("backoff")?;
+                let lease_ns = parameters.duration("lease")?;
+                let source = if lease_ns < backoff_ns { "backoff" } else { "lease" };
+                Some(timer("backoff_max", lease_ns.max(backoff_ns), source))
+            }
+            "single-writer" => {
+                let longest_ns = parameters.duration("lease")? / 2;
+                (parameters.duration("guard")? > longest_ns)
+                    .then(|| timer("guard", longest_ns, "lease"))
+            }
+            _ => None,
+        }
     }
 
     fn replace_defaults(&mut self, settings: Settings) {

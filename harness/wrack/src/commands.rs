@@ -32,6 +32,7 @@ mod shrink;
 mod sweep;
 mod symptoms;
 mod system;
+mod timers;
 mod watch;
 mod work;
 

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use wrack_compat::stored;
+use wrack_history::action::outcome::ActionOutcome;
 use wrack_history::alert::Alert;
+use wrack_history::derived_timer::DerivedTimer;
 use wrack_history::history::Counts;
 use wrack_history::run::{RESULT_FORMAT, Slo};
 use wrack_history::{Anomaly, Picture, Run, Seed, SmolStr, Verdict, codec};
@@ -35,6 +37,10 @@ pub struct RunSummary {
     pub as_expected: bool,
     anomalies: Vec<Anomaly>,
     faults: Vec<FaultSummary>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    actions: Vec<ActionOutcome>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    derived_timers: Vec<DerivedTimer>,
     slos: Vec<Slo>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     alerts: Vec<Alert>,
@@ -79,6 +85,8 @@ impl RunSummary {
             faults: faults
                 .map(|f| FaultSummary { kind: f.kind.clone(), effect: f.effect })
                 .collect(),
+            actions: run.actions.clone(),
+            derived_timers: run.derived_timers.clone(),
             slos: run.slos.clone(),
             alerts: run.alerts.clone(),
             operations: run.counts,

@@ -2,6 +2,7 @@
 
 mod action;
 mod effects;
+pub mod outcome;
 mod wording;
 
 use wrack_history::FaultKind;

@@ -50,6 +50,7 @@ pub fn standard(run: &Run) -> Document {
         report.section(heading, lines);
     }
     report.append(story::last_log_lines(run, story::LAST_MAX / 2));
+    report.section("actions", sections::actions(run));
     if run.verdict != Verdict::Valid {
         report.section("faults", sections::faults(run));
     }
@@ -74,6 +75,7 @@ pub fn verbose(run: &Run) -> Document {
     report.append(story::sections(run));
     report.append(story::last_log_lines(run, story::LAST_MAX));
     report.section("successful requests", running::answers(run));
+    report.section("actions", sections::actions(run));
     report.section("faults", sections::faults(run));
     report.section("guarantees", run.judgements.iter().map(|judgement| guarantee(run, judgement)));
     report.section("SLOs", sections::slos(run, objective::worst_first(run)));
@@ -237,6 +239,7 @@ fn notes(run: &Run, lowest: Severity) -> Vec<String> {
         notes.extend(traffic::pace(run).map(|(_, limitation)| limitation));
     }
     notes.extend(objective::notes(run));
+    notes.extend(crate::timers::notes(&run.derived_timers));
     notes.extend(running::notes_from(run, lowest));
     notes
 }

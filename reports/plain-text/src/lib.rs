@@ -28,6 +28,7 @@ mod story;
 pub mod summary;
 pub mod test_suite;
 pub mod text;
+pub mod timers;
 pub mod traffic;
 pub mod trail;
 

@@ -98,16 +98,24 @@ pub fn violating_keys(judgement: &Judgement) -> Option<String> {
     Some(format!("{} of {} keys {verb} it", text::count(broken), text::count(all)))
 }
 
-/// `3 of 3 faults had an effect`.
+/// `3 of 3 faults had an effect`, followed by how the actions ended.
 pub fn faults(run: &Run) -> String {
-    let effective = run.faults.iter().filter(|fault| fault.effect > 0).count();
+    match crate::fault::outcome::counts(run) {
+        Some(actions) => format!("{}; {actions}", fault_effects(run)),
+        None => fault_effects(run),
+    }
+}
+
+fn fault_effects(run: &Run) -> String {
+    let faults = Vec::from_iter(run.faults.iter().filter(|fault| run.outcome_of(fault).is_none()));
+    let effective = faults.iter().filter(|fault| fault.effect > 0).count();
     // The others can still have caused an anomaly, such as by a failover before the first operation.
-    let scope = if effective < run.faults.len() && !has_test_runner(run) {
+    let scope = if effective < faults.len() && !has_test_runner(run) {
         " on in-flight requests"
     } else {
         ""
     };
-    let (effective, all) = (text::count(effective as u64), run.faults.len() as u64);
+    let (effective, all) = (text::count(effective as u64), faults.len() as u64);
     match all {
         0 => "no faults".into(),
         all => format!("{effective} of {} had an effect{scope}", text::counted(all, "faults")),

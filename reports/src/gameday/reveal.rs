@@ -3,13 +3,15 @@
 use askama::Template;
 use wrack_history::Run;
 use wrack_history::gameday::StepDone;
+use wrack_plain_text::fault::outcome;
+use wrack_plain_text::timers;
 
 use super::StepRuns;
 use super::dashboard::Dashboard;
 use super::figures::Figures;
 use super::remedies::Remedies;
 use crate::plot::band::{Band, bands};
-use crate::{cause, headline, html};
+use crate::{cause, headline, html, text};
 
 #[derive(Template)]
 #[template(path = "gameday-reveal.html")]
@@ -39,6 +41,12 @@ impl<'a> Reveal<'a> {
         about.extend(
             cause::leading(run).map(|cause| ("Evidence in this run", cause::in_lines(&cause))),
         );
+        about.extend(outcome::all(run).map(|(action, ending)| {
+            let word = outcome::word(ending.status);
+            ("Action", text::full_sentence(&format!("{word}: {}", outcome::line(action, ending))))
+        }));
+        let notes = timers::notes(&run.derived_timers);
+        about.extend(notes.iter().map(|note| ("Timers", text::full_sentence(note))));
         Self {
             number: runs.index + 1,
             title: &done.title,

@@ -5,7 +5,8 @@ use wrack_history::check::Check;
 use wrack_history::event::{Event, Note};
 use wrack_history::picture::CauseAccount;
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::{human, objective};
+use wrack_plain_text::fault::outcome;
+use wrack_plain_text::{human, objective, timers};
 
 use super::context::RunContext;
 use super::mark::Mark;
@@ -16,6 +17,7 @@ use super::{about, cluster, diagram, objectives};
 use crate::headline::{self, Headline};
 use crate::{cause, summary, text, under};
 
+const ACTIONS_MAX: usize = 10;
 const DOUBTS_MAX: usize = 20;
 /// The statement names further objectives, and their panel has the figures.
 const OBJECTIVES_MAX: usize = 2;
@@ -172,6 +174,8 @@ fn remarks(run: &Run) -> Vec<String> {
     let notes = run.events.iter().filter_map(Event::note);
     let uneven = notes.filter(|note| matches!(note, Note::UnevenLoad { .. }));
     remarks.extend(uneven.map(|note| text::full_sentence(&wrack_plain_text::note::sentence(note))));
+    remarks.extend(timers::notes(&run.derived_timers).iter().map(|note| text::full_sentence(note)));
+    remarks.extend(actions(run));
     if Headline::of(run) == Headline::Valid {
         remarks.push(format!("Confidence: {}", summary::confidence(run)));
     }
@@ -180,6 +184,14 @@ fn remarks(run: &Run) -> Vec<String> {
         remarks.push(format!("Not tested: {parts} of the scenario, listed below."));
     }
     remarks
+}
+
+/// How the first actions ended. The panel of the faults has all of them.
+fn actions(run: &Run) -> impl Iterator<Item = String> {
+    outcome::all(run).take(ACTIONS_MAX).map(|(action, ending)| {
+        let word = outcome::word(ending.status);
+        text::full_sentence(&format!("Action {word}: {}", outcome::line(action, ending)))
+    })
 }
 
 fn surprise(run: &Run) -> Option<String> {

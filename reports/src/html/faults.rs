@@ -1,9 +1,12 @@
 //! The faults of a run and their effects. A fault without an effect tests nothing.
 
 use askama::Template;
+use wrack_history::Run;
+use wrack_history::action::outcome::ActionStatus;
 use wrack_history::extent::Extent;
 use wrack_history::fault::ResolvedFault;
 use wrack_plain_text::extent;
+use wrack_plain_text::fault::outcome;
 
 use super::context::RunContext;
 use super::mark::Mark;
@@ -39,13 +42,14 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let rows = run.faults.iter().take(FAULTS_MAX).enumerate();
     let extents = extent::all(run);
     let body = Faults {
-        rows: rows.map(|(position, fault)| row(position, fault, &extents)).collect(),
+        rows: rows.map(|(position, fault)| row(run, position, fault, &extents)).collect(),
         left_out: run.faults.len().saturating_sub(FAULTS_MAX),
     };
     context.panel("faults", "Faults", Audience::OnCall, body).counted(summary::faults(run))
 }
 
-fn row(position: usize, fault: &ResolvedFault, extents: &[Extent]) -> Row {
+fn row(run: &Run, position: usize, fault: &ResolvedFault, extents: &[Extent]) -> Row {
+    let ending = run.outcome_of(fault);
     let span = fault.effect_span_ns.map(|(first, last)| text::span(first, last));
     Row {
         label: label(position),
@@ -54,12 +58,17 @@ fn row(position: usize, fault: &ResolvedFault, extents: &[Extent]) -> Row {
         nodes: nodes(fault),
         injected: fault.injected_ns.map_or("never".into(), text::moment),
         healed: fault.healed_ns.map_or("–".into(), text::moment),
-        effective: match (fault.effect, fault.injected_ns) {
-            (0, None) => Mark::doubt("never injected"),
-            (0, Some(_)) => Mark::doubt("no effect"),
+        effective: match (ending.map(|ending| ending.status), fault.effect, fault.injected_ns) {
+            (Some(ActionStatus::Done), ..) => Mark::good("done"),
+            (Some(ActionStatus::Failed), ..) => Mark::bad("failed"),
+            (Some(ActionStatus::Pending), ..) => Mark::doubt("pending"),
+            (None, 0, None) => Mark::doubt("never injected"),
+            (None, 0, Some(_)) => Mark::doubt("no effect"),
             _ => Mark::good("yes"),
         },
-        effect: text::effect(fault.effect, &text::label(&fault.unit)),
+        effect: ending
+            .and_then(|ending| outcome::explanation(fault, ending))
+            .unwrap_or_else(|| text::effect(fault.effect, &text::label(&fault.unit))),
         span: span.unwrap_or_default(),
         violations: extent::during_fault(extents, position),
         open: text::count(fault.operations_open),

@@ -1,4 +1,4 @@
-//! Actions on nodes: restart, stop, fail over, repair, roll back and add capacity.
+//! Actions on nodes: restart, stop, fail over, repair and add capacity.
 
 use wrack_history::action::{ActionEffect, PROMOTE, Part};
 use wrack_history::fact::is_exclusive;
@@ -31,10 +31,7 @@ impl FaultBehaviour for Kill {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         let nodes = context.resolve_servers(&self.target)?;
         for node in &nodes {
-            // A dead host cannot refuse a connection.
-            if context.world.is_up(*node) {
-                context.world.refuse_connections(context.handle, *node);
-            }
+            close_port(*node, context);
         }
         Ok(self.down.crash(nodes, TailChance::default(), context))
     }
@@ -49,6 +46,13 @@ impl FaultBehaviour for Kill {
 
     fn heal(&mut self, context: &mut FaultContext<'_>) {
         self.down.boot(context);
+    }
+}
+
+/// Makes a host refuse connections while its process is down. A dead host cannot do that.
+pub(super) fn close_port(node: NodeId, context: &mut FaultContext<'_>) {
+    if context.world.is_up(node) {
+        context.world.refuse_connections(context.handle, node);
     }
 }
 
@@ -121,11 +125,5 @@ pub(super) fn repair(settings: &Settings) -> Box<dyn FaultBehaviour> {
         let part = settings.choice("part").and_then(|name| Part::from_name(&name));
         Ok((ActionEffect::Repair { part, ended: Vec::new() }, nodes.unwrap_or_default()))
     };
-    Box::new(Once { settings: settings.clone(), act })
-}
-
-/// The schedule finds the deploy, and rolls it back.
-pub(super) fn roll_back(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    let act = |_: &Settings, _: &mut FaultContext<'_>| Ok((ActionEffect::RollBack, Vec::new()));
     Box::new(Once { settings: settings.clone(), act })
 }

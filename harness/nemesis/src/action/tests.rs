@@ -64,6 +64,15 @@ fn a_rollback_halts_a_deploy_and_also_undoes_a_finished_one() {
 }
 
 #[test]
+fn a_rolling_restart_has_one_node_down_at_a_time() {
+    let set = action("set").at(100).with("variant", part("reference"));
+    let set = set.with("down", Setting::Duration(50 * MS)).with("gap", Setting::Duration(20 * MS));
+    let result = run(&[set]);
+    assert_eq!(result.times_of("crashed"), [100, 170, 240, 310, 380]);
+    assert_eq!(result.times_of("booted")[7..], [150, 220, 290, 360, 430]);
+}
+
+#[test]
 fn a_failover_waits_for_a_standby() {
     let testbed = Testbed::claiming(&[
         Claim { at_ms: 50, node: 0, role: "leader", epoch: 1 },

@@ -73,10 +73,12 @@ impl Nemesis {
         let mut deploys =
             Vec::from_iter(deploys.filter(|fault| fault.kind() == FaultKind::Deploy.name()));
         deploys.order_by(|deploy| std::cmp::Reverse(deploy.injected_ns));
-        let mut restarted = deploys.into_iter().map(|deploy| deploy.roll_back(&self.terms, world));
-        let nodes = restarted.find(|nodes| !nodes.is_empty()).unwrap_or_default();
-        let names = Vec::from_iter(nodes.iter().map(|node| world.names()[node.index()].clone()));
+        let halted = deploys.into_iter().find_map(|deploy| deploy.halt(&self.terms, world));
+        let Some(deployed) = halted else { return };
+        let names = deployed.nodes.iter().map(|node| world.names()[node.index()].clone());
+        let names = Vec::from_iter(names);
         let action = self.occurrences.get_mut(&name).expect("every occurrence is kept");
+        action.roll_back(deployed, &self.terms, world);
         action.nodes.clone_from(&names);
         let members = MemberSet { servers: names, ..MemberSet::default() };
         action.detail =

@@ -13,6 +13,7 @@ use wrack_sim::{NodeId, Stream, World};
 
 use super::Name;
 use crate::context::{FaultContext, NoTarget};
+use crate::deploy::Deployed;
 use crate::profile::{FaultProfile, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
@@ -159,15 +160,19 @@ impl Occurrence {
         !held.is_empty()
     }
 
-    /// Ends a deploy, and returns the nodes that had its version.
-    pub fn roll_back(&mut self, terms: &Terms, world: &mut dyn World) -> Vec<NodeId> {
-        if self.injected_ns.is_none() {
-            return Vec::new();
-        }
-        let nodes =
-            self.with_context(terms, world, |behaviour, context| behaviour.roll_back(context));
+    /// Ends a deploy, and returns the nodes that have its version, if there are any.
+    pub fn halt(&mut self, terms: &Terms, world: &mut dyn World) -> Option<Deployed> {
+        let fault = self.handle.filter(|_| self.injected_ns.is_some())?;
+        let nodes = self.behaviour.halt();
         self.heal(terms, world);
-        nodes
+        (!nodes.is_empty()).then_some(Deployed { fault, nodes })
+    }
+
+    /// Makes the action `roll-back` restart the nodes of a deploy.
+    pub fn roll_back(&mut self, deployed: Deployed, terms: &Terms, world: &mut dyn World) {
+        self.with_context(terms, world, |behaviour, context| {
+            behaviour.roll_back(deployed, context)
+        });
     }
 
     /// Injects the fault; returns `false` if no node matches its target yet.

@@ -1,7 +1,9 @@
 //! The page of an exercise. Only `facilitation` may use the answer, the faults, or a time after the current one.
 
 use wrack_history::action::ActionKind;
+use wrack_history::action::outcome::ActionStatus;
 use wrack_history::sort::OrderBy;
+use wrack_plain_text::fault::outcome;
 use wrack_reports::play::{Facilitation, Head, History, HistoryRow, Notes, Role, clock};
 use wrack_scenario::{Playlist, Step};
 
@@ -119,13 +121,20 @@ fn progress(live: &LiveStep, index: usize, timed: &TimedMove) -> String {
     if let Some(until_ns) = timed.until_ns {
         return format!("undone at {}", clock(until_ns));
     }
-    let words = match (ActionKind::of(&action.kind), action.effect > 0) {
-        (Some(ActionKind::Repair), true) => "found a defect and fixed it",
-        (Some(ActionKind::Repair), false) => "found nothing wrong there",
-        (Some(ActionKind::RollBack), false) => "no node ran a new version",
-        _ => "done",
+    let Some(ending) = live.outcome.observation.run.outcome_of(action) else {
+        return "done".into();
     };
-    words.into()
+    if ending.at_ns > live.now_ns() {
+        return "in progress".into();
+    }
+    match (ActionKind::of(&action.kind), ending.status) {
+        (Some(ActionKind::Repair), ActionStatus::Done) => "found a defect and fixed it".into(),
+        (Some(ActionKind::Repair), _) => "found nothing wrong there".into(),
+        (Some(ActionKind::RollBack), _) if action.nodes.is_empty() => {
+            "no node ran a new version".into()
+        }
+        _ => outcome::result(action, ending),
+    }
 }
 
 fn facilitation(step: &Step, index: usize, live: &mut LiveStep) -> String {

@@ -31,6 +31,7 @@ pub(super) fn played(
         actions.push(ActionEffect {
             at_ns: timed.at_ns,
             title: live.stage.title(&timed.what),
+            outcome: live.stage.result(&live.outcome, earlier, &timed.what),
             impact,
             differences,
         });

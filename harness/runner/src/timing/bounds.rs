@@ -2,6 +2,7 @@
 
 use wrack_checkers::Evidence;
 use wrack_history::catalogue::DesignInfo;
+use wrack_history::derived_timer::TimerReason;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::{Judgement, Setting, Settings, Verdict, When};
 use wrack_scenario::Scenario;
@@ -43,6 +44,32 @@ pub(super) fn is_about_time(code: &str) -> bool {
         || AGES.iter().any(|(one, _)| *one == code)
 }
 
+/// The name of the bound on the age of reads, if the guarantee has one and the scenario does not state it.
+pub(super) fn unstated_age(scenario: &Scenario, code: &str) -> Option<&'static str> {
+    let age = AGES.iter().find(|(one, name)| *one == code && !is_stated(scenario, code, name));
+    age.map(|(_, name)| *name)
+}
+
+/// The deadline that replaces the default of a guarantee if a run misses that default, and what it follows from.
+pub(super) fn extension(request: &RunRequest<'_>, code: &str) -> Option<(u64, TimerReason)> {
+    if !matches!(code, "LIVE" | "RETRY") {
+        return CLEAN_UPS.contains(&code).then(|| (clean_up_ns(request), TimerReason::Recovery));
+    }
+    let usual_ns = service_ns(request);
+    if let Some((slo, limit_ns)) = request.scenario.longest_recovery_slo(request.variant)
+        && let of_slo_ns = slo_deadline_ns(request, limit_ns)
+        && of_slo_ns > usual_ns
+    {
+        return Some((of_slo_ns, TimerReason::Slo { metric: slo.metric.clone() }));
+    }
+    Some((usual_ns, TimerReason::Recovery))
+}
+
+/// An SLO counts until the first successful request is sent, but the bound until its response.
+fn slo_deadline_ns(request: &RunRequest<'_>, limit_ns: u64) -> u64 {
+    limit_ns.saturating_add(client_timeout_ns(request.scenario).next_multiple_of(SECOND))
+}
+
 /// Adapts the age that a guarantee allows. A design makes its promise for its default timers, so only longer ones count.
 pub(crate) fn adapt_age(
     scenario: &Scenario,
@@ -50,9 +77,8 @@ pub(crate) fn adapt_age(
     code: &str,
     settings: &mut Settings,
 ) {
-    let name = AGES.iter().find(|(one, name)| *one == code && !is_stated(scenario, code, name));
-    let Some(Setting::Duration(bound_ns)) = name.and_then(|(_, name)| settings.0.get_mut(*name))
-    else {
+    let name = unstated_age(scenario, code);
+    let Some(Setting::Duration(bound_ns)) = name.and_then(|name| settings.0.get_mut(name)) else {
         return;
     };
     let parameters = scenario.with_longest_timers(scenario.parameters.clone());
@@ -94,10 +120,7 @@ pub(crate) fn judge(
     if request.design.abilities.is_black_box && slo.is_none() {
         return judgement;
     }
-    // An SLO counts until the first successful request is sent, but the bound until its response.
-    let of_slo_ns = slo.map_or(0, |(_, limit_ns)| {
-        limit_ns.saturating_add(client_timeout_ns(request.scenario).next_multiple_of(SECOND))
-    });
+    let of_slo_ns = slo.map_or(0, |(_, limit_ns)| slo_deadline_ns(request, limit_ns));
     let usual_ns = service_ns(request).max(default_ns);
     let extended_ns = usual_ns.max(of_slo_ns);
     let within = |ns| checker(evidence, &settings.clone().with("within", Setting::Duration(ns)));

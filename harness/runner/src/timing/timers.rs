@@ -30,6 +30,7 @@ const AFTER_FAULTS: &[(&str, &str)] = &[
     ("locks", "ttl"),
     ("outbox", "backoff"),
     ("outbox", "backoff_max"),
+    ("outbox", "heartbeat"),
     ("outbox", "lease"),
     ("outbox", "redelivery"),
     ("single-writer", "lease"),

@@ -38,7 +38,11 @@ impl<P: Payload> Client<P> {
         if self.pay_for_retry() {
             // If hedges always win, no timeout reveals that the home is dead.
             self.check_health(session, cx);
-            self.send_hedge(session, self.next_server(session, cx), cx);
+            let next = self.next_server(session, cx);
+            let servers = self.plan.entries.len();
+            let mut in_turn = (next..servers).chain(0..next);
+            let in_rotation = in_turn.find(|server| !self.is_drained(*server));
+            self.send_hedge(session, in_rotation.unwrap_or(next), cx);
         }
     }
 

@@ -107,12 +107,23 @@ impl<P: Payload> Client<P> {
         is_shed
     }
 
+    /// Whether an operator has taken the server at this position in `entries` out of rotation.
+    pub(super) fn is_drained(&self, server: usize) -> bool {
+        let server = self.plan.entries[server];
+        self.routing.as_ref().is_some_and(|routing| routing.drained_by(server).is_some())
+    }
+
     /// Moves the next attempt of a session away from a drained server. Clients spread over the remaining servers.
+    ///
+    /// A request that one of those has redirected may return to the drained server, because only the leader can serve it.
     pub(super) fn avoid_drained(&mut self, session: usize, cx: &mut Cx<'_, Self>) {
         let Some(routing) = &self.routing else { return };
         let entries = &self.plan.entries;
         let open = &mut self.sessions[session];
         let Some(position) = routing.drained_by(entries[open.target]) else { return };
+        if open.was_redirected {
+            return;
+        }
         let others = Vec::from_iter(
             (0..entries.len()).filter(|entry| routing.drained_by(entries[*entry]).is_none()),
         );

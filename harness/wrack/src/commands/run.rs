@@ -32,6 +32,7 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
     let designs = &with_engine(designs, options.on.engine)?;
     let paths = &options.scenarios.paths;
     let mut placement = Placement::new(designs, &options.running, paths, &options.out)?;
+    placement.names_timers = true;
     let mut scenarios =
         placement.scenarios(placement.sources(paths, designs)?, &options.set.single()?, designs)?;
     for scenario in &mut scenarios {
@@ -62,6 +63,9 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
     for case in cases {
         if options.verbose && !work.is_over() {
             errln!("{}", defaults(case.scenario));
+        }
+        if runs > 1 {
+            super::timers::note(case.scenario, case.design);
         }
         let mut store = ResultStore::new(options, case, runs == 1);
         let plan = Plan::new(case, options.seeds_of(case.scenario));

@@ -33,6 +33,7 @@ pub(super) fn of_failure(run: &Run) -> Document {
         slos.retain(|(_, slo)| slo.met != Some(true));
     }
     screen.sections.section("SLOs", sections::slos(run, slos));
+    screen.sections.section("actions", sections::actions(run));
     let account = cause::leading(run);
     let mut observations = sections::observations(run, false);
     // The extent already counts the anomalies that share the first one's cause.

@@ -1,5 +1,6 @@
 //! The lines of the sections in the report of a run.
 
+use wrack_history::action::outcome::{ActionOutcome, ActionStatus};
 use wrack_history::alert::Alert;
 use wrack_history::event::EventKind;
 use wrack_history::fault::ResolvedFault;
@@ -8,6 +9,7 @@ use wrack_history::{Judgement, Run, Verdict};
 
 use super::anomalies;
 use crate::document::Line;
+use crate::fault::outcome;
 use crate::headline::Headline;
 use crate::members::{self, Summary};
 use crate::{
@@ -16,6 +18,7 @@ use crate::{
 
 pub(super) const OTHER_ANOMALIES: &str = "other anomalies";
 pub(super) const LEFT_OUT: &str = "left out";
+const ACTIONS_MAX: usize = 10;
 const ERRORS_MAX: usize = 5;
 pub(super) const TESTS: &str = "tests";
 const FAULTS_MAX: usize = 40;
@@ -74,15 +77,30 @@ fn remarks(run: &Run) -> impl Iterator<Item = String> {
     })
 }
 
+/// `failed  the operator's failover to db-2 (at 20.000 s): nobody was promoted within 5 s`.
+pub(super) fn actions(run: &Run) -> Vec<Line> {
+    let line = |(action, ending): (&ResolvedFault, &ActionOutcome)| {
+        let is_good = match ending.status {
+            ActionStatus::Done => Some(true),
+            ActionStatus::Failed => Some(false),
+            ActionStatus::Pending => None,
+        };
+        let word = Line::styled(is_good, outcome::word(ending.status));
+        word.pad_to(8).text(outcome::line(action, ending))
+    };
+    let lines = outcome::all(run).take(ACTIONS_MAX).map(line);
+    lines.chain(items(left_out(run.actions.len(), ACTIONS_MAX))).collect()
+}
+
 pub(super) fn faults(run: &Run) -> Vec<Line> {
     let shown = (1..=FAULTS_MAX).zip(&run.faults);
     let lines =
-        shown.map(|(number, one)| Line::from(format!("F{number} ")).hang().text(fault(one)));
+        shown.map(|(number, one)| Line::from(format!("F{number} ")).hang().text(fault(run, one)));
     lines.chain(items(left_out(run.faults.len(), FAULTS_MAX))).collect()
 }
 
 /// `partition: n3 from the others, 5.000 s to 12.000 s: 123 messages dropped; it overlapped 22 requests`.
-fn fault(fault: &ResolvedFault) -> String {
+fn fault(run: &Run, fault: &ResolvedFault) -> String {
     let open = fault.operations_open;
     let touched = match (fault.effect, open) {
         _ if fault.injected_ns.is_none() => String::new(),
@@ -97,6 +115,12 @@ fn fault(fault: &ResolvedFault) -> String {
     let detail = match crate::fault::detail(fault).as_str() {
         "" => String::new(),
         detail => format!(": {detail}"),
+    };
+    let touched = match run.outcome_of(fault) {
+        Some(ending) if fault.effect == 0 || fault.unit == "changes" => {
+            format!(": {}", outcome::word(ending.status))
+        }
+        _ => touched,
     };
     format!("{}{detail}, {}{touched}", fault.kind, crate::fault::span(fault))
 }

@@ -103,6 +103,8 @@ pub struct ActionEffect {
     pub at_ns: u64,
     /// What it was.
     pub title: String,
+    /// Whether it was carried out: `failed: n1 did not come back up`.
+    pub outcome: Option<String>,
     /// Whether it helped.
     pub impact: Impact,
     /// The costs that it clearly changed.
@@ -150,6 +152,13 @@ impl Moment {
 
 impl ActionEffect {
     fn result(&self) -> String {
+        match &self.outcome {
+            Some(outcome) => format!("{} ({outcome})", self.effect()),
+            None => self.effect(),
+        }
+    }
+
+    fn effect(&self) -> String {
         let word = match self.impact {
             Impact::Helped => "Helped",
             Impact::Harmed => "Made it worse",

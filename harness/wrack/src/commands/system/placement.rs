@@ -33,6 +33,8 @@ pub struct Placement<'a> {
     out: &'a Path,
     /// Whether the terminal must not reveal the faults of the scenarios.
     pub is_secret: bool,
+    /// Whether the command itself names the timers that Wrack derived.
+    pub names_timers: bool,
 }
 
 impl<'a> Placement<'a> {
@@ -61,7 +63,15 @@ impl<'a> Placement<'a> {
             crate::healing::warn_of_leftovers(out);
         }
         let time = running.time;
-        let mut placement = Self { subject: None, running, time, paths, out, is_secret: false };
+        let mut placement = Self {
+            subject: None,
+            running,
+            time,
+            paths,
+            out,
+            is_secret: false,
+            names_timers: false,
+        };
         if let Some(path) = &running.system {
             let system = description::read(path, &[], designs)?;
             if system.programs.is_none() && is_searched(&system) {
@@ -190,7 +200,13 @@ impl<'a> Placement<'a> {
         for line in fitted.iter().flat_map(Scenario::outranked_overrides) {
             files::print_once(format_args!("warning: {line}"));
         }
-        Ok((with_systems(designs, &fitted), fitted))
+        let designs = with_systems(designs, &fitted);
+        if !self.is_secret && !self.names_timers {
+            fitted
+                .iter()
+                .for_each(|scenario| crate::commands::timers::note(scenario, designs.of(scenario)));
+        }
+        Ok((designs, fitted))
     }
 
     fn fit(&self, designs: &Catalogue, scenario: Scenario) -> Result<Scenario, Failure> {

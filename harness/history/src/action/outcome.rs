@@ -1,0 +1,62 @@
+//! How an action ended: done, failed, or still pending. `wrack-plain-text` has the words.
+
+use serde::{Deserialize, Serialize};
+use smol_str::SmolStr;
+
+/// What became of one action of a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActionOutcome {
+    /// The id of the action among the faults of the run.
+    pub id: u32,
+    /// Its name in a scenario file, such as `fail-over`.
+    pub kind: SmolStr,
+    /// How it ended.
+    pub status: ActionStatus,
+    /// When it was done, or when its failure was certain. A pending action has the end of the fault phase.
+    pub at_ns: u64,
+    /// Why it failed or is pending, or what limits an action that is done.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<ActionReason>,
+}
+
+/// The result of an action.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ActionStatus {
+    /// It has changed what it names.
+    Done,
+    /// It has not, and will not.
+    Failed,
+    /// The time for actions was over before it had finished.
+    Pending,
+}
+
+/// Why an action has its status.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "code", rename_all = "snake_case")]
+#[expect(missing_docs, reason = "the variants explain their fields")]
+pub enum ActionReason {
+    /// It never began. The action's entry among the faults has the obstacle.
+    NeverBegan,
+    /// Nothing was broken, no request was affected, or the system was already in the wanted state.
+    NothingToChange,
+    /// The node did not take over within this time. `instead` is another node that did.
+    NotPromoted { within_ns: u64, instead: Option<SmolStr> },
+    /// These nodes did not start again, because a fault keeps them down.
+    StillDown { nodes: Vec<SmolStr> },
+    /// A rolling restart had not reached these nodes.
+    NotRestarted { nodes: Vec<SmolStr> },
+    /// A drained node is still in charge, so the others redirect requests to it.
+    StillInCharge { node: SmolStr, role: SmolStr },
+}
+
+impl ActionOutcome {
+    /// Whether the action began and did not reach its goal. An action that had nothing to change does not count.
+    pub fn is_unfinished(&self) -> bool {
+        self.status != ActionStatus::Done
+            && !matches!(
+                self.reason,
+                Some(ActionReason::NeverBegan | ActionReason::NothingToChange)
+            )
+    }
+}

@@ -1,0 +1,242 @@
+//! Decides how each action ended, from what the nodes did afterwards.
+
+use std::collections::BTreeMap;
+
+use wrack_history::action::outcome::{ActionOutcome, ActionReason, ActionStatus};
+use wrack_history::action::{ActionKind, RollingPace};
+use wrack_history::duration::SECOND;
+use wrack_history::fact::is_exclusive;
+use wrack_history::fault::ResolvedFault;
+use wrack_history::fault_detail::{FaultDetail, Obstacle};
+use wrack_history::{Fact, FactRecord, ScheduledFault, SmolStr};
+use wrack_plain_text::fault::outcome;
+use wrack_scenario::Scenario;
+
+use crate::record::Record;
+use crate::vacuity::with_entries;
+
+/// A node that takes over later than this was probably promoted by the design itself.
+const PROMOTION_NS: u64 = 5 * SECOND;
+/// On slow links, a promotion may take this many round trips.
+const PROMOTION_ROUND_TRIPS: u64 = 10;
+
+/// Returns how each action of a run ended. A failover that promoted nobody is no longer counted as a change.
+pub(crate) fn outcomes(scenario: &Scenario, record: &mut Record) -> Vec<ActionOutcome> {
+    if scenario.actions().next().is_none() {
+        return Vec::new();
+    }
+    let outcomes = with_entries(scenario, &record.faults).filter_map(|(entry, action)| {
+        let kind = ActionKind::of(&action.kind)?;
+        let Ending { status, at_ns, reason } =
+            Evidence { scenario, record, entry, action }.ending(kind);
+        Some(ActionOutcome { id: action.id, kind: kind.name().into(), status, at_ns, reason })
+    });
+    let outcomes = Vec::from_iter(outcomes);
+    for action in &mut record.faults {
+        let has_changed_nothing = |outcome: &ActionOutcome| {
+            use ActionReason::{NotPromoted, NothingToChange};
+            outcome.id == action.id
+                && matches!(
+                    outcome.reason,
+                    Some(NothingToChange | NotPromoted { instead: None, .. })
+                )
+        };
+        let is_failover = ActionKind::of(&action.kind) == Some(ActionKind::FailOver);
+        if is_failover && outcomes.iter().any(has_changed_nothing) {
+            action.effect = 0;
+        }
+    }
+    outcomes
+}
+
+/// A run does not pass if a step of its runbook did not work, unless that step is optional.
+pub(crate) fn doubts(
+    scenario: &Scenario,
+    faults: &[ResolvedFault],
+    outcomes: &[ActionOutcome],
+) -> Vec<String> {
+    let unfinished = outcomes.iter().filter(|outcome| outcome.is_unfinished());
+    let doubt = |ending: &ActionOutcome| {
+        let (entry, action) =
+            with_entries(scenario, faults).find(|(_, action)| action.id == ending.id)?;
+        (entry.min_effect > 0).then(|| outcome::doubt(action, ending))
+    };
+    unfinished.filter_map(doubt).collect()
+}
+
+struct Ending {
+    status: ActionStatus,
+    at_ns: u64,
+    reason: Option<ActionReason>,
+}
+
+impl Ending {
+    fn done(at_ns: u64) -> Self {
+        Self { status: ActionStatus::Done, at_ns, reason: None }
+    }
+
+    fn failed(at_ns: u64, reason: ActionReason) -> Self {
+        Self { status: ActionStatus::Failed, at_ns, reason: Some(reason) }
+    }
+
+    fn pending(at_ns: u64, reason: ActionReason) -> Self {
+        Self { status: ActionStatus::Pending, at_ns, reason: Some(reason) }
+    }
+}
+
+/// One action, and the run that it was part of.
+struct Evidence<'a> {
+    scenario: &'a Scenario,
+    record: &'a Record,
+    entry: &'a ScheduledFault,
+    action: &'a ResolvedFault,
+}
+
+impl Evidence<'_> {
+    fn ending(&self, kind: ActionKind) -> Ending {
+        let heal_ns = self.record.phases.heal_ns;
+        let Some(began_ns) = self.action.injected_ns else {
+            return match self.action.detail {
+                FaultDetail::NotInjected(Obstacle::AfterHeal | Obstacle::RunEnded) => {
+                    Ending::pending(heal_ns, ActionReason::NeverBegan)
+                }
+                _ => Ending::failed(heal_ns, ActionReason::NeverBegan),
+            };
+        };
+        let ended_ns = self.action.healed_ns.unwrap_or(heal_ns);
+        let is_idle = self.action.effect == 0;
+        match kind {
+            ActionKind::AddCapacity | ActionKind::Repair | ActionKind::RollBack if is_idle => {
+                Ending::failed(began_ns, ActionReason::NothingToChange)
+            }
+            ActionKind::ShedLoad | ActionKind::ShiftLoad if is_idle => {
+                Ending::failed(ended_ns, ActionReason::NothingToChange)
+            }
+            ActionKind::AddCapacity
+            | ActionKind::Isolate
+            | ActionKind::Repair
+            | ActionKind::ShedLoad => Ending::done(began_ns),
+            ActionKind::FailOver => self.failover(began_ns),
+            ActionKind::Restart => self.restart(began_ns, ended_ns),
+            ActionKind::RollBack | ActionKind::Set => self.rolling_restart(began_ns, ended_ns),
+            ActionKind::ShiftLoad => self.drain(began_ns),
+            ActionKind::Stop => self.stop(began_ns),
+        }
+    }
+
+    fn failover(&self, began_ns: u64) -> Ending {
+        let successor = &self.action.nodes[0];
+        let within_ns = PROMOTION_NS
+            .max(self.entry.within_ns)
+            .max(PROMOTION_ROUND_TRIPS * self.scenario.round_trip_ns());
+        let deadline_ns = began_ns.saturating_add(within_ns);
+        let promotions = self.facts_from(began_ns).take_while(|record| record.ns <= deadline_ns);
+        let promotions =
+            Vec::from_iter(promotions.filter(|record| exclusive_role(record).is_some()));
+        if self.in_charge(began_ns).is_some_and(|(node, _)| node == successor) {
+            return Ending::failed(began_ns, ActionReason::NothingToChange);
+        }
+        if let Some(promotion) = promotions.iter().find(|record| self.name(record) == successor) {
+            return Ending::done(promotion.ns);
+        }
+        let instead = promotions.last().map(|record| self.name(record).clone());
+        let phases = self.record.phases;
+        if instead.is_none() && deadline_ns > phases.end_ns {
+            let within_ns = phases.end_ns.saturating_sub(began_ns);
+            return Ending::pending(
+                phases.heal_ns,
+                ActionReason::NotPromoted { within_ns, instead },
+            );
+        }
+        Ending::failed(deadline_ns, ActionReason::NotPromoted { within_ns, instead })
+    }
+
+    fn restart(&self, began_ns: u64, ended_ns: u64) -> Ending {
+        let is_down = |node: &&SmolStr| {
+            let boots = self.facts_from(began_ns).take_while(|record| record.ns <= ended_ns);
+            let mut boots = boots.filter(|record| matches!(record.fact, Fact::Booted { .. }));
+            !boots.any(|record| self.name(record) == *node)
+        };
+        let nodes = Vec::from_iter(self.action.nodes.iter().filter(is_down).cloned());
+        if nodes.is_empty() {
+            return Ending::done(ended_ns);
+        }
+        Ending::failed(ended_ns, ActionReason::StillDown { nodes })
+    }
+
+    /// A node that a fault keeps down gets its new settings when it boots, so the action is done only then.
+    fn rolling_restart(&self, began_ns: u64, ended_ns: u64) -> Ending {
+        let pace = RollingPace::from_settings(&self.action.settings);
+        let mut done_ns = began_ns;
+        let mut unreached = Vec::new();
+        let mut down = Vec::new();
+        for (position, node) in self.action.nodes.iter().enumerate() {
+            let stop_ns = began_ns.saturating_add(pace.stop_ns(position));
+            let is_boot = |record: &&FactRecord| {
+                matches!(record.fact, Fact::Booted { .. }) && self.name(record) == node
+            };
+            match self.facts_from(stop_ns).find(is_boot) {
+                _ if stop_ns > ended_ns => unreached.push(node.clone()),
+                Some(boot) => done_ns = done_ns.max(boot.ns),
+                None => down.push(node.clone()),
+            }
+        }
+        if !unreached.is_empty() {
+            return Ending::pending(ended_ns, ActionReason::NotRestarted { nodes: unreached });
+        }
+        if !down.is_empty() {
+            return Ending::failed(ended_ns, ActionReason::StillDown { nodes: down });
+        }
+        Ending::done(done_ns)
+    }
+
+    fn drain(&self, began_ns: u64) -> Ending {
+        let leader = self.in_charge(began_ns).filter(|(node, _)| self.action.nodes.contains(node));
+        let reason = leader.map(|(node, role)| ActionReason::StillInCharge {
+            node: node.clone(),
+            role: role.clone(),
+        });
+        Ending { reason, ..Ending::done(began_ns) }
+    }
+
+    fn stop(&self, began_ns: u64) -> Ending {
+        let mut facts = self.facts_from(began_ns).take_while(|record| record.ns == began_ns);
+        let is_stopped = |record: &FactRecord| {
+            matches!(record.fact, Fact::Crashed) && self.action.nodes.contains(self.name(record))
+        };
+        if facts.any(is_stopped) {
+            return Ending::done(began_ns);
+        }
+        Ending::failed(began_ns, ActionReason::NothingToChange)
+    }
+
+    /// The node that had an exclusive role just before this time, with that role. Of several, the highest epoch counts.
+    fn in_charge(&self, ns: u64) -> Option<(&SmolStr, &SmolStr)> {
+        let mut claims = BTreeMap::new();
+        for record in self.record.recording.facts.iter().take_while(|record| record.ns < ns) {
+            if matches!(record.fact, Fact::Role { .. } | Fact::Crashed) {
+                claims.insert(self.name(record), exclusive_role(record));
+            }
+        }
+        let claims = claims.into_iter().filter_map(|(node, claim)| Some((node, claim?)));
+        let (node, (role, _)) = claims.max_by_key(|(_, (_, epoch))| *epoch)?;
+        Some((node, role))
+    }
+
+    fn facts_from(&self, ns: u64) -> impl Iterator<Item = &FactRecord> {
+        let facts = &self.record.recording.facts;
+        facts[facts.partition_point(|record| record.ns < ns)..].iter()
+    }
+
+    fn name(&self, record: &FactRecord) -> &SmolStr {
+        &self.record.names[usize::from(record.node)]
+    }
+}
+
+/// The role and the epoch of a fact by which a node takes charge.
+fn exclusive_role(record: &FactRecord) -> Option<(&SmolStr, u64)> {
+    match &record.fact {
+        Fact::Role { role, epoch } if is_exclusive(role) => Some((role, *epoch)),
+        _ => None,
+    }
+}

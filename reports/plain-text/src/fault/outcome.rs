@@ -1,0 +1,118 @@
+//! How the actions of a run ended, in words.
+
+use wrack_history::action::ActionKind;
+use wrack_history::action::outcome::{ActionOutcome, ActionReason, ActionStatus};
+use wrack_history::fault::ResolvedFault;
+use wrack_history::{Run, SmolStr};
+
+use crate::text;
+
+/// `done`, `failed` or `pending`.
+pub fn word(status: ActionStatus) -> &'static str {
+    match status {
+        ActionStatus::Done => "done",
+        ActionStatus::Failed => "failed",
+        ActionStatus::Pending => "pending",
+    }
+}
+
+/// `1 action done, 1 failed`; `None` if the run has no actions.
+pub fn counts(run: &Run) -> Option<String> {
+    let mut parts = Vec::new();
+    for status in [ActionStatus::Done, ActionStatus::Failed, ActionStatus::Pending] {
+        let count = run.actions.iter().filter(|outcome| outcome.status == status).count() as u64;
+        if count == 0 {
+            continue;
+        }
+        let count =
+            if parts.is_empty() { text::counted(count, "actions") } else { text::count(count) };
+        parts.push(format!("{count} {}", word(status)));
+    }
+    (!parts.is_empty()).then(|| parts.join(", "))
+}
+
+/// Each action of a run with its outcome.
+pub fn all(run: &Run) -> impl Iterator<Item = (&ResolvedFault, &ActionOutcome)> {
+    run.faults.iter().filter_map(|action| Some((action, run.outcome_of(action)?)))
+}
+
+/// The action without its status: `the operator's failover to db-2 (at 20.000 s): it took 14 ms`.
+pub fn line(action: &ResolvedFault, outcome: &ActionOutcome) -> String {
+    let subject = subject(action, outcome);
+    match explanation(action, outcome) {
+        Some(explanation) => format!("{subject}: {explanation}"),
+        None => subject,
+    }
+}
+
+/// The status without the action: `failed: db-2 did not take over within 5 s`.
+pub fn result(action: &ResolvedFault, outcome: &ActionOutcome) -> String {
+    let word = word(outcome.status);
+    match explanation(action, outcome) {
+        Some(explanation) => format!("{word}: {explanation}"),
+        None => word.into(),
+    }
+}
+
+/// Why an action that failed or is pending keeps a run from passing, and what to do about it.
+pub fn doubt(action: &ResolvedFault, outcome: &ActionOutcome) -> String {
+    let (verb, remedy) = match outcome.status {
+        ActionStatus::Pending => {
+            ("is still pending", "lengthen `phases.faults`, or set `optional = true`")
+        }
+        _ => ("failed", "set `optional = true` if that is acceptable"),
+    };
+    let why = explanation(action, outcome).unwrap_or_default();
+    format!("{} {verb}: {why}; {remedy}", subject(action, outcome))
+}
+
+fn subject(action: &ResolvedFault, outcome: &ActionOutcome) -> String {
+    if action.injected_ns.is_none() {
+        return format!("the action {}", outcome.kind);
+    }
+    super::in_time(action)
+}
+
+/// Why an action failed or is pending, or how long it took.
+pub fn explanation(action: &ResolvedFault, outcome: &ActionOutcome) -> Option<String> {
+    let Some(reason) = &outcome.reason else {
+        let took_ns = outcome.at_ns.saturating_sub(action.injected_ns?);
+        return (took_ns > 0).then(|| format!("it took {}", text::short_duration(took_ns)));
+    };
+    let target = names(&action.nodes);
+    Some(match reason {
+        ActionReason::NeverBegan => format!("it never began: {}", super::detail(action)),
+        ActionReason::NothingToChange => match ActionKind::from_name(&outcome.kind)? {
+            ActionKind::AddCapacity => "no selected node has a `[[capacity]]`".into(),
+            ActionKind::FailOver => format!("{target} was already in charge"),
+            ActionKind::Repair => "there was nothing to repair".into(),
+            ActionKind::RollBack => "there was nothing to roll back".into(),
+            ActionKind::ShedLoad => "it rejected no request".into(),
+            ActionKind::ShiftLoad => "it moved no request to another node".into(),
+            ActionKind::Stop => "no selected node was running".into(),
+            ActionKind::Isolate | ActionKind::Restart | ActionKind::Set => {
+                "it changed nothing".into()
+            }
+        },
+        ActionReason::NotPromoted { instead: Some(other), .. } => {
+            format!("{} took over instead of {target}", text::label(other))
+        }
+        ActionReason::NotPromoted { within_ns, instead: None } => {
+            format!("nobody was promoted within {}", text::short_duration(*within_ns))
+        }
+        ActionReason::StillDown { nodes } => format!("{} did not come back up", names(nodes)),
+        ActionReason::NotRestarted { nodes } => {
+            format!("the fault phase ended before the restart of {}", names(nodes))
+        }
+        ActionReason::StillInCharge { node, role } => format!(
+            "{} was still the {}, so it served the requests that other nodes redirected to it",
+            text::label(node),
+            text::label(role)
+        ),
+    })
+}
+
+fn names(nodes: &[SmolStr]) -> String {
+    const NAMES_MAX: usize = 5;
+    text::list(&text::first_few(nodes.iter().map(|node| text::label(node)), NAMES_MAX))
+}
