@@ -45,6 +45,7 @@ mod counts;
 mod delays;
 mod drain;
 pub mod figures;
+mod imported;
 mod latency;
 mod leaders;
 mod observed;
@@ -77,7 +78,9 @@ pub fn judge(
         declared: design.facts,
         ..MetricSources::new(run, facts).with_staleness(staleness)
     };
-    let judged = |one: &Objective| sources.narrowed(one, |sources| slo(one, sources));
+    let judged = |one: &Objective| {
+        imported::qualified(sources.narrowed(one, |sources| slo(one, sources)), one, scenario)
+    };
     let named = scenario.slos.iter().map(judged).zip(scenario.objective_names());
     named.map(|(slo, name)| Slo { name, ..slo }).collect()
 }

@@ -15,6 +15,8 @@ mod indicator;
 mod query;
 #[cfg(feature = "openslo")]
 mod reading;
+#[cfg(feature = "openslo")]
+mod selector;
 #[cfg(all(test, feature = "openslo"))]
 mod tests;
 #[cfg(feature = "openslo")]

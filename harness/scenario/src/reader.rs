@@ -92,8 +92,11 @@ fn read_chosen(
     Ok(Scenario { name: name_of(path), path: path.into(), hash, source, ..scenario })
 }
 
+/// The hash of a scenario's text. It omits the names of imported SLOs, as the hashes in stored baselines and results do.
 pub(crate) fn hash_of(source: &str) -> String {
-    blake3::hash(source.as_bytes()).to_hex()[..16].into()
+    let lines =
+        source.split_inclusive('\n').filter(|line| !line.starts_with("imported = { name = "));
+    blake3::hash(String::from_iter(lines).as_bytes()).to_hex()[..16].into()
 }
 
 /// A file without mistakes.

@@ -50,6 +50,8 @@ pub struct Objective {
     pub period_days: Option<u32>,
     /// For [`BUDGET_SPENT`] and [`TIME_TO_ALERT`]: the error budget that they refer to.
     pub budget: Option<Alerting>,
+    /// What its OpenSLO document says beyond the other fields, if it comes from one.
+    pub imported: Option<Imported>,
     /// The share of seeds that must meet the limit, in millionths, unless every seed must.
     pub share_per_million: Option<u32>,
 }
@@ -67,6 +69,7 @@ impl Objective {
             selection: Selection::default(),
             period_days: None,
             budget: None,
+            imported: None,
             share_per_million: None,
         }
     }
@@ -85,6 +88,18 @@ impl Objective {
             ..Alerting::new(objective_per_million)
         })
     }
+}
+
+/// The name of an imported SLO, and the selectors of its queries that Wrack cannot apply.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Imported {
+    /// The name in the OpenSLO file.
+    pub name: String,
+    /// Selectors that restrict the SLO to some of the requests, such as `method="PUT"`.
+    pub selectors: Vec<String>,
+    /// Selectors that name a region or a zone. They matter only if the scenario has regions.
+    pub region_selectors: Vec<String>,
 }
 
 /// Slices of equal length, from the beginning of a run on. Slices without operations do not count.

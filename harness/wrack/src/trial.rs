@@ -190,7 +190,11 @@ impl Trial {
             let path = source.path().with_file_name(file);
             let text = text_of(&Source::File(path.clone()))?;
             let read = read_openslo(&path.display().to_string(), &text, &names);
-            read.map_err(nothing_was_run)
+            let objectives = read.map_err(nothing_was_run)?;
+            for unused in wrack_scenario::unused_in_openslo(&text, &objectives) {
+                _ = writeln!(std::io::stderr(), "{}: not used: {unused}", path.display());
+            }
+            Ok::<_, String>(objectives)
         })?;
         let read = source.read(&text, &names, wrack_scenario::Given::default());
         let mut scenario = read.map_err(nothing_was_run)?;

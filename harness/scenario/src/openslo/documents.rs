@@ -1,8 +1,12 @@
 //! The documents of an OpenSLO file with the fields that Wrack uses.
 
 use std::collections::BTreeMap;
+use std::fmt;
+use std::marker::PhantomData;
 
-use serde::Deserialize;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{DeserializeOwned, MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use serde_saphyr::{Location, Spanned};
 use wrack_history::Catalogue;
@@ -33,6 +37,7 @@ const ANNOTATIONS: &[&str] = &[
     "wrack-deadline",
     "wrack-during",
     "wrack-function",
+    "wrack-ignore-labels",
     "wrack-metric",
     "wrack-objective",
     "wrack-share",
@@ -110,6 +115,40 @@ pub(super) enum Window {
     Text(String),
 }
 
+/// A YAML document, which is one OpenSLO document or a list of them. An untagged enum would lose their positions.
+struct OneOrList<T>(Vec<T>);
+
+struct OneOrListVisitor<T>(PhantomData<T>);
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for OneOrList<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(OneOrListVisitor(PhantomData)).map(Self)
+    }
+}
+
+impl<'de, T: Deserialize<'de>> Visitor<'de> for OneOrListVisitor<T> {
+    type Value = Vec<T>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a document with `apiVersion` and `kind`, or a list of such documents")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Vec<T>, A::Error> {
+        Ok(vec![T::deserialize(MapAccessDeserializer::new(map))?])
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Vec<T>, A::Error> {
+        Vec::deserialize(SeqAccessDeserializer::new(list))
+    }
+}
+
+/// All OpenSLO documents of a file, in order.
+pub(super) fn parse<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, ParseError> {
+    let documents = serde_saphyr::from_multiple::<OneOrList<T>>(text);
+    let documents = documents.map_err(|error| not_readable(&error, text))?;
+    Ok(documents.into_iter().flat_map(|list| list.0).collect())
+}
+
 /// Reads the objectives of the OpenSLO file `text` at `path`.
 ///
 /// Returns one objective for each objective of each SLO, in the order of the file. Its metric is
@@ -118,8 +157,7 @@ pub(super) enum Window {
 /// Errors: the first YAML error, or every SLO that Wrack cannot judge, each with its position.
 pub fn read(path: &str, text: &str, catalogue: &Catalogue) -> Result<Vec<Objective>, Diagnostics> {
     let failed = |mistakes| Diagnostics::new(path, text, mistakes);
-    let documents = serde_saphyr::from_multiple::<Document>(text);
-    let documents = documents.map_err(|error| failed(vec![not_readable(&error, text)]))?;
+    let documents = parse::<Document>(text).map_err(|mistake| failed(vec![mistake]))?;
     let (mut objectives, mut mistakes) = (Vec::new(), Vec::new());
     for document in &documents {
         if let Some(mistake) = version(document, text).or_else(|| kind(document, text)) {

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::query::{Query, says};
+use super::selector::{Selector, narrowing, selectors};
 
 /// Words for the duration of requests. The count of such a histogram is a plain count of requests.
 const DURATION: &[&str] = &["duration", "durations", "latency", "latencies", "elapsed"];
@@ -26,6 +27,8 @@ pub(super) struct Indicator {
     pub is_ratio: bool,
     total: Option<Query>,
     counts_bad: bool,
+    /// The selectors that restrict it to some of the service's requests.
+    pub narrowing: Vec<Selector>,
 }
 
 /// Why an indicator is not read, and the metric that it probably means.
@@ -36,17 +39,38 @@ pub(super) struct Unclear {
 
 impl Indicator {
     pub fn threshold(source: &Value) -> Self {
-        Self { query: Query::of(source), is_ratio: false, total: None, counts_bad: false }
+        let narrowing = narrowing(&[], &selectors(source));
+        Self {
+            query: Query::of(source),
+            is_ratio: false,
+            total: None,
+            counts_bad: false,
+            narrowing,
+        }
     }
 
     pub fn ratio(ratio: &Value) -> Self {
         let part = ["good", "bad", "raw"].into_iter().find_map(|key| ratio.get(key));
+        let of_part = part.map(selectors).unwrap_or_default();
+        let (total, counted) = match ratio.get("total") {
+            Some(total) => (selectors(total), of_part),
+            None if part.is_some_and(|raw| Query::of(raw).outside.contains('/')) => {
+                of_part.into_iter().partition(|selector| selector.is_in_divisor)
+            }
+            None => (of_part, Vec::new()),
+        };
         Self {
+            narrowing: narrowing(&counted, &total),
             query: part.map(Query::of).unwrap_or_default(),
             is_ratio: true,
             total: ratio.get("total").map(Query::of),
             counts_bad: ratio.get("bad").is_some() || ratio["rawType"] == "failure",
         }
+    }
+
+    /// Whether it queries the metrics that Wrack exports. The annotations of such an SLO are complete.
+    pub fn is_exported(&self) -> bool {
+        self.query.outside.split(['(', ' ']).any(|name| name.starts_with("wrack_"))
     }
 
     /// The limit of the one bucket whose events are the good ones, in the unit of the metric.

@@ -7,13 +7,15 @@ use wrack_history::{Catalogue, duration};
 
 use super::documents::{Document, Spec, Target, V1ALPHA, Window, span};
 use super::indicator::{Indicator, Unclear};
+use super::selector::{Selector, Subject, texts};
 use crate::decimal;
 use crate::diagnostic::Span;
 use crate::parse_error::ParseError;
 use crate::sections::slo::{P99, metric};
-use crate::slo::selection::{Selection, TimeSpan};
+use crate::slo::selection::{Selection, TimeSpan, keys_of};
 use crate::slo::{
-    Alerting, BUDGET_SPENT, BY_DEADLINE, Bound, Objective, PERIODS, Slices, THROUGHPUT, days_in,
+    Alerting, BUDGET_SPENT, BY_DEADLINE, Bound, Imported, Objective, PERIODS, Slices, THROUGHPUT,
+    days_in,
 };
 use crate::suggestion::unknown;
 
@@ -79,11 +81,40 @@ impl Reading<'_> {
             period_days: None,
             budget: self.parsed("wrack-objective", "99.9%", decimal::share)?.map(Alerting::new),
             share_per_million: self.parsed("wrack-share", "90%", decimal::share)?,
+            imported: None,
         };
+        objective.imported = self.imported(&objective, found);
         if objective.implied_budget().is_some() || info.name == BUDGET_SPENT {
             objective.period_days = self.period_days();
         }
         Ok(objective)
+    }
+
+    /// The SLO's name, and the selectors of its queries that no annotation accounts for.
+    fn imported(&self, objective: &Objective, found: Option<&Found>) -> Option<Imported> {
+        if found.is_some_and(|found| found.indicator.is_exported()) {
+            return None;
+        }
+        let ignored = self.annotation("wrack-ignore-labels").map_or("", |labels| &labels.value);
+        let is_of_requests = keys_of(&objective.metric).contains(&"function");
+        let has_function = objective.function.is_some() || objective.metric == "write-success";
+        let has_clients =
+            objective.selection.region.is_some() || !objective.selection.clients.is_empty();
+        let is_unapplied = |selector: &&Selector| match selector.subject {
+            _ if ignored.split(',').any(|label| label.trim() == selector.label) => false,
+            Subject::Region => !has_clients,
+            Subject::Operation => is_of_requests && !has_function,
+            _ => is_of_requests && !has_function && !has_clients,
+        };
+        let narrowing = found.into_iter().flat_map(|found| &found.indicator.narrowing);
+        let (regions, others): (Vec<_>, Vec<_>) = narrowing
+            .filter(is_unapplied)
+            .partition(|selector| selector.subject == Subject::Region);
+        Some(Imported {
+            name: self.document.metadata.name.value.clone(),
+            selectors: texts(others),
+            region_selectors: texts(regions),
+        })
     }
 
     /// The scenario's reader checks that the regions, clients and faults exist.

@@ -2,7 +2,7 @@
 
 use super::read;
 use crate::openslo::import;
-use crate::slo::{Bound, Objective};
+use crate::slo::{Bound, Imported, Objective};
 use crate::testing::{catalogue, whole};
 
 const RATIO: &str = "\
@@ -53,13 +53,16 @@ fn a_ratio_is_availability_and_annotations_name_the_metric_of_a_threshold() {
     let text = format!(
         "{RATIO}---\n{THRESHOLD}---\napiVersion: openslo/v1\nkind: Service\nmetadata: {{ name: checkout }}\nspec: {{}}\n"
     );
+    let named = |name: &str| Some(Imported { name: name.into(), ..Imported::default() });
     let availability = Objective {
         period_days: Some(28),
+        imported: named("checkout-availability"),
         ..Objective::new("availability", Bound::AtLeast(999_000))
     };
     let latency = Objective {
         function: Some("read".into()),
         quantile_per_million: 950_000,
+        imported: named("checkout-latency"),
         ..Objective::new("latency", Bound::AtMost(250_000_000))
     };
     assert_eq!(read("slos.yaml", &text, &catalogue()).unwrap(), [availability, latency]);
@@ -217,4 +220,43 @@ fn a_ratio_that_may_measure_something_else_is_refused() {
     good("fast_calls_total", "about speed");
     reads(&[("bad", BUCKET), ("total", COUNT)], "one bucket");
     check(&RATIO.replace("availability", "latency"), (10, 9), "about speed");
+}
+
+/// The selectors that keep an availability SLO with this ratio from being judged.
+#[track_caller]
+fn narrows(ratio: &[(&str, &str)], expected: &[&str]) {
+    let parts = ratio.iter().map(|(key, query)| format!("{key}: {{ query: '{query}' }}"));
+    let text = format!(
+        "- apiVersion: openslo/v1\n  kind: SLO\n  metadata: {{ name: up }}\n  spec:\n    objectives: [{{ target: 0.9 }}]\n    \
+         indicator: {{ spec: {{ ratioMetric: {{ {} }} }} }}\n",
+        Vec::from_iter(parts).join(", ")
+    );
+    let imported = read("slos.yaml", &text, &catalogue()).unwrap().remove(0).imported.unwrap();
+    assert_eq!([imported.selectors, imported.region_selectors].concat(), expected);
+}
+
+#[test]
+fn only_selectors_that_narrow_the_requests_are_kept() {
+    let both = |query, expected| narrows(&[("good", query), ("total", query)], expected);
+    both(r#"calls{job="a", code!~"4..", host="*", path!~"/healthz|/metrics"}[{{.window}}]"#, &[]);
+    both("sum:calls{env:prod,!resource_name:get_/health} by {host}", &[]);
+    both("method:calls:rate5m", &[]);
+    both(
+        r#"calls{"http.method" != "GET", zone=~"a|b"}"#,
+        &[r#""http.method" != "GET""#, r#"zone=~"a|b""#],
+    );
+    both("sum:calls{service:a AND tier:gold}", &["tier:gold"]);
+    both(r#"FROM calls WHERE verb IN ("PUT", "POST")"#, &[r#"verb IN ("PUT", "POST")"#]);
+    both("sum(store_writes_total)", &["store_writes_total"]);
+    narrows(&[("good", r#"calls{state="a"}"#), ("total", r#"calls{state=~"a|b"}"#)], &[]);
+    narrows(&[("bad", r#"errors{route="/pay"}"#), ("total", "calls")], &[r#"route="/pay""#]);
+    narrows(&[("raw", r#"calls{fine="1"} / calls"#)], &[]);
+    narrows(&[("raw", r#"calls{fine="1",tier="a"} / calls{tier="a"}"#)], &[r#"tier="a""#]);
+}
+
+#[test]
+fn a_mistake_in_a_list_has_its_position() {
+    let list = format!("- {}", RATIO.trim_end().replace('\n', "\n  "));
+    assert_eq!(read("slos.yaml", &list, &catalogue()), read("slos.yaml", RATIO, &catalogue()));
+    check(&list.replace("0.999", "99.9"), (17, 17), "not a valid target");
 }

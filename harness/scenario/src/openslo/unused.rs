@@ -2,12 +2,14 @@
 
 use serde_json::Value;
 
+use super::documents::parse;
+use super::selector::{Selector, Subject, selectors, texts};
 use crate::slo::{Bound, Objective};
 
 /// One line for each document with unused settings. `objectives` are those that were read from
 /// `text`.
 pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
-    let documents = serde_saphyr::from_multiple::<Value>(text).unwrap_or_default();
+    let documents = parse::<Value>(text).unwrap_or_default();
     let mut objectives = objectives.iter();
     let line = |document: &Value| {
         let word = |pointer| document.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
@@ -17,17 +19,24 @@ pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
             let is_used = kind == "SLI" && documents.iter().any(|slo| refers_to(slo, name));
             return (!is_used).then(|| format!("the {kind} `{name}`, which has no objectives"));
         };
-        let mut used = [
-            "apiVersion",
-            "kind",
-            "metadata.name",
-            "spec.budgetingMethod",
-            "spec.indicator",
-            "spec.indicatorRef",
-        ]
-        .map(String::from)
-        .to_vec();
+        let mut used =
+            ["apiVersion", "kind", "metadata.name", "spec.budgetingMethod", "spec.indicator"]
+                .map(String::from)
+                .to_vec();
+        let slis = documents.iter().filter(|sli| {
+            sli["kind"] == "SLI"
+                && sli["metadata"]["name"].as_str().is_some_and(|sli| refers_to(document, sli))
+        });
+        let mut labels = Vec::from_iter(slis.clone().chain([document]).flat_map(in_indicators));
+        labels.retain(|selector| selector.subject != Subject::Outcome);
+        if slis.count() > 0 {
+            used.push("spec.indicatorRef".into());
+        }
         for (position, (target, objective)) in targets.iter().zip(&mut objectives).enumerate() {
+            // The labels of an SLO that Wrack has exported repeat its annotations.
+            if objective.imported.is_none() {
+                labels.clear();
+            }
             if objective.period_days.is_some() {
                 used.extend(["spec.timeWindow", "spec.timeWindows"].map(String::from));
             }
@@ -40,9 +49,22 @@ pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
         }
         let mut paths = Vec::new();
         collect(document, "", &used, &mut paths);
+        if !labels.is_empty() {
+            paths.push(format!("the selectors {}", texts(&labels).join(", ")));
+        }
         (!paths.is_empty()).then(|| format!("of the SLO `{name}`: {}", paths.join(", ")))
     };
     documents.iter().filter_map(line).collect()
+}
+
+/// The selectors of all indicators in a document.
+fn in_indicators(value: &Value) -> Vec<Selector> {
+    let of_entry = |(key, inner): (&String, &Value)| match key.as_str() {
+        "ratioMetric" | "ratioMetrics" | "thresholdMetric" => selectors(inner),
+        _ => in_indicators(inner),
+    };
+    let items = value.as_array().into_iter().flatten().flat_map(in_indicators);
+    value.as_object().into_iter().flatten().flat_map(of_entry).chain(items).collect()
 }
 
 fn refers_to(slo: &Value, sli: &str) -> bool {
@@ -56,6 +78,7 @@ fn annotations(document: &Value, objective: &Objective) -> impl Iterator<Item = 
     let all = [
         ("wrack-metric", true),
         ("wrack-function", true),
+        ("wrack-ignore-labels", true),
         ("wrack-region", true),
         ("wrack-clients", true),
         ("wrack-during", true),

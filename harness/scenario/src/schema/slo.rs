@@ -57,6 +57,13 @@ impl Builder<'_> {
             };
             object = object.optional(key, value);
         }
-        object.build()
+        let texts = json!({ "type": "array", "items": { "type": "string" } });
+        let imported = json!({
+            "type": "object",
+            "properties": { "name": { "type": "string" }, "selectors": texts, "region_selectors": texts },
+            "required": ["name"],
+            "additionalProperties": false,
+        });
+        object.optional("imported", imported).build()
     }
 }

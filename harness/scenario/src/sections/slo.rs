@@ -12,8 +12,8 @@ use crate::fields::{Fields, Item};
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::slo::{
-    Alerting, BUDGET_SPENT, BY_DEADLINE, Bound, DRAIN_TIME, Objective, PERIODS, Slices, THROUGHPUT,
-    TIME_TO_ALERT, days_in,
+    Alerting, BUDGET_SPENT, BY_DEADLINE, Bound, DRAIN_TIME, Imported, Objective, PERIODS, Slices,
+    THROUGHPUT, TIME_TO_ALERT, days_in,
 };
 use crate::suggestion::{position, unknown};
 use crate::value;
@@ -98,6 +98,7 @@ fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<O
     let slices = slices(&mut fields, info);
     let bound = bound(&mut fields, info);
     let budget = own_budget(&mut fields, info);
+    let imported = fields.get("imported").map(|_| imported(fields.section("imported")));
     let share_per_million = share_of_seeds(&mut fields, info);
     fields.finish();
     Some(Objective {
@@ -110,6 +111,7 @@ fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<O
         selection,
         period_days,
         budget,
+        imported,
         share_per_million,
     })
 }
@@ -128,6 +130,17 @@ fn share_of_seeds(fields: &mut Fields, info: &MetricInfo) -> Option<u32> {
         fields.report(mistake.help(help));
     }
     (share < 1_000_000).then_some(share)
+}
+
+/// Reads the table that the import of an OpenSLO file writes.
+fn imported(mut fields: Fields) -> Imported {
+    let name = fields.read_required("name", value::title).unwrap_or_default();
+    let texts = |item: &Item| value::list(item, "a list of strings", value::title);
+    let mut list = |key| fields.read(key, texts).unwrap_or_default();
+    let imported =
+        Imported { name, selectors: list("selectors"), region_selectors: list("region_selectors") };
+    fields.finish();
+    imported
 }
 
 /// The metric with this name or code.

@@ -11,7 +11,7 @@ use crate::scenario::Scenario;
 use crate::scope::client_number;
 use crate::sections::slo::has_quantile;
 use crate::slo::selection::{Selection, TimeSpan};
-use crate::slo::{Alerting, Bound, Objective};
+use crate::slo::{Alerting, Bound, Imported, Objective};
 
 pub(crate) fn objective(objective: &Objective) -> String {
     let lines = Lines::of("[[slo]]").key("metric", quoted(&objective.metric));
@@ -36,7 +36,18 @@ pub(crate) fn objective(objective: &Objective) -> String {
     let good = objective.slices.and_then(|slices| slices.good_per_million);
     let lines = lines.optional("good_slice", good.map(|share| quoted(&percent(share))));
     let share = objective.share_per_million.map(|share| quoted(&percent(share)));
+    let lines = lines.optional("imported", objective.imported.as_ref().map(imported));
     lines.optional("quantile", quantile).key(key, bound).optional("share", share).0
+}
+
+fn imported(Imported { name, selectors, region_selectors }: &Imported) -> String {
+    let mut entries = vec![format!("name = {}", quoted(name))];
+    for (key, texts) in [("selectors", selectors), ("region_selectors", region_selectors)] {
+        if !texts.is_empty() {
+            entries.push(format!("{key} = {}", list(texts.iter().map(|text| quoted(text)))));
+        }
+    }
+    format!("{{ {} }}", entries.join(", "))
 }
 
 fn selection(lines: Lines, selection: &Selection) -> Lines {
