@@ -5,7 +5,12 @@
 mod actions;
 mod gate;
 mod input;
+mod mixed;
+mod model;
+mod operated;
+mod queues;
 mod slos;
+mod timers;
 
 use std::ops::Range;
 
