@@ -175,6 +175,8 @@ pub struct Tally {
     verdicts: Verdicts,
     /// The command of a run, without its seed.
     command: Option<String>,
+    /// Names the shards of its sweep that are missing. They make the result at best unknown.
+    pub missing_shards: Option<String>,
 }
 
 impl Tally {
@@ -207,6 +209,7 @@ impl Tally {
             figures: Figures::default(),
             verdicts: Verdicts::default(),
             command: None,
+            missing_shards: None,
         }
     }
 
@@ -346,6 +349,7 @@ impl Tally {
         if absent > 0 {
             lines.push(format!("{absent} of {} seeds did not run", seeds + absent));
         }
+        lines.extend(self.missing_shards.clone());
         if seeds >= self.coverage_seeds_min {
             lines.extend(self.unreached());
         }

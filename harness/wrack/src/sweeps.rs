@@ -7,10 +7,12 @@ mod earlier;
 pub mod findings;
 mod plan;
 mod provenance;
+mod shards;
 mod summary;
 pub mod system;
 mod view;
 
+use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, BufWriter, Seek, Write};
 use std::path::{Path, PathBuf};
@@ -213,8 +215,11 @@ fn read_records(
 pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<SweepRecord>), Failure> {
     let mut whole: Option<Plan> = None;
     let mut records: Vec<SweepRecord> = Vec::new();
+    let mut shards = BTreeSet::new();
     for folder in folders {
-        let plan = read_plan(folder)?.of_all_shards();
+        let plan = read_plan(folder)?;
+        let own_shards = plan.shards();
+        let plan = plan.of_all_shards();
         if let Some(whole) = &mut whole {
             whole.join(&plan).map_err(|reason| {
                 Failure::input(format!(
@@ -224,10 +229,14 @@ pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<SweepRecord>), Failure> {
                 ))
             })?;
         }
-        read_records(&folder.join(RUNS), &plan, |record| {
+        let bytes = read_records(&folder.join(RUNS), &plan, |record| {
             records.push(record);
             Ok(())
         })?;
+        // A shard that ended before its first run has contributed nothing.
+        if bytes > 0 {
+            shards.extend(own_shards);
+        }
         whole.get_or_insert(plan);
     }
     let whole = whole.ok_or_else(|| Failure::usage("name at least one folder of a sweep"))?;
@@ -244,7 +253,7 @@ pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<SweepRecord>), Failure> {
         );
         return Err(Failure::new(Exit::NotAsExpected, message));
     }
-    Ok((whole, records))
+    Ok((whole.merged_from(shards), records))
 }
 
 /// Copies a fully stored run from the first folder that contains it.

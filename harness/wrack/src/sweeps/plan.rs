@@ -15,6 +15,7 @@ use wrack_search::sweep::comparison::Grid;
 use wrack_search::sweep::{KnownFindings, SweepRecord, Tally};
 
 use super::provenance::Provenance;
+use super::shards::{self, Shard};
 use super::system::SweptSystem;
 use crate::cli;
 
@@ -34,6 +35,9 @@ pub struct Plan {
     /// Absent in a merged sweep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     shard: Option<Shard>,
+    /// The shards that a merged sweep consists of, if others are missing.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    merged_shards: BTreeSet<Shard>,
     /// Whether runs end at their first linearizability anomaly.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     stop_early: bool,
@@ -60,32 +64,6 @@ pub struct Plan {
     pub skipped: BTreeMap<usize, KnownFindings>,
 }
 
-/// The part of the seeds that one of several processes runs. In JSON: `[number, count]`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "(u64, u64)", into = "(u64, u64)")]
-pub struct Shard {
-    /// From 1 to `count`.
-    number: u64,
-    count: u64,
-}
-
-impl Shard {
-    /// The only shard of a sweep that is not divided.
-    const WHOLE: Self = Self { number: 1, count: 1 };
-}
-
-impl From<(u64, u64)> for Shard {
-    fn from((number, count): (u64, u64)) -> Self {
-        Self { number, count }
-    }
-}
-
-impl From<Shard> for (u64, u64) {
-    fn from(shard: Shard) -> Self {
-        (shard.number, shard.count)
-    }
-}
-
 impl Plan {
     pub fn new(
         cases: &[Case<'_>],
@@ -103,6 +81,7 @@ impl Plan {
             groups: cases.iter().copied().map(PlannedGroup::of).collect(),
             seeds: options.seeds.clone().or(endless).unwrap_or(0..usual),
             shard: options.shard.map(Shard::from),
+            merged_shards: BTreeSet::new(),
             stop_early: options.stop_early,
             guided: options.guided,
             grid,
@@ -123,6 +102,7 @@ impl Plan {
     pub(super) fn has_runs_of(&self, other: &Self) -> bool {
         *self
             == Self {
+                merged_shards: self.merged_shards.clone(),
                 commands: self.commands.clone(),
                 contexts: self.contexts.clone(),
                 systems: self.systems.clone(),
@@ -169,6 +149,22 @@ impl Plan {
     /// The plan of the sweep that this shard is a part of.
     pub(super) fn of_all_shards(self) -> Self {
         Self { shard: None, ..self }
+    }
+
+    /// The shards that it has run, or that were merged into it.
+    pub(super) fn shards(&self) -> BTreeSet<Shard> {
+        if self.merged_shards.is_empty() {
+            return [self.shard.unwrap_or(Shard::WHOLE)].into();
+        }
+        self.merged_shards.clone()
+    }
+
+    /// The plan of a sweep that was merged from these shards.
+    pub(super) fn merged_from(self, mut merged_shards: BTreeSet<Shard>) -> Self {
+        if shards::missing(&merged_shards).is_none() {
+            merged_shards.clear();
+        }
+        Self { merged_shards, ..self }
     }
 
     /// Whether a seed is run and judged in the same way in both.
@@ -219,15 +215,20 @@ impl Plan {
         (self.seeds.end != SEED_END).then(|| runs.fold(0, u64::saturating_add))
     }
 
-    /// Compares the tallies with the plan, and returns the number of missing runs. 0 without a plan.
+    /// Compares the tallies with the plan, and returns the number of missing runs. 0 if their number is unlimited.
     pub fn absent(&self, tallies: &mut [Tally]) -> u64 {
-        match self.seeds.end {
-            SEED_END => 0,
-            _ => {
-                let groups = tallies.iter_mut().zip(&self.groups);
-                groups.map(|(tally, group)| tally.compare_with(self.runs_of(group))).sum()
-            }
+        tallies.iter_mut().zip(&self.groups).map(|(tally, group)| self.compare(tally, group)).sum()
+    }
+
+    /// Tells the tally of a group which seeds and shards are missing, and returns the number of these seeds.
+    pub fn compare(&self, tally: &mut Tally, group: &PlannedGroup) -> u64 {
+        let is_unlimited = self.seeds.end == SEED_END;
+        let absent = if is_unlimited { 0 } else { tally.compare_with(self.runs_of(group)) };
+        // Every shard runs the seed that a scenario file specifies.
+        if absent > 0 || is_unlimited && group.seed.is_none() {
+            tally.missing_shards = shards::missing(&self.merged_shards);
         }
+        absent
     }
 
     /// An empty tally for each group.

@@ -84,7 +84,7 @@ impl Job<'_> {
             if let Some(text) = unverified.get(&group.scenario) {
                 observer.warn("description", text.clone());
             }
-            observer.tally.compare_with(plan.runs().map_or(0, |_| plan.runs_of(group)));
+            plan.compare(&mut observer.tally, group);
             let mut result = observer.finish();
             if plan.provenance.is_none()
                 && let Some(system) = plan.systems.get(&group.scenario)
