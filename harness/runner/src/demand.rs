@@ -38,7 +38,7 @@ pub(crate) fn from_run(scenario: &Scenario, run: &Run) -> Demand {
 }
 
 /// The operations of the workload, without the final reads.
-fn load<'a>(scenario: &Scenario, run: &'a Run) -> impl Iterator<Item = &'a Operation> {
+pub(crate) fn load<'a>(scenario: &Scenario, run: &'a Run) -> impl Iterator<Item = &'a Operation> {
     run.history.operations.iter().filter(|one| one.client(run.clients) < scenario.workload.clients)
 }
 

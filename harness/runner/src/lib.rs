@@ -33,6 +33,7 @@ pub mod swarm;
 pub mod timing;
 pub mod undirected;
 mod unread_clocks;
+mod unsent;
 pub mod vacuity;
 pub mod variation;
 mod waiver;

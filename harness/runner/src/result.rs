@@ -18,7 +18,7 @@ use crate::record::Record;
 use crate::request::RunRequest;
 use crate::timing::derived;
 use crate::vacuity::Vacuity;
-use crate::{Case, actions, demand, determinism, excerpt, functions, vacuity};
+use crate::{Case, actions, demand, determinism, excerpt, functions, unsent, vacuity};
 
 /// A line for each guarantee that is unknown.
 pub fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String> {
@@ -132,6 +132,9 @@ pub(crate) fn describe_with_figures(
     run.picture.logs = excerpt::logs(&run, logs, design.abilities.keeps_logs);
     if is_whole {
         measure(request, &mut run);
+    }
+    if is_whole && !is_cut_short {
+        unsent::judge(scenario, &mut run);
     }
     if has_stalls {
         mention_stalls(&scenario.slos, &mut run.slos);

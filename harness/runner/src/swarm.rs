@@ -44,8 +44,13 @@ pub fn draw<'a>(scenario: &'a Scenario, entry: &DesignEntry, seed: u64) -> Cow<'
         }
         return drawn;
     };
-    let mut drawn =
-        Scenario { swarm: None, loads: Vec::new(), vary_per_million: 0, ..scenario.clone() };
+    let mut drawn = Scenario {
+        swarm: None,
+        loads: Vec::new(),
+        vary_per_million: 0,
+        is_drawn: true,
+        ..scenario.clone()
+    };
     let one_of = |name: &str, kind: &str| stream(seed, &format!("{kind} {name}"), 0);
     for (name, settings) in &swarm.parameters {
         if let Some(setting) = one_of(name, "parameter").pick(settings) {

@@ -292,6 +292,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
             .chain(actions.into_iter().map(|draft| draft.scheduled))
             .collect(),
         swarm,
+        is_drawn: false,
         loads: loads.into_iter().map(Load::from).collect(),
         vary_per_million,
         phases: phases.lengths,

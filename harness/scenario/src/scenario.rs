@@ -110,6 +110,9 @@ pub struct Scenario {
     /// What is additionally drawn for every seed.
     #[serde(skip)]
     pub swarm: Option<Swarm>,
+    /// Whether a swarm has drawn it for one seed. No file contains this.
+    #[serde(skip)]
+    pub is_drawn: bool,
     /// Other loads, which the swarm draws with the same probability as `workload` and `client`.
     #[serde(skip)]
     pub loads: Vec<Load>,

@@ -141,7 +141,7 @@ fn a_run_that_is_too_long_or_too_large_is_refused() {
         large("rate = '1000000/s'\nclients = 1\n[network]\nclient_latency = '200ms'", "12s")
             + "quiet = '1s'\n"
             + LITTLE;
-    on("run", &eager, &[]).exits(0).says("valid");
+    on("run", &eager, &[]).exits(2).says("requests that `rate` asks for were sent");
 }
 
 #[test]
