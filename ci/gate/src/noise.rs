@@ -144,8 +144,8 @@ pub(crate) fn chance_of_as_many(before: Frequency, now: Frequency) -> f64 {
     let log_choose = |all: u64, some: u64| {
         log_factorial(all) - log_factorial(some) - log_factorial(all.saturating_sub(some))
     };
-    let hits = before.hits + now.hits;
-    let log_all_ways = log_choose(before.seeds + now.seeds, hits);
+    let hits = before.hits.saturating_add(now.hits);
+    let log_all_ways = log_choose(before.seeds.saturating_add(now.seeds), hits);
     let chance = |hits_now: u64| {
         let log_ways = log_choose(now.seeds, hits_now) + log_choose(before.seeds, hits - hits_now);
         libm::exp(log_ways - log_all_ways)

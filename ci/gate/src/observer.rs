@@ -75,6 +75,7 @@ impl Observer {
                 .or_insert(Seen { at_ns: anomaly.at_ns, ..Seen::default() });
             let is_liveness = Problem::Anomaly(&anomaly.name).is_liveness();
             seen.collapses += usize::from(is_liveness && record.only_collapsed);
+            seen.violations.extend(anomaly.violations);
             note(seen, &anomaly.text);
         }
         if record.unexpected.is_empty() {

@@ -42,7 +42,7 @@ impl Recurrence<'_> {
         let findings: usize = known.baseline?.groups.iter().map(|one| one.findings.len()).sum();
         let chance = chance_of_as_many(
             Frequency { hits: seeds_before, seeds: baseline.seeds },
-            Frequency { hits: seeds, seeds: group.seeds },
+            Frequency { hits: seeds.min(group.seeds), seeds: group.seeds },
         );
         let mut is_real = chance < FALSE_ALARMS / findings as f64;
         let mut text = format!(

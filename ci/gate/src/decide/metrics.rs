@@ -84,7 +84,8 @@ impl<'a> Comparison<'a> {
     pub fn improvement(&self) -> Option<Finding> {
         let Self { known, group, baseline } = self;
         let is_more_frequent = |(name, count): (String, u64)| {
-            count * baseline.seeds > baseline.findings.get(&name).unwrap_or(&0) * group.seeds
+            let before = baseline.findings.get(&name).copied().unwrap_or(0);
+            count.saturating_mul(baseline.seeds) > before.saturating_mul(group.seeds)
         };
         if known.is_upgraded() || group.findings().into_iter().any(is_more_frequent) {
             return None;

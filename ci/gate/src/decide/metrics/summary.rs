@@ -1,7 +1,8 @@
 //! One change usually moves several metrics. They become one finding, which is named after the most telling metric.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::gate::{Class, Finding, Level};
 use wrack_history::sort::OrderBy;
@@ -9,6 +10,13 @@ use wrack_plain_text::text::metric_name;
 
 use super::values::Values;
 use crate::decide::plain;
+
+/// Metrics that start at the invocation of a request, each with its twin that starts when the request was due.
+const TWINS: [(&str, &str); 3] = [
+    ("invoked-ok-share", "ok-share"),
+    ("service-time-p50", "latency-p50"),
+    ("service-time-p99", "latency-p99"),
+];
 
 /// What a difference from the baseline means, the most severe first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,7 +108,7 @@ fn finding(mut differences: Vec<Difference<'_>>) -> Option<Finding> {
     differences.order_by(|Difference { outcome, has_slo, values }| {
         // The factor says little if the old value is 0.
         let size = (values.before.number > 0, (libm::log(values.factor()).abs() * 10.0) as u64);
-        (*outcome, Reverse(*has_slo), values.name == "invoked-ok-share", Reverse(size))
+        (*outcome, Reverse(*has_slo), Reverse(size))
     });
     remove_repetitions(&mut differences);
     let (Difference { outcome, values, .. }, others) = differences.split_first()?;
@@ -115,12 +123,20 @@ fn finding(mut differences: Vec<Difference<'_>>) -> Option<Finding> {
     Some(plain(outcome.level(), Class::Metric, values.name, &text))
 }
 
-/// Keeps the first of the metrics that say the same, such as an SLO on availability and `ok-share`.
+/// Keeps one of the metrics that say the same, such as an SLO on availability and `ok-share`.
 fn remove_repetitions(differences: &mut Vec<Difference<'_>>) {
-    let mut subjects = BTreeSet::new();
-    differences.retain(|Difference { values, .. }| {
-        let name = if values.name == "invoked-ok-share" { "ok-share" } else { values.name };
-        subjects.insert(metric_name(name))
+    let mut listed = BTreeMap::new();
+    differences.retain(|Difference { outcome, values, .. }| {
+        let Entry::Vacant(entry) = listed.entry(metric_name(values.name)) else { return false };
+        entry.insert(*outcome);
+        true
+    });
+    differences.retain(|Difference { outcome, values, .. }| {
+        let Some((_, twin)) = TWINS.iter().find(|(name, _)| *name == values.name) else {
+            return true;
+        };
+        let must_be_named = outcome.level().passes() && values.is_twice_as_bad();
+        must_be_named || listed.get(&metric_name(twin)).is_none_or(|of_twin| of_twin > outcome)
     });
 }
 
