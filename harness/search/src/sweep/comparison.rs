@@ -123,10 +123,12 @@ impl Grid {
         let has_bug = |(point, tally): (&GridPoint, &Tally)| {
             tally.group.foreign.keys().any(|code| !point.permits(code))
         };
+        let is_incomplete =
+            |tally: &Tally| tally.group.absent > 0 || tally.missing_shards.is_some();
         let any = |result| points.iter().any(|point| point.meets_everything == result);
         if self.points.iter().zip(tallies).any(has_bug) {
             Standing::NotAsExpected
-        } else if any(None) || tallies.iter().any(|tally| tally.group.absent > 0) {
+        } else if any(None) || tallies.iter().any(is_incomplete) {
             Standing::Unknown
         } else if any(Some(true)) {
             Standing::AsExpected
