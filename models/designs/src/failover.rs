@@ -34,7 +34,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::declare::Parameter;
-use wrack_design_kit::{MILLISECOND, Node, SECOND, calls, crash_recovery, design};
+use wrack_design_kit::{MILLISECOND, Node, SECOND, calls, crash_recovery, design, join};
 use wrack_history::Setting;
 use wrack_history::catalogue::{NamedDoc, ParameterKind};
 use wrack_sim::NodeId;
@@ -150,6 +150,8 @@ calls! {
     /// The log of the primary after a position; the entries up to `committed` are on enough disks. Returns the history of
     /// the durable log.
     Stream { epoch: u64, after: usize, entries: Vec<Entry>, committed: usize } -> Vec<Place>;
+    /// A database of this epoch has refused the stream of an earlier primary.
+    Superseded { epoch: u64 } -> ();
     /// Makes a database the primary of its epoch. Repeated as the health check.
     Lead { epoch: u64 } -> ();
     /// Reads all rows, once for each epoch and due time: a failover closes the connection, so the report starts again.
@@ -186,7 +188,19 @@ enum Fencing {
     NoMajority,
 }
 
+/// After an operator's failover, the former primary can still pass its health check. The replicas then report the new epoch.
 async fn monitor(node: &Node, rules: Rules) {
+    let newest = Cell::new(0);
+    join!(
+        replace_primaries(node, rules, &newest),
+        node.on(async |Superseded { epoch }, _| {
+            newest.set(newest.get().max(epoch));
+            None
+        }),
+    );
+}
+
+async fn replace_primaries(node: &Node, rules: Rules, newest: &Cell<u64>) {
     let mut epoch: u64 = node.cell(EPOCH).expect("the disk of the monitor is sound").unwrap_or(0);
     let mut report_due_ns = node.now() + REPORTS_NS;
     loop {
@@ -209,7 +223,8 @@ async fn monitor(node: &Node, rules: Rules) {
             Fencing::NoMajority => None,
         };
         if let Some(primary) = primary {
-            watch(node, rules, Term { primary, epoch }, &mut report_due_ns).await;
+            let watching = watch(node, rules, Term { primary, epoch }, &mut report_due_ns);
+            node.during(|| newest.get() <= epoch, watching).await;
             node.sometimes("the primary is gone");
         }
     }

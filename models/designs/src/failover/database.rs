@@ -20,7 +20,8 @@ use wrack_sim::{NodeId, Reply, Request};
 
 use super::log::{Change, Entry, Log, Place, common, history, matching};
 use super::{
-    DATABASES, Fence, Fenced, Fencing, Fetch, Lead, Report, Rules, Stream, Variant, fence,
+    DATABASES, Fence, Fenced, Fencing, Fetch, Lead, MONITOR, Report, Rules, Stream, Superseded,
+    Variant, fence,
 };
 use crate::promote;
 
@@ -202,6 +203,9 @@ impl Database<'_> {
 
     async fn follow(&self, stream: Stream, primary: NodeId) -> Option<Vec<Place>> {
         let Stream { epoch, after, entries, committed } = stream;
+        if epoch < self.epoch.get() {
+            self.node.tell(MONITOR, &Superseded { epoch: self.epoch.get() });
+        }
         self.join(epoch).await?;
         self.leader.set(Some(primary));
         let end = after + entries.len();
