@@ -117,8 +117,7 @@ impl Queues {
             _ => !consumers.is_empty(),
         };
         let has_copies = events().any(|(one, queued)| one.copied_ns(queued, stored).is_some());
-        let refused = run.history.operations.iter().filter(|one| one.result == Value::Bool(false));
-        let refused = BTreeSet::from_iter(refused.map(|one| one.id));
+        let refused = possibly_refused(run);
         for (operation, one) in all {
             for (queue, queued) in &one.queued {
                 if one.was_applied_before(queued, &consumers) {
@@ -154,6 +153,19 @@ impl Queues {
     pub fn duplicates(&self) -> Observed {
         Observed::of_events(self.effects.iter().copied())
     }
+}
+
+/// The operations that may have left their queue without an effect because the design refused them. That includes those whose
+/// clients never got the answer.
+fn possibly_refused(run: &Run) -> BTreeSet<u64> {
+    let operations = || run.history.operations.iter();
+    let decided = operations().filter(|operation| matches!(operation.result, Value::Bool(_)));
+    let refusable: BTreeSet<_> = decided.map(|operation| &operation.function).collect();
+    let refused = operations().filter(|operation| {
+        operation.result == Value::Bool(false)
+            || (!operation.is_ok() && refusable.contains(&operation.function))
+    });
+    refused.map(|operation| operation.id).collect()
 }
 
 /// Whether the design reports effects, so that a run without any has a consumer that got nothing.
