@@ -44,7 +44,7 @@ pub(crate) const KEYS: &[ParameterInfo] = &[
     ParameterInfo::flag(
         "optional",
         false,
-        "Whether a run can be valid although the action never took place.",
+        "Whether a run can be valid although the action never took place, failed, or is still pending.",
     ),
     ParameterInfo::optional(
         "id",
