@@ -350,9 +350,10 @@ fn a_running_system_fails_the_gate_for_broken_promises_and_not_for_a_slow_machin
     };
     let before = baseline(&[Observed { by_seed: vec![good().metrics; 20], ..good() }]);
     let excused = gate(&default(), Some(&before), &[late(true)]);
-    assert_eq!((excused.level, excused.all().len()), (Level::Warning, 3));
+    // The missed SLO stands for the latency, too.
+    assert_eq!((excused.level, excused.all().len()), (Level::Warning, 2));
     let judged = gate(&default(), Some(&before), &[late(false)]);
-    assert_eq!((judged.level, judged.all().len()), (Level::Failure, 3));
+    assert_eq!((judged.level, judged.all().len()), (Level::Failure, 2));
     let broken = Observed { may_differ: true, excuses_times: true, twice: 0, ..bad(&[3]) };
     check(&gate(&default(), None, &[broken]), Level::Failure, Class::New, "n1 read 4");
 }

@@ -71,7 +71,8 @@ fn other_runs_fail_beyond_their_spread_or_beyond_the_tolerance_if_there_is_one()
             vec![Tolerance { metric: "latency-p99".into(), ratio_per_million, floor: 0 }];
         assert_eq!(gate(&Policy { tolerances, ..default() }, Some(&before), &[now]).level, level);
     }
-    let single = against(&baseline(&[with_seeds(&[100])]), with_seeds(&[120]));
+    let one_seed = |ms| Observed { seeds: 1, found: 1, ..with_seeds(&[ms]) };
+    let single = against(&baseline(&[one_seed(100)]), one_seed(120));
     check(&single, Level::Unknown, Class::Metric, "run more seeds");
 }
 
