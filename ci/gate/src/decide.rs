@@ -423,7 +423,8 @@ fn skipped_slos(observed: &[Observed]) -> Option<Finding> {
     if names.is_empty() {
         return None;
     }
-    let text = format!("not judged, as these variants are meant to fail: {}", text::list(&names));
+    let text =
+        format!("SLOs not judged, as these variants are meant to fail: {}", text::list(&names));
     Some(plain(Level::Note, Class::Policy, SLO_NOTE, &text))
 }
 

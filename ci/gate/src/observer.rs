@@ -189,7 +189,7 @@ fn slo_notes(group: &Group) -> Vec<String> {
         slo.standing == Standing::AsExpected && !is_ordinary
     });
     let line = |slo: &ObjectiveSummary| {
-        format!("{} {}: {}; {}", slo.name, slo.objective, slo.seeds(), slo.figure())
+        format!("SLO {} {}: {}; {}", slo.name, slo.objective, slo.seeds(), slo.figure())
     };
     passed.iter().map(line).chain(group.notes()).collect()
 }

@@ -33,7 +33,9 @@ pub fn text(gate: &Gate, locations: &GateLocations) -> Document {
 /// Whether a heading would only repeat the finding's text.
 fn is_self_explanatory(finding: &Finding) -> bool {
     let is_new_slo = finding.class == Class::New && slo_of(finding).is_some();
-    is_new_slo || finding.class == Class::Unknown || finding.name == "baseline"
+    is_new_slo
+        || finding.class == Class::Unknown
+        || matches!(finding.name.as_str(), "baseline" | "SLOs")
 }
 
 fn tone(level: Level) -> Tone {

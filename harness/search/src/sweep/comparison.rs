@@ -9,8 +9,10 @@ use serde::{Deserialize, Serialize};
 use wrack_history::comparison::{Boundary, ComparedKey, Comparison, GuaranteeCounts, Point};
 use wrack_history::figure::{Attainment, MetricSummary};
 use wrack_history::gameday::Standing;
+use wrack_history::slo_terms::LOST;
 use wrack_history::{Seed, SmolStr, Verdict};
-use wrack_plain_text::text::counted;
+use wrack_plain_text::text::{counted, names_of};
+use wrack_scenario::metric_of;
 use wrack_sim::chance::Digest;
 
 use super::{SweepRecord, Tally};
@@ -172,31 +174,50 @@ impl Grid {
 }
 
 fn point(planned: &GridPoint, tally: &Tally, earlier: &[Tally]) -> Point {
-    let (metrics, Verdicts { guarantees, digest, .. }) = (tally.metrics(), &tally.verdicts);
+    let metrics = tally.metrics();
+    let digest = tally.verdicts.digest;
+    let mut guarantees = tally.verdicts.guarantees.clone();
+    let mut caveats = tally.figures.caveats();
+    caveats.extend(tally.group.barely_tested());
+    if accepts_loss(tally, &metrics) {
+        let accepted = guarantees.keys().filter(|code| tally.expected.contains(*code));
+        let names = names_of(&Vec::from_iter(accepted));
+        caveats.push(format!(
+            "violations of {names} are expected and not shown; the lost-writes SLO limits the loss"
+        ));
+        guarantees.retain(|code, _| !tally.expected.contains(code));
+    }
     let broken = guarantees.values().filter_map(|counts| counts.first_broken.as_ref()).min();
     let missed =
         metrics.iter().find(|one| one.objective.as_ref().is_some_and(Attainment::is_missed));
     let failing = broken.or(missed.map(|metric| &metric.worst_seed));
+    let is_failing = failing.is_some();
     let unknown = tally.verdicts.first_unknown.as_ref().map(|(seed, _)| seed);
     let shown = failing.or(unknown).or(metrics.first().map(|metric| &metric.worst_seed));
+    let command = shown.and_then(|seed| tally.command(seed));
     let doubts = doubts(tally, &metrics);
     Point {
         scenario: tally.group.scenario.clone(),
         values: planned.values.clone(),
         title: planned.title.clone(),
         seeds: tally.seeds(),
-        meets_everything: if failing.is_some() {
-            Some(false)
-        } else {
-            doubts.is_empty().then_some(true)
-        },
+        meets_everything: if is_failing { Some(false) } else { doubts.is_empty().then_some(true) },
         doubts,
-        caveats: tally.figures.caveats().into_iter().chain(tally.group.barely_tested()).collect(),
-        guarantees: guarantees.clone(),
-        same_runs_as: earlier.iter().position(|it| it.seeds() > 0 && it.verdicts.digest == *digest),
-        command: shown.and_then(|seed| tally.command(seed)),
+        caveats,
+        guarantees,
+        same_runs_as: earlier.iter().position(|it| it.seeds() > 0 && it.verdicts.digest == digest),
+        command,
         metrics,
     }
+}
+
+/// Whether the variant is expected to lose writes, and an SLO allows some. The SLO then decides, and not the guarantee.
+fn accepts_loss(tally: &Tally, metrics: &[MetricSummary]) -> bool {
+    let allows_some = |metric: &MetricSummary| {
+        let limit = metric.objective.as_ref().and_then(|objective| objective.limit);
+        metric_of(&metric.name) == "lost-writes" && limit.is_some_and(|limit| limit > 0)
+    };
+    tally.expected.contains(LOST) && metrics.iter().any(allows_some)
 }
 
 /// Why a point without a failure may still not meet everything. The `share` of a valid variant permits unknown seeds.

@@ -152,6 +152,9 @@ fn tier_ci_an_accepted_loss_is_judged_by_its_slos() {
             let ran = with_limits(EXPECT_LOSS, limit, time);
             require(ran.code == code, || format!("{lost} lost, limits {limit} and {time}: {ran}"))?;
         }
+        with_limits(EXPECT_LOSS, lost.max(1), "3s");
+        let ran = wrack(folder, "sweep s.toml --seeds 0..1 --jobs 1 --set slo.1.at_most=500ms,3s");
+        require(ran.code == 0, || format!("one configuration meets all SLOs: {ran}"))?;
         Ok(())
     });
 }
