@@ -4,6 +4,7 @@
 //!
 //! The nemesis decides which nodes a partition separates. This module drops the messages.
 
+use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use wrack_history::SmolStr;
 use wrack_history::setting::Delay;
@@ -220,6 +221,8 @@ pub struct Network {
     next_rule: u32,
     /// Whether the messages of a client travel on separate connections, and so can overtake each other.
     has_sessions: bool,
+    /// When the latest packet on each of those connections arrives, if messages are packets with ports.
+    connections: FxHashMap<(NodeId, NodeId, Ports), u64>,
 }
 
 impl Network {
@@ -239,10 +242,11 @@ impl Network {
             rules: Vec::new(),
             next_rule: 0,
             has_sessions: false,
+            connections: FxHashMap::default(),
         }
     }
 
-    /// Lets the messages to and from a client overtake each other.
+    /// Lets the messages to and from a client overtake each other, unless they are packets between the same ports.
     pub fn separate_sessions(&mut self) {
         self.has_sessions = true;
     }
@@ -453,6 +457,15 @@ impl Network {
                 None => self.links.get(from, to, now).in_order(at),
             };
         }
+        if let Some(ports) = ports
+            && self.has_sessions
+            && self.has_client(from, to)
+            && !is_reordered
+        {
+            let last = self.connections.entry((from, to, ports)).or_default();
+            at = at.max(*last + 1);
+            *last = at;
+        }
         routed.deliveries.push((at, tie(word(NoisePurpose::Latency))));
         routed.deliveries.extend(copies.into_iter().map(|(tie, later)| (at + later, tie)));
         routed
@@ -522,6 +535,20 @@ mod tests {
         };
         assert!(is_fifo(0, 1));
         assert!(!is_fifo(3, 0) && !is_fifo(0, 3));
+    }
+
+    #[test]
+    fn the_packets_of_one_connection_stay_in_order() {
+        let mut network = network();
+        network.separate_sessions();
+        let arrivals = Vec::from_iter((0..200).map(|step| {
+            let ports = Some([40_000 + step % 2, 80]);
+            let link = (NodeId(3), NodeId(0));
+            let now = u64::from(step) * 100_000;
+            network.route_packet(now, link, MessageClass::Request, ports).deliveries[0].0
+        }));
+        assert!(arrivals.iter().step_by(2).is_sorted());
+        assert!(!arrivals.is_sorted());
     }
 
     #[test]

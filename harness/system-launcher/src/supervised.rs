@@ -305,6 +305,7 @@ fn input(
         seed,
         branches: scenario.branches.iter().map(|branch| (branch.at_ns, branch.seed)).collect(),
         environment: scenario.environment.clone(),
+        has_separate_sessions: scenario.has_separate_sessions(),
         disk_model: power_failures::model(scenario),
         is_traced,
         stalls_until_ns,

@@ -87,6 +87,8 @@ pub struct ResumeConfig {
     pub branches: Vec<(u64, u64)>,
     /// The latencies of links and disks.
     pub environment: Environment,
+    /// Whether each connection of a client keeps its own order, so that a slow packet does not hold back other sessions.
+    pub has_separate_sessions: bool,
     /// What a power failure can take back.
     pub disk_model: DiskModel,
     /// Whether the report contains what hosts sent to each other.
@@ -114,6 +116,7 @@ impl ResumeConfig {
             seed,
             branches,
             environment,
+            has_separate_sessions: false,
             disk_model,
             is_traced,
             stalls_until_ns: None,

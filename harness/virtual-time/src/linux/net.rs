@@ -204,10 +204,14 @@ impl IndexMut<SocketId> for Net {
 fn links(
     hosts: usize,
     servers: usize,
-    ResumeConfig { seed, environment, .. }: &ResumeConfig,
+    ResumeConfig { seed, environment, has_separate_sessions, .. }: &ResumeConfig,
 ) -> Network {
     let latency = (environment.peer_latency.clone(), environment.client_latency.clone());
-    Network::new(hosts, servers, Noise::new(*seed), latency)
+    let mut network = Network::new(hosts, servers, Noise::new(*seed), latency);
+    if *has_separate_sessions {
+        network.separate_sessions();
+    }
+    network
 }
 
 impl Net {

@@ -175,7 +175,8 @@ fn tier_ci_utilisation_is_throughput_times_service_time() {
         let nodes = stored["typed"]["usage"]["nodes"].as_array().ok_or("no usage")?;
         for usage in nodes {
             let node = stored["nodes"][usage["node"].as_u64().unwrap() as usize].as_str().unwrap();
-            let expected_ns = service_ns * count(&trace, &["client-", &format!(" → {node}: ")]);
+            let expected_ns =
+                service_ns * count(&trace, &["deliver: client-", &format!(" → {node}: ")]);
             let busy_ns = usage["total"]["busy_ns"].as_u64().unwrap();
             // One job may be unfinished at the end, and messages from peers take a microsecond each.
             if busy_ns.abs_diff(expected_ns) > service_ns + SECOND / 100 {
