@@ -174,10 +174,10 @@ impl<'a> Comparison<'a> {
             (None, _) if has_same_runs => (Outcome::WorseInSameRuns, overall),
             (None, loss) => match self.against_noise(name)? {
                 Change::Worse => (Outcome::BeyondNoise, clearest),
-                Change::PerhapsWorse => (self.in_doubt(), clearest),
+                Change::PerhapsWorse if clearest.loss() > 0 => (self.in_doubt(), clearest),
                 _ if clearest.is_twice_as_bad() => (Outcome::PerhapsNoise, clearest),
                 Change::Better if loss < 0 => (Outcome::Better, overall),
-                Change::Better | Change::Noise => return None,
+                Change::Better | Change::PerhapsWorse | Change::Noise => return None,
             },
         };
         // More messages are a cost and fewer can be a stalled relay, but users notice neither.
@@ -217,7 +217,7 @@ impl<'a> Comparison<'a> {
         Outcome::PerhapsNoise
     }
 
-    /// The overall values, unless they hide most of what the median or the worst seed has lost.
+    /// The overall values, unless they understate what the median or the worst seed has lost.
     fn clearest(&self, overall: Values<'a>) -> Values<'a> {
         let name = overall.name;
         let before = &self.baseline.by_seed[name];
@@ -235,8 +235,10 @@ impl<'a> Comparison<'a> {
             clearest = of_median.unwrap_or(overall);
         }
         for other in of_median.into_iter().chain(of_worst.filter(|_| !has_more_seeds)) {
-            let hides_doubling = other.is_twice_as_bad() && !clearest.is_twice_as_bad();
-            if hides_doubling || other.is_clearly_worse() && !clearest.is_clearly_worse() {
+            let grade = |values: Values<'_>| {
+                (values.is_twice_as_bad(), values.is_clearly_worse(), values.loss() > 0)
+            };
+            if grade(other) > grade(clearest) {
                 clearest = other;
             }
         }

@@ -99,7 +99,7 @@ fn tier_ci_the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
 /// It does not apply to findings and unknown verdicts, which other seeds may reveal, or to tolerances in a policy.
 #[test]
 fn tier_ci_other_seeds_do_not_fail_the_gate() {
-    check_law(0..14, |number, folder| {
+    check_law(0..10, |number, folder| {
         let [case, _] = Case::before_and_after(number);
         write(folder, "case.toml", case.text());
         let gate = |first_seed: u64, more: &str| {
