@@ -12,7 +12,7 @@ use crate::demand::load;
 
 /// A run must send at least one in this many of the offered requests.
 const ONE_IN: u64 = 2;
-/// The same for clients that are meant to wait out every outage: those with a closed pace, and those of real programs.
+/// The same for clients that are meant to wait: with a closed pace, with a stated number of sessions, or of real programs.
 const WAITING_ONE_IN: u64 = 10;
 /// Below this number of offered requests, chance can explain a shortfall.
 const OFFERED_MIN: u64 = 50;
@@ -47,7 +47,7 @@ fn judge_rate(scenario: &Scenario, run: &mut Run) {
         count(sent),
         count(offered)
     );
-    let may_wait = is_closed || scenario.subject.is_some();
+    let may_wait = is_closed || scenario.sessions.is_some() || scenario.subject.is_some();
     let is_too_little = !may_wait || sent * WAITING_ONE_IN < offered;
     if is_too_little && !is_closed && !follows_maelstrom(scenario) {
         run.doubts.push(why);

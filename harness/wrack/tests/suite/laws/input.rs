@@ -190,10 +190,9 @@ fn a_broken_link_is_refused_and_a_link_to_a_parent_is_named() {
     wrack(folder.path(), "run top --keep none").exits(65).eprints("top/team is a link");
 }
 
-/// A run that sends less than half of its load says so. With an open pace it does not pass, and with a closed pace
-/// it meets no SLO if it sends less than a tenth.
+/// A run that sends less than half of its load says so, and does not pass if it sends less than a tenth.
 ///
-/// The law does not apply to searches and regressions, whose rate is an upper limit.
+/// The law does not apply to searches and regressions, whose rate is an upper limit, nor to a closed pace without SLOs.
 #[test]
 fn tier_ci_a_load_that_was_not_sent_never_passes() {
     check_law(0..12, |number, folder| {
@@ -214,9 +213,16 @@ fn tier_ci_a_load_that_was_not_sent_never_passes() {
             &format!("{scenario}network.client_latency = '{latency}ms'\n{slo}"),
         );
         let ran = wrack(folder, "run case.toml --format json --keep none");
-        let is_short = ran.json()["runs"][0]["operations"]["ok"].as_u64().unwrap() < rate;
-        require(ran.code == if is_short { 2 } else { 0 }, "wrong exit code", &ran)?;
-        require(ran.out.contains("that `rate` asks for") == is_short, "the load is not named", &ran)
+        let final_reads = 5;
+        let sent = ran.json()["runs"][0]["operations"]["ok"].as_u64().unwrap() - final_reads;
+        let offered = 2 * rate;
+        require(ran.code == if sent * 10 < offered { 2 } else { 0 }, "wrong exit code", &ran)?;
+        let ran = wrack(folder, "run case.toml --keep none");
+        require(
+            ran.out.contains("that `rate` asks for") == (sent * 2 < offered),
+            "the load is not named",
+            &ran,
+        )
     });
 }
 
