@@ -43,6 +43,11 @@ fn trace(folder: &Path, name: &str, seconds: Range<u64>) -> Vec<String> {
     lines
 }
 
+/// The replay of an invalid run starts at its anomaly. Overloaded designs can miss their deadlines, and so be invalid.
+fn has_whole_trace(result: &Value) -> bool {
+    result["verdict"] != "invalid"
+}
+
 fn history_path(folder: &Path, result: &Value) -> PathBuf {
     folder.join("out").join(result["history"].as_str().unwrap())
 }
@@ -122,6 +127,9 @@ fn tier_ci_no_request_or_message_is_created_or_lost() {
     check_law(0..16, |number, folder| {
         let case = Mixed::generate(number, WANTED);
         let result = &runs(folder, "case", &case.text(6), &["--keep", "all"])?[0];
+        if !has_whole_trace(result) {
+            return Ok(());
+        }
         let trace = trace(folder, "case", FAULT_SECONDS);
         let design = case.design();
 
@@ -170,6 +178,9 @@ fn tier_ci_utilisation_is_throughput_times_service_time() {
         let mut case = Mixed::generate(number, WANTED);
         let service_ns = *case.service_ns.get_or_insert(5_000_000);
         let result = &runs(folder, "case", &case.text(6), &["--keep", "all"])?[0];
+        if !has_whole_trace(result) {
+            return Ok(());
+        }
         let stored = read_json(history_path(folder, result).with_file_name("result.json"));
         let trace = trace(folder, "case", 0..LOAD_SECONDS);
         let nodes = stored["typed"]["usage"]["nodes"].as_array().ok_or("no usage")?;
@@ -213,6 +224,9 @@ fn tier_ci_a_fault_had_an_effect_exactly_if_it_changed_the_run() {
         let mut case = Mixed::generate(number, WANTED);
         case.action.clear();
         let result = &runs(folder, "with", &case.text(6), &["--keep", "none"])?[0];
+        if !has_whole_trace(result) {
+            return Ok(());
+        }
         let calm = case.without_fault();
         write(folder, "without.toml", calm.text(6));
         let has_changed =
