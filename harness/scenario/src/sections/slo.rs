@@ -325,12 +325,12 @@ mod tests {
 
     #[test]
     fn a_share_of_seeds_is_above_zero_and_not_for_a_pooled_metric() {
-        let recovery = "metric = \"recovery\"\nat_most = \"2s\"";
+        let latency = "metric = \"latency\"\nat_most = \"2s\"";
         let share = |text: &str| {
-            read_good(&format!("[[slo]]\n{recovery}\nshare = \"{text}\"")).slos[0].share_per_million
+            read_good(&format!("[[slo]]\n{latency}\nshare = \"{text}\"")).slos[0].share_per_million
         };
         assert_eq!([share("90%"), share("100%")], [Some(900_000), None]);
-        slo(&format!("{recovery}\nshare = «\"0%\"»"), "a share of 0% demands nothing");
+        slo(&format!("{latency}\nshare = «\"0%\"»"), "a share of 0% demands nothing");
         slo(
             "metric = \"duplicate-effects\"\nat_most = \"1%\"\nshare = «\"90%\"»",
             "`share` does not apply",
