@@ -108,10 +108,10 @@ fn initial_values(model: &str, operations: &[Operation]) -> BTreeSet<Value> {
     let as_first_read = first_read.filter(is_unchanged).map(|read| read.result.clone());
     let derived = match model {
         "register" | "cas-register" | "kv" | "rw-register" => {
-            unwritten(operations).into_values().next()
+            first_values(operations).into_values().next()
         }
         "multi-register" => {
-            let pairs = unwritten(operations)
+            let pairs = first_values(operations)
                 .into_iter()
                 .map(|((_, name), value)| Value::pair(name, value));
             Some(Value::list(pairs))
@@ -153,27 +153,44 @@ fn step(step: &Value) -> Option<Access<'_>> {
     Some(Access { register, value, is_write: function.starts_with('w') })
 }
 
-/// For each key and register, the first value that was read before any write of that value had begun.
-fn unwritten(operations: &[Operation]) -> BTreeMap<(&str, Value), Value> {
-    let mut first_writes = BTreeMap::new();
+/// For each key and register, the value that it probably had at first. That is a value which was read before any write
+/// of it had begun. If the history has none, it is a value which was read before the first write had ended.
+fn first_values(operations: &[Operation]) -> BTreeMap<(&str, Value), Value> {
+    let mut first_of_value = BTreeMap::new();
+    let mut first_of_register = BTreeMap::new();
     for operation in operations.iter().filter(|one| one.outcome != Outcome::Fail) {
         for write in accesses(operation).into_iter().filter(|access| access.is_write) {
-            first_writes.entry((&operation.key, write.register, write.value)).or_insert(operation);
+            first_of_value
+                .entry((&operation.key, write.register, write.value))
+                .or_insert(operation);
+            first_of_register.entry((&operation.key, write.register)).or_insert(operation);
         }
     }
-    let mut found = BTreeMap::new();
+    let mut unwritten = BTreeMap::new();
+    let mut early = BTreeMap::new();
     for operation in operations.iter().filter(|one| one.is_ok()) {
-        for read in accesses(operation).into_iter().filter(|access| !access.is_write) {
-            let write = first_writes.get(&(&operation.key, read.register, read.value));
+        let reads = accesses(operation).into_iter().filter(|access| !access.is_write);
+        for Access { register, value, .. } in reads.filter(|read| !read.value.is_nil()) {
             let is_later =
                 |write: &&Operation| write.id == operation.id || operation.precedes(write);
-            if !read.value.is_nil() && write.is_none_or(is_later) {
-                let register = (operation.key.as_str(), read.register.clone());
-                found.entry(register).or_insert_with(|| read.value.clone());
-            }
+            let is_unfinished = |write: &&Operation| !write.precedes(operation);
+            let found = if first_of_value
+                .get(&(&operation.key, register, value))
+                .is_none_or(is_later)
+            {
+                &mut unwritten
+            } else if first_of_register.get(&(&operation.key, register)).is_some_and(is_unfinished)
+            {
+                &mut early
+            } else {
+                continue;
+            };
+            found
+                .entry((operation.key.as_str(), register.clone()))
+                .or_insert_with(|| value.clone());
         }
     }
-    found
+    if unwritten.is_empty() { early } else { unwritten }
 }
 
 /// By how much a read of a counter exceeds the additions before it, if it does.
