@@ -333,7 +333,7 @@ mod tests {
         slo(&format!("{latency}\nshare = «\"0%\"»"), "a share of 0% demands nothing");
         slo(
             "metric = \"duplicate-effects\"\nat_most = \"1%\"\nshare = «\"90%\"»",
-            "`share` does not apply",
+            "`share` does not apply to a metric that combines the effects of all seeds",
         );
     }
 
