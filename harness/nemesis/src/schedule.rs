@@ -140,7 +140,7 @@ impl Nemesis {
     /// Shape: `effects` are those of the recording, by handle. `operations_open` is left at 0,
     /// because it is computed from the history.
     pub fn finish(self, effects: &[FaultEffect]) -> Vec<ResolvedFault> {
-        let resolve = |occurrence: Occurrence| occurrence.resolved(effects);
+        let resolve = |occurrence: Occurrence| occurrence.resolved(effects, self.is_for_design);
         self.occurrences.into_values().map(resolve).collect()
     }
 

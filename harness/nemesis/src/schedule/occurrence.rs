@@ -256,11 +256,12 @@ impl Occurrence {
     }
 
     /// The final state of the occurrence.
-    pub fn resolved(self, effects: &[FaultEffect]) -> ResolvedFault {
+    pub fn resolved(self, effects: &[FaultEffect], is_of_design: bool) -> ResolvedFault {
         let effect = self.handle.map(|handle| effects[handle]).unwrap_or_default();
         let (count, unit) = match self.changes_of_action().unwrap_or(effect.count) {
             // A crash has an effect even if the node loses nothing and receives nothing, as a relay that only polls.
-            0 if self.stopped > 0 => (self.stopped, "nodes stopped"),
+            // The command that crashes a real program can fail, so its driver counts the effect.
+            0 if is_of_design && self.stopped > 0 => (self.stopped, "nodes stopped"),
             count => (count, self.info.effect),
         };
         ResolvedFault {
