@@ -8,7 +8,7 @@ use wrack_history::ScenarioKind;
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::slo_terms::{LOST, LossRemedy, SloExemption, SloTarget, SloTerms};
 
-use super::{Bound, DRAIN_TIME, Objective};
+use super::{Bound, Objective};
 use crate::scenario::{Expectation, Scenario};
 
 const LOST_WRITES: &str = "lost-writes";
@@ -21,9 +21,8 @@ const COUNTED: [(&str, &str); 4] = [
 ];
 /// Metrics that can only be measured if the scenario lists a guarantee.
 const MEASURED_BY: [(&str, &str); 2] = [(LOST_WRITES, LOST), ("staleness", "STALE")];
-/// Metrics for the time that a system needs to get over a fault.
-const RECOVERY_TIMES: [&str; 5] =
-    ["convergence", DRAIN_TIME, "failover-time", "recovery", "settling-time"];
+/// Metrics for the time until requests succeed again. A limit on lag, such as `drain-time`, does not excuse failed requests.
+const RECOVERY_TIMES: [&str; 2] = ["failover-time", "recovery"];
 
 impl Objective {
     fn allows_none(&self) -> bool {
