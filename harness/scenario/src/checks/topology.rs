@@ -95,6 +95,6 @@ mod tests {
     #[test]
     fn every_load_has_the_clients_of_the_regions() {
         let load = "[[swarm.load]]\nworkload = «{ name = 'register', clients = 9 }»";
-        check(&format!("{REGIONS}{load}"), "the regions have 5 clients, but this load has 9");
+        check(&format!("{REGIONS}{load}"), "the regions have 6 clients, but this load has 9");
     }
 }

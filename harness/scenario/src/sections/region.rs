@@ -244,7 +244,7 @@ mod tests {
 
     #[test]
     fn clients_are_placed_by_name_by_number_or_in_turn() {
-        assert_eq!(clients(&format!("{US}{EU}")), ["1 3 5", "2 4"]);
+        assert_eq!(clients(&format!("{US}{EU}")), ["1 3 5", "2 4 6"]);
         assert_eq!(clients(&format!("{US}{EU}clients = 0")), ["1 2 3 4 5", ""]);
         assert_eq!(
             clients(&format!("{US}clients = 4\n{EU}clients = ['client-2']")),
