@@ -57,6 +57,8 @@ pub enum Obstacle {
     NoTrigger { fact: SmolStr },
     /// No node had the role of its target: for the time that the fault may wait, or else until the heal.
     NoTarget { role: SmolStr, waited_ns: Option<u64> },
+    /// The nodes that a failover names were down, or were no standbys.
+    NoSuccessor { nodes: Vec<SmolStr> },
     /// Its `inject` command did not succeed at any member.
     InjectFailed,
 }

@@ -16,6 +16,15 @@ use wrack_sim::{NodeId, Stream, World};
 pub struct NoTarget {
     /// The role that no node has.
     pub role: SmolStr,
+    /// The nodes that were meant to have that role, if the fault names some.
+    pub named: Vec<SmolStr>,
+}
+
+impl NoTarget {
+    /// No node at all has this role.
+    pub(crate) fn with_role(role: impl Into<SmolStr>) -> Self {
+        Self { role: role.into(), named: Vec::new() }
+    }
 }
 
 /// The result of injecting a fault.
@@ -107,7 +116,7 @@ impl FaultContext<'_> {
     fn find(&mut self, target: &Target) -> Result<Vec<NodeId>, NoTarget> {
         let servers =
             self.servers().into_iter().filter(|node| !self.world.is_outside(*node)).count();
-        let no_target = |role: &SmolStr| NoTarget { role: role.clone() };
+        let no_target = |role: &SmolStr| NoTarget::with_role(role.clone());
         let named = |name: &SmolStr| {
             let place = self.world.names().iter().position(|other| other == name);
             place.map(|place| NodeId(place as u16)).ok_or_else(|| no_target(name))

@@ -57,7 +57,7 @@ impl FaultBehaviour for Offline {
         let mut nodes: Vec<NodeId> = claimants(context.world, ROLE).map(|(node, _)| node).collect();
         let devices = nodes.len();
         if devices == 0 {
-            return Err(NoTarget { role: ROLE.into() });
+            return Err(NoTarget::with_role(ROLE));
         }
         context.stream.shuffle(&mut nodes);
         nodes.truncate((devices * self.per_million as usize / 1_000_000).max(1));

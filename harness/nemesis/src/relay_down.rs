@@ -3,7 +3,7 @@
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::stack::Hit;
-use wrack_history::{FaultKind, Settings, SmolStr};
+use wrack_history::{FaultKind, Settings};
 use wrack_sim::NodeId;
 use wrack_sim::world::TailChance;
 
@@ -61,7 +61,7 @@ impl FaultBehaviour for RelayDown {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         let nodes: Vec<NodeId> = claimants(context.world, ROLE).map(|(node, _)| node).collect();
         if nodes.is_empty() {
-            return Err(NoTarget { role: SmolStr::new_static(ROLE) });
+            return Err(NoTarget::with_role(ROLE));
         }
         Ok(self.down.crash(nodes, TailChance::default(), context))
     }

@@ -87,14 +87,16 @@ pub(super) fn add_capacity(settings: &Settings) -> Box<dyn FaultBehaviour> {
 
 pub(super) fn fail_over(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let act = |settings: &Settings, context: &mut FaultContext<'_>| {
-        let successor = match settings.target("to") {
-            Some(target) => context
-                .resolve_servers(&target)?
-                .into_iter()
-                .find(|node| can_take_over(*node, context)),
+        let named = settings.target("to").map(|to| context.resolve_servers(&to)).transpose()?;
+        let successor = match &named {
+            Some(nodes) => nodes.iter().copied().find(|node| can_take_over(*node, context)),
             None => first_standby(context),
         };
-        let successor = successor.ok_or(NoTarget { role: "standby or follower".into() })?;
+        let Some(successor) = successor else {
+            let names = context.world.names();
+            let named = named.iter().flatten().map(|node| names[node.index()].clone()).collect();
+            return Err(NoTarget { role: "standby or follower".into(), named });
+        };
         let settings = Settings::default().with("node", Setting::Integer(successor.0.into()));
         for server in context.servers() {
             let control = Control { name: PROMOTE, settings: settings.clone(), is_over: false };

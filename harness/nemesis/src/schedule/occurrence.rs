@@ -183,9 +183,12 @@ impl Occurrence {
             Ok((injected, std::mem::take(&mut context.resolved)))
         };
         match self.with_context(terms, world, inject) {
-            Err(NoTarget { role }) => {
-                self.detail =
-                    FaultDetail::NotInjected(Obstacle::NoTarget { role, waited_ns: None });
+            Err(NoTarget { role, named }) => {
+                self.detail = FaultDetail::NotInjected(if named.is_empty() {
+                    Obstacle::NoTarget { role, waited_ns: None }
+                } else {
+                    Obstacle::NoSuccessor { nodes: named }
+                });
                 false
             }
             Ok((injected, resolved)) => {

@@ -64,6 +64,9 @@ impl Wording {
             Obstacle::InjectFailed => "its `inject` command did not succeed".into(),
             Obstacle::AfterHeal => "it was scheduled after the fault phase had ended".into(),
             Obstacle::NoTrigger { fact } => format!("{fact} did not occur often enough"),
+            Obstacle::NoSuccessor { nodes } => {
+                format!("{} could not take over: down, or not a standby", nodes.join(" and "))
+            }
             Obstacle::NoTarget { role, waited_ns: None } => format!("no node was {role}"),
             Obstacle::NoTarget { role, waited_ns: Some(ns) } => {
                 format!("no node was {role} within {}", self.duration(*ns))
