@@ -37,12 +37,13 @@ pub fn describe(request: &RunRequest<'_>, judged: JudgedRecord) -> Run {
 /// Also returns its figures, if the request asks for them.
 pub(crate) fn describe_with_figures(
     request: &RunRequest<'_>,
-    JudgedRecord { mut record, judgements }: JudgedRecord,
+    JudgedRecord { mut record, mut judgements }: JudgedRecord,
 ) -> (Run, Vec<Figure>) {
     let RunRequest { scenario, design, variant, .. } = *request;
     let is_whole = !record.ended_early && !record.is_void();
     let is_cut_short = is_cut_short(&record);
     let refusal = refusal(&record);
+    let has_untested = vacuity::drop_untestable(scenario, &mut judgements);
     let actions = actions::outcomes(scenario, &mut record);
     let derived_timers = derived::of_run(request, &record, &judgements);
     let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
@@ -120,7 +121,7 @@ pub(crate) fn describe_with_figures(
         had_overtime: record.had_overtime,
         refusal,
         slo_terms: scenario.slo_terms(variant, design.info),
-        is_barely_tested: vacuity.is_barely_tested,
+        is_barely_tested: vacuity.is_barely_tested || has_untested,
         ..Run::default()
     };
     // A costly run can bring a trace unasked. Its cause would otherwise need one more run.

@@ -7,7 +7,9 @@ use wrack_checkers::guards;
 use wrack_history::action::{ActionKind, FIRST_ID};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{FaultKind, History, ScenarioKind, ScheduledFault, SmolStr};
+use wrack_history::{
+    FaultKind, History, Judgement, ScenarioKind, ScheduledFault, SmolStr, Verdict,
+};
 use wrack_plain_text::fault::detail;
 use wrack_scenario::system::CONNECTED;
 use wrack_scenario::{Minimum, Scenario, System};
@@ -61,6 +63,22 @@ pub(crate) fn assess(
     };
     let doubts = doubts_below(for_slos, scenario, history, faults, reached);
     Vacuity { is_barely_tested: doubts.len() < all.len(), doubts }
+}
+
+/// Removes the guarantees that a load without writes cannot test, if the scenario only asks about SLOs. Returns whether there
+/// were any.
+pub(crate) fn drop_untestable(scenario: &Scenario, judgements: &mut Vec<Judgement>) -> bool {
+    let (_, has_writes) = kinds(&scenario.workload.mix);
+    if has_writes || scenario.subject.is_some() || !scenario.asks_only_about_slos() {
+        return false;
+    }
+    let before = judgements.len();
+    judgements.retain(|Judgement { code, verdict, .. }| {
+        let is_asked_for = wrack_checkers::profile(code).is_liveness
+            || scenario.guarantees.iter().any(|promise| promise.code == *code);
+        *verdict != Verdict::Unknown || is_asked_for
+    });
+    judgements.len() < before
 }
 
 fn doubts_below(

@@ -12,7 +12,7 @@ pub const NOT_MEASURED: &str = "the run did not complete";
 
 /// What limits a valid verdict if the scenario only asks about SLOs.
 pub const BARELY_TESTED: &str =
-    "consistency was barely tested: too few operations overlapped each other or the faults";
+    "consistency was barely tested: too few reads and writes overlapped each other or the faults";
 
 /// Why the SLOs of a variant do not decide its result.
 pub fn exemption(exemption: SloExemption, variant: &str) -> String {
