@@ -154,7 +154,7 @@ impl<'a> Comparison<'a> {
             before: *self.baseline.metrics.get(name)?,
             now: *self.group.metrics.get(name)?,
             is_lower_bound: self.group.lower_bounds.contains(name),
-            scope: "",
+            scope: if is_pooled(name) || self.group.seeds == 1 { "" } else { " in the worst seed" },
         })
     }
 
