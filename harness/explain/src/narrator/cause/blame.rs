@@ -141,7 +141,8 @@ fn members(context: &AnomalyContext<'_>, faults: &[usize]) -> Vec<String> {
         let kind = &context.timeline.run.faults[*at].kind;
         let spared = context.confirmed.spared.iter().filter(|(fault, _)| fault == at);
         let names = context.names(spared.map(|(_, node)| *node));
-        if !names.is_empty() {
+        // A bus outage is sent to all nodes by default, but only the broker reacts to it.
+        if !names.is_empty() && *kind != FaultKind::BusOutage {
             remarks.push(format!(
                 "F{} also hit {names}, but the anomaly does not depend on that",
                 at + 1
