@@ -129,7 +129,7 @@ impl Fabric {
         if !self.refusing.is_empty() && self.refuses((from, to), class, &frame) {
             return;
         }
-        let Routed { deliveries, held_by, touched } =
+        let Routed { deliveries, held_by, touched, .. } =
             self.network.route_packet(now_ns, (from, to), class, ports(&frame));
         touched.iter().for_each(|fault| self.touch(*fault));
         self.number += 1;

@@ -4,13 +4,11 @@ use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault_detail::LinkEffect;
 use wrack_history::{FaultKind, Settings};
-use wrack_sim::network::{LinkAction, Messages};
+use wrack_sim::network::{LinkAction, Messages, REPLICATION};
 
 use crate::links::{DIRECTION, OnLinks, TARGET, TOWARDS};
 use crate::profile::{Data, Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
-
-const KIND: &str = "replication";
 
 pub const INFO: FaultInfo = FaultInfo {
     name: FaultKind::ReplicaLag.name(),
@@ -24,7 +22,8 @@ usual, so latency does not reveal the problem.
 The fault needs a design that replicates by messages: one with messages of the kind `replication`. \
 By default it affects all links; `target`, `towards` and `direction` select some.
 
-After healing, new changes have the usual latency. Changes in flight stay late.",
+A change waits at its sender, so it is lost if the sender crashes before the delay is over. After \
+healing, new changes have the usual latency. Changes in flight stay late.",
     parameters: &[
         ParameterInfo::delay(
             "delay",
@@ -38,7 +37,7 @@ After healing, new changes have the usual latency. Changes in flight stay late."
     ],
     effect: "changes delayed",
     lasts: Lasting::For,
-    needs: Needs::Messages(KIND),
+    needs: Needs::Messages(REPLICATION),
 };
 
 const PROFILE: FaultProfile = FaultProfile {
@@ -60,7 +59,7 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let per_million = settings.per_million("share").expect("`share` has a default");
     let effect = LinkEffect::ReplicaLag { share: per_million, delay: delay.clone() };
     let action = LinkAction::Delay { delay, per_million };
-    Box::new(OnLinks::new(settings, action, effect).only(Messages::Kind(KIND.into())))
+    Box::new(OnLinks::new(settings, action, effect).only(Messages::Kind(REPLICATION.into())))
 }
 
 #[cfg(test)]

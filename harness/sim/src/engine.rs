@@ -21,6 +21,7 @@ use session_order::SessionOrder;
 use state::State;
 
 mod apply;
+mod backlog;
 mod budget;
 mod capacity;
 pub mod carried;

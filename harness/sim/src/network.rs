@@ -16,6 +16,10 @@ use crate::node::{MessageClass, NodeId};
 /// Identifies an active fault, to count its effects.
 pub type FaultHandle = usize;
 
+/// The kind of messages that carry changes to a replica. If a rule delays only these, they wait at their sender.
+#[doc(hidden)]
+pub const REPLICATION: &str = "replication";
+
 /// Identifies a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RuleId(u32);
@@ -174,6 +178,8 @@ pub struct Routed {
     pub deliveries: smallvec::SmallVec<[(u64, u32); 2]>,
     /// The rule that holds the message, if there is one.
     pub held_by: Option<RuleId>,
+    /// How long it waits at its sender, which loses it in a crash.
+    pub backlog_ns: u64,
     /// The faults that affected the message.
     pub touched: smallvec::SmallVec<[FaultHandle; 2]>,
 }
@@ -408,7 +414,12 @@ impl Network {
                     let hit = hit(NoisePurpose::Spike, *per_million);
                     if hit {
                         let again = finish(word(NoisePurpose::Spike));
-                        at += delay_of(delay, again);
+                        let delay_ns = delay_of(delay, again);
+                        at += delay_ns;
+                        if matches!(&rule.rule.messages, Messages::Kind(kind) if kind == REPLICATION)
+                        {
+                            routed.backlog_ns += delay_ns;
+                        }
                     }
                     hit
                 }

@@ -190,10 +190,14 @@ impl State {
         effects: &mut AnyEffects,
     ) {
         let class = effects.messages.class(place);
-        let Routed { deliveries, held_by, touched } =
+        let Routed { deliveries, held_by, backlog_ns, touched } =
             self.network.route_with_rules(self.now, from, to, class);
         for fault in touched {
             self.record.touch(fault, 1, self.now);
+        }
+        if backlog_ns > 0 {
+            let number = self.flights[place as usize].number;
+            self.backlog.add(number, from, self.now, self.now + backlog_ns);
         }
         if let Some(rule) = held_by {
             self.held_messages.push((rule, place));

@@ -145,6 +145,10 @@ impl AnyDriver<'_> {
     pub fn arrive(&mut self, place: Place) {
         let state = &mut self.state;
         let flight @ Flight { from, to, .. } = state.flights[place as usize];
+        if state.backlog.is_lost(flight.number) {
+            cold_path();
+            return state.drop_message(place, self.nodes.effects());
+        }
         let class = || self.nodes.effects().messages.class(place);
         if let Some(Stop { rule, fault, is_held }) = state.network.stopped((from, to), class) {
             cold_path();

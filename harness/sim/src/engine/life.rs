@@ -79,7 +79,7 @@ impl AnyDriver<'_> {
         member.sync_done_ns = state.now;
         member.role = None;
         let lost = member.disk.crash(tail);
-        let mut dropped = 0;
+        let mut dropped = state.backlog.lose(id, state.now);
         let pause = member.pause.take();
         member.clock.go_on(state.now);
         if let Some(pause) = pause {

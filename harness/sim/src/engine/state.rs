@@ -6,6 +6,7 @@ use wrack_history::setting::Delay;
 use wrack_history::typed_trace::EventContent;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
 
+use super::backlog::Backlog;
 use super::budget::Budget;
 use super::capacity::Workers;
 use super::hold::Hold;
@@ -163,6 +164,7 @@ pub(super) struct State {
     pub flights: Vec<Flight>,
     pub timed: Queue<Timed>,
     pub held_messages: Vec<(RuleId, Place)>,
+    pub backlog: Backlog,
     /// The servers that refuse connections, each with the fault that causes it.
     pub closed_ports: Vec<(FaultHandle, NodeId)>,
     pub traps: Vec<SetTrap>,
@@ -219,6 +221,7 @@ impl State {
             flights: Vec::new(),
             timed: Queue::default(),
             held_messages: Vec::new(),
+            backlog: Backlog::default(),
             closed_ports: Vec::new(),
             traps: Vec::new(),
             fresh_facts: Vec::new(),

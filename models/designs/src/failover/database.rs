@@ -9,6 +9,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 
 use wrack_design_kit::{
@@ -258,16 +259,42 @@ impl Database<'_> {
         let (mut after, mut limit) = (0, 0);
         loop {
             self.busy.take(node).await;
-            let entries = self.log.get().entries.iter().skip(after).take(limit).cloned().collect();
             let committed = self.committed.get();
-            let stream = Stream { epoch, after, entries, committed };
-            let history = node.insist_every(STREAM_NS, replica, stream).await;
+            let history = self.send_until_answered(replica, epoch, after, limit).await;
             (after, limit) = (common(&self.log.get().entries, &history), STREAM_ENTRIES_MAX);
             primary.copies.borrow_mut().insert(replica, after);
             primary.heard_ns.set(node.now());
             let has_news =
                 || self.log.get().entries.len() > after || self.committed.get() > committed;
             node.within(STREAM_NS, node.until(has_news)).await;
+        }
+    }
+
+    /// Sends at most `limit` entries after a position, and returns the replica's history. Entries that are written in the
+    /// meantime do not wait for that answer, so a replica on a slow link lags by one delay and not by a round trip more.
+    async fn send_until_answered(
+        &self,
+        replica: NodeId,
+        epoch: u64,
+        after: usize,
+        limit: usize,
+    ) -> Vec<Place> {
+        let stream = || {
+            let entries = self.log.get().entries.iter().skip(after).take(limit).cloned().collect();
+            Stream { epoch, after, entries, committed: self.committed.get() }
+        };
+        let first = stream();
+        let mut sent = first.entries.len();
+        let mut answer = pin!(self.node.insist_every(STREAM_NS, replica, first));
+        loop {
+            if let Some(history) = self.node.within(STREAM_NS, answer.as_mut()).await {
+                return history;
+            }
+            let longer = stream();
+            if longer.entries.len() > sent {
+                sent = longer.entries.len();
+                self.node.tell(replica, &longer);
+            }
         }
     }
 

@@ -112,6 +112,15 @@ impl Mixed {
         Self { fault: String::new(), ..self.clone() }
     }
 
+    /// `None` if its workload has no function `read`, or its design refuses such a load.
+    pub fn with_only_reads(mut self) -> Option<Self> {
+        self.scenario.workload.mix = vec![("read".into(), 1)];
+        self.service_ns = None;
+        self.action.clear();
+        self.fault.clear();
+        wrack_scenario::read("case.toml", &self.text(6), &self.names).is_ok().then_some(self)
+    }
+
     pub fn design(&self) -> &str {
         &self.scenario.design
     }

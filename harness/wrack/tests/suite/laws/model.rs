@@ -241,3 +241,49 @@ fn tier_ci_a_fault_had_an_effect_exactly_if_it_changed_the_run() {
         Ok(())
     });
 }
+
+/// A load without writes can answer a question about latency, on any design that serves reads.
+#[test]
+fn tier_ci_a_load_without_writes_is_not_unknown() {
+    const WANTED: Wanted =
+        Wanted { rates: &[40], faults: &[("latency", "delay = '5ms'")], fault_lengths: &["2s"] };
+    check_law(0..16, |number, folder| {
+        let Some(case) = Mixed::generate(number, WANTED).with_only_reads() else { return Ok(()) };
+        let result = &runs(folder, "case", &case.text(6), &["--keep", "none"])?[0];
+        if result["verdict"] == "unknown" {
+            return Err(format!("{}: {}", case.design(), result["doubts"]));
+        }
+        Ok(())
+    });
+}
+
+/// An asynchronous primary that dies loses the writes of its replica lag: the lag times the rate of writes.
+#[test]
+fn tier_ci_a_failover_loses_the_writes_of_the_replica_lag() {
+    check_law(0..4, |number, folder| {
+        let lag_ms = 300 * (number % 4 + 1);
+        let text = format!(
+            "title = 't'\nstory = 's'\nhypothesis = 'h'\nseed = {number}
+            design = {{ name = 'failover', first_leader = 'db-1', report = '0s' }}
+            workload = {{ name = 'append-set', rate = '100/s', arrivals = 'even', mix = {{ add = 1 }} }}
+            phases = {{ faults = '8s', quiet = '2s' }}
+            fault = [
+                {{ kind = 'replica-lag', delay = '{lag_ms}ms', at = '1s', for = '4s' }},
+                {{ kind = 'crash', target = 'db-1', at = '4s', for = '3s' }},
+            ]
+            slo = [{{ metric = 'lost-writes', at_most = 1000 }}]
+            [variants.async_failover]
+            expect = 'no-lost-writes'
+            follows = [{{ code = 'linearizable', because = 'reads miss the lost writes' }}]"
+        );
+        let flags = ["--variant", "async_failover", "--keep", "none"];
+        let result = &runs(folder, "case", &text, &flags)?[0];
+        let lost = result["slos"][0]["measured"]["number"].as_u64().unwrap_or(0);
+        // The primary sends its new entries every 50 ms.
+        let expected = lag_ms / 10;
+        if !(expected - 5..=expected + 10).contains(&lost) {
+            return Err(format!("{lost} writes are lost with a lag of {lag_ms} ms"));
+        }
+        Ok(())
+    });
+}
