@@ -8,11 +8,15 @@
 
 use super::service::{Fault, Grade, Request, Service, first_success_ns, sent_in};
 use super::stretch::Tally;
+use crate::duration::SECOND;
 
 /// A streak of bad requests is an outage if the other errors would produce it with less than this probability.
 const CHANCE_MAX: f64 = 0.01;
 /// It is also an outage if it lasts for this many mean intervals between requests, which a random gap does not.
 const INTERVALS_MIN: u64 = 15;
+/// The service has recovered if this many requests in a row succeed, over at least this time. A trickle does not do that.
+const RECOVERY_REQUESTS_MIN: usize = 10;
+const RECOVERY_NS_MIN: u64 = SECOND / 2;
 
 /// The longest outage that followed the start of a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,11 +80,30 @@ impl Service<'_> {
         }
         // A trickle of successes does not complete a failover.
         for collapse in self.collapses(injected_ns..next_ns) {
-            let took_ns = collapse.to_ns - collapse.from_ns;
             let is_over = collapse.is_over || next_ns < self.end_ns;
+            let took_ns = self.longest_without_recovery_ns(collapse.from_ns, collapse.to_ns);
             failover.include(took_ns, is_over.then_some(took_ns));
         }
         Some(failover)
+    }
+
+    /// The longest part of a collapse. A full recovery, as between two steps of a rolling restart, divides it.
+    fn longest_without_recovery_ns(&self, from_ns: u64, to_ns: u64) -> u64 {
+        let requests = sent_in(&self.requests, from_ns..to_ns.saturating_add(1));
+        let is_served = |request: &Request<'_>| request.grade != Grade::Failed;
+        let mut longest_ns = 0;
+        let mut since_ns = None;
+        for streak in requests.chunk_by(|one, next| is_served(one) == is_served(next)) {
+            let first_ns = streak[0].sent_ns;
+            let last_ns = streak[streak.len() - 1].sent_ns;
+            if !is_served(&streak[0]) {
+                longest_ns = longest_ns.max(last_ns - *since_ns.get_or_insert(first_ns));
+            } else if streak.len() >= RECOVERY_REQUESTS_MIN && last_ns - first_ns >= RECOVERY_NS_MIN
+            {
+                since_ns = None;
+            }
+        }
+        longest_ns
     }
 
     /// The longest time from a request in a streak of bad ones until it or a later one succeeded.

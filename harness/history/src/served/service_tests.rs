@@ -242,6 +242,15 @@ fn gaps_between_arrivals_are_not_failover_time() {
 }
 
 #[test]
+fn a_recovery_between_two_outages_ends_the_failover() {
+    for seed in 0..30 {
+        let twice = down(|one| matches!(one.ms, 4_000..7_000 | 8_000..11_000));
+        let failover = service(&load(seed, 50.0, FAULT, twice)).failovers()[0];
+        assert!((2_800..=3_000).contains(&(failover.took_ns / MS)), "{failover:?}");
+    }
+}
+
+#[test]
 fn a_fault_without_requests_proves_nothing() {
     let mut history = load(0, 100.0, FAULT, |_| SERVED);
     history.operations.retain(|one| !(3_000 * MS..9_000 * MS).contains(&one.invoke.ns));
