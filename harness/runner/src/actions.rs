@@ -175,10 +175,15 @@ impl Evidence<'_> {
             let is_boot = |record: &&FactRecord| {
                 matches!(record.fact, Fact::Booted { .. }) && self.name(record) == node
             };
+            // Wrack starts all nodes when the fault phase ends, which is no success of the operator.
+            let is_booted_by_wrack = |boot: &FactRecord| {
+                boot.ns >= self.record.phases.heal_ns
+                    && boot.ns > stop_ns.saturating_add(pace.down_ns)
+            };
             match self.facts_from(stop_ns).find(is_boot) {
                 _ if stop_ns > ended_ns => unreached.push(node.clone()),
-                Some(boot) => done_ns = done_ns.max(boot.ns),
-                None => down.push(node.clone()),
+                Some(boot) if !is_booted_by_wrack(boot) => done_ns = done_ns.max(boot.ns),
+                _ => down.push(node.clone()),
             }
         }
         if !unreached.is_empty() {
