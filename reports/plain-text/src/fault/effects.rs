@@ -17,7 +17,7 @@ impl Wording {
             NodeEffect::BitRot { records, damage } => {
                 format!("{records} records of {nodes}, {damage}")
             }
-            NodeEffect::BusOutage => format!("{nodes} unavailable"),
+            NodeEffect::BusOutage => "message bus unavailable".into(),
             NodeEffect::Byzantine { is_mute: true } => format!("no messages from {nodes}"),
             NodeEffect::Byzantine { is_mute: false } => {
                 format!("conflicting messages from {nodes}")
