@@ -141,7 +141,7 @@ fn a_crash_silences_a_node_and_a_boot_brings_it_back_with_its_disk() {
 }
 
 #[test]
-fn damage_to_a_disk_counts_even_if_no_operation_is_open() {
+fn faults_have_effects_even_if_no_operation_is_open() {
     let (mut engine, _) = chatters(3, 3);
     let mut script = Script(vec![at(100, |world| {
         let (rot, loss) = (world.open_fault(), world.open_fault());
@@ -152,7 +152,9 @@ fn damage_to_a_disk_counts_even_if_no_operation_is_open() {
     engine.run(200 * MS, &mut script, &mut ()).unwrap();
     let effects = engine.finish().effects;
     assert_eq!(effects[0].count, 1);
-    assert!(effects[1].count > 1 && effects[1].span_ns == Some((100 * MS, 100 * MS)));
+    // The node loses its records at once, and messages for as long as it is down.
+    let (first_ns, last_ns) = effects[1].span_ns.unwrap();
+    assert!(effects[1].count > 1 && first_ns == 100 * MS && last_ns > first_ns);
 }
 
 #[test]

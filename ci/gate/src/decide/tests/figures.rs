@@ -197,7 +197,10 @@ fn one_finding_names_all_that_is_worse_and_nothing_is_praised_beside_it() {
     let now = gate(&default(), Some(&before), &[times(3_000, 9_000, 1_000), better]);
     let [(_, finding)] = now.all()[..] else { panic!("{now:?}") };
     assert_eq!((finding.level, finding.name.as_str()), (Level::Regression, "staleness p99"));
-    assert!(finding.text.ends_with("Also worse: event-lag (was 2 us, now 3 us)"), "{finding:?}");
+    assert!(
+        finding.text.ends_with("Also worse: event-lag (was 2 us, now 3 us in the worst seed)"),
+        "{finding:?}"
+    );
 }
 
 #[test]
