@@ -185,7 +185,7 @@ impl Scenario {
         default.is_some_and(|(_, text)| *text == value.to_string())
     }
 
-    /// Those of the design's `parameters` in a run whose values Wrack has derived.
+    /// The design's `parameters` whose values Wrack has derived for this run.
     pub fn derived_parameters(
         &self,
         design: &DesignInfo,

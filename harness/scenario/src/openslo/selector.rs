@@ -1,7 +1,7 @@
 //! The conditions by which a query selects requests, such as `method="PUT"`.
 //!
-//! OpenSLO does not define a query language, so this module looks for comparisons in any text. It recognises those of
-//! PromQL, Datadog, SQL and Lucene, and lists of dimensions. The name of a label tells what the label selects.
+//! OpenSLO does not define a query language, so this module looks for comparisons in any text. It recognises
+//! PromQL, Datadog, SQL and Lucene comparisons, and dimension lists. A label's name shows what the label selects.
 
 use serde_json::Value;
 
@@ -209,7 +209,7 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// The selectors of a ratio that narrow the requests which it is about. `counted` are those of its good or bad events.
+/// The selectors that limit a ratio to some requests. `counted` holds the selectors for its good or bad events.
 pub(super) fn narrowing(counted: &[Selector], total: &[Selector]) -> Vec<Selector> {
     let separates = |selector: &Selector| {
         let differs =

@@ -16,7 +16,7 @@ pub(super) struct Figures {
     /// In the order of their records.
     seeds: Vec<Seed>,
     columns: BTreeMap<SmolStr, Column>,
-    /// Also those of a control variant, which its group does not judge.
+    /// Includes the SLOs of a control variant, which its group does not judge.
     objectives: Vec<objective::Tally>,
     caveats: BTreeSet<Caveat>,
 }

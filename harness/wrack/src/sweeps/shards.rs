@@ -20,7 +20,7 @@ impl Shard {
     /// The only shard of a sweep that is not divided.
     pub const WHOLE: Self = Self { number: 1, count: 1 };
 
-    /// Whether all seeds of the other shard belong to this one, as those of 3/4 belong to 1/2.
+    /// Whether this shard has all seeds of the other shard. For example, shard 1/2 contains shard 3/4.
     fn contains(self, other: Self) -> bool {
         other.count.is_multiple_of(self.count)
             && other.number % self.count == self.number % self.count
