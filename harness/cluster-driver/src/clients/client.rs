@@ -265,9 +265,7 @@ impl Running<'_, '_> {
                     self.shared.record(|recorder, now| recorder.invoke(operation, now));
                 }
                 Action::Touch(count) => self.shared.record(|recorder, now| {
-                    self.faults
-                        .iter()
-                        .for_each(|fault| recorder.touch_span(*fault, count, (now, now)));
+                    self.faults.iter().for_each(|fault| recorder.touch(*fault, count, now));
                 }),
                 Action::Complete(completed) => {
                     match completed.outcome {

@@ -113,7 +113,7 @@ impl Zone {
             named.partition(|entry| self.hiding(entry, asker).next().is_none());
         if let Some(run) = self.run.as_ref().filter(|_| shown.is_empty()) {
             for fault in BTreeSet::from_iter(hidden.iter().flat_map(|it| self.hiding(it, asker))) {
-                run.record(|recorder, now| recorder.touch_span(fault, 1, (now, now)));
+                run.record(|recorder, now| recorder.touch(fault, 1, now));
             }
         }
         shown

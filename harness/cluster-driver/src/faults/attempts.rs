@@ -126,7 +126,7 @@ impl Testbed {
         self.now_ns() > self.restarts.patience.heal_ns + self.context.system.starts_within_ns
     }
 
-    /// Counts an action as an effect of its fault, also if no operation is open now.
+    /// Counts an action as an effect of its fault.
     pub fn count_action(&self, fault: FaultHandle, began_ns: u64) {
         self.shared.record(|recorder, now| recorder.touch_span(fault, 1, (began_ns, now)));
     }

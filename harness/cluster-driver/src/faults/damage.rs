@@ -90,10 +90,9 @@ impl Testbed {
         }
     }
 
-    /// The damage stays, so it counts even if no operation is open.
     fn note_damage(&mut self, fault: FaultHandle, member: usize, damage: event::Damage) {
         let ns = self.shared.now_ns();
-        self.shared.lock().touch_span(fault, 1, (ns, ns));
+        self.shared.lock().touch(fault, 1, ns);
         self.shared.observe_at(ns, member, EventKind::Member(MemberEvent::Damaged(damage)));
     }
 }

@@ -32,9 +32,7 @@ impl Testbed {
         }
         for Trapped { fault, host, action, is_along } in self.net.trapped() {
             self.shared.activity.note_disturbance();
-            // What the trap does to a member lasts, also if no operation is open now.
-            self.shared
-                .record(|recorder, now| recorder.touch_span(fault, (!is_along).into(), (now, now)));
+            self.shared.record(|recorder, now| recorder.touch(fault, (!is_along).into(), now));
             let Some(action) = action else { continue };
             let lasts_ns = match action {
                 FailpointAction::Crash { down_ns } => {

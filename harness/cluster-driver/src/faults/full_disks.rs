@@ -25,7 +25,7 @@ impl Testbed {
                 if has_refused {
                     recorder.touch_span(*fault, full_ms.max(1), (counted.until_ns, now));
                 } else if was_busy || recorder.effect(*fault).count > 0 {
-                    recorder.touch_span(*fault, full_ms, (now, now));
+                    recorder.touch(*fault, full_ms, now);
                 } else if is_full {
                     // This time counts as soon as an operation overlaps the fault.
                     return;

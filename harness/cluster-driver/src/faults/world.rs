@@ -295,8 +295,7 @@ impl World for Testbed {
 
     fn skip_time(&mut self, fault: FaultHandle, ns: u64) {
         if ns > 0 && self.net.intervene(&Request::SkipTime(ns)) {
-            self.shared
-                .record(|recorder, now| recorder.touch_span(fault, ns / MILLISECOND, (now, now)));
+            self.shared.record(|recorder, now| recorder.touch(fault, ns / MILLISECOND, now));
         }
     }
 
@@ -382,8 +381,7 @@ impl World for Testbed {
         self.given.insert((fault, node), control.clone());
         let is_effect = self.tell(fault, node, control);
         // A stop, an upgrade or a command changes the member, even if no operation is in flight.
-        self.shared
-            .record(|recorder, now| recorder.touch_span(fault, is_effect.into(), (now, now)));
+        self.shared.record(|recorder, now| recorder.touch(fault, is_effect.into(), now));
     }
 
     fn end_control(&mut self, fault: FaultHandle, node: NodeId) {

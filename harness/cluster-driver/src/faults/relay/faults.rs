@@ -66,7 +66,7 @@ impl Faults {
     pub(super) fn choose(&self, head: &Head) -> Option<Action> {
         self.lock().iter_mut().find_map(|(fault, active)| {
             let action = active.choose(head)?;
-            active.shared.record(|recorder, now| recorder.touch_span(*fault, 1, (now, now)));
+            active.shared.record(|recorder, now| recorder.touch(*fault, 1, now));
             Some(action)
         })
     }
