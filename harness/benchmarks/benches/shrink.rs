@@ -3,7 +3,7 @@
 //!
 //! `cargo bench -p wrack-benchmarks --bench shrink [-- NAME]` runs the cases with NAME in their names.
 
-#[path = "../../search/src/shrink/repository.rs"]
+#[path = "../../pipeline/search/src/shrink/repository.rs"]
 mod repository;
 
 use std::time::Instant;

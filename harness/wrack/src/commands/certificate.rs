@@ -5,8 +5,8 @@ use std::io::BufReader;
 
 use wrack_history::certificate::Certificate;
 use wrack_history::shell;
-use wrack_history_check::certificate;
 use wrack_importers::Reading;
+use wrack_recorded_history::certificate;
 use wrack_runner::Catalogue;
 
 use super::check::{format, initial, read_history};

@@ -23,7 +23,8 @@ fn every_variant_is_as_expected_and_has_its_golden_trace_hash() {
         writeln!(hashes, "{} {} {}", text("trace_hash"), text("scenario"), text("variant"))
             .unwrap();
     }
-    let paths = ["scenarios/HASHES", "harness/runner/REVISION"].map(|path| root().join(path));
+    let paths =
+        ["scenarios/HASHES", "harness/pipeline/runner/REVISION"].map(|path| root().join(path));
     let [golden, revision] = paths.each_ref().map(|path| std::fs::read_to_string(path).unwrap());
     let of = |hashes: &str| format!("{:016x}", wrack::sim::chance::Digest::of(&hashes));
     if std::env::var_os("WRACK_BLESS").is_some() {

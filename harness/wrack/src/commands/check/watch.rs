@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use wrack_history::check::Check;
 use wrack_history::history::Counts;
 use wrack_history::{Judgement, Run, Verdict, duration};
-use wrack_history_check::Progress;
 use wrack_importers::Imported;
+use wrack_recorded_history::Progress;
 
 use super::outcome::Outcome;
 use crate::cli;

@@ -11,10 +11,10 @@ use wrack_history::codec::{CodecError, Completion, Event, Reader};
 use wrack_history::history::Counts;
 use wrack_history::text::Plain;
 use wrack_history::{Anomaly, Operation, Settings, Value, Verdict};
-use wrack_history_check::Asked;
 use wrack_plain_text::document::Line;
 use wrack_plain_text::headline::Headline;
 use wrack_plain_text::summary;
+use wrack_recorded_history::Asked;
 use wrack_runner::Catalogue;
 use wrack_sequential::Specification;
 
