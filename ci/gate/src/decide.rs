@@ -11,9 +11,9 @@ use std::cmp::Reverse;
 use wrack_history::gate::{Case, Class, Finding, GATE_FORMAT, Gate, Level};
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::text;
+use wrack_runs::tally::Breach;
 use wrack_scenario::regression::Notice;
 use wrack_scenario::{Allowance, Date, Policy};
-use wrack_search::sweep::Breach;
 
 use self::growth::Recurrence;
 use self::metrics::Comparison;

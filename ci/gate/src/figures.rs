@@ -6,8 +6,8 @@ use hdrhistogram::Histogram;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::figure::Figure;
 use wrack_history::gate::{Measured, Unit};
+use wrack_runs::tally::{Caveat, Durations, RunRecord, Traffic};
 use wrack_scenario::metric_of;
-use wrack_search::sweep::{Caveat, Durations, SweepRecord, Traffic};
 
 /// The metrics of a sweep that [`METRICS`] already cover.
 const COVERED: [&str; 4] = ["availability", "latency", "retry-amplification", "service-time"];
@@ -95,7 +95,7 @@ impl Figures {
         }
     }
 
-    pub fn add(&mut self, record: &SweepRecord, traffic: &Traffic) {
+    pub fn add(&mut self, record: &RunRecord, traffic: &Traffic) {
         self.operations += traffic.operations;
         self.messages += traffic.messages;
         self.attempts += traffic.attempts;
@@ -143,7 +143,7 @@ impl Figures {
         own.into_iter().filter(|(_, figure)| figure.events > 0).chain(self.worst.clone()).collect()
     }
 
-    fn add_metrics_of_sweep(&mut self, record: &SweepRecord) {
+    fn add_metrics_of_sweep(&mut self, record: &RunRecord) {
         for slo in &record.slos {
             if let Some(measured) = slo.measured {
                 self.keep_worst(&slo.name, measured);

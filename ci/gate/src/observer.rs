@@ -7,10 +7,10 @@ use wrack_history::gate::{Level, Unit};
 use wrack_history::run::Slo;
 use wrack_history::setting::percent_beside;
 use wrack_history::{Seed, Verdict};
+use wrack_runs::group::{Group, ObjectiveSummary};
+use wrack_runs::pipeline::PlannedGroup;
+use wrack_runs::tally::{RunRecord, Tally};
 use wrack_scenario::regression::Notice;
-use wrack_search::group::{Group, ObjectiveSummary};
-use wrack_search::pipeline::PlannedGroup;
-use wrack_search::sweep::{SweepRecord, Tally};
 
 use crate::figures::Figures;
 use crate::{Context, Meaning, Observed, Problem, Seen};
@@ -56,7 +56,7 @@ impl Observer {
     }
 
     /// Adds the record of the next seed. Returns whether it is the first to show a finding, so that the caller stores its run.
-    pub fn add(&mut self, record: &SweepRecord) -> bool {
+    pub fn add(&mut self, record: &RunRecord) -> bool {
         self.measure(record);
         let Self { tally, observed, against, .. } = self;
         let unknown_before = tally.group().unknown();
@@ -111,7 +111,7 @@ impl Observer {
         is_first
     }
 
-    fn measure(&mut self, record: &SweepRecord) {
+    fn measure(&mut self, record: &RunRecord) {
         let Some(traffic) = &record.traffic else {
             self.observed.lacks_metrics = true;
             return;
@@ -204,7 +204,7 @@ fn add_seed(seen: &mut Seen, seed: &Seed, text: &str, replay: Option<String>) {
 }
 
 /// The finding that an inconclusive run belongs to.
-fn unknown_finding<'a>(observed: &'a mut Observed, record: &SweepRecord) -> &'a mut Seen {
+fn unknown_finding<'a>(observed: &'a mut Observed, record: &RunRecord) -> &'a mut Seen {
     // Variations have decided on the bug, and a shrunk run can be too short for other guarantees.
     let is_fixed = matches!(observed.notices.first(), Some(Notice::Fixed(_)));
     if is_fixed && record.simulated_ns > 0 && !record.cut_short {

@@ -10,7 +10,7 @@ use wrack_history::gameday::Standing;
 use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::text;
 use wrack_runner::Refusal;
-use wrack_search::group::{GroupSummary, ObjectiveSummary};
+use wrack_runs::group::{GroupSummary, ObjectiveSummary};
 use wrack_sim::wait_for_stuck;
 
 use crate::output::show_diagnostic;

@@ -13,7 +13,7 @@ use wrack_history::run::{RESULT_FORMAT, Slo};
 use wrack_history::{Anomaly, Picture, Run, Seed, SmolStr, Verdict, codec};
 use wrack_plain_text::headline::{self, Headline};
 use wrack_plain_text::{summary, text};
-use wrack_search::group::GroupSummary;
+use wrack_runs::group::GroupSummary;
 
 use crate::exit::Failure;
 use crate::output::{self, Kind};

@@ -18,8 +18,8 @@ use std::io::{BufRead, BufReader, BufWriter, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use wrack_history::shell;
-use wrack_search::pipeline::PlannedGroup;
-use wrack_search::sweep::{SweepRecord, Tally};
+use wrack_runs::pipeline::PlannedGroup;
+use wrack_runs::tally::{RunRecord, Tally};
 
 use crate::exit::{Exit, Failure};
 use crate::output::{self, Kind, read_text};
@@ -111,7 +111,7 @@ impl Log {
     /// Stores a run, after the hashes of the files that it has read.
     ///
     /// Errors: one of these files has changed since an earlier run.
-    pub fn add(&mut self, record: &SweepRecord) -> Result<(), Failure> {
+    pub fn add(&mut self, record: &RunRecord) -> Result<(), Failure> {
         if let Some(provenance) = &mut self.plan.provenance {
             let has_new_files = self.recorder.record(provenance).map_err(|changed| {
                 Failure::input(format!(
@@ -184,7 +184,7 @@ pub fn read_plan(folder: &Path) -> Result<Plan, Failure> {
 fn read_records(
     path: &Path,
     plan: &Plan,
-    mut take: impl FnMut(SweepRecord) -> Result<(), Failure>,
+    mut take: impl FnMut(RunRecord) -> Result<(), Failure>,
 ) -> Result<u64, Failure> {
     let failed = |error: std::io::Error| Failure::file(path.display(), error);
     let mut lines = BufReader::new(File::open(path).map_err(failed)?);
@@ -200,7 +200,7 @@ fn read_records(
         let bad = |column: usize, what: String| {
             Failure::input(format!("{}:{number}:{column}: {what}", path.display()))
         };
-        let record: SweepRecord =
+        let record: RunRecord =
             serde_json::from_str(&line).map_err(|error| bad(error.column(), error.to_string()))?;
         if record.group as usize >= plan.groups.len() {
             return Err(bad(1, format!("the plan has no group {}", record.group)));
@@ -212,9 +212,9 @@ fn read_records(
 /// The runs of several shards without duplicates, sorted by group and seed.
 ///
 /// Errors: the plans differ in more than the shard, the shards have tested different programs, or two shards contain different results for the same run.
-pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<SweepRecord>), Failure> {
+pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<RunRecord>), Failure> {
     let mut whole: Option<Plan> = None;
-    let mut records: Vec<SweepRecord> = Vec::new();
+    let mut records: Vec<RunRecord> = Vec::new();
     let mut shards = BTreeSet::new();
     for folder in folders {
         let plan = read_plan(folder)?;

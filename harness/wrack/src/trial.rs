@@ -12,9 +12,9 @@ use wrack_history::{Judgement, Run, Verdict, shell};
 use wrack_plain_text::{Links, human, text};
 use wrack_runner::Case;
 use wrack_runner::catalogue::mistakes;
+use wrack_runs::group::Group;
+use wrack_runs::pipeline::{Executed, Plan};
 use wrack_scenario::{Diagnostics, Expectation, Scenario, bring_in_openslo, read_openslo};
-use wrack_search::group::Group;
-use wrack_search::pipeline::{Executed, Plan};
 use wrack_search::regression;
 
 use crate::source::{self, Source};

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use wrack_history::gate::{Class, Finding, Level};
+use wrack_runs::tally::Breach;
 use wrack_scenario::{Allowance, Policy};
-use wrack_search::sweep::Breach;
 
 use super::{Known, allowance, plain};
 use crate::baseline::{Baseline, BaselineGroup};

@@ -18,8 +18,8 @@ use wrack_history::sort::OrderBy;
 use wrack_history::{Catalogue as Names, Run, ScenarioKind, shell};
 use wrack_reports::GateLocations;
 use wrack_runner::{Case, Catalogue, Purpose, engines, result};
+use wrack_runs::pipeline::{Executed, Plan, PlannedGroup};
 use wrack_scenario::{Date, Policy, read_policy};
-use wrack_search::pipeline::{Executed, Plan, PlannedGroup};
 
 use super::work::{self, SharedCase, Terms, Work};
 use super::{determinism, files, limit_jobs, require_deterministic, run, with_engine};

@@ -6,7 +6,7 @@ use serde_json::json;
 use wrack_history::gameday::Standing;
 use wrack_reports::{MatrixCell, MatrixRow};
 use wrack_runner::{Case, Catalogue, engines};
-use wrack_search::pipeline::Plan;
+use wrack_runs::pipeline::Plan;
 
 use super::work::{Terms, Work};
 use super::{files, limit_jobs, run, with_engine};

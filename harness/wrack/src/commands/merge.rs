@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use wrack_search::sweep;
+use wrack_runs::tally;
 
 use crate::cli::Format;
 use crate::exit::{Exit, Failure};
@@ -43,7 +43,7 @@ pub fn merge(
         tallies[record.group as usize].add(record);
     }
     log.flush()?;
-    let report = sweep::report(&tallies);
+    let report = tally::report(&tallies);
     let mut examples = BTreeSet::from_iter(report.signatures.into_iter().map(|one| one.example));
     for group in &report.groups {
         let stored = |finding| sweeps::findings::stored(folders, &group.summary, finding);
@@ -54,12 +54,12 @@ pub fn merge(
     for example in &examples {
         sweeps::copy_example(folders, example, out)?;
     }
-    sweeps::keep_listings(folders, out, &sweep::functions(&tallies))?;
+    sweeps::keep_listings(folders, out, &tally::functions(&tallies))?;
     let absent = plan.absent(&mut tallies);
     if absent > 0 {
         errln!("{absent} runs of the plan are missing: none of these folders contains them");
     }
-    let advice = |group: &sweep::GroupReport| {
+    let advice = |group: &tally::GroupReport| {
         plan.systems.get(&group.summary.scenario)?.caveats(group.summary.seeds)
     };
     let view = View { format, is_verbose, advice: &advice, before_summary: &|| {} };

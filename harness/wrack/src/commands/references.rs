@@ -18,9 +18,9 @@ use wrack_history::{Catalogue as Names, Seed, shell};
 use wrack_plain_text::text::shown;
 use wrack_runner::swarm::limits_exceeded;
 use wrack_runner::{Case, Catalogue};
+use wrack_runs::pipeline::Plan;
+use wrack_runs::tally::Tally;
 use wrack_scenario::{Remarks, Scenario};
-use wrack_search::pipeline::Plan;
-use wrack_search::sweep::Tally;
 
 use super::work::{Terms, Work, unless_interrupted};
 use super::{files, limit_jobs, run};

@@ -11,9 +11,9 @@ use wrack_plain_text::headline::Headline;
 use wrack_plain_text::{human, running, traffic};
 use wrack_reports::Links;
 use wrack_runner::{Case, Catalogue, lack_of_memory};
+use wrack_runs::group::{Group, GroupSummary};
+use wrack_runs::pipeline::{Executed, Plan};
 use wrack_scenario::Scenario;
-use wrack_search::group::{Group, GroupSummary};
-use wrack_search::pipeline::{Executed, Plan};
 
 use super::system::{Placement, smoke_test};
 use super::work::{self, SharedCase, Terms, Work, unless_interrupted};
@@ -340,8 +340,8 @@ fn defaults(scenario: &Scenario) -> String {
 #[cfg(test)]
 mod tests {
     use wrack_history::Verdict;
-    use wrack_search::group::Group;
-    use wrack_search::sweep::SweepRecord;
+    use wrack_runs::group::Group;
+    use wrack_runs::tally::RunRecord;
 
     use super::outcome;
 
@@ -354,7 +354,7 @@ mod tests {
                 let verdict = if is_broken { Verdict::Invalid } else { Verdict::Valid };
                 let found = is_broken && expected == "LIN";
                 let foreign = if is_broken && !found { vec!["LIN".into()] } else { Vec::new() };
-                group.add(&SweepRecord { verdict, found, foreign, ..SweepRecord::default() });
+                group.add(&RunRecord { verdict, found, foreign, ..RunRecord::default() });
             }
             outcome(&(&group).into(), "runs")
         };

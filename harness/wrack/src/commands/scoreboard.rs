@@ -8,9 +8,9 @@ use wrack_history::sort::OrderBy;
 use wrack_history::{FaultKind, When};
 use wrack_reports::Score;
 use wrack_runner::{Case, Catalogue};
+use wrack_runs::group::Group;
+use wrack_runs::pipeline::{Executed, Plan};
 use wrack_scenario::{Expectation, Scenario};
-use wrack_search::group::Group;
-use wrack_search::pipeline::{Executed, Plan};
 
 use super::work::{Terms, Work};
 use super::{files, run, with_engine};

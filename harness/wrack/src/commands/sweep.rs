@@ -17,8 +17,8 @@ use std::time::Duration;
 use wrack_history::ScenarioKind;
 use wrack_plain_text::text::counted;
 use wrack_runner::{Case, Catalogue, Purpose, engines, parallel};
-use wrack_search::pipeline::{self, Executed};
-use wrack_search::sweep::{GroupReport, SweepRecord, Tally};
+use wrack_runs::pipeline::{self, Executed};
+use wrack_runs::tally::{GroupReport, RunRecord, Tally};
 
 use super::system::{Placement, smoke_test_for_sweep, snapshots};
 use super::work::{
@@ -258,7 +258,7 @@ struct Schedule<'a> {
 
 /// The result of a run in a sweep.
 struct Swept {
-    record: SweepRecord,
+    record: RunRecord,
     /// The whole run if it has a finding or misses an SLO: it may be the first of its kind.
     run: Option<Box<Executed>>,
 }

@@ -1,4 +1,4 @@
-//! Adds progress, a time limit and signals to the [pipeline](wrack_search::pipeline).
+//! Adds progress, a time limit and signals to the [pipeline](wrack_runs::pipeline).
 //!
 //! A run cannot be interrupted. After a signal the loop abandons the runs that are under way, and returns an error, so
 //! that no command mistakes a part of its work for the whole. The processes of a run end with this process.
@@ -14,9 +14,9 @@ use wrack_explain::picture;
 use wrack_history::Run;
 use wrack_plain_text::document::Document;
 use wrack_runner::Case;
-use wrack_search::pipeline::{self, Executed, Interruption, Plan};
-pub use wrack_search::pipeline::{SharedCase, Task};
-use wrack_search::sweep::Tally;
+use wrack_runs::pipeline::{self, Executed, Interruption, Plan};
+pub use wrack_runs::pipeline::{SharedCase, Task};
+use wrack_runs::tally::Tally;
 
 use super::now;
 use crate::exit::{Exit, Failure};

@@ -8,7 +8,7 @@ use wrack_history::gate::Level;
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::text;
 use wrack_reports::{Index, IndexDetail, IndexRow};
-use wrack_search::group::GroupSummary;
+use wrack_runs::group::GroupSummary;
 
 use super::{Kind, browser, file};
 use crate::cli;

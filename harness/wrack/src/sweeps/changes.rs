@@ -5,8 +5,8 @@
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::text::{count, counted};
 use wrack_reports::{SweepChange, SweepStatus};
-use wrack_search::pipeline::PlannedGroup;
-use wrack_search::sweep::{Finding, Tally};
+use wrack_runs::pipeline::PlannedGroup;
+use wrack_runs::tally::{Finding, Tally};
 
 use super::Stored;
 use super::findings::title;

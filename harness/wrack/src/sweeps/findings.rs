@@ -7,11 +7,9 @@ use wrack_history::sort::OrderBy;
 use wrack_history::{Run, Seed};
 use wrack_plain_text::{cause, summary, text};
 use wrack_reports::{SweepExample, SweepFinding};
-use wrack_search::group::GroupSummary;
-use wrack_search::sweep::exits::ExitTally;
-use wrack_search::sweep::{
-    Finding, GroupReport, KnownFindings, Report, Sighting, SweepRecord, Tally,
-};
+use wrack_runs::group::GroupSummary;
+use wrack_runs::tally::exits::ExitTally;
+use wrack_runs::tally::{Finding, GroupReport, KnownFindings, Report, RunRecord, Sighting, Tally};
 
 use super::Plan;
 use crate::results;
@@ -48,7 +46,7 @@ pub fn all(folder: &Path, report: &Report, plan: &Plan) -> Vec<SweepFinding> {
 
 /// Whether a run misses an SLO that it should meet, and that no run in the tally has missed. A sweep stores such a run,
 /// so that the gate can link to its report.
-pub fn is_first_miss(tally: &Tally, record: &SweepRecord) -> bool {
+pub fn is_first_miss(tally: &Tally, record: &RunRecord) -> bool {
     let group = tally.group();
     let is_new = |name: &String| {
         !group.misses.contains(name)

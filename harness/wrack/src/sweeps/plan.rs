@@ -9,10 +9,10 @@ use wrack_gate::Context;
 use wrack_history::Seed;
 use wrack_history::seed::SEED_END;
 use wrack_runner::{Case, result};
+use wrack_runs::pipeline::PlannedGroup;
+use wrack_runs::tally::comparison::Grid;
+use wrack_runs::tally::{KnownFindings, RunRecord, Tally};
 use wrack_search::guide::Guide;
-use wrack_search::pipeline::PlannedGroup;
-use wrack_search::sweep::comparison::Grid;
-use wrack_search::sweep::{KnownFindings, SweepRecord, Tally};
 
 use super::provenance::Provenance;
 use super::shards::{self, Shard};
@@ -270,14 +270,14 @@ impl SeedOrder {
     }
 
     /// Adds a completed run, which can influence the next seeds.
-    pub fn learn(&mut self, record: &SweepRecord) {
+    pub fn learn(&mut self, record: &RunRecord) {
         if let Self::Guided(guide, _) = self {
             guide.learn(&record.seed, &record.states);
         }
     }
 
     /// Adds a run of an interrupted sweep. Returns `false` if the run was added before.
-    pub(super) fn restore(&mut self, record: &SweepRecord) -> bool {
+    pub(super) fn restore(&mut self, record: &RunRecord) -> bool {
         match self {
             Self::Plain(_, done) => done.insert(record.seed.first),
             Self::Guided(guide, done) => {

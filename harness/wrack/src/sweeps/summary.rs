@@ -10,8 +10,8 @@ use wrack_history::gameday::Standing;
 use wrack_plain_text::document::{Document, Line};
 use wrack_reports::{Sweep, SweepGroup, SweepObjective};
 use wrack_runner::swarm::kind_of;
-use wrack_search::group::objective::ObjectiveSummary;
-use wrack_search::sweep::{self, GroupReport, Report, Tally};
+use wrack_runs::group::objective::ObjectiveSummary;
+use wrack_runs::tally::{self, GroupReport, Report, Tally};
 
 use super::view::{self, View};
 use super::{Plan, Stored, changes, findings, keep_listings};
@@ -27,7 +27,7 @@ pub fn finish(
     view: &View<'_>,
 ) -> Result<Exit, Failure> {
     let (functions, entered) =
-        super::coverage::finish(folder, &sweep::functions(tallies), view.is_verbose)?;
+        super::coverage::finish(folder, &tally::functions(tallies), view.is_verbose)?;
     (view.before_summary)();
     let report = report(plan, tallies, functions);
     output::write_json(&folder.join("summary.json"), Kind::Summary, &report)?;
@@ -64,7 +64,7 @@ pub fn write_report(
     path: &Path,
 ) -> Result<(), Failure> {
     let Stored { folder, plan, tallies } = stored;
-    let entered = sweep::functions(tallies);
+    let entered = tally::functions(tallies);
     let functions = Summary::new(&entered, &keep_listings(&[], folder, &entered)?);
     let sweep = Sweep {
         changes: baseline.map(|baseline| changes::changes(stored, baseline)),
@@ -79,7 +79,7 @@ pub fn write_report(
 }
 
 fn report(plan: &Plan, tallies: &[Tally], functions: Summary) -> Report {
-    let report = sweep::report(tallies);
+    let report = tally::report(tallies);
     let comparison = plan.grid.as_ref().map(|grid| grid.compare(tallies));
     let standing = comparison.as_ref().map_or(report.standing, |comparison| comparison.standing);
     Report { functions, comparison, standing, ..report }

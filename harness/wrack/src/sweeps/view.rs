@@ -7,7 +7,7 @@ use wrack_history::sort::OrderBy;
 use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::text::{case, counted, first_few, share_rounded_up};
 use wrack_reports::Sweep;
-use wrack_search::sweep::{GroupReport, Report};
+use wrack_runs::tally::{GroupReport, Report};
 
 use super::summary::never;
 use crate::cli::Format;

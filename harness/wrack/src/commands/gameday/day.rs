@@ -13,9 +13,9 @@ use wrack_plain_text::human::link;
 use wrack_plain_text::text::{case, moment};
 use wrack_reports::{GamedayReader, RemedyRun, StepRuns};
 use wrack_runner::{Catalogue, engines};
+use wrack_runs::gameday::{signals, stopped};
+use wrack_runs::group::{Group, GroupSummary};
 use wrack_scenario::{Plan, Playlist, Signal, Step};
-use wrack_search::gameday::{signals, stopped};
-use wrack_search::group::{Group, GroupSummary};
 
 use super::plan::{self, PlanRuns};
 use super::playlist::read_for;

@@ -8,11 +8,11 @@ use wrack_history::gameday::Standing;
 use wrack_history::run::Slo;
 use wrack_reports::Evidence;
 use wrack_runner::{Case, Catalogue, Purpose};
+use wrack_runs::gameday::shown;
+use wrack_runs::group::Group;
+use wrack_runs::pipeline::{self, Executed, PlannedGroup};
+use wrack_runs::tally::RunRecord;
 use wrack_scenario::{Plan, Signal, Step};
-use wrack_search::gameday::shown;
-use wrack_search::group::Group;
-use wrack_search::pipeline::{self, Executed, PlannedGroup};
-use wrack_search::sweep::SweepRecord;
 
 use crate::commands::work::{self, Work};
 use crate::exit::Failure;
@@ -105,11 +105,11 @@ pub fn observing(case: Case<'_>, seeds: Range<u64>) -> pipeline::Plan {
 
 /// The record without the misses that signals announce: the signals judge those. A signal can stand for several
 /// objectives, so the run expects only those misses that it has.
-fn without_misses(mut record: SweepRecord, run: &mut Run, announced: &[String]) -> SweepRecord {
+fn without_misses(mut record: RunRecord, run: &mut Run, announced: &[String]) -> RunRecord {
     record.slos.retain(|slo| slo.met != Some(false) || !announced.contains(&slo.name));
     let is_judged = |name: &String| record.slos.iter().any(|slo| slo.name == *name);
     run.expected_misses.retain(|name| !(announced.contains(name) && is_judged(name)));
-    SweepRecord { missed: None, pooled: None, ..record }
+    RunRecord { missed: None, pooled: None, ..record }
 }
 
 /// The part of a run that signals and stop conditions need.

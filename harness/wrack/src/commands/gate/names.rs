@@ -13,7 +13,7 @@ use wrack_history::{Anomaly, Catalogue, Run, SmolStr};
 use wrack_plain_text::{cause, stack, text};
 use wrack_runner::Case;
 use wrack_runner::fault_profile::{Family, FaultProfile, FindingName};
-use wrack_search::sweep::{Breach, KnownFinding, Sighting};
+use wrack_runs::tally::{Breach, KnownFinding, Sighting};
 
 use super::sources::{self, Location};
 

@@ -8,9 +8,9 @@ use wrack_gate::{Context, Observed, Observer};
 use wrack_history::seed::SEED_END;
 use wrack_runner::swarm::themes;
 use wrack_runner::{Case, Purpose, result};
+use wrack_runs::pipeline::{Executed, Plan, PlannedGroup};
+use wrack_runs::tally::Unexpected;
 use wrack_scenario::Policy;
-use wrack_search::pipeline::{Executed, Plan, PlannedGroup};
-use wrack_search::sweep::Unexpected;
 
 use super::names::{self, Named};
 use super::{DIFFERENT, Job};

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use wrack_gate::{Context, Observed, Observer};
 use wrack_history::{Run, ScenarioKind};
 use wrack_runner::{Case, Catalogue, Purpose};
+use wrack_runs::pipeline::{self, Executed, PlannedGroup};
+use wrack_runs::tally::{RunRecord, Unexpected};
 use wrack_scenario::SEARCH;
-use wrack_search::pipeline::{self, Executed, PlannedGroup};
-use wrack_search::sweep::{SweepRecord, Unexpected};
 use wrack_sim::TraceLevel;
 
 use super::Job;
@@ -104,7 +104,7 @@ impl Job<'_> {
         &self,
         observer: &mut Observer,
         group: &PlannedGroup,
-        record: &SweepRecord,
+        record: &RunRecord,
         folders: &[PathBuf],
     ) -> Result<(), Failure> {
         let mut record = record.clone();
@@ -130,7 +130,7 @@ impl Job<'_> {
     fn explain_all(
         &mut self,
         observer: &mut Observer,
-        all: &[&SweepRecord],
+        all: &[&RunRecord],
         case: Case<'_>,
     ) -> Result<(), Failure> {
         let (passing, failing): (Vec<_>, Vec<_>) =
@@ -175,7 +175,7 @@ fn verify_system(
 }
 
 /// Explains a stored record by a new run of its seed. What only the record has is a finding, too.
-fn explain(case: Case<'_>, record: SweepRecord, again: Executed) -> Result<Explained, Failure> {
+fn explain(case: Case<'_>, record: RunRecord, again: Executed) -> Result<Explained, Failure> {
     let now = again.record.sightings;
     let mut gone = Vec::from_iter(record.sightings().into_iter().map(|sighting| sighting.breach));
     gone.retain(|it| {
@@ -194,12 +194,12 @@ fn explain(case: Case<'_>, record: SweepRecord, again: Executed) -> Result<Expla
     Ok(explained)
 }
 
-fn folder_of(group: &PlannedGroup, record: &SweepRecord) -> PathBuf {
+fn folder_of(group: &PlannedGroup, record: &RunRecord) -> PathBuf {
     Path::new(&group.scenario).join(&group.variant).join(record.seed.file_name())
 }
 
 /// The result of a record, if a folder has it.
-fn example(folders: &[PathBuf], group: &PlannedGroup, record: &SweepRecord) -> Option<Run> {
+fn example(folders: &[PathBuf], group: &PlannedGroup, record: &RunRecord) -> Option<Run> {
     let result = folder_of(group, record);
     folders.iter().find_map(|folder| results::read(&folder.join(&result)).ok())
 }

@@ -9,7 +9,7 @@ use wrack_history::{Run, Verdict};
 use wrack_plain_text::traffic;
 use wrack_reports::Side;
 use wrack_runner::{Case, Catalogue};
-use wrack_search::pipeline::{Executed, Plan};
+use wrack_runs::pipeline::{Executed, Plan};
 
 use crate::cli::{self, TableFormat};
 use crate::commands::system::Placement;

@@ -7,7 +7,7 @@ use wrack_history::catalogue::{DesignInfo, ParameterKind};
 use wrack_history::setting::percent;
 use wrack_runner::Case;
 use wrack_runner::swarm::themes;
-use wrack_search::sweep::GroupReport;
+use wrack_runs::tally::GroupReport;
 
 use crate::sweeps::system::SweptSystem;
 

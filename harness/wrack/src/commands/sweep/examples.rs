@@ -14,10 +14,10 @@ use wrack_history::{Anomaly, Run, Seed};
 use wrack_plain_text::document::{Document, Line};
 use wrack_plain_text::{cause, human, text};
 use wrack_runner::{Case, Purpose, parallel};
+use wrack_runs::pipeline::{Executed, NOT_REPEATED, Plan};
+use wrack_runs::tally::exits::ExitTally;
+use wrack_runs::tally::{KnownFinding, KnownFindings, Sighting, Sightings, Tally};
 use wrack_scenario::Abilities;
-use wrack_search::pipeline::{Executed, NOT_REPEATED, Plan};
-use wrack_search::sweep::exits::ExitTally;
-use wrack_search::sweep::{KnownFinding, KnownFindings, Sighting, Sightings, Tally};
 use wrack_sim::TraceLevel;
 
 use super::budget::CauseBudget;

@@ -8,7 +8,7 @@ use serde::Serialize;
 use wrack_history::{Anomaly, Run, Seed, SmolStr};
 use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::summary;
-use wrack_search::sweep::exits::ExitTally;
+use wrack_runs::tally::exits::ExitTally;
 
 use crate::commands::work::Spent;
 use crate::exit::Failure;

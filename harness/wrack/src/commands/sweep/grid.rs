@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use wrack_history::comparison::ComparedKey;
 use wrack_plain_text::text;
 use wrack_runner::{Case, Catalogue};
+use wrack_runs::tally::comparison::{Grid, GridPoint};
 use wrack_scenario::{ALTERNATIVE, Axis, Override, Scenario, axes_in};
-use wrack_search::sweep::comparison::{Grid, GridPoint};
 
 use crate::cli;
 use crate::commands::files;

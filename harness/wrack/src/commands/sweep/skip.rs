@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use wrack_gate::{Baseline, Problem};
 use wrack_history::{Catalogue, SmolStr, shell};
 use wrack_runner::Case;
-use wrack_search::sweep::{KnownFinding, KnownFindings};
+use wrack_runs::tally::{KnownFinding, KnownFindings};
 
 use crate::commands::gate::names;
 use crate::exit::Failure;

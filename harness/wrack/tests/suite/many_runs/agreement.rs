@@ -6,10 +6,10 @@ use wrack_gate::{Context, Known, Observer, decide};
 use wrack_history::gameday::Standing;
 use wrack_history::gate::Level;
 use wrack_runner::{Case, Catalogue};
+use wrack_runs::pipeline::{Plan, PlannedGroup};
+use wrack_runs::tally::RunRecord;
+use wrack_runs::tally::comparison::GridPoint;
 use wrack_scenario::{Date, Policy};
-use wrack_search::pipeline::{Plan, PlannedGroup};
-use wrack_search::sweep::SweepRecord;
-use wrack_search::sweep::comparison::GridPoint;
 use wrack_sim::chance::Digest;
 
 use crate::program::{BLIND, TWO_SERVICES, read_json, run_in, write};
@@ -32,12 +32,12 @@ fn plan(text: &str) -> Plan {
     Plan { measures_traffic: true, ..Plan::new(case, 0..2) }
 }
 
-fn records(plan: &Plan) -> Vec<SweepRecord> {
+fn records(plan: &Plan) -> Vec<RunRecord> {
     plan.execute().map(|executed| executed.record).collect()
 }
 
 /// The result of these records, after checking that they survive storage and that the gate agrees with the tally.
-fn judge(plan: &Plan, records: &[SweepRecord]) -> Standing {
+fn judge(plan: &Plan, records: &[RunRecord]) -> Standing {
     let planned = PlannedGroup::of(plan.case.get());
     let mut observer = Observer::new(&planned, Context::default(), None);
     observer.observed.is_stored = true;
@@ -85,10 +85,10 @@ fn a_run_that_was_cut_short_never_passes() {
 #[test]
 fn while_seeds_are_missing_only_a_failing_run_decides() {
     let plan = plan(&scenario("open", BLIND));
-    let found = SweepRecord { found: true, ..SweepRecord::default() };
-    let unexpected = SweepRecord { foreign: vec!["DUP".into()], ..found.clone() };
+    let found = RunRecord { found: true, ..RunRecord::default() };
+    let unexpected = RunRecord { foreign: vec!["DUP".into()], ..found.clone() };
     assert_eq!(judge(&plan, &[found]), Standing::Unknown);
-    assert_eq!(judge(&plan, &[SweepRecord::default()]), Standing::Unknown);
+    assert_eq!(judge(&plan, &[RunRecord::default()]), Standing::Unknown);
     assert_eq!(judge(&plan, &[unexpected]), Standing::NotAsExpected);
 }
 

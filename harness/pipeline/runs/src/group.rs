@@ -19,7 +19,7 @@ use wrack_runner::result::objective_standing;
 
 use self::objective::Demand;
 pub use self::objective::ObjectiveSummary;
-use crate::sweep::SweepRecord;
+use crate::tally::RunRecord;
 
 /// The outcome of a variant over many seeds.
 #[derive(Clone, Debug)]
@@ -149,7 +149,7 @@ impl Group {
     }
 
     /// Adds a run, and returns the result of that run alone.
-    pub fn add(&mut self, run: &SweepRecord) -> Standing {
+    pub fn add(&mut self, run: &RunRecord) -> Standing {
         self.seeds += 1;
         let mut standing =
             if run.foreign.is_empty() { Standing::AsExpected } else { Standing::NotAsExpected };
@@ -171,7 +171,7 @@ impl Group {
     }
 
     /// Adds the verdict of a run that must be valid.
-    fn add_verdict(&mut self, run: &SweepRecord) -> Standing {
+    fn add_verdict(&mut self, run: &RunRecord) -> Standing {
         match run.verdict {
             Verdict::Valid => {
                 self.verdicts += 1;
@@ -183,7 +183,7 @@ impl Group {
     }
 
     /// Adds the verdict of a run that is expected to show an anomaly.
-    fn add_anomaly(&mut self, run: &SweepRecord) -> Standing {
+    fn add_anomaly(&mut self, run: &RunRecord) -> Standing {
         // The rest of a run that was cut short could have shown the expected anomaly, or an unexpected one.
         if run.cut_short || self.slo_terms.is_loss_optional && run.verdict == Verdict::Unknown {
             return self.add_unknown(run);
@@ -193,13 +193,13 @@ impl Group {
         Standing::AsExpected
     }
 
-    fn add_unknown(&mut self, run: &SweepRecord) -> Standing {
+    fn add_unknown(&mut self, run: &RunRecord) -> Standing {
         self.unknown
             .add(&run.seed, run.doubts.first().map_or("a limit was reached", String::as_str));
         Standing::Unknown
     }
 
-    fn add_objectives(&mut self, run: &SweepRecord) -> Standing {
+    fn add_objectives(&mut self, run: &RunRecord) -> Standing {
         if !self.slo_terms.are_measured() {
             return Standing::AsExpected;
         }
@@ -228,7 +228,7 @@ impl Group {
         }
     }
 
-    fn lacks_a_miss(&self, run: &SweepRecord) -> bool {
+    fn lacks_a_miss(&self, run: &RunRecord) -> bool {
         let is_met = |slo: &Slo| slo.met == Some(true) && self.misses.contains(&slo.name);
         self.objectives_decide && run.slos.iter().any(is_met)
     }

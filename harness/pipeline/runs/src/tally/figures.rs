@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::figure::{Amount, Attainment, Figure, MetricSummary, Quantiles};
 use wrack_history::{Seed, SmolStr};
 
-use super::{Caveat, SweepRecord};
+use super::{Caveat, RunRecord};
 use crate::group::Group;
 use crate::group::objective::{self, Demand, ObjectiveSummary};
 
@@ -31,7 +31,7 @@ struct Column {
 }
 
 impl Figures {
-    pub fn add(&mut self, record: &SweepRecord, group: &Group) {
+    pub fn add(&mut self, record: &RunRecord, group: &Group) {
         for figure in &record.figures {
             let new = || Column { example: figure.clone(), amounts: Vec::new() };
             let amounts = &mut self.columns.entry(figure.name.clone()).or_insert_with(new).amounts;

@@ -9,7 +9,7 @@ use wrack_runner::Case;
 use wrack_runner::swarm::Coverage;
 
 use crate::group::Group;
-use crate::sweep::Tally;
+use crate::tally::Tally;
 
 /// What a scenario expects of one variant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use wrack_history::{SmolStr, Verdict};
 
 use super::exits::ExitTally;
-use super::{Breach, Family, Sighting, SweepRecord};
+use super::{Breach, Family, RunRecord, Sighting};
 
 /// A pattern that matches the occurrences of a finding.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -71,8 +71,8 @@ impl KnownFindings {
     }
 
     /// Whether a run has findings, and all of them are known.
-    pub fn covers(&self, record: &SweepRecord) -> bool {
-        let SweepRecord { sightings, exits, guarantees, .. } = record;
+    pub fn covers(&self, record: &RunRecord) -> bool {
+        let RunRecord { sightings, exits, guarantees, .. } = record;
         if sightings.is_empty() && exits.is_empty() {
             return false;
         }
@@ -83,7 +83,7 @@ impl KnownFindings {
     }
 
     /// Adds the findings of a run.
-    pub fn learn(&mut self, record: &SweepRecord) {
+    pub fn learn(&mut self, record: &RunRecord) {
         self.0.extend(record.sightings.iter().map(KnownFinding::from));
         self.0.extend(record.exits.0.iter().map(KnownFinding::from));
     }

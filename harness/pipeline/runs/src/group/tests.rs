@@ -2,13 +2,13 @@ use wrack_history::Verdict;
 use wrack_history::run::{Pooled, Slo};
 
 use super::{Group, Standing};
-use crate::sweep::SweepRecord;
+use crate::tally::RunRecord;
 
 /// A valid run with one objective.
-fn with_objective(met: Option<bool>, pooled: Option<Pooled>) -> SweepRecord {
+fn with_objective(met: Option<bool>, pooled: Option<Pooled>) -> RunRecord {
     let slo =
         Slo { name: "recovery".into(), observed: "no fault".into(), met, pooled, ..Slo::default() };
-    SweepRecord { slos: vec![slo], ..SweepRecord::default() }
+    RunRecord { slos: vec![slo], ..RunRecord::default() }
 }
 
 /// A group whose seeds meet the objective (`+`), miss it (`-`), or cannot judge it (`?`).
@@ -63,7 +63,7 @@ fn objectives_that_do_not_decide_are_warnings() {
 #[test]
 fn a_missed_objective_outweighs_an_unknown_verdict() {
     let mut group = group_of("", 100, |_| ());
-    group.add(&SweepRecord { verdict: Verdict::Unknown, ..with_objective(Some(false), None) });
+    group.add(&RunRecord { verdict: Verdict::Unknown, ..with_objective(Some(false), None) });
     assert_eq!(group.standing, Standing::NotAsExpected);
 }
 
@@ -72,7 +72,7 @@ fn an_expected_anomaly_counts_as_found_beside_an_unexpected_one() {
     let mut group = Group::new("s", "broken", "DUP", 1_000_000);
     let (verdict, found) = (Verdict::Invalid, true);
     let foreign = vec!["LIN".into()];
-    group.add(&SweepRecord { verdict, found, foreign, ..SweepRecord::default() });
+    group.add(&RunRecord { verdict, found, foreign, ..RunRecord::default() });
     assert_eq!((group.found, group.share_standing()), (1, Standing::AsExpected));
     assert_eq!(group.standing, Standing::NotAsExpected);
 }
@@ -80,7 +80,7 @@ fn an_expected_anomaly_counts_as_found_beside_an_unexpected_one() {
 #[test]
 fn the_share_of_valid_seeds_limits_the_inconclusive_ones() {
     let mut group = Group::new("s", "reference", "valid", 900_000);
-    let outcome = |verdict| SweepRecord { verdict, ..SweepRecord::default() };
+    let outcome = |verdict| RunRecord { verdict, ..RunRecord::default() };
     assert_eq!(group.add(&outcome(Verdict::Unknown)), Standing::Unknown);
     assert_eq!(group.standing, Standing::Unknown);
     for _ in 0..9 {
@@ -93,13 +93,13 @@ fn the_share_of_valid_seeds_limits_the_inconclusive_ones() {
 
 #[test]
 fn a_group_that_is_not_as_expected_says_why() {
-    let run = |verdict, found| SweepRecord { verdict, found, ..SweepRecord::default() };
-    let foreign = SweepRecord { foreign: vec!["DUP".into()], ..run(Verdict::Invalid, false) };
+    let run = |verdict, found| RunRecord { verdict, found, ..RunRecord::default() };
+    let foreign = RunRecord { foreign: vec!["DUP".into()], ..run(Verdict::Invalid, false) };
     let pooled = Pooled { duplicates: 9, effects: 20_000, at_most_per_million: 1 };
     let valid = [
         run(Verdict::Valid, false),
         run(Verdict::Unknown, false),
-        SweepRecord { missed: Some("latency".into()), ..SweepRecord::default() },
+        RunRecord { missed: Some("latency".into()), ..RunRecord::default() },
         with_objective(Some(false), None),
         with_objective(None, None),
         with_objective(None, Some(pooled)),
@@ -109,7 +109,7 @@ fn a_group_that_is_not_as_expected_says_why() {
         run(Verdict::Invalid, true),
         run(Verdict::Valid, false),
         run(Verdict::Unknown, false),
-        SweepRecord { cut_short: true, ..run(Verdict::Invalid, true) },
+        RunRecord { cut_short: true, ..run(Verdict::Invalid, true) },
         foreign,
     ];
     for (expected, runs) in [("valid", &valid[..]), ("LIN", &broken[..])] {

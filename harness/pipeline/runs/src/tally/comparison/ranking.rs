@@ -8,7 +8,7 @@ use wrack_history::figure::{Amount, Quantiles};
 use wrack_scenario::metric_of;
 
 use super::sign_test;
-use crate::sweep::Tally;
+use crate::tally::Tally;
 
 /// The highest probability that a comparison calls any difference real that is chance.
 const FALSE_CLAIMS: f64 = 0.05;

@@ -2,10 +2,10 @@ use wrack_history::Verdict;
 
 use super::*;
 
-fn record(seed: u64, verdict: Verdict) -> SweepRecord {
+fn record(seed: u64, verdict: Verdict) -> RunRecord {
     let invalid = verdict == Verdict::Invalid;
     let signature = Signature { code: "LIN".into(), shape: "write read".into() };
-    SweepRecord {
+    RunRecord {
         seed: seed.into(),
         verdict,
         as_expected: !invalid,
@@ -13,11 +13,11 @@ fn record(seed: u64, verdict: Verdict) -> SweepRecord {
         foreign: if invalid { vec!["LIN".into()] } else { Vec::new() },
         sometimes: seed.is_multiple_of(2).then_some("even".into()).into_iter().collect(),
         simulated_ns: 10,
-        ..SweepRecord::default()
+        ..RunRecord::default()
     }
 }
 
-fn tally(records: &[SweepRecord]) -> Report {
+fn tally(records: &[RunRecord]) -> Report {
     let group = Group::new("a/b", "reference", "valid", 1_000_000);
     let mut tally = Tally::new(group, BTreeSet::new(), Coverage::default());
     for record in records {
@@ -28,7 +28,7 @@ fn tally(records: &[SweepRecord]) -> Report {
 
 #[test]
 fn the_order_of_records_determines_only_the_examples() {
-    let mut records: Vec<SweepRecord> = (0..10).map(|seed| record(seed, Verdict::Valid)).collect();
+    let mut records: Vec<RunRecord> = (0..10).map(|seed| record(seed, Verdict::Valid)).collect();
     records[3] = record(3, Verdict::Invalid);
     records[7] = record(7, Verdict::Invalid);
     records[8] = record(8, Verdict::Unknown);

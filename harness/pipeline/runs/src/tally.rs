@@ -1,6 +1,6 @@
 //! The record of a run, the tally that all commands use, and the report of a sweep.
 //!
-//! A sweep writes a [`SweepRecord`] of each run, one line of JSON. A [`Tally`] collects records in any
+//! A sweep writes a [`RunRecord`] of each run, one line of JSON. A [`Tally`] collects records in any
 //! order. Apart from the examples, its result depends only on the set of records. An interrupted sweep
 //! can therefore be resumed, and shards can be merged.
 
@@ -31,10 +31,10 @@ use wrack_history::{Seed, SmolStr};
 use wrack_runner::swarm::{self, Coverage};
 
 use crate::group::{Group, GroupSummary};
-use crate::sweep::call_sites::SweepCallSites;
-use crate::sweep::errors::SweepErrors;
-use crate::sweep::exits::SweepExits;
-use crate::sweep::recoveries::LateRecoveries;
+use crate::tally::call_sites::SweepCallSites;
+use crate::tally::errors::SweepErrors;
+use crate::tally::exits::SweepExits;
+use crate::tally::recoveries::LateRecoveries;
 pub use caveats::Caveat;
 use comparison::Verdicts;
 use figures::Figures;
@@ -42,7 +42,7 @@ pub use findings::{Finding, Sightings};
 use kinds::Kinds;
 pub use kinds::Signature;
 pub use known::{KnownFinding, KnownFindings};
-pub use record::{SweepRecord, Unexpected};
+pub use record::{RunRecord, Unexpected};
 pub use sighting::{Breach, Family, Sighting, Size};
 pub use traffic::{Durations, Traffic};
 
@@ -245,7 +245,7 @@ impl Tally {
     }
 
     /// Adds a record, and returns the result of that run alone.
-    pub fn add(&mut self, record: &SweepRecord) -> Standing {
+    pub fn add(&mut self, record: &RunRecord) -> Standing {
         let standing = self.group.add(record);
         match standing {
             Standing::AsExpected | Standing::Open => (),

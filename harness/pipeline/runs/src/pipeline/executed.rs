@@ -5,7 +5,7 @@ use wrack_history::event::{Event, EventKind};
 use wrack_runner::{Case, Purpose};
 use wrack_sim::TraceLevel;
 
-use crate::sweep::SweepRecord;
+use crate::tally::RunRecord;
 
 /// The note on a run that does not repeat.
 pub const NOT_REPEATED: &str = "NOT deterministic: a rerun with the same seed differed";
@@ -14,7 +14,7 @@ const REPEATED: &str = "deterministic: a rerun matched all system calls";
 /// What the pipeline produces for each seed.
 pub struct Executed {
     /// Everything that a tally needs.
-    pub record: SweepRecord,
+    pub record: RunRecord,
     /// The complete run, for commands that show or store it.
     pub run: Run,
     /// The name and text of each member's log, if the run was traced.

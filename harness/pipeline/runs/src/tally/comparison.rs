@@ -15,7 +15,7 @@ use wrack_plain_text::text::{counted, names_of};
 use wrack_scenario::metric_of;
 use wrack_sim::chance::Digest;
 
-use super::{SweepRecord, Tally};
+use super::{RunRecord, Tally};
 
 /// What a sweep compares. Its points are the groups of the sweep, in their order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,8 +66,8 @@ pub(super) struct Verdicts {
 }
 
 impl Verdicts {
-    pub fn add(&mut self, record: &SweepRecord) {
-        let SweepRecord { seed, trace_hash, .. } = record;
+    pub fn add(&mut self, record: &RunRecord) {
+        let RunRecord { seed, trace_hash, .. } = record;
         for (code, verdict) in &record.guarantees {
             let counts = self.guarantees.entry(code.clone()).or_default();
             match verdict {

@@ -21,13 +21,13 @@ use wrack_scenario::system::BACKGROUND;
 use wrack_scenario::{Bound, Scenario};
 
 use super::{Breach, Caveat, Sighting, Signature, Traffic};
-use crate::sweep::call_sites::SweepCallSites;
-use crate::sweep::errors::SweepErrors;
-use crate::sweep::exits::SweepExits;
+use crate::tally::call_sites::SweepCallSites;
+use crate::tally::errors::SweepErrors;
+use crate::tally::exits::SweepExits;
 
 /// The result of one run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct SweepRecord {
+pub struct RunRecord {
     /// The index of its group in the sweep.
     pub group: u32,
     /// The seed.
@@ -227,7 +227,7 @@ fn guarantees(run: &Run) -> BTreeMap<SmolStr, Verdict> {
     verdicts
 }
 
-impl SweepRecord {
+impl RunRecord {
     /// The part of the record that follows from the result of the run.
     pub(crate) fn new(run: &Run, scenario: &Scenario, purpose: Purpose) -> Self {
         // Sightings need a timeline of the run, and only searches use them.

@@ -1,7 +1,7 @@
 //! The path that every command takes through many runs.
 //!
 //! A [`Plan`] says what runs. Its tasks go through a [`Queue`], and come out in order as [`Executed`] runs, each with its
-//! [`SweepRecord`]. A [`Tally`] sums up the records. It sees nothing else, so it gives the same result for live runs and
+//! [`RunRecord`]. A [`Tally`] sums up the records. It sees nothing else, so it gives the same result for live runs and
 //! for records that were read from disk.
 
 mod executed;
@@ -18,7 +18,7 @@ use wrack_history::slo_terms::SloExemption;
 use wrack_history::{Run, Seed, Verdict};
 use wrack_runner::{Case, Purpose, Reached, result};
 
-use crate::sweep::{KnownFindings, SweepRecord, Tally, Traffic};
+use crate::tally::{KnownFindings, RunRecord, Tally, Traffic};
 pub use executed::{Executed, NOT_REPEATED};
 pub use planned_group::PlannedGroup;
 pub use queue::{Interruption, Queue, Task};
@@ -115,14 +115,14 @@ impl Plan {
             Some(SloExemption::Control | SloExemption::KnownBug)
         );
         let has_traffic = self.measures_traffic && !is_deliberate_bug && !may_be_partial;
-        let record = SweepRecord {
+        let record = RunRecord {
             group: self.group,
             states: reached.states,
             functions: reached.functions,
             figures: reached.figures,
             cut_short: reached.is_cut_short,
             traffic: has_traffic.then(|| Traffic::of(&run)),
-            ..SweepRecord::new(&run, case.scenario, self.purpose)
+            ..RunRecord::new(&run, case.scenario, self.purpose)
         };
         Executed { record, run, logs: reached.logs }
     }
