@@ -9,7 +9,6 @@ mod evidence;
 mod figures;
 mod logs;
 mod overview;
-#[cfg(feature = "play")]
 pub mod play;
 pub(crate) mod postmortem;
 mod remedies;

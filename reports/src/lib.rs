@@ -42,7 +42,6 @@ pub use export::openslo::documents as openslo;
 pub use export::otlp::lines as otlp;
 pub use export::perfetto::trace as perfetto;
 pub use gameday::brief::page as gameday_brief;
-#[cfg(feature = "play")]
 pub use gameday::play;
 pub use gameday::postmortem::page as gameday_postmortem;
 pub use gameday::report::page as gameday_report;

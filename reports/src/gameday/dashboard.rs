@@ -127,7 +127,6 @@ impl Dashboard {
     }
 
     /// Only the complete intervals before this time, and only the charts that have had a value by then.
-    #[cfg(feature = "play")]
     pub fn until(&self, until_ns: u64) -> Self {
         let intervals = self.intervals.until(until_ns);
         let cut = |lanes: &[Lane]| {
@@ -156,7 +155,6 @@ impl Dashboard {
     }
 
     /// The names of its alerts; empty if it has none.
-    #[cfg(feature = "play")]
     pub fn watched(&self) -> String {
         Vec::from_iter(self.alerts.iter().map(|lane| lane.name.as_str())).join(" · ")
     }
@@ -177,7 +175,6 @@ impl Intervals {
     }
 
     /// Those that are complete at this time, but at least the first.
-    #[cfg(feature = "play")]
     pub fn until(self, until_ns: u64) -> Self {
         Self { count: self.index(until_ns).clamp(1, self.count), ..self }
     }

@@ -60,7 +60,6 @@ struct Recent {
 
 impl SystemMap {
     /// The nodes and links with their state just before this time.
-    #[cfg(feature = "play")]
     pub fn live(observation: &Observation, until_ns: u64, selected: Option<NodeIndex>) -> Self {
         Self::new(observation, until_ns, true, selected)
     }

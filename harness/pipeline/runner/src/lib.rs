@@ -25,6 +25,8 @@ mod record;
 mod request;
 pub mod result;
 mod routes;
+#[cfg(test)]
+mod schema_tests;
 #[cfg(feature = "service")]
 mod service;
 pub mod staleness;

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 pub use lcov::lcov;
-pub use listing::Listing;
+pub use listing::{Listed, Listing};
 use positions::Positions;
 pub use summary::Summary;
 

@@ -6,6 +6,7 @@
 //! becomes part of the record and of its judgements.
 
 mod judge;
+mod listing;
 mod memoized;
 mod programs;
 mod strace;
@@ -15,6 +16,7 @@ pub mod system;
 use wrack_runner::Catalogue;
 use wrack_scenario::System;
 
+pub use listing::read_listing;
 pub use wrack_cluster_driver::healing;
 
 /// Adds a system to a catalogue, for the scenarios that were [fitted](system::fit()) to it.

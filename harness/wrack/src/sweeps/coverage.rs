@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 
 use wrack_coverage::{CoverageTally, Listing, Summary};
 use wrack_plain_text::human::document;
+#[cfg(feature = "systems")]
+use wrack_system_launcher::read_listing;
 
 use crate::exit::Failure;
 use crate::output::{self, Kind};
@@ -47,7 +49,7 @@ pub fn keep_listings(
             listings.insert(*id, listing);
             continue;
         }
-        let read = || program.paths.iter().find_map(|path| Listing::read(path, *id));
+        let read = || program.paths.iter().find_map(|path| read_listing(path, *id));
         if let Some(listing) = shards.iter().find_map(|shard| stored(shard)).or_else(read) {
             output::write_with(&folder.join(&file), Kind::Functions, |to| {
                 Ok(serde_json::to_writer(to, &listing)?)
@@ -56,4 +58,10 @@ pub fn keep_listings(
         }
     }
     Ok(listings)
+}
+
+/// A build without support for real programs can only merge the listings that shards have stored.
+#[cfg(not(feature = "systems"))]
+fn read_listing(_path: &str, _id: u32) -> Option<Listing> {
+    None
 }

@@ -153,29 +153,13 @@ fn the_broken_variant_that_a_new_scenario_offers_shows_its_anomaly() {
     );
 }
 
+/// `runner/src/schema_tests.rs` validates the repository's files against these schemas.
 #[test]
-fn every_scenario_of_the_repository_is_valid_under_its_schema() {
-    let schema = run(&["schema"]).json();
-    let validator = jsonschema::validator_for(&schema).unwrap();
-    let mut count = 0;
-    for family in std::fs::read_dir(crate::program::root().join("scenarios")).unwrap() {
-        let family = family.unwrap().path();
-        let files = if family.is_dir() && !family.ends_with("gamedays") {
-            std::fs::read_dir(&family).unwrap()
-        } else {
-            continue;
-        };
-        for file in files {
-            let path = file.unwrap().path();
-            let text = std::fs::read_to_string(&path).unwrap();
-            let value: toml::Value = toml::from_str(&text).unwrap();
-            let value = serde_json::to_value(value).unwrap();
-            let errors: Vec<_> = validator.iter_errors(&value).map(|e| e.to_string()).collect();
-            assert!(errors.is_empty(), "{}: {errors:?}", path.display());
-            count += 1;
-        }
-    }
-    assert!(count >= 5, "{count} scenarios");
+fn schema_prints_the_schema_of_each_kind_of_file() {
+    let names = wrack::Catalogue::builtin().names();
+    assert_eq!(run(&["schema"]).out.trim_end(), format!("{:#}", wrack_scenario::schema(&names)));
+    assert_eq!(run(&["schema", "policy"]).out, wrack_scenario::POLICY_SCHEMA);
+    assert_eq!(run(&["schema", "gameday"]).out, wrack_scenario::PLAYLIST_SCHEMA);
 }
 
 #[test]

@@ -270,23 +270,6 @@ fn a_new_game_day_is_ready_to_run() {
     go(&["new", "--gameday", "days/first"]).exits(74);
 }
 
-#[test]
-fn the_schema_accepts_every_playlist_of_the_repository() {
-    let ran = run(&["schema", "gameday"]);
-    let schema = ran.json();
-    jsonschema::draft202012::meta::validate(&schema).unwrap();
-    let validator = jsonschema::draft202012::new(&schema).unwrap();
-    let mut seen = 0;
-    for entry in std::fs::read_dir(root().join("scenarios/gamedays")).unwrap() {
-        let text = std::fs::read_to_string(entry.unwrap().path()).unwrap();
-        let value = toml::from_str::<serde_json::Value>(&text).unwrap();
-        let errors: Vec<_> = validator.iter_errors(&value).map(|error| error.to_string()).collect();
-        assert!(errors.is_empty(), "{errors:?}");
-        seen += 1;
-    }
-    assert!(seen > 0);
-}
-
 /// After this time without output, the program is considered to hang.
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(120);
 

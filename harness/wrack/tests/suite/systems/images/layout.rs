@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 use tar::{Builder, EntryType, Header};
 
 const TYPES: &str = "application/vnd.oci.image";
@@ -52,8 +53,8 @@ pub fn store() -> Vec<Vec<u8>> {
 }
 
 pub fn digest(bytes: &[u8]) -> String {
-    let sum = ring::digest::digest(&ring::digest::SHA256, bytes);
-    sum.as_ref().iter().fold("sha256:".into(), |text, byte| format!("{text}{byte:02x}"))
+    let sum = Sha256::digest(bytes);
+    sum.iter().fold("sha256:".into(), |text, byte| format!("{text}{byte:02x}"))
 }
 
 pub fn blob(layout: &Path, digest: &str) -> PathBuf {
