@@ -14,6 +14,7 @@ import tree_sitter_groovy
 import yaml
 
 CI = pathlib.Path(__file__).resolve().parent.parent / "ci"
+RELEASE = "../.github/workflows/release.yml"
 WRACK = pathlib.Path(sys.argv[1]).resolve()
 FOLDER = pathlib.Path(sys.argv[2]).resolve()
 PACKAGES = pathlib.Path(sys.argv[3]).resolve()
@@ -53,7 +54,7 @@ def accepts(what, words, template, break_it):
 def lint():
     schema = ["check-jsonschema", "--builtin-schema"]
     accepts("check-jsonschema", [*schema, "vendor.github-actions"], "github/gate/action.yml", ("using: composite", "using: magic"))
-    for template in [f"github/{name}.yml" for name in ["sweep", "nightly", "release", "compose", "playground"]]:
+    for template in [RELEASE, *(f"github/{name}.yml" for name in ["sweep", "nightly", "compose", "playground"])]:
         accepts("check-jsonschema", [*schema, "vendor.github-workflows"], template, ("runs-on:", "runs-of:"))
     gitlab = [*schema, "vendor.gitlab-ci", "--data-transform", "gitlab-ci"]
     accepts("check-jsonschema", gitlab, "gitlab.yml", ("parallel: 4", "parallel: many"))
@@ -160,7 +161,7 @@ def packages():
 
 def release():
     """Checks that the notes of a release list all wheels with checksums. A fake `gh` records its arguments."""
-    job = yaml.safe_load((CI / "github/release.yml").read_text())["jobs"]["release"]
+    job = yaml.safe_load((CI / RELEASE).read_text())["jobs"]["release"]
     (FOLDER / "packages").mkdir()
     (FOLDER / "packages/ubuntu-24.04").symlink_to(PACKAGES)
     (FOLDER / "bin/gh").write_text('#!/bin/sh\nprintf "%s\\n" "$@" > gh-arguments\n')

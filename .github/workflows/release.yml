@@ -1,6 +1,5 @@
 # Builds packages of a new version for each platform and attaches them to the release with their checksums.
-# Copy this file to .github/workflows/release.yml of Wrack's repository, and push a tag of the version in
-# Cargo.toml:
+# To start it, push a tag with the version in Cargo.toml:
 #
 #   git tag v0.5.0 && git push origin v0.5.0
 name: release
