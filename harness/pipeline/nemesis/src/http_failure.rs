@@ -31,7 +31,7 @@ With `duplicate`, it is executed twice, and the caller gets the second answer.
 After a lost or late answer, the caller does not know the outcome. A retry without an idempotency \
 key then causes the effect twice.
 
-The fault needs a running system on isolated hosts. It affects HTTP/1 without TLS, on any port. \
+The fault needs a running system on isolated hosts. It affects HTTP/1 on any port, and HTTPS only to a mock. \
 Healing closes the connections that wait for a lost answer.",
     parameters: &[
         ParameterInfo::choice("action", ACTIONS, "status", "What happens to a request.")
