@@ -1,14 +1,16 @@
 #!/usr/bin/env bash
 # Runs the tests of the project, locally and in CI. CONTRIBUTING.md lists what is tested where.
 #
-# Requires Rust, a C compiler and Python; ci/install.sh unpacks other programs into target/programs. The end of the output
-# lists each test that failed, did not run or repeated a run. With CI=true, a test that did not run is a failure.
+# The quick tests need only Rust, a C compiler and Python. For the other tiers, ci/install.sh unpacks more programs into
+# target/programs. The end of the output lists each test that failed, did not run or repeated a run. With CI=true, a test
+# that did not run is a failure.
 # shellcheck disable=SC2317,SC2329 # `step` calls the functions
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 usage='usage: ci/test.sh [--ci | --all] [--install] [--list | --step NAME | --test NAME [-- TARGET...]]
-  --ci          add more cases, released projects and the gate, and fail on warnings (also CI=true)
+  (no option)   run the quick tests, on the build that "cargo wrack" uses
+  --ci          run lints and the tests of all crates, with real databases and a browser (also CI=true)
   --all         also add the slow tests, and test the packaged program
   --install     install missing programs as system packages (also CI=true)
   --list        list all steps with their tiers
@@ -49,12 +51,8 @@ while [ $# -gt 0 ]; do
     shift
 done
 # Benchmarks are built for their lints, and only --all runs them.
-targets=(--lib --bins --tests --examples)
-[ "$ci" != true ] || targets+=(--benches)
+targets=(--lib --bins --tests --examples --benches)
 seeds=3 releases=newest
-# A Rust test named tier_ci_* needs --ci, and one named tier_all_* needs --all.
-skips=(--skip=tier_all_)
-[ "$ci" = true ] || skips+=(--skip=tier_ci_)
 
 target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
 # The folder for the logs of the steps, the reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.
@@ -65,8 +63,6 @@ source tools/environment.sh
 wrack=$target/debug/wrack
 first=$((RANDOM << 15 | RANDOM))
 
-# Each of these makes a first build slower. Overflows are still checked.
-export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false
 if $all; then
     seeds=20 releases=all
     export CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true WRACK_ALL_CASES=1
@@ -78,8 +74,31 @@ export CARGO_TERM_COLOR=never
 # Tests in real time mostly wait. On a single thread, a test that is skipped would not know its name.
 export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(getconf _NPROCESSORS_ONLN) + 1))}
 
-# All packages are always selected, because other features would rebuild the dependencies.
-build=(--config 'build.rustc-workspace-wrapper="tools/rustc.sh"' --workspace --locked)
+# The quick tests have the profile and the features of `cargo wrack-systems`, so Cargo reuses that build.
+quick_build=(--locked --package wrack --package wrack-checkers --no-default-features --features 'play,redis')
+
+build_quick() {
+    cargo test "${quick_build[@]}" --no-run --lib --test exhaustive --test suite
+}
+
+quick_unit_tests() {
+    cargo test "${quick_build[@]}" --no-fail-fast --lib --test exhaustive -- --skip=tier_all_ --skip=tier_ci_
+}
+
+quick_commands() {
+    local filter filters=()
+    while read -r filter; do
+        [[ $filter != [a-z]* ]] || filters+=("$filter")
+    done <ci/quick-tests.txt
+    WRACK_CASES=${WRACK_CASES:-0..2} cargo test "${quick_build[@]}" --test suite -- --skip=tier_all_ --skip=tier_ci_ "${filters[@]}"
+}
+
+not_in_quick="These were the quick tests. They left out lints, most crates' unit tests, most command-line cases, the trace hashes of all
+but the four central designs, real databases, the browser, and the compatibility checks.
+To run those too: bash ci/test.sh --ci (it has its own build, takes up to an hour, and may download 1.2 GB)"
+
+# The other tiers always select all packages, because other features would rebuild the dependencies.
+build=(--config 'build.rustc-workspace-wrapper="tools/rustc.sh"' --workspace --features wrack/clients --locked)
 cargo_test() {
     cargo test "${build[@]}" --no-fail-fast "$@"
 }
@@ -107,7 +126,7 @@ rust_tests() {
     elif $all; then
         cargo_test --tests
     else
-        cargo_test --tests -- "${skips[@]}"
+        cargo_test --tests -- --skip=tier_all_
     fi
 }
 
@@ -182,23 +201,27 @@ real_bugs() {
 
 # Calls a function for each step, in order, with: NAME TIER NEEDS DESCRIPTION COMMAND...
 # A step needs only the `source`, the test `build`, or also the `program` under test, which --all builds separately.
+# The step `tests` includes the quick tests, so the higher tiers do not repeat the quick steps.
 each_step() {
     local visit=$1
-    "$visit" format default source "formatting" lint formatting
-    "$visit" python default source "lints of Python" lint bash tools/lint-scripts.sh python
-    "$visit" shell default source "lints of shell scripts" lint bash tools/lint-scripts.sh shell
-    "$visit" javascript default source "lints of JavaScript" lint bash tools/lint-scripts.sh javascript
-    "$visit" licences default source "licences and sources of dependencies" bash tools/audit.sh licences
-    "$visit" advisories default source "advisories of dependencies" lint bash tools/audit.sh advisories
-    "$visit" tools default source "tests of this script and its tools" python3 -B -m unittest discover -s tools/tests
-    "$visit" build default source "build of program and tests" build_all
-    "$visit" clippy default build "lints of Rust" lint no_warnings
-    "$visit" dist all source "build of the program for packages" build_release
-    "$visit" tests default program "unit and integration tests" rust_tests
-    "$visit" doctests default build "examples in the documentation" cargo_test --doc
-    "$visit" api default build "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
-    "$visit" browser default program "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
+    "$visit" quick-build quick source "build of the program and the quick tests" build_quick
+    "$visit" quick-checkers quick source "checkers against their brute-force twins" quick_unit_tests
+    "$visit" quick-commands quick source "trace hashes, laws, commands, reports and a real program" quick_commands
 
+    "$visit" format ci source "formatting" lint formatting
+    "$visit" python ci source "lints of Python" lint bash tools/lint-scripts.sh python
+    "$visit" shell ci source "lints of shell scripts" lint bash tools/lint-scripts.sh shell
+    "$visit" javascript ci source "lints of JavaScript" lint bash tools/lint-scripts.sh javascript
+    "$visit" licences ci source "licences and sources of dependencies" bash tools/audit.sh licences
+    "$visit" advisories ci source "advisories of dependencies" lint bash tools/audit.sh advisories
+    "$visit" tools ci source "tests of this script and its tools" python3 -B -m unittest discover -s tools/tests
+    "$visit" build ci source "build of program and tests" build_all
+    "$visit" clippy ci build "lints of Rust" lint no_warnings
+    "$visit" dist all source "build of the program for packages" build_release
+    "$visit" tests ci program "unit and integration tests" rust_tests
+    "$visit" doctests ci build "examples in the documentation" cargo_test --doc
+    "$visit" api ci build "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
+    "$visit" browser ci program "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
     "$visit" no-fsync ci build "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
     "$visit" releases ci build "examples and new projects of releases: $releases" python3 -B tools/promise/projects.py "$releases" "${build[@]}"
     "$visit" gate ci program "gate: all variants over $seeds seeds, one of them twice" gate
@@ -238,7 +261,7 @@ find_selected_step() {
 should_run() {
     local name=$1 tier=$2
     case $mode in
-        tier) [[ $tier = default || ($tier = ci && $ci = true) || $all = true ]] ;;
+        tier) [[ $tier = "$selected_tier" || ($tier = ci && $all = true) ]] ;;
         test) [[ $name = tests || ($name = dist && $all = true) ]] ;;
         step)
             [[ $name = "$selection" ]] ||
@@ -253,7 +276,7 @@ run_step() {
     should_run "$name" "$tier" || return 0
     step "[$name] $description" "${@:5}"
     case $name in
-        build) if failed; then finish; fi ;;
+        build | quick-build) if failed; then finish; fi ;;
         dist) failed || wrack=$(cat "$scratch/program") ;;
     esac
 }
@@ -261,6 +284,11 @@ run_step() {
 selected_tier='' selected_needs=''
 case $mode in
     list) each_step print_step && exit ;;
+    tier)
+        selected_tier=quick
+        [ "$ci" != true ] || selected_tier=ci
+        [ "$all" != true ] || selected_tier=all
+        ;;
     step)
         each_step find_selected_step
         [ -n "$selected_tier" ] || usage_error "no step is named $selection; --list shows the names"
@@ -270,13 +298,16 @@ esac
 # This deletes the previous logs, so it comes after everything that exits without running a step.
 # shellcheck source=tools/steps.sh
 source tools/steps.sh
-install=(bash ci/install.sh)
-if $all || [ "$selected_tier" = all ]; then install+=(--all); fi
-step "programs that the tests need" "${install[@]}"
-use_programs "$target/programs"
+if [ "$selected_tier" != quick ]; then
+    install=(bash ci/install.sh)
+    if $all || [ "$selected_tier" = all ]; then install+=(--all); fi
+    step "programs that the tests need" "${install[@]}"
+    use_programs "$target/programs"
+fi
 python=$(python3 -c 'import sys; print(sys.executable)') || { echo "install the package python3" >&2 && exit 1; }
 # Version managers such as pyenv start a script before each Python program, which takes longer than the program.
 [ "$python" = "$(command -v python3)" ] || PATH=$(dirname "$python"):$PATH
 
 each_step run_step
+[ "$selected_tier" != quick ] || finish "$not_in_quick"
 finish

@@ -36,8 +36,8 @@ failed() {
     [ "$code" != 0 ]
 }
 
-# Prints the summary, and ends the script with its exit code.
+# finish [NOTE]: prints the summary, and ends the script with its exit code.
 finish() {
-    python3 "$(dirname "${BASH_SOURCE[0]}")/summary.py" "$logs"
+    python3 "$(dirname "${BASH_SOURCE[0]}")/summary.py" "$logs" "$@"
     exit
 }

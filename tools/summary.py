@@ -1,9 +1,9 @@
 """Ends ci/test.sh: the time of each step, failed, skipped and retried tests, and the counts.
 
-usage: tools/summary.py FOLDER
+usage: tools/summary.py FOLDER [NOTE]
 
 FOLDER contains NN.log and NN.step for each step. NN.step is one line with tabs: exit code, seconds,
-seconds of processor time in user and in kernel mode, and name.
+seconds of processor time in user and in kernel mode, and name. NOTE is printed above the counts.
 Exits with 1 if a test failed, or if CI is `true` and a test that is not optional did not run.
 """
 
@@ -98,7 +98,7 @@ def minutes(seconds: float) -> str:
     return "{:3}:{:02}".format(*divmod(round(seconds), 60))
 
 
-def main(folder: Path) -> int:
+def main(folder: Path, note: str = "") -> int:
     """Prints the summary, and returns the exit code."""
     steps = [read(path) for path in sorted(folder.glob("*.step"))]
     tally = Tally()
@@ -121,10 +121,12 @@ def main(folder: Path) -> int:
     ]:
         if lines:
             print(f"\n{heading}:", *lines, sep="\n  ")
+    if note:
+        print(f"\n{note}")
     skipped = len(tally.skipped) + len(tally.optional)
     print(f"\n{tally.passed} passed, {len(tally.failed)} failed, {skipped} skipped")
     return int(bool(tally.failed or (is_strict and tally.skipped)))
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1])))
+    sys.exit(main(Path(sys.argv[1]), *sys.argv[2:]))

@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import tomllib
 import unittest
 from pathlib import Path
 
@@ -17,7 +18,8 @@ case "$*" in
     test*) echo "program: $WRACK"; echo "test result: ok. 1 passed; 0 failed" ;;
 esac
 """
-FLAGS = '--config build.rustc-workspace-wrapper="tools/rustc.sh" --workspace --locked'
+WRAPPER = '--config build.rustc-workspace-wrapper="tools/rustc.sh"'
+FLAGS = f"{WRAPPER} --workspace --features wrack/clients --locked"
 
 
 def steps(output: str) -> list[str]:
@@ -34,6 +36,7 @@ class Selection(unittest.TestCase):
         for name, text in {
             "bin/cargo": CARGO,
             "ci/install.sh": 'echo "install $*"',
+            "ci/quick-tests.txt": "# A comment\nlaws::\n\ngate::one\n",
             "ci/build.sh": "echo ./packaged",
         }.items():
             (self.folder / name).write_text(text)
@@ -54,15 +57,28 @@ class Selection(unittest.TestCase):
     def test_each_tier_runs_the_steps_that_the_list_shows(self) -> None:
         listed = [line.split()[:2] for line in self.run_script("--list").splitlines()]
         self.assertEqual(len(dict(listed)), len(listed), "two steps share a name")
-        for option, tiers in [("", "default"), ("--ci", "default ci"), ("--all", "default ci all")]:
+        for option, tiers in [("", "quick"), ("--ci", "ci"), ("--all", "ci all")]:
             expected = [name for name, tier in listed if tier in tiers.split()]
             # Steps without a stub fail, which must not stop the others.
-            self.assertEqual(steps(self.run_script(option, code=1)), expected)
+            self.assertEqual(steps(self.run_script(option, code=1 if option else 0)), expected)
 
     def test_each_tier_skips_the_rust_tests_of_higher_tiers(self) -> None:
-        for option, skipped in [("", ["all", "ci"]), ("--ci", ["all"]), ("--all", [])]:
+        for option, skipped in [("", ["all"]), ("--ci", ["all"]), ("--all", [])]:
             output = self.run_script(f"{option} --step tests")
             self.assertEqual(re.findall(r"--skip=tier_(\w+)_", output), skipped)
+
+    def test_the_quick_tier_installs_nothing_and_says_what_it_left_out(self) -> None:
+        (self.folder / "ci/install.sh").write_text("exit 1")
+        output = self.run_script("")
+        self.assertIn("--test suite -- --skip=tier_all_ --skip=tier_ci_ laws:: gate::one\n", output)
+        self.assertIn("bash ci/test.sh --ci", output.splitlines()[-3])
+
+    def test_the_quick_tier_has_the_build_of_the_aliases(self) -> None:
+        output = self.run_script("--step quick-build")
+        aliases = tomllib.loads((ROOT / ".cargo/config.toml").read_text())["alias"]
+        features = " ".join(word for word in aliases["wrack-systems"] if "-features" in word)
+        self.assertIn(f" {features.replace('=', ' ')} ", output)
+        self.assertNotIn("--config", output)
 
     def test_a_step_builds_only_what_it_needs(self) -> None:
         self.assertEqual(steps(self.run_script("--step tests")), ["build", "tests"])

@@ -67,8 +67,11 @@ fn the_life_of_a_run_names_functions_that_exist() {
 #[test]
 fn the_architecture_page_names_files_that_exist() {
     let page = pages_about_the_code();
-    let exists =
-        |path: &str| root().join(path).exists() || root().join("harness").join(path).exists();
+    // A short path starts with the folder of a crate.
+    let harness = root().join("harness");
+    let groups = std::fs::read_dir(&harness).unwrap().map(|entry| entry.unwrap().path());
+    let bases: Vec<_> = groups.chain([root(), harness]).collect();
+    let exists = |path: &str| bases.iter().any(|base| base.join(path).exists());
     let paths = page.split('`').filter(|text| text.contains("/src") && !text.contains(' '));
     let missing: Vec<&str> = paths.filter(|path| !exists(path)).collect();
     assert!(missing.is_empty(), "{missing:?}");

@@ -1,6 +1,7 @@
 //! Tests of the whole program: the command line, results, determinism, the layers and the README.
 
 mod actions;
+mod builds;
 mod causes;
 mod check;
 mod cli;
@@ -8,11 +9,13 @@ mod comparisons;
 mod conformance;
 mod embedded;
 mod engines;
+mod every_command;
 mod export;
 mod following;
 mod gameday;
 mod gate;
 mod gate_noise;
+mod generate;
 mod init;
 mod isolation;
 mod judged;

@@ -1,6 +1,6 @@
 //! The pages of the manual: the references are current and complete, and all links lead somewhere.
 
-mod commands;
+pub mod commands;
 mod keys;
 
 use std::collections::BTreeMap;
@@ -9,6 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use wrack_history::catalogue::{Catalogue, DesignInfo, MetricInfo, ParameterInfo, ParameterKind};
+use wrack_history::setting::Setting;
 use wrack_plain_text::text::name_of;
 use wrack_scenario::Scenario;
 
@@ -66,8 +67,32 @@ fn with_parameters(doc: &str, parameters: &[ParameterInfo]) -> String {
     }
 }
 
+/// The table of a design's parameters, or nothing if the design has none.
+fn design_parameters(parameters: &[ParameterInfo]) -> String {
+    if parameters.is_empty() {
+        return String::new();
+    }
+    let mut table = "| parameter | default | meaning |\n|---|---|---|\n".to_owned();
+    for parameter in parameters {
+        let default = match parameter.default {
+            Some(default) => format!("`{}`", Setting::from(default)),
+            None if parameter.optional => "not set".into(),
+            None => "required".into(),
+        };
+        let values = match parameter.kind {
+            ParameterKind::Integer { min, max } => format!(" ({min} to {max})"),
+            ParameterKind::Choice(names) => format!(" (`{}`)", names.join("`, `")),
+            _ => String::new(),
+        };
+        let meaning = cell(parameter.doc);
+        writeln!(table, "| `{}` | {default} | {meaning}{values} |", parameter.name).unwrap();
+    }
+    table + "\n"
+}
+
 fn design(info: &DesignInfo, scenarios: &[Scenario]) -> String {
     let mut text = format!("**{}**\n\n{}", info.title, prose(info.doc));
+    text += &design_parameters(info.parameters);
     text += "| variant | change | incident that shows it |\n|---|---|---|\n";
     for variant in info.variants {
         let of_design =

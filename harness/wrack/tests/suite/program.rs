@@ -1,7 +1,6 @@
 //! Runs the program `wrack` in tests, and writes short scenarios for it.
 //!
 //! The program is the one that cargo builds with the tests, unless the environment variable `WRACK` names another.
-//! As `ci/test.sh` builds it, or as a release build, it is ten times as fast.
 
 use std::fmt;
 use std::path::{Path, PathBuf};

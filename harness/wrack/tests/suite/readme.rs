@@ -1,15 +1,13 @@
 //! Every command in the README and in some pages runs, and prints what the page shows.
 
-use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::Command;
 
 use crate::program::{Ran, root, wrack};
 
 /// Commands in `sh` blocks that this module does not run, and why.
 const ELSEWHERE: [(&str, &str); 3] = [
     (
-        "cargo wrack-play play on-call",
+        "cargo wrack play on-call",
         "it serves a page until it is stopped, which `tools/play_browser.py` plays",
     ),
     ("bash ci/test.sh", "it runs this test"),
@@ -174,30 +172,6 @@ fn assert_shows(ran: &Ran, sample: &str) {
     for part in sample.split(['\n', '…']).map(spaced) {
         rest = rest.split_once(&part).unwrap_or_else(|| panic!("no `{part}` in {ran}")).1;
     }
-}
-
-/// The packages that an alias of cargo builds, each with its features.
-fn packages_of(alias: &str) -> BTreeSet<String> {
-    let config: toml::Table = page(".cargo/config.toml").parse().unwrap();
-    let words =
-        config["alias"][alias].as_array().unwrap().iter().map(|word| word.as_str().unwrap());
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["tree", "--locked", "--no-default-features", "--edges=no-dev", "--prefix=none"]);
-    cargo.arg("--format={p} {f}").args(words.skip_while(|word| *word != "--features").take(2));
-    let ran = Ran::of(cargo.current_dir(root()));
-    ran.out.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
-}
-
-#[test]
-fn the_commands_of_the_readme_share_one_build() {
-    let (first, second) = (packages_of("wrack"), packages_of("wrack-systems"));
-    let built_twice =
-        Vec::from_iter(first.difference(&second).filter_map(|line| line.split(' ').next()));
-    assert_eq!(
-        built_twice,
-        ["wrack", "wrack-coverage", "wrack-scenario"],
-        "align the features in harness/wrack/Cargo.toml"
-    );
 }
 
 #[test]

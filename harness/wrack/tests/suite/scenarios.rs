@@ -3,26 +3,16 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use crate::program::{root, run};
+use crate::program::{inside, root, run, run_in};
 
 /// `scenarios/HASHES` contains the trace hash of every variant with seed 0. The hashes change if a change to the
 /// engine, a design or a scenario changes the events of a run. If that is intended, accept the new hashes with
-/// `WRACK_BLESS=1 cargo test -p wrack scenarios`. This also increments the revision that results contain.
+/// `WRACK_BLESS=1 cargo test -p wrack --test suite golden_trace_hash`. This also increments the revision that results contain.
 ///
-/// `ci/test.sh` runs more seeds through the gate.
+/// `ci/test.sh --ci` runs more seeds through the gate.
 #[test]
 fn every_variant_is_as_expected_and_has_its_golden_trace_hash() {
-    let folder = tempfile::tempdir().unwrap();
-    let out = folder.path().to_str().unwrap();
-    let words = ["run", "scenarios", "--variant", "all", "--keep", "none", "--format", "json"];
-    let json = run(&[&words[..], &["--out", out]].concat()).json();
-    let mut hashes = String::new();
-    for one in json["runs"].as_array().unwrap() {
-        assert_eq!(one["as_expected"], true, "{one:#}");
-        let text = |field: &str| one[field].as_str().unwrap().to_owned();
-        writeln!(hashes, "{} {} {}", text("trace_hash"), text("scenario"), text("variant"))
-            .unwrap();
-    }
+    let hashes = hashes_of(&[&inside(root(), "scenarios")]);
     let paths =
         ["scenarios/HASHES", "harness/pipeline/runner/REVISION"].map(|path| root().join(path));
     let [golden, revision] = paths.each_ref().map(|path| std::fs::read_to_string(path).unwrap());
@@ -47,6 +37,33 @@ fn every_variant_is_as_expected_and_has_its_golden_trace_hash() {
     );
 }
 
+/// The quick tests check only the four central designs. Their build also lacks the designs on published libraries.
+#[test]
+fn the_central_designs_have_their_verdicts_and_trace_hashes() {
+    let golden = std::fs::read_to_string(root().join("scenarios/HASHES")).unwrap();
+    for line in hashes_of(&["single-writer", "outbox", "crdt", "raft"]).lines() {
+        assert!(golden.lines().any(|known| known == line), "scenarios/HASHES lacks {line}");
+    }
+}
+
+/// Runs every variant of these scenarios with seed 0, checks its verdict, and returns its line for `scenarios/HASHES`.
+fn hashes_of(scenarios: &[&str]) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().to_str().unwrap();
+    let words = ["run", "--variant", "all", "--keep", "none", "--format", "json", "--out", out];
+    // Outside the repository, the name of a family selects the scenarios that this build can run.
+    let json = run_in(&folder, &[&words, scenarios].concat()).json();
+    let mut hashes = String::new();
+    for one in json["runs"].as_array().unwrap() {
+        assert_eq!(one["as_expected"], true, "{one:#}");
+        let text = |field: &str| one[field].as_str().unwrap().to_owned();
+        writeln!(hashes, "{} {} {}", text("trace_hash"), text("scenario"), text("variant"))
+            .unwrap();
+    }
+    assert!(hashes.lines().count() >= scenarios.len(), "{json:#}");
+    hashes
+}
+
 /// Whether a run that both versions contain has another hash.
 fn has_changed_runs(before: &str, now: &str) -> bool {
     let runs = |hashes: &'_ str| -> BTreeMap<String, String> {
@@ -63,7 +80,7 @@ fn a_new_scenario_does_not_increment_the_revision() {
     assert!(has_changed_runs("1 a x\n2 a y\n", "1 a x\n3 a y\n"));
 }
 
-/// `ci/test.sh` compares the whole scoreboard with `docs/results/scoreboard.md`.
+/// `ci/test.sh --all` compares the whole scoreboard with `docs/results/scoreboard.md`.
 #[test]
 fn tier_ci_the_scoreboard_shows_which_broken_variants_are_detected() {
     let words = ["scoreboard", "single-writer", "--seeds", "0..2", "--format"];

@@ -21,7 +21,7 @@ const ACTION_NS: u64 = 4 * SECOND;
 ///
 /// This does not apply to optional actions, or to real programs, whose actions are reported as faults.
 #[test]
-fn tier_ci_an_action_that_is_reported_as_done_has_changed_what_it_names() {
+fn an_action_that_is_reported_as_done_has_changed_what_it_names() {
     check_law(0..24, |number, folder| {
         let choices = &mut Choices::new(number);
         let text = if number.is_multiple_of(2) { failover(choices) } else { any_action(choices) };
@@ -54,7 +54,7 @@ fn tier_ci_an_action_that_is_reported_as_done_has_changed_what_it_names() {
 ///
 /// This does not apply to a failover in a design that has no control for it.
 #[test]
-fn tier_ci_a_healthy_cluster_survives_a_failover_or_the_drain_of_its_leader() {
+fn a_healthy_cluster_survives_a_failover_or_the_drain_of_its_leader() {
     const ONLY_DRAINED: &[(&str, &str, &str, &str)] =
         &[("backup", "", "pod-1", ""), ("raft-tikv", "nodes = 3\nfirst_leader = 'n1'", "n1", "")];
     check_law(0..10, |number, folder| {

@@ -56,7 +56,7 @@ fn names_in_the_gate(metric: &str) -> Vec<&str> {
 /// It does not apply to a variant that is only there to show a bug, to the general search of a system, to a
 /// baseline of another release, or to the worst seed if more seeds ran than for the baseline.
 #[test]
-fn tier_ci_the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
+fn the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
     check_law(0..14, |number, folder| {
         let [before, after] = Case::before_and_after(number);
         let live = "case.toml --seeds 0..4";
@@ -98,7 +98,7 @@ fn tier_ci_the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
 ///
 /// It does not apply to findings and unknown verdicts, which other seeds may reveal, or to tolerances in a policy.
 #[test]
-fn tier_ci_other_seeds_do_not_fail_the_gate() {
+fn other_seeds_do_not_fail_the_gate() {
     check_law(0..10, |number, folder| {
         let [case, _] = Case::before_and_after(number);
         write(folder, "case.toml", case.text());

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use wrack::sim::chance::{Purpose, Stream};
 
 use super::check_law;
+use crate::generate::one_of;
 use crate::program::{Ran, run_in, write, write_scenario};
 
 /// A valid scenario of about 150 requests.
@@ -21,10 +22,6 @@ minimum = { overlapping_pairs = 0, reads = 1 }
 
 fn stream(number: u64) -> Stream {
     Stream::new(number, Purpose::Swarm, 0, 0)
-}
-
-fn one_of<T: Copy>(stream: &mut Stream, all: &[T]) -> T {
-    *stream.pick(all).unwrap()
 }
 
 fn wrack(folder: &Path, command: &str) -> Ran {
@@ -61,6 +58,7 @@ fn source(language: u64, labels: &[(&str, &str)]) -> Value {
 ///
 /// The law does not apply to region labels, which matter only in a scenario with regions.
 #[test]
+#[cfg_attr(not(feature = "openslo"), ignore = "it needs the feature openslo")]
 fn tier_ci_an_slo_on_some_requests_is_never_judged_on_all() {
     let of_service = [("job", "shop"), ("env", "prod"), ("namespace", "web"), ("route", "*")];
     let narrowing =
@@ -102,7 +100,7 @@ fn tier_ci_an_slo_on_some_requests_is_never_judged_on_all() {
 ///
 /// The law does not apply to scenarios that specify their seed, which every shard runs.
 #[test]
-fn tier_ci_a_sweep_with_a_missing_shard_never_passes() {
+fn a_sweep_with_a_missing_shard_never_passes() {
     check_law(0..6, |number, folder| {
         let stream = &mut stream(number);
         write_scenario(folder, "case.toml", SMALL);
@@ -144,7 +142,7 @@ fn tier_ci_a_sweep_with_a_missing_shard_never_passes() {
 /// The law does not apply to links to a parent of the folder, which are named and not followed.
 #[cfg(unix)]
 #[test]
-fn tier_ci_every_scenario_below_a_folder_runs_once_or_is_named() {
+fn every_scenario_below_a_folder_runs_once_or_is_named() {
     let folders = ["top", "top/inner", "shared", "shared/deep", "other"];
     check_law(0..10, |number, folder| {
         let stream = &mut stream(number);
@@ -194,7 +192,7 @@ fn a_broken_link_is_refused_and_a_link_to_a_parent_is_named() {
 ///
 /// The law does not apply to searches and regressions, whose rate is an upper limit, nor to a closed pace without SLOs.
 #[test]
-fn tier_ci_a_load_that_was_not_sent_never_passes() {
+fn a_load_that_was_not_sent_never_passes() {
     check_law(0..12, |number, folder| {
         let stream = &mut stream(number);
         let (rate, clients) = [

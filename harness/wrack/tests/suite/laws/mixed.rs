@@ -7,6 +7,8 @@ use wrack::history::{Catalogue as Names, SmolStr};
 use wrack::sim::chance::{Purpose, Stream};
 use wrack_scenario::{Minimum, Remarks, Scenario};
 
+use crate::generate::{one_of, search_for_case};
+
 /// Every second case has one of these designs.
 const CENTRAL: [&str; 4] = ["crdt", "raft", "outbox", "single-writer"];
 /// The length of the load, with the quiet period.
@@ -36,24 +38,12 @@ pub struct Mixed {
     pub action: String,
 }
 
-fn one_of<T: Clone>(stream: &mut Stream, all: &[T]) -> T {
-    stream.pick(all).unwrap().clone()
-}
-
 impl Mixed {
     /// The first case for this number that its design accepts.
     pub fn generate(number: u64, wanted: Wanted) -> Self {
         let catalogue = Catalogue::builtin();
         let names = catalogue.names();
-        let turn = number as usize / 2;
-        let design = if number.is_multiple_of(2) {
-            CENTRAL[turn % CENTRAL.len()]
-        } else {
-            names.designs[turn % names.designs.len()].name
-        };
-        let search = wrack_scenario::search(names.design(design).unwrap(), &names).unwrap();
-        let mut search = wrack_scenario::read("search.toml", &search, &names).unwrap();
-        search.vary_per_million = 0;
+        let mut search = search_for_case(number, &CENTRAL, &names);
         search.swarm.as_mut().unwrap().parameters.clear();
         let mut attempts = (0..1_000).map(|attempt| {
             let stream = &mut Stream::new(number, Purpose::Swarm, attempt, 1);

@@ -70,7 +70,7 @@ fn range(runs: &[Value], slo: usize) -> Option<(f64, f64)> {
 /// `patient`, a cap on `sessions`, even arrivals, a closed pace, or regions among which the clients do not divide evenly.
 /// Nor does it apply to real programs, whose clients each have their own connections.
 #[test]
-fn tier_ci_request_metrics_do_not_depend_on_the_number_of_clients() {
+fn request_metrics_do_not_depend_on_the_number_of_clients() {
     const WANTED: Wanted = Wanted {
         rates: &[40, 120],
         faults: &[
@@ -113,7 +113,7 @@ fn tier_ci_request_metrics_do_not_depend_on_the_number_of_clients() {
 /// The count of drops does not apply to a crash, whose effect also includes lost records, or while another fault or a full
 /// queue drops messages too.
 #[test]
-fn tier_ci_no_request_or_message_is_created_or_lost() {
+fn no_request_or_message_is_created_or_lost() {
     const WANTED: Wanted = Wanted {
         rates: &[10, 60],
         faults: &[
@@ -168,7 +168,7 @@ fn tier_ci_no_request_or_message_is_created_or_lost() {
 ///
 /// This does not apply to a node that crashes, pauses or is slowed down, because its jobs end early or late.
 #[test]
-fn tier_ci_utilisation_is_throughput_times_service_time() {
+fn utilisation_is_throughput_times_service_time() {
     const WANTED: Wanted = Wanted {
         rates: &[40, 120],
         faults: &[("loss", "share = '30%'"), ("partition", ""), ("duplicate", "")],
@@ -206,7 +206,7 @@ fn tier_ci_utilisation_is_throughput_times_service_time() {
 /// This does not apply to clock faults, which count the reads of a wrong clock, or to a delay that a slower message ahead
 /// on the same link hides.
 #[test]
-fn tier_ci_a_fault_had_an_effect_exactly_if_it_changed_the_run() {
+fn a_fault_had_an_effect_exactly_if_it_changed_the_run() {
     const WANTED: Wanted = Wanted {
         rates: &[2, 10],
         faults: &[
@@ -244,7 +244,7 @@ fn tier_ci_a_fault_had_an_effect_exactly_if_it_changed_the_run() {
 
 /// A load without writes can answer a question about latency, on any design that serves reads.
 #[test]
-fn tier_ci_a_load_without_writes_is_not_unknown() {
+fn a_load_without_writes_is_not_unknown() {
     const WANTED: Wanted =
         Wanted { rates: &[40], faults: &[("latency", "delay = '5ms'")], fault_lengths: &["2s"] };
     check_law(0..16, |number, folder| {
@@ -259,7 +259,7 @@ fn tier_ci_a_load_without_writes_is_not_unknown() {
 
 /// An asynchronous primary that dies loses the writes of its replica lag: the lag times the rate of writes.
 #[test]
-fn tier_ci_a_failover_loses_the_writes_of_the_replica_lag() {
+fn a_failover_loses_the_writes_of_the_replica_lag() {
     check_law(0..4, |number, folder| {
         let lag_ms = 300 * (number % 4 + 1);
         let text = format!(

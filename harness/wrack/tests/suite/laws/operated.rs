@@ -30,7 +30,7 @@ impl Choices {
     }
 
     pub fn one_of<T: Clone>(&mut self, all: &[T]) -> T {
-        self.0.pick(all).unwrap().clone()
+        crate::generate::one_of(&mut self.0, all)
     }
 }
 

@@ -12,7 +12,7 @@ const QUANTILES: usize = 10;
 /// An invalid or unknown run can have lost events, which wait for ever. The law does not apply to the queue in front of a
 /// node's workers.
 #[test]
-fn tier_ci_queued_events_are_processed_dead_or_waiting_and_satisfy_littles_law() {
+fn queued_events_are_processed_dead_or_waiting_and_satisfy_littles_law() {
     check_law(0..18, |number, folder| {
         let Some(results) = Results::of(folder, "case", &scenario(number), number) else {
             return Ok(());

@@ -84,7 +84,7 @@ fn first_result(folder: &Path) -> (Ran, Value) {
 ///
 /// It does not apply to comparisons, in which one configuration that meets all SLOs is enough.
 #[test]
-fn tier_ci_no_slo_is_ignored_in_silence() {
+fn no_slo_is_ignored_in_silence() {
     const VALID: &str = "[variants.reference]\nexpect = \"valid\"\n";
     check_law(0..6, |number, folder| {
         let stream = &mut stream(number);
@@ -131,7 +131,7 @@ fn tier_ci_no_slo_is_ignored_in_silence() {
 ///
 /// It does not apply to a limit of 0 in a scenario with alternatives. That reproduces an incident, and its SLOs only warn.
 #[test]
-fn tier_ci_an_accepted_loss_is_judged_by_its_slos() {
+fn an_accepted_loss_is_judged_by_its_slos() {
     check_law(0..3, |number, folder| {
         let stream = &mut stream(number);
         let base = lost_primary(stream);
@@ -163,7 +163,7 @@ fn tier_ci_an_accepted_loss_is_judged_by_its_slos() {
 ///
 /// It does not apply to a bound that the scenario states: that is a requirement of its own.
 #[test]
-fn tier_ci_a_recovery_slo_extends_the_liveness_bound() {
+fn a_recovery_slo_extends_the_liveness_bound() {
     check_law(0..3, |number, folder| {
         let stream = &mut stream(number);
         let limit = format!("at_most = '{}s'", stream.between(20, 40));
@@ -213,7 +213,7 @@ fn chance_of_at_least(successes: u64, seeds: u64, rate: f64) -> f64 {
 ///
 /// It does not apply to guided sweeps and fixed seeds, which are no random sample.
 #[test]
-fn tier_ci_a_share_of_seeds_is_decided_by_the_binomial_test() {
+fn a_share_of_seeds_is_decided_by_the_binomial_test() {
     const SEEDS: u64 = 8;
     check_law(0..3, |number, folder| {
         let stream = &mut stream(number);
@@ -266,7 +266,7 @@ fn tier_ci_a_share_of_seeds_is_decided_by_the_binomial_test() {
 ///
 /// It does not apply if the scenario lists a guarantee or states the minimum: the result is then unknown.
 #[test]
-fn tier_ci_a_latency_question_needs_no_overlapping_operations() {
+fn a_latency_question_needs_no_overlapping_operations() {
     check_law(0..4, |number, folder| {
         let stream = &mut stream(number);
         let designs = ["single-writer", "raft", "failover", "quorum"];

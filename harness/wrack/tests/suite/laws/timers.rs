@@ -13,7 +13,7 @@ use crate::program::{inside, run};
 ///
 /// This does not apply to the values that a swarm picks at random, or to the timers of real programs.
 #[test]
-fn tier_ci_every_derived_timer_is_named() {
+fn every_derived_timer_is_named() {
     const DESIGNS: &[(&str, &str)] = &[
         ("crdt", "cart"),
         ("failover", "register"),
@@ -74,7 +74,7 @@ fn tier_ci_every_derived_timer_is_named() {
 /// This does not apply if the scenario states a timer, such as `redelivery`, which then decides the delay. Nor does it
 /// apply to a partition of the outbox's broker, whose relays then wait for the raised timers that the output names.
 #[test]
-fn tier_ci_a_short_restart_costs_about_its_length() {
+fn a_short_restart_costs_about_its_length() {
     /// The longest default timer of these designs is a lease of two seconds.
     const TIMERS_NS: u64 = 3 * SECOND;
     check_law(0..10, |number, folder| {

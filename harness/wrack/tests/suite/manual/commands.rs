@@ -42,7 +42,7 @@ fn entries(help: &str) -> Vec<(String, String)> {
 }
 
 /// The overview gives the common commands a line each, and lists the others after a label.
-fn commands() -> Vec<String> {
+pub fn commands() -> Vec<String> {
     let overview = help("");
     let common = entries(&overview).into_iter().map(|(name, _)| name);
     let labelled = overview.lines().filter_map(|line| line.split_once(": "));

@@ -8,6 +8,8 @@ use wrack::history::{Catalogue as Names, Setting};
 use wrack::sim::chance::{Purpose, Stream};
 use wrack_scenario::{Minimum, Remarks, Scenario};
 
+use crate::generate::{one_of, search_for_case};
+
 /// Every second case has one of these designs.
 const CENTRAL: [&str; 4] = ["raft", "single-writer", "outbox", "crdt"];
 const CLIENTS_MAX: u32 = 500;
@@ -34,24 +36,15 @@ pub struct Case {
     pub outage_ns: u64,
 }
 
-fn one_of<T: Copy>(stream: &mut Stream, all: &[T]) -> T {
-    *stream.pick(all).unwrap()
-}
-
 impl Case {
     /// The first draw for this number that the design claims to tolerate.
     pub fn draw(number: u64, catalogue: &Catalogue) -> Self {
-        let (names, turn) = (catalogue.names(), number as usize / 2);
-        let design = match number % 2 {
-            0 => CENTRAL[turn % CENTRAL.len()],
-            _ => names.designs[turn % names.designs.len()].name,
-        };
-        let search = wrack_scenario::search(names.design(design).unwrap(), &names).unwrap();
-        let search = wrack_scenario::read("search.toml", &search, &names).unwrap();
+        let names = catalogue.names();
+        let search = search_for_case(number, &CENTRAL, &names);
         let mut draws = (0..1_000).map(|attempt| {
             let stream = &mut Stream::new(number, Purpose::Swarm, attempt, 0);
             // The search prefers extremes, and people leave most parameters alone.
-            let mut search = Scenario { vary_per_million: 0, ..search.clone() };
+            let mut search = search.clone();
             search.swarm.as_mut().unwrap().parameters.retain(|_| stream.below(3) == 0);
             let drawn =
                 wrack_runner::swarm::draw(&search, catalogue.of(&search), stream.below(1 << 32));

@@ -14,7 +14,7 @@ static REFUSAL: LazyLock<Option<String>> = LazyLock::new(refusal_of_namespaces);
 pub enum Need {
     Namespaces,
     /// Linked statically, and gosu.
-    #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "images are for x86-64"))]
+    #[cfg_attr(not(all(target_arch = "x86_64", feature = "images")), expect(dead_code))]
     Busybox,
     #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "it runs in virtual time"))]
     Cpp,
@@ -34,10 +34,10 @@ pub enum Need {
     #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "it runs in virtual time"))]
     Pytest,
     Redis,
-    #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "images are for x86-64"))]
+    #[cfg_attr(not(all(target_arch = "x86_64", feature = "images")), expect(dead_code))]
     Registry,
     Sentinel,
-    #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "images are for x86-64"))]
+    #[cfg_attr(not(all(target_arch = "x86_64", feature = "images")), expect(dead_code))]
     Skopeo,
 }
 

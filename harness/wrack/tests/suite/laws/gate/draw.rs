@@ -7,6 +7,8 @@ use wrack::history::{Catalogue as Names, Setting};
 use wrack::sim::chance::{Purpose, Stream};
 use wrack_scenario::{Minimum, Remarks, Scenario};
 
+use crate::generate::search_for_case;
+
 /// Every second case has one of these designs, which have leaders, queues, replicas or caches.
 const CENTRAL: [&str; 7] =
     ["outbox", "crdt", "single-writer", "replicas", "raft", "projection", "cache"];
@@ -27,17 +29,9 @@ impl Case {
     /// The first pair of valid scenarios for this number.
     pub fn before_and_after(number: u64) -> [Self; 2] {
         let catalogue = Catalogue::builtin();
-        let names = catalogue.names();
-        let all = names.designs.iter().map(|design| design.name);
-        let all = Vec::from_iter(all.filter(|name| !OPTIONAL.contains(name)));
-        let turn = number as usize / 2;
-        let design = match number % 2 {
-            0 => CENTRAL[turn % CENTRAL.len()],
-            _ => all[turn % all.len()],
-        };
-        let search = wrack_scenario::search(names.design(design).unwrap(), &names).unwrap();
-        let mut search = wrack_scenario::read("search.toml", &search, &names).unwrap();
-        search.vary_per_million = 0;
+        let mut names = catalogue.names();
+        names.designs.retain(|design| !OPTIONAL.contains(&design.name));
+        let mut search = search_for_case(number, &CENTRAL, &names);
         search.swarm.as_mut().unwrap().parameters.clear();
         let mut pairs = (0..100).map(|attempt| {
             let stream = &mut Stream::new(number, Purpose::Swarm, attempt, 0);

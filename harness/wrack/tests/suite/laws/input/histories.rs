@@ -123,7 +123,7 @@ fn check_command(folder: &std::path::Path, model: &str, histories: &[Vec<Call>])
 
 /// A history that comes from a sequential execution violates no guarantee.
 #[test]
-fn tier_ci_a_sequential_execution_is_never_invalid() {
+fn a_sequential_execution_is_never_invalid() {
     check_law(0..30, |number, folder| {
         let stream = &mut stream(number);
         let model = MODELS[number as usize % MODELS.len()];
@@ -171,7 +171,7 @@ fn a_slow_write_of_the_initial_value_is_not_taken_for_the_setup() {
 /// After one read is changed, the linearizability checker agrees with a search through all orders, unless it finds
 /// the history vacuous.
 #[test]
-fn tier_ci_linearizability_agrees_with_brute_force() {
+fn linearizability_agrees_with_brute_force() {
     check_law(0..30, |number, folder| {
         let stream = &mut stream(number);
         let model = MODELS[number as usize % MODELS.len()];
@@ -204,7 +204,7 @@ fn tier_ci_linearizability_agrees_with_brute_force() {
 /// If a correct history is invalid because its initial value was not given, the result names an option, and the
 /// history is not invalid with that option.
 #[test]
-fn tier_ci_a_verdict_that_rests_on_a_guessed_initial_value_names_the_option() {
+fn a_verdict_that_rests_on_a_guessed_initial_value_names_the_option() {
     check_law(0..15, |number, folder| {
         let stream = &mut stream(number);
         let model = MODELS[number as usize % MODELS.len()];
