@@ -1,4 +1,7 @@
 //! The start of a system, as far as it depends on nothing that a seed draws. In virtual time, several runs share it.
+//!
+//! It includes jobs, `setup`, and the part of the smoke test that does not touch the workload's
+//! keys. The scenario's latencies apply only afterwards.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};

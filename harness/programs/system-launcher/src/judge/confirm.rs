@@ -1,4 +1,8 @@
 //! Repeats a run from a cold start if it has a finding after a restore.
+//!
+//! If the runs differ, a second cold start shows whether the system or the snapshot is to blame. A
+//! fresh snapshot then shows whether the old one was merely out of date, for example after a
+//! package was installed.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,7 @@
 //! The supervisors of this process. One that has snapshots stays, and serves the later runs with the same start.
+//!
+//! The third run with the same beginning saves a later snapshot, if that costs less CPU time than
+//! running it again. A snapshot is discarded when a file that its first run read has changed.
 
 mod false_start;
 mod supervisor;

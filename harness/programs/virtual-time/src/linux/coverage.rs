@@ -4,6 +4,9 @@
 //! coverage goes at its first hit, within [`Machine::run_to_stop`], so neither clocks nor the record
 //! notice it. A further one is in the function that the dynamic loader calls for debuggers, and tells
 //! of new libraries.
+//!
+//! Each run measures all functions, so a summary depends neither on the order of runs nor on
+//! shards.
 
 mod failpoints;
 mod file;

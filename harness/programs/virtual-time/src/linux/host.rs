@@ -1,4 +1,7 @@
 //! The hosts: their clocks and their chance.
+//!
+//! Each host derives its clocks from one true time, with its own drift and steps. A timeout is
+//! stored as a reading of the clock that it names, so it follows faults of that clock.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};

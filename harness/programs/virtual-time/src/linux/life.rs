@@ -1,5 +1,8 @@
 //! Resumes a thread and waits for its next stop; follows threads as they are created, replace
 //! their programs, and end.
+//!
+//! Programs read clocks without a stop. Their vDSO is patched to read a page that the supervisor
+//! sets before it resumes a thread (`clock.s` in the crate `tracee`).
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,5 +1,9 @@
 //! The loop of the supervisor: it gives threads their turns, and advances the clock when all of
 //! them wait.
+//!
+//! Each iteration follows a branch that is due, delivers segments, fires timers, wakes the threads
+//! whose descriptors are ready, and gives one thread a turn. A turn ends when the thread waits,
+//! stalls, reaches a failpoint or has used its calls.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};

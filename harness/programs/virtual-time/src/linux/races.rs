@@ -6,6 +6,9 @@
 //!
 //! A stalled thread only gets no turn, as if the kernel had preempted it. Its runtime decides what the others can do
 //! meanwhile, so each interleaving is one that the runtime permits.
+//!
+//! Nothing here may depend on coverage breakpoints, the moment of an interruption, or the order in
+//! which killed processes end, because these differ between runs of one seed.
 
 mod breakpoints;
 mod budget;

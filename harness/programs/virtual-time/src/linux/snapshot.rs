@@ -3,6 +3,14 @@
 //! The supervisor saves what the kernel has as plain data, and ends all programs. Its own state needs
 //! no copy: for each run it forks, and the fork builds the programs anew, under their old ids.
 //! Whatever has no place in a snapshot is an error that names it.
+//!
+//! A run without a snapshot waits for the same moment, so that both agree. A restore reuses the
+//! mount, network and user namespaces, and creates new namespaces for processes and System V.
+//!
+//! A fork that takes a later snapshot serves runs in the same way while its parent waits, so going
+//! back to an earlier snapshot discards the later ones. No later snapshot is taken while a thread
+//! is stalled, paused, spinning or syncing, or while a power failure could still bring back a
+//! removed file.
 
 mod attributes;
 mod contents;

@@ -5,6 +5,9 @@
 //! cycle. It would then stay there for ever, so every run finds that cycle. The seed picks a point
 //! of it, and there the thread rests while others run. A loop without a cycle takes a second
 //! attempt at the run ([`loops`]).
+//!
+//! The cycle's least rotation gives a start that does not depend on the moment of the interruption.
+//! The distance from that start varies, because the loop may hold a lock at some of its points.
 
 mod cycle;
 mod loops;

@@ -2,6 +2,9 @@
 //!
 //! A [walk](walk) gives a [`Trace`] of plain numbers, which is cheap enough for each sync, write and
 //! send. Only the traces that the report needs get [names](naming), when the run has ended.
+//!
+//! A process can replace code without a call that stops, so a walk that yields an unknown id is
+//! repeated without the caches of its process.
 
 mod hits;
 mod jvm;

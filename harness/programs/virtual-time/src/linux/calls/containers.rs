@@ -1,6 +1,9 @@
 //! What differs for programs whose root is an image: their users, and the way to their files.
 //!
 //! A container that begins as root has a second `seccomp` filter, which stops the calls that need its [`Identity`].
+//!
+//! Below `/proc/PID/root`, the kernel would follow an image's absolute link to this machine, so
+//! this module resolves paths itself.
 
 use std::fs;
 use std::path::{Path, PathBuf};

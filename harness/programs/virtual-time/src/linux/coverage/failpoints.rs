@@ -1,4 +1,7 @@
 //! The failpoints `function:NAME`. Their breakpoints stay, so a thread passes each in a single step.
+//!
+//! In Go, the breakpoint comes after the stack size check, which runs again when the stack has
+//! grown.
 
 use std::collections::BTreeSet;
 use std::io;

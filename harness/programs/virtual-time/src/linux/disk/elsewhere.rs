@@ -1,4 +1,7 @@
 //! The unsynced changes that a host has made outside its disk, where a power failure spares them.
+//!
+//! A spared change matters only if the member reads the file before replacing it. Looking up or
+//! listing an empty or removed file counts as reading it.
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};

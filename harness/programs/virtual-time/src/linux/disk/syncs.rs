@@ -1,4 +1,7 @@
 //! Syncs: their time, their faults, and what they make durable.
+//!
+//! After half of all failed syncs, the unwritten pages are evicted within about 2 s.
+//! `POSIX_FADV_DONTNEED`, or a failed sync on an `O_DIRECT` descriptor, evicts them immediately.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -2,6 +2,9 @@
 //!
 //! Independent draws for all changes would seldom keep all later ones and lose an earlier one, or
 //! the reverse. So most failures split the changes at one moment.
+//!
+//! Without tearing, the Linux model saves a file's length without its data only if a later sync,
+//! perhaps of another file, committed the journal.
 
 use wrack_sim::chance::Stream;
 use wrack_sim::world::TailChance;

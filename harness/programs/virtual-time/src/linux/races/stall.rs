@@ -1,4 +1,8 @@
 //! The beginning and the end of a stall.
+//!
+//! As on a multi-core machine, another thread can run between the load and the store of an `add`
+//! without a `lock` prefix. In CPython, other threads wait until the GIL is next released. With
+//! `GOMAXPROCS=1`, they wait until Go preempts the goroutine.
 
 use std::io;
 

@@ -3,6 +3,11 @@
 //! A read keeps the bound if the rules of its type explain it by all changes that were owed more
 //! than the bound before it began, and any of the others. For STALE a change is owed from its
 //! acknowledgement; for DELTA also from the end of a read that no changes explain without it.
+//!
+//! A sum does not reveal its increments, so a counter read is dated by the best evidence available:
+//! the updates that replicas recorded, then the positions of copies, then the effects at the
+//! source. A history alone yields the freshest state that could explain the sum, which is only a
+//! lower limit of the staleness.
 
 use std::cell::LazyCell;
 

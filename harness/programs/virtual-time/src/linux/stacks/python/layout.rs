@@ -2,6 +2,9 @@
 //!
 //! Source: `offsetof` with the headers of each version. From 3.13, `_PyRuntime` begins with a table of
 //! such offsets, and only the positions in that table are fixed.
+//!
+//! A new CPython version needs a row here. `WRACK_PYTHONS` (like `WRACK_JAVAS`) gives the stack
+//! tests more interpreters, whose own tracebacks they compare with ours.
 
 use crate::linux::memory::word;
 
