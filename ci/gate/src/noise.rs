@@ -3,6 +3,8 @@
 //! The test is Student's t-test, one-sided, on the logarithms of the figures of single seeds: latencies and failures vary
 //! by factors. If both sides have the same seeds, the paired test counts, too, because a seed can determine faults and
 //! settings that hide a change in the spread.
+//!
+//! A significant change counts only if the mean has also moved by more than one standard deviation, or by more than a tenth.
 
 use std::f64::consts::FRAC_2_PI;
 

@@ -92,6 +92,7 @@ fn is_outage(scenario: &Scenario) -> bool {
 }
 
 /// A kept fault can be just long enough, for example for a timeout. All times grow alike, so no further faults overlap.
+/// Liveness regressions are not stretched.
 fn stretch(scenario: &mut Scenario, factor: u64) {
     let timed = scenario.faults.iter().filter(|entry| !is_failpoint(entry));
     let Some(longest_ns) = timed.filter_map(|entry| entry.lasts_ns).max() else { return };

@@ -40,6 +40,8 @@ impl Sites {
     }
 
     /// A point for each failpoint of the scenario that is in the code.
+    ///
+    /// Three times out of four, it is the site most like the saved site. Otherwise it is any site that the program now reaches.
     pub fn draw(&self, scenario: &Scenario, stream: &mut Stream) -> Vec<SmolStr> {
         let draw = |point: SmolStr| {
             let candidates = match kept(scenario, &point) {

@@ -1,4 +1,6 @@
 //! Finds the requests that ask a member for the same change, with a new idempotency key, the same key or none.
+//!
+//! A retry that a mock recognised by its idempotency key is never the cause of an anomaly.
 
 use wrack_cluster_driver::http_call::{self, HttpCall};
 use wrack_history::event::{Mention, MentionedRequest};

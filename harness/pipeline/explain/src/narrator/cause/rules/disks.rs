@@ -29,6 +29,9 @@ pub struct Loss<'a> {
 }
 
 /// The losses of a stop that were read before the anomaly, the likeliest first.
+///
+/// The criteria are, in order: the file's name contains the key; it changed before the lost operation was answered; it was
+/// read rather than only mapped; it was read last.
 pub fn losses<'a>(context: &AnomalyContext<'a>, stop: Stop<'_>) -> Vec<Loss<'a>> {
     if clients::are_others_served(context) {
         return Vec::new();
