@@ -90,7 +90,7 @@ quick_commands() {
     while read -r filter; do
         [[ $filter != [a-z]* ]] || filters+=("$filter")
     done <ci/quick-tests.txt
-    WRACK_CASES=${WRACK_CASES:-0..2} cargo test "${quick_build[@]}" --test suite -- --skip=tier_all_ --skip=tier_ci_ "${filters[@]}"
+    WRACK_CASES=${WRACK_CASES:-quarter} cargo test "${quick_build[@]}" --test suite -- --skip=tier_all_ --skip=tier_ci_ "${filters[@]}"
 }
 
 not_in_quick="These were the quick tests. They left out lints, most crates' unit tests, most command-line cases, the trace hashes of all

@@ -1,6 +1,6 @@
 //! Laws that every scenario must satisfy, checked on generated scenarios. None needs an expected value.
 //!
-//! `WRACK_CASES=0..200` chooses other cases, and `WRACK` another program.
+//! `WRACK_CASES=0..200` chooses other cases, and `WRACK` another program. The quick tests set `WRACK_CASES=quarter`.
 
 mod actions;
 mod gate;
@@ -17,10 +17,12 @@ use std::ops::Range;
 /// The numbers of the cases to generate.
 #[expect(clippy::disallowed_methods, reason = "the variable only chooses the cases")]
 pub(crate) fn cases(default: Range<u64>) -> Range<u64> {
-    std::env::var("WRACK_CASES").map_or(default, |range| {
-        let (from, to) = range.split_once("..").expect("a range such as 0..2000");
-        from.parse().unwrap()..to.parse().unwrap()
-    })
+    let Ok(chosen) = std::env::var("WRACK_CASES") else { return default };
+    if chosen == "quarter" {
+        return default.start..default.start + (default.end - default.start).div_ceil(4);
+    }
+    let (from, to) = chosen.split_once("..").expect("a range such as 0..2000");
+    from.parse().unwrap()..to.parse().unwrap()
 }
 
 /// Checks a law on each case, in a new folder. The folder of a case that breaks the law is kept.
