@@ -13,6 +13,8 @@ pub const NOT_FOUND: &str = "Wrack could not find the cause";
 /// The same in results of earlier releases.
 const STORED_NOT_FOUND: &str = "Cause not found";
 const NOT_ANALYSED: &str = "Wrack has not analysed the cause of this anomaly.";
+/// What a remark says about a fault that an anomaly may need only by coincidence.
+pub const ONLY_TIMING: &str = "may only affect timing";
 /// The number of faults that a cause names.
 pub const NAMED_MAX: usize = 3;
 

@@ -4,4 +4,4 @@ mod agreement;
 mod healing;
 mod index;
 mod outputs;
-mod provenance;
+pub(crate) mod provenance;

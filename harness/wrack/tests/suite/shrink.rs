@@ -7,6 +7,8 @@ use serde_json::Value;
 
 use crate::program::{Ran, read_json, root, run, short_results, short_scenario, wrack};
 
+pub(crate) const ANOTHER_RUN: &str = "not the run of the result";
+
 /// Runs a variant of a scenario of the repository, and returns the folder of its result.
 fn result(folder: &Path, scenario: &str, variant: &str, seed: u64) -> PathBuf {
     let (path, seed) = (format!("scenarios/{scenario}.toml"), seed.to_string());
@@ -136,7 +138,7 @@ fn a_result_is_repeated_with_its_own_copy_of_the_scenario() {
     let again = run(&["replay", result]);
     assert_eq!((again.code, &again.out), (0, &first.out));
     again.eprints("short.toml has changed: using the copy in the result");
-    run(&["replay", result, "--force"]).exits(1).prints("this is not the run of the result");
+    run(&["replay", result, "--force"]).exits(1).prints(&format!("this is {ANOTHER_RUN}"));
     // The result also contains the scenario if its file was deleted.
     std::fs::remove_file(folder.path().join("short.toml")).unwrap();
     assert_eq!(run(&["replay", result]).out, first.out);
@@ -298,7 +300,9 @@ fn tier_ci_a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
 
     let entity = run(&[&words[..], &["--entity", "k3", "--until", "1s"]].concat()).out;
     assert!(entity.lines().any(|line| line.contains("k3 = ")), "{entity}");
-    assert!(!entity.contains("under k2"), "{entity}");
+    // The anomalies above the events name every key.
+    let (_, events) = entity.split_once("\n\n").unwrap();
+    assert!(events.contains("k3") && !events.contains("k2"), "{entity}");
     let last = entity.lines().last().unwrap();
     assert!(last < "1.001 s", "{last}");
     let trace = run(&[&words[..], &["--trace", "--until", "200ms"]].concat()).out;

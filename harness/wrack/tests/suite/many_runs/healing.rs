@@ -14,6 +14,8 @@ use tempfile::TempDir;
 use crate::program::{Ran, kill, ran, run_in, wrack, write, write_scenario};
 use crate::secrets::{CANARY_STEM, search};
 
+const PAUSE_FAULT: &str = "the fault pause";
+
 const RUN: &str = "run ./faults.toml --system live.toml --out out";
 const INJECT: &str = "touch active-$1";
 const HEAL: &str = "rm active-$1";
@@ -206,7 +208,7 @@ fn a_failing_heal_is_named_and_stops_further_faults_and_runs() {
     let later = fault("crash", "n2", "200ms").replace("100ms", "2500ms");
     live.schedule(&(fault("pause", "n1", "50ms") + &later), "3s");
     let ran = live.run(&format!("{RUN} --repeat 2"));
-    ran.exits(2).eprints("the fault pause at n1 (system live) may still be active");
+    ran.exits(2).eprints(&format!("{PAUSE_FAULT} at n1 (system live) may still be active"));
     ran.eprints("denied for").says("no further run was started");
     assert!(!ran.err.contains(CANARY_STEM), "{}", ran.err);
     assert_eq!(live.files("active-"), ["active-pause-n1"]);
@@ -227,7 +229,7 @@ fn a_pause_is_healed_before_its_member_crashes() {
     let live = Live::new(3, INJECT, HEAL);
     let child = live.start(&(fault("pause", "n1", "90s") + &fault("crash", "n1", "90s")));
     live.signal_at("active-crash-n1", "-INT", &child);
-    assert!(!finish(child).exits(130).err.contains("the fault pause"));
+    assert!(!finish(child).exits(130).err.contains(PAUSE_FAULT));
     live.assert_healed();
 }
 

@@ -11,6 +11,10 @@ use tempfile::TempDir;
 use crate::program::{Ran, TWO_SERVICES, read_json, root, run_in, wrack, write, write_scenario};
 use crate::systems::needs::{Need, lacks};
 
+pub(crate) const OUT_OF_DATE: &str = "out of date";
+
+const REPLACING: &str = "replacing";
+
 const SHORT: &str = "[phases]\nfaults = '1s'\nquiet = '1s'\n[minimum]\noverlapping_pairs = 0\nok_operations = 10\nreads = 0\n";
 const MISSED_SLO: &str = "[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nat_most = '1us'\n";
 
@@ -119,16 +123,16 @@ fn a_change_of_an_imported_module_outdates_a_sweep() {
     write(&project.0, "unrelated.py", "");
     write(&project.0, "starts.log", "");
     project.run("merge first second --out merged").exits(0);
-    assert!(!project.run("gate merged").exits(0).out.contains("out of date"));
+    assert!(!project.run("gate merged").exits(0).out.contains(OUT_OF_DATE));
     project.run("merge first second --out older").exits(0);
     project.edit_plan("older", |provenance| *provenance = Value::Null);
-    project.run("gate older").exits(2).prints("stored no hashes");
+    project.run("gate older").exits(2).prints("stored no hashes").prints(OUT_OF_DATE);
 
     project.edit("store.py", "os.fsync(log)", "pass");
     project.run("gate merged").exits(65).eprints("store.py changed");
     project.run("gate merged --system kv.toml").exits(65).eprints("store.py changed");
     project.run(&format!("{sweep} 1/2 --out first")).exits(64).eprints("store.py changed");
-    project.run(&format!("{sweep} 1/2 --out first --replace")).exits(0).eprints("replacing");
+    project.run(&format!("{sweep} 1/2 --out first --replace")).exits(0).eprints(REPLACING);
     project.run("merge first second --out mixed").exits(65).eprints("another version of store.py");
 }
 
@@ -137,7 +141,7 @@ fn a_bug_in_a_module_of_a_maelstrom_program_is_found_by_the_next_build() {
     let project = Project::of_maelstrom_program();
     let sweep = "sweep calm.toml --system echo.toml --seeds 0..1 --jobs 1 --resume --replace";
     project.run(sweep).exits(0);
-    assert!(!project.run(sweep).exits(0).err.contains("replacing"));
+    assert!(!project.run(sweep).exits(0).err.contains(REPLACING));
     project.edit("lib/answers.py", "return text", "return 'wrong'");
     project.run("gate wrack-sweep").exits(65).eprints("lib/answers.py changed");
     project.run(sweep).exits(1).eprints("lib/answers.py changed");

@@ -126,11 +126,12 @@ fn overload_costs_an_owner_its_lease() {
 fn the_output_names_the_overloaded_node_or_says_that_nodes_are_unlimited() {
     let folder = tempfile::tempdir().unwrap();
     write_scenario(&folder, "unlimited.toml", SURGE);
-    run_in(&folder, &["run", "unlimited.toml"]).exits(0).says("unlimited capacity");
+    let unlimited = "unlimited capacity";
+    run_in(&folder, &["run", "unlimited.toml"]).exits(0).eprints(unlimited);
     write_scenario(&folder, "limited.toml", &format!("{SURGE}{OWNERS}"));
     let ran = run_in(&folder, &["run", "limited.toml"]);
     ran.exits(1).prints("overloaded while clients waited").prints("Retries added to the load");
-    assert!(!ran.err.contains("unlimited capacity"), "{ran}");
+    assert!(!ran.err.contains(unlimited), "{ran}");
     let report =
         std::fs::read_to_string(folder.path().join("wrack-out/limited/reference/0/report.html"))
             .unwrap();

@@ -119,6 +119,7 @@ capacity = [{ target = 'owner-1', service_time = '11ms', peer_service_time = '1u
     let out = inside(&folder, "out");
     let queues = "capacity.0.queue=1,1000";
     let ran = run(&["sweep", &path, "--seeds", "0..7", "--set", queues, "--out", &out]);
-    ran.prints("ended in an error").prints("availability: best with capacity queue 1000");
-    assert!(!ran.out.contains("with capacity queue 1\n"), "{}", ran.out);
+    let with_queue = |length: u32| format!("with capacity queue {length}\n");
+    ran.prints("ended in an error").prints(&format!("availability: best {}", with_queue(1_000)));
+    assert!(!ran.out.contains(&with_queue(1)), "{}", ran.out);
 }

@@ -5,6 +5,8 @@ use std::fs;
 use super::members::{Project, fault};
 use super::needs::{Need, lacks};
 
+const UNEXPLAINED: &str = "does not explain";
+
 const RUN: [&str; 2] = ["run", "./case.toml"];
 const RESULT: &str = "wrack-out/case/reference/0";
 const DAMAGE: &str = "read damaged data of k";
@@ -31,9 +33,7 @@ fn tier_ci_damaged_data_is_an_anomaly_of_every_command() {
     project.change("'append-set'", "'counter'").change("add = ", "increment = ");
     project.change("/add/", "/increment/");
     let told = [DAMAGE, r#": "{\"value\": 1""#, "the last change was increment("];
-    assert!(
-        !project.check(&[&RUN[..], &["-v"]].concat(), 1, &told).out.contains("does not explain")
-    );
+    assert!(!project.check(&[&RUN[..], &["-v"]].concat(), 1, &told).out.contains(UNEXPLAINED));
     assert!(project.read(&format!("{RESULT}/report.html")).contains(DAMAGE));
     project.check(&["check", &format!("{RESULT}/history.jsonl"), "--model", "counter"], 1, &told);
     project.check(&["keep", RESULT, "--out", "kept", "--max-runs", "0"], 0, &[]);
@@ -64,7 +64,11 @@ fn errors_pages_cut_connections_and_missing_values_are_no_damage() {
     if !lacks(&[Need::Namespaces]) {
         let project = project("error,broken-off,page,status,empty,exit");
         project.change("/read/", "/read-or-blank/");
-        project.check(&RUN, 0, &["the system file does not explain", "store exited with code 1"]);
+        project.check(
+            &RUN,
+            0,
+            &[&format!("the system file {UNEXPLAINED}"), "store exited with code 1"],
+        );
     }
 }
 

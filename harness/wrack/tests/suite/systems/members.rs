@@ -10,6 +10,8 @@ use super::time::retry_in_real_time;
 use super::{program, run};
 use crate::program::Ran;
 
+const STORE_LOSES: &str = "store loses";
+
 const RUN: [&str; 2] = ["run", "./case.toml"];
 const RESULT: &str = "wrack-out/case/reference/0";
 
@@ -145,7 +147,7 @@ fn a_lost_disk_has_only_the_files_of_the_description() {
     project.check(
         &[&RUN[..], &["--time", "real", "-v"]].concat(),
         1,
-        &["store loses all its files"],
+        &[&format!("{STORE_LOSES} all its files")],
     );
     let log = project.read(&format!("{RESULT}/members/store.log"));
     assert_eq!(log.matches("starts with ['settings']\n").count(), 2, "{log}");
@@ -161,7 +163,7 @@ fn damage_is_drawn_only_for_members_that_tolerate_it() {
     let project = Project::new("checks", &(cache + swarm));
     project.check(&RUN, 65, &["case.toml:", "add `tolerates = [\"disk-loss\"]`"]);
     let ran = project.change("#", "tolerates = ['disk-loss']").check(&RUN, 0, &["cache loses all"]);
-    assert!(!ran.out.contains("store loses"), "{}", ran.out);
+    assert!(!ran.out.contains(STORE_LOSES), "{}", ran.out);
 }
 
 #[test]

@@ -8,6 +8,9 @@ use super::needs::{Need, lacks};
 use super::time::retry_in_real_time;
 use super::{program, run};
 
+/// Part of the cause of a value that went missing on its way.
+pub(super) const LAST_TRACE: &str = "last trace";
+
 const VERBOSE: &[&str] = &["run", "./case.toml", "-v"];
 const RUN: &[&str] = &["run", "./case.toml"];
 const IN_REAL_TIME: &[&str] = &["run", "./case.toml", "--time", "real", "-v"];
@@ -139,7 +142,8 @@ fn with_a_bound_only_settled_reads_are_judged_unless_more_is_promised() {
 fn a_lost_element_shows_its_trail_and_the_error_at_its_end() {
     let Some(project) = Project::new("drops", "settles_within = '1s'", "") else { return };
     project.change("body = '{value}'", "body = '{\"item\": {value}}'");
-    let cause = ["cause: The last trace of add ", "sent to web at ", ". web logged at "];
+    let cause =
+        [&*format!("cause: The {LAST_TRACE} of add "), "sent to web at ", ". web logged at "];
     let trail = ["⇒ web: POST /k0 {\"item\": ", "web logged: KeyError: 'no stock'"];
     project.check(VERBOSE, 1, &[&cause[..], &trail].concat());
     assert!(project.read(&format!("{RESULT}/report.html")).contains("web logged: KeyError"));

@@ -4,6 +4,7 @@ use wrack_history::FaultKind;
 use wrack_history::duration::SECOND;
 use wrack_history::fault::failpoints::NEW_PLACE;
 use wrack_history::sort::OrderBy;
+use wrack_plain_text::cause::ONLY_TIMING;
 use wrack_plain_text::{cause, fault, text};
 use wrack_runner::fault_profile::FaultProfile;
 use wrack_scenario::system::UPGRADE;
@@ -166,19 +167,18 @@ fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> Vec<String> {
     };
     let is_reset = |at: &usize| context.timeline.run.faults[*at].kind == FaultKind::ConnectionReset;
     let doubt = |doubt| match doubt {
-        _ if has_upgrade(context, &shown.needed) => NEW_VERSION,
+        _ if has_upgrade(context, &shown.needed) => NEW_VERSION.into(),
         // With other timing, resets hit other responses, so the instance always disappears.
-        Doubt::Timing if shown.needed.iter().any(is_reset) => LOST_RESPONSE,
-        Doubt::Timing => {
-            "That fault may only affect timing: this instance disappears when later events are timed differently"
-        }
-        Doubt::Untested => "Wrack did not test whether that fault only affects timing",
+        Doubt::Timing if shown.needed.iter().any(is_reset) => LOST_RESPONSE.into(),
+        Doubt::Timing => format!(
+            "That fault {ONLY_TIMING}: this instance disappears when later events are timed differently"
+        ),
+        Doubt::Untested => "Wrack did not test whether that fault only affects timing".into(),
     };
-    remarks.extend(shown.doubt.map(doubt).map(String::from));
+    remarks.extend(shown.doubt.map(doubt));
     if shown.doubt.is_none() && context.stops(0..=u64::MAX).any(|it| context.is_past_stall(it)) {
-        remarks.push(
-            "That stall was over before these operations began, and may only affect timing".into(),
-        );
+        remarks
+            .push(format!("That stall was over before these operations began, and {ONLY_TIMING}"));
     }
     if context.confirmed.is_crash_enough {
         remarks.push(
@@ -210,9 +210,7 @@ fn earlier(context: &AnomalyContext<'_>, shown: &Shown) -> Option<String> {
         true if has_upgrade(context, near) => {
             format!("This anomaly did not recur without {earlier}. {NEW_VERSION}")
         }
-        true => format!(
-            "This anomaly did not recur without {earlier}, but {they} may only affect timing"
-        ),
+        true => format!("This anomaly did not recur without {earlier}, but {they} {ONLY_TIMING}"),
         false => format!("Wrack did not try a rerun without {earlier}"),
     })
 }

@@ -1,6 +1,7 @@
 //! Systems in which only the leader serves, and faults on one of their ports. The system is `store.py`.
 
 use super::{RESULT, RUN, Shop};
+use crate::systems::monitored::LAST_TRACE;
 use crate::systems::needs::{Need, lacks};
 
 const CLIENT: &str = "[system.client]\nurl = 'http://{address}:8080'\nrefused = [421]\n\
@@ -142,7 +143,9 @@ fn an_element_that_a_promoted_replica_still_has_is_explained_by_two_writers() {
     let Some(shop) = promoted_replica("append-set", client) else { return };
     let parts = ["and still had it at", "both accepted writes to", "Triggered by promote F1"];
     let output = shop.expect(RUN, 1, &parts);
-    assert!(!output.contains("last trace") && !output.contains("timing"), "{output}");
+    let timing = "timing";
+    assert!(wrack_plain_text::cause::ONLY_TIMING.contains(timing));
+    assert!(!output.contains(LAST_TRACE) && !output.contains(timing), "{output}");
 }
 
 #[test]

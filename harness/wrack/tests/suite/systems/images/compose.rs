@@ -3,6 +3,7 @@
 use super::super::needs::{Need, lacks};
 use super::super::retry_unknown;
 use super::{CRASH, Project, RESULT, SCENARIO, SYSTEM, of_store};
+use crate::shrink::ANOTHER_RUN;
 
 /// The job and the worker each fail once. The health check sees what the entry script has done.
 const COMPOSE: &str = r#"x-tool: &tool
@@ -81,7 +82,7 @@ fn tier_ci_a_kept_run_of_services_repeats_for_another_user_in_another_folder() {
     one.write("system.toml", &(one.read("system.toml") + more));
     other.write("system.toml", &one.read("system.toml"));
     one.run(&[]).exits(1);
-    assert!(!one.wrack(&["replay", RESULT]).out.contains("not the run of the result"));
+    assert!(!one.wrack(&["replay", RESULT]).out.contains(ANOTHER_RUN));
     one.wrack(&["keep", RESULT, "--out", "kept", "--max-runs", "0"]).exits(0);
     other.write("kept/001-faults.toml", &one.read("kept/001-faults.toml"));
     let [first, second] = [one, other].map(|project| {

@@ -131,9 +131,12 @@ fn archives_and_engines_give_their_images() {
         r#"echo "$@" >>calls
         case $1 in image) echo 1234 ;; build) echo 5678 >"$3" ;; save) cp saved.tar "$3" ;; esac"#,
     );
-    project.check_arrival("image = '127.0.0.1:1/store'").eprints("copying it from podman");
+    let copying = "copying";
+    project
+        .check_arrival("image = '127.0.0.1:1/store'")
+        .eprints(&format!("{copying} it from podman"));
     project.check_arrival(build).eprints("building with podman");
-    assert!(!project.attempt(build).err.contains("copying"));
+    assert!(!project.attempt(build).err.contains(copying));
     let calls = project.read("calls");
     assert!(calls.contains("--target test --build-arg MODE=a b /"), "{calls}");
     assert!(calls.contains("image.tar 1234\n") && calls.contains("image.tar 5678\n"), "{calls}");

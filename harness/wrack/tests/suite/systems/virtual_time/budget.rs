@@ -41,7 +41,11 @@ fn only_a_new_finding_costs_a_cold_start_and_records_do_not_show_which() {
         return;
     }
     let folder = &corrupting("pass");
-    sweep(folder, "--seeds 0..2 --out first", "explained: faults, seed 0");
+    let found = "found: ";
+    let cause = "cause: ";
+    sweep(folder, "--seeds 0..2 --out first", "explained: faults, seed 0")
+        .eprints(found)
+        .prints(cause);
     assert_eq!(read(folder, "starts").len(), 2, "one for the snapshot, and one for seed 0");
 
     let ran = sweep(
@@ -49,7 +53,7 @@ fn only_a_new_finding_costs_a_cold_start_and_records_do_not_show_which() {
         "--seeds 0..2 --until-found --skip first --out second",
         "(skipped) in 2 of 2 seeds",
     );
-    assert!(!ran.err.contains("found: ") && !ran.out.contains("cause: "), "{}{}", ran.err, ran.out);
+    assert!(!ran.err.contains(found) && !ran.out.contains(cause), "{}{}", ran.err, ran.out);
     assert_eq!(read(folder, "starts").len(), 1);
     assert_eq!(read(folder, "first/runs.jsonl"), read(folder, "second/runs.jsonl"));
 

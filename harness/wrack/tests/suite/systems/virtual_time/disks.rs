@@ -51,9 +51,10 @@ fn the_losses_that_a_member_came_upon_are_named_before_later_ones() {
         def write():\n for name in ['spool/mark', *'abcdef']: open(name, 'w').write('1')\n\
         threading.Timer(1, write).start()\n";
     let store = program.to_owned() + &store_in_python().replace(SYNC, "");
-    let ran = check(of_python(&store, &without_luck()).path(), &RUN, 1, "written to log");
+    let written_to = |file: &str| format!("written to {file} ");
+    let ran = check(of_python(&store, &without_luck()).path(), &RUN, 1, &written_to("log"));
     assert!(ran.out.contains("lost the creation of spool/mark"), "{}", ran.out);
-    assert!(!ran.out.contains("written to c "), "{}", ran.out);
+    assert!(!ran.out.contains(&written_to("c")), "{}", ran.out);
 }
 
 #[test]

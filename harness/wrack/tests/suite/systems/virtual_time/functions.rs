@@ -182,7 +182,7 @@ fn rust_has_the_functions_of_its_own_crate() {
     let folder = beside_store("{here}/store", ("store.rs", IN_RUST), &at("function:Log::write"));
     build(&folder, "rustc -g store.rs");
     let said = sweep(&folder, "--seeds 0..1 --out s", 0, "the crates store)");
-    assert!(!said.contains("had no effect"), "{said}");
+    assert_eq!(json(&folder, "s/runs.jsonl")["faults"]["failpoint"], true, "{said}");
     check_names(&folder, 4, 1);
 }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::{Need, check, lacks, project, store};
+use crate::many_runs::provenance::OUT_OF_DATE;
 
 fn system(bug: &str) -> String {
     store(&format!("{{here}}/store {bug}"))
@@ -127,7 +128,7 @@ fn the_gate_of_a_sweep_says_what_that_has_not_tested() {
     for words in [&["gate", "wrack-sweep"][..], &["gate", "wrack-sweep", "--system", "system.toml"]]
     {
         let ran = check(folder, words, 0, "to try all themes");
-        assert!(ran.out.contains("only crash") && !ran.out.contains("out of date"), "{}", ran.out);
+        assert!(ran.out.contains("only crash") && !ran.out.contains(OUT_OF_DATE), "{}", ran.out);
         let report = fs::read_to_string(folder.join("wrack-gate/gate.json")).unwrap();
         assert!(report.contains("\"path\": \"system.toml\""), "{report}");
     }

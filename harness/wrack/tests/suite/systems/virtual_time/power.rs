@@ -32,7 +32,11 @@ fn each_kind_of_change_is_taken_back_unless_a_sync_covers_it() {
     for (model, left) in [("", left.into()), (POSIX, left.replace(" synced=new", ""))] {
         let folder = of_python(&program, &(without_luck() + model));
         let ran = check(folder.path(), &RUN, 0, "valid");
-        assert!(log(&folder).contains(&left) && !ran.out.contains("took"), "{}", log(&folder));
+        let log = log(&folder);
+        assert!(log.contains(&left), "{log}");
+        // A valid run lists its losses only in the log.
+        let loss = "never synced";
+        assert!(log.contains(loss) && !ran.out.contains(loss), "{log}{ran}");
     }
 }
 

@@ -3,9 +3,13 @@
 use std::fs;
 
 use tempfile::TempDir;
+use wrack_plain_text::cause::ONLY_TIMING;
 
 use super::super::needs::{Need, lacks};
 use super::{RESULT, RUN, check, project};
+use crate::systems::monitored::LAST_TRACE;
+
+const SAME_REQUEST: &str = "the same request";
 
 const SYSTEM: &str = "[system]
 time = 'virtual'
@@ -45,9 +49,10 @@ fn a_duplicated_increment_shows_both_requests() {
         return;
     }
     let folder = counter(RESETS);
-    let ran = check(folder.path(), &RUN, 1, "db received the same request 2 times: POST /k0/");
+    let ran =
+        check(folder.path(), &RUN, 1, &format!("db received {SAME_REQUEST} 2 times: POST /k0/"));
     assert_eq!(ran.out.matches("web sent the request to db at").count(), 2, "{}", ran.out);
-    assert!(!ran.out.contains("only affect timing"), "{}", ran.out);
+    assert!(!ran.out.contains(ONLY_TIMING), "{}", ran.out);
 
     // Clients are mostly idle here, and every reset must count anyway.
     let read = |file| fs::read_to_string(folder.path().join(RESULT).join(file)).unwrap();
@@ -68,11 +73,7 @@ fn tier_ci_a_retry_is_not_blamed_for_an_excess_that_needs_no_fault() {
         .replace("% totals[key]", "% (totals[key] + 100 * (totals[key] > 10))");
     fs::write(folder.path().join("store.py"), miscounting).unwrap();
     let ran = check(folder.path(), &RUN, 1, "without faults");
-    assert!(
-        !ran.out.contains("the same request") && !ran.out.contains("last trace"),
-        "{}",
-        ran.out
-    );
+    assert!(!ran.out.contains(SAME_REQUEST) && !ran.out.contains(LAST_TRACE), "{}", ran.out);
 }
 
 #[test]
@@ -83,10 +84,10 @@ fn tier_all_a_duplicate_does_not_shrink_to_a_loss() {
     let folder = counter(&format!(
         "{RESETS}, {{ kind = 'crash', target = 'db', at = '2s', for = '100ms' }}"
     ));
-    check(folder.path(), &[&RUN[..], &["-v"]].concat(), 1, "Counter too high")
-        .prints("Counter too low");
+    let too_low = "Counter too low";
+    check(folder.path(), &[&RUN[..], &["-v"]].concat(), 1, "Counter too high").prints(too_low);
     let shrunk = check(folder.path(), &["shrink", RESULT], 0, "Counter too high");
-    assert!(!shrunk.out.contains("Counter too low"), "{}", shrunk.out);
+    assert!(!shrunk.out.contains(too_low), "{}", shrunk.out);
 }
 
 #[test]

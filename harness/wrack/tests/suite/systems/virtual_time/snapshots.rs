@@ -14,6 +14,10 @@ use super::stacks::build;
 use super::{of_python, project, store, store_in_python};
 use crate::program::{root, wrack};
 
+const CONTINUED: &str = "continued";
+const NO_SNAPSHOT: &str = "had no snapshot";
+const SKIPPED: &str = "skipped";
+
 const SWARM: &str =
     "[swarm]\nfaults = [\"crash\", \"power-failure\"]\nabsent = \"0%\"\ntimes = 1\n";
 
@@ -33,9 +37,9 @@ fn sweep(folder: &Path, system: &str, megabytes: &str, more: &[&str]) -> (Vec<St
 pub(super) fn compare(folder: &TempDir, system: &str, told: &str) {
     let seeds = ["--seeds", "0..2", "--jobs", "1"];
     let [with, without] = ["2000", "0"].map(|memory| sweep(folder.path(), system, memory, &seeds));
-    assert!(with.1.contains(told) && !without.1.contains("had no snapshot"), "{}", with.1);
-    assert!(!told.contains("continued") || !with.1.contains("had no snapshot"), "{}", with.1);
-    assert!(!without.1.contains("continued from"), "{}", without.1);
+    assert!(with.1.contains(told) && !without.1.contains(NO_SNAPSHOT), "{}", with.1);
+    assert!(!told.contains(CONTINUED) || !with.1.contains(NO_SNAPSHOT), "{}", with.1);
+    assert!(!without.1.contains(CONTINUED), "{}", without.1);
     assert!(with.0.len() == 2 && with.0.iter().all(|line| line.contains("trace_hash")));
     assert_eq!(with.0, without.0, "{system}");
 }
@@ -117,7 +121,7 @@ fn tier_ci_runs_with_other_faults_continue_from_their_shared_beginning() {
     // The third one takes a snapshot before 1.5 s, the sixth one a further one, and the last one fits neither.
     let endings = [late(1_600), late(1_550), twice(2_800), late(1_700), twice(2_850), twice(2_900)];
     let told = compare_endings(&folder, &[&endings[..], &[twice(2_950), late(600)]].concat());
-    assert!(told.contains("runs skipped a shared beginning"), "{told}");
+    assert!(told.contains(&format!("runs {SKIPPED} a shared beginning")), "{told}");
 }
 
 #[test]
@@ -132,9 +136,9 @@ fn tier_ci_runs_continue_from_the_start_if_their_shared_beginning_cannot_be_save
     fs::write(path, python.replace("sum(range(", with_several_keys)).unwrap();
     let endings = [1_600, 1_550, 1_700, 1_650].map(|ms| fault_at("power-failure", ms));
     let told = compare_endings(&folder, &endings);
-    let why = "a shared beginning had no snapshot: python3 has /dev/pts/ptmx open";
-    assert!(told.contains(why) && told.contains("runs continued from"), "{told}");
-    assert!(!told.contains("skipped") && !told.contains("runs had no snapshot"), "{told}");
+    let why = format!("a shared beginning {NO_SNAPSHOT}: python3 has /dev/pts/ptmx open");
+    assert!(told.contains(&why) && told.contains(&format!("runs {CONTINUED} from")), "{told}");
+    assert!(!told.contains(SKIPPED) && !told.contains(&format!("runs {NO_SNAPSHOT}")), "{told}");
 }
 
 #[test]
@@ -157,7 +161,7 @@ fn tier_ci_runs_with_other_operations_continue_from_their_shared_beginning() {
     let without = |gap: Range<u64>| (0..70).filter(|it| !gap.contains(it)).map(operation).collect();
     let told =
         compare_endings(&folder, &[50..53, 60..70, 52..60, 50..70, 0..0, 51..52].map(without));
-    assert!(told.contains("runs skipped a shared beginning"), "{told}");
+    assert!(told.contains(&format!("runs {SKIPPED} a shared beginning")), "{told}");
 }
 
 #[test]

@@ -7,6 +7,8 @@ use tempfile::TempDir;
 use super::{Need, RUN, check, fault, lacks, project};
 use crate::program::Ran;
 
+const STILL_REFUSED: &str = "still refused";
+
 const REQUESTS: &str = "url = 'http://{address}:8080'\nadd = { request = 'PUT /{key}/{value}' }\n\
                         read = { request = 'GET /{key}', value = 'all' }";
 
@@ -83,19 +85,20 @@ fn tier_ci_a_function_that_never_works_again_on_a_key_is_an_anomaly() {
     let Some(case) = Case::crashed("shard") else { return };
     case.run(1, "read on k0 kept failing");
     case.change("shard", "frozen").run(1, "add on k").prints("status 500");
-    case.change("url =", "refused = [500]\nurl =").run(0, "was still refused at 3");
+    case.change("url =", "refused = [500]\nurl =").run(0, &format!("was {STILL_REFUSED} at 3"));
 }
 
 #[test]
 fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() {
     let Some(case) = Case::crashed("stumbles") else { return };
-    case.run(0, "finding: n1 exited with code 1");
+    let finding = "finding";
+    case.run(0, &format!("{finding}: n1 exited with code 1"));
     // The sweep stops before its second seed, so it is inconclusive.
-    case.sweep(2, "finding 1: a member exits with code 1, KeyError")
+    case.sweep(2, &format!("{finding} 1: a member exits with code 1, KeyError"))
         .prints("| KeyError: 'half an entry'")
-        .prints("stopped at a finding");
+        .prints(&format!("stopped at a {finding}"));
     assert!(
-        !case.with("exits = 'accepted'").sweep(0, "valid in 2 of 2 seeds").out.contains("finding")
+        !case.with("exits = 'accepted'").sweep(0, "valid in 2 of 2 seeds").out.contains(finding)
     );
     case.change("accepted", "forbidden").run(1, "which its `exits` setting forbids");
 }
@@ -175,5 +178,6 @@ fn a_cas_that_a_client_program_fails_is_no_outage() {
     case.change("append-set", "register")
         .change("rate =", "mix = { read = 1, write = 1, cas = 1 }\nrate =");
     let ran = case.run(0, "liveness");
-    assert!(!ran.out.contains(" 0 fail") && !ran.out.contains("still refused"), "{}", ran.out);
+    let (before, _) = ran.out.split_once(" failed, ").expect(&ran.out);
+    assert!(!before.ends_with(" 0") && !ran.out.contains(STILL_REFUSED), "{}", ran.out);
 }

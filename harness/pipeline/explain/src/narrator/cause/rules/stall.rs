@@ -1,6 +1,7 @@
 //! The rule for a race that the stall of a thread has opened.
 
 use wrack_history::event::{Stall, StallPoint};
+use wrack_plain_text::cause::ONLY_TIMING;
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{moment, short_duration};
 
@@ -47,9 +48,9 @@ pub fn race(context: &AnomalyContext<'_>) -> Option<Explanation> {
 pub fn add_needed(context: &AnomalyContext<'_>, mut other: Explanation) -> Explanation {
     let Some(NeededStall { logged, last_ns }) = context.stall else { return other };
     let (place, mut own) = of_scheduler(context, logged, Some(Seen::Nothing));
-    own.remarks.extend(last_ns.map(|ns| {
-        format!("It also needs the stall at {}, which may only affect timing", moment(ns))
-    }));
+    own.remarks.extend(
+        last_ns.map(|ns| format!("It also needs the stall at {}, which {ONLY_TIMING}", moment(ns))),
+    );
     let stalled = format!("a thread of {} stalled {place}", context.name(logged.node));
     own.summary = Some(match other.summary.take() {
         _ if logged.is_contended() => format!("A race in memory: {stalled}"),

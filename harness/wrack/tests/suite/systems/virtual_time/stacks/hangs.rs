@@ -6,6 +6,8 @@ use super::super::{RUN, check, project, store, store_in_python};
 use crate::causes::cause_in;
 use crate::systems::needs::{Need, lacks};
 
+const OF_DB: &str = "of db";
+
 /// The cause of a hang of a proxy or of the store behind it. The store runs some code once, during the run.
 fn cause(proxy_mode: &str, code_in_store: &str) -> String {
     let kinds = "[system.kinds.db]\nnodes = 1\ncommand = 'python3 -S {here}/store.py'\nready = 'tcp://db:8080'\n\
@@ -28,7 +30,7 @@ fn tier_ci_a_hang_in_an_event_loop_shows_no_thread_of_a_healthy_store() {
         [("awaits", "in an asynchronous task"), ("blocks", "1 thread of web stuck in serve")]
     {
         let cause = cause(mode, "threading.Event().wait()");
-        assert!(cause.contains(expected) && !cause.contains("of db"), "{cause}");
+        assert!(cause.contains(expected) && !cause.contains(OF_DB), "{cause}");
     }
 }
 
@@ -38,7 +40,7 @@ fn a_hang_behind_a_proxy_shows_the_threads_of_the_store() {
         return;
     }
     let cause = cause("works", "lock.acquire()");
-    for part in ["of db stuck in Handler.do_GET", "db received a request from web"] {
+    for part in [&*format!("{OF_DB} stuck in Handler.do_GET"), "db received a request from web"] {
         assert!(cause.contains(part), "{cause}");
     }
 }
