@@ -11,6 +11,7 @@ use crate::program::Ran;
 static REFUSAL: LazyLock<Option<String>> = LazyLock::new(refusal_of_namespaces);
 
 /// What a test needs of the machine.
+#[derive(PartialEq)]
 pub enum Need {
     Namespaces,
     /// Linked statically, and gosu.
@@ -42,8 +43,22 @@ pub enum Need {
 }
 
 impl Need {
+    /// Whether this build of Wrack can talk to the program.
+    fn has_client(&self) -> bool {
+        let clients = [
+            (Self::MariaDb, cfg!(feature = "mysql")),
+            (Self::OpenSsl, cfg!(feature = "tls")),
+            (Self::PostgreSql, cfg!(feature = "postgresql")),
+            (Self::Redis, cfg!(feature = "redis")),
+        ];
+        clients.iter().all(|(need, is_built)| need != self || *is_built)
+    }
+
     /// Why this machine does not meet the need, if it does not.
     fn missing(&self) -> Option<String> {
+        if !self.has_client() {
+            return Some("build with --features clients".into());
+        }
         let is_there = |path: &str| packaged(path).is_some();
         let (is_there, package) = match self {
             Self::Namespaces => return REFUSAL.clone(),
