@@ -16,7 +16,7 @@ use crate::node::unless;
 use crate::{Address, Call, Lock, MILLISECOND, Message, Node};
 
 /// How long a call waits for its answer, before it gives up or asks again.
-const ANSWER_NS: u64 = 300 * MILLISECOND;
+pub const ANSWER_NS: u64 = 300 * MILLISECOND;
 /// A timeout covers this many round trips, because the receiver may make calls itself.
 const ROUND_TRIPS: u64 = 3;
 /// The number of calls of one kind to one node that are repeated at a time.
@@ -77,7 +77,8 @@ impl Node {
     }
 
     /// As [`call_within`](Self::call_within), but a timeout returns the future of the late answer. That future misses
-    /// the answer unless it is polled at each event from then on.
+    /// the answer unless it is polled at each event from then on, so await it or spawn it in a
+    /// [`Background`](crate::Background) at once.
     #[doc(hidden)]
     pub async fn call_or_late<C: Call>(
         &self,

@@ -54,6 +54,7 @@
 //! ```
 
 mod answers;
+mod background;
 pub mod broker;
 pub mod cache;
 mod calling;
@@ -74,6 +75,8 @@ mod table;
 mod tasks;
 
 pub use answers::Answers;
+#[doc(hidden)]
+pub use background::Background;
 pub use durable::{Durable, GroupCommit, State, Turn, recover};
 pub use lock::{Lock, Locked};
 pub use machine::{DONE, Machine};

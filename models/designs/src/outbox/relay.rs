@@ -3,13 +3,9 @@
 //! After a timeout the relay goes on polling, but still acts on the answer if it arrives. Otherwise a
 //! broker that is slightly slower than the timeout would get the same rows for ever.
 
-use std::cell::{Cell, RefCell};
-use std::collections::VecDeque;
-use std::future::poll_fn;
-use std::pin::pin;
+use std::cell::Cell;
 
-use wrack_design_kit::declare::Task;
-use wrack_design_kit::{Node, join};
+use wrack_design_kit::{Background, Node, join};
 
 use super::{BROKER, Claim, Connect, Event, Fail, Mark, ORDERS, Publish, RELAYS, Rules, Variant};
 
@@ -45,22 +41,12 @@ pub(super) async fn run(node: &Node, rules: Rules) {
 }
 
 async fn relay(node: &Node, rules: Rules) {
-    let late = RefCell::new(VecDeque::new());
-    let mut polling = pin!(poll_outbox(node, rules, &late));
-    poll_fn(|context| {
-        let polled = polling.as_mut().poll(context);
-        let mut late = late.borrow_mut();
-        if !late.is_empty() {
-            late.retain_mut(|task| task.as_mut().poll(context).is_pending());
-            late.truncate(LATE_CALLS_MAX);
-        }
-        polled
-    })
-    .await;
+    let background = Background::new(LATE_CALLS_MAX);
+    background.run_beside(poll_outbox(node, rules, &background)).await;
 }
 
-/// Polls for ever. The work that waits for a late answer goes to the front of `late`.
-async fn poll_outbox<'a>(node: &'a Node, rules: Rules, late: &RefCell<VecDeque<Task<'a>>>) {
+/// Polls for ever. After a timeout, a background task waits for the late answer.
+async fn poll_outbox<'a>(node: &'a Node, rules: Rules, background: &Background<'a>) {
     let place = i64::from(node.id().0 - node.all(RELAYS)[0].0);
     let mut was_active = None;
     loop {
@@ -83,15 +69,16 @@ async fn poll_outbox<'a>(node: &'a Node, rules: Rules, late: &RefCell<VecDeque<T
                 if scale.is_some() && !events.is_empty() {
                     node.touched(SCALE, events.len() as u64);
                 }
-                if let Some(rest) = publish(node, events, rules).await {
-                    late.borrow_mut().push_front(rest);
+                if let Some(mark_when_confirmed) = publish(node, events, rules).await {
+                    background.spawn(mark_when_confirmed);
                 }
             }
-            Err(events) => late.borrow_mut().push_front(Box::pin(async move {
-                if let Some(rest) = publish(node, events.await, rules).await {
-                    rest.await;
+            Err(late_answer) => background.spawn(async move {
+                let events = late_answer.await;
+                if let Some(mark_when_confirmed) = publish(node, events, rules).await {
+                    mark_when_confirmed.await;
                 }
-            })),
+            }),
         }
     }
 }
@@ -99,7 +86,11 @@ async fn poll_outbox<'a>(node: &'a Node, rules: Rules, late: &RefCell<VecDeque<T
 /// Publishes first, and marks afterwards. If the relay stops in between, the next one publishes the rows again.
 ///
 /// After a timeout, returns the work that is left to do if the broker confirms late.
-async fn publish(node: &Node, events: Vec<Event>, rules: Rules) -> Option<Task<'_>> {
+async fn publish(
+    node: &Node,
+    events: Vec<Event>,
+    rules: Rules,
+) -> Option<impl Future<Output = ()>> {
     if events.is_empty() {
         return None;
     }
@@ -120,10 +111,10 @@ async fn publish(node: &Node, events: Vec<Event>, rules: Rules) -> Option<Task<'
     if rules.attempts > 0 || rules.backoff.is_some() {
         node.tell(ORDERS, &Fail { rows: rows.clone() });
     }
-    Some(Box::pin(async move {
+    Some(async move {
         confirmation.await;
         mark(node, rows);
-    }))
+    })
 }
 
 fn mark(node: &Node, rows: Vec<u64>) {
