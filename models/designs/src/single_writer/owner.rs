@@ -89,20 +89,18 @@ pub(super) async fn run(node: &Node, rules: Rules) {
     let journal: Vec<_> = recover(node).into_iter().map(|record: Record| record.command).collect();
     let operations = journal.iter().map(|request| request.tag.operation()).collect();
     node.note(Fact::Recovered { operations });
-    let (bid, holder, unsynced, is_owner, ownership, changes, confirming) = Default::default();
-    let unfinished = RefCell::new(journal);
     let owner = Owner {
         node,
         rules,
-        bid,
-        holder,
-        unsynced,
-        unfinished,
-        is_owner,
+        bid: Cell::default(),
+        holder: Cell::new(None),
+        unsynced: RefCell::default(),
+        unfinished: RefCell::new(journal),
+        is_owner: Cell::new(false),
         is_stopping: Cell::new(false),
-        ownership,
-        changes,
-        confirming,
+        ownership: RefCell::default(),
+        changes: Changes::default(),
+        confirming: Lock::default(),
     };
     join!(
         // This comes first: after a pause, the lease may have expired long ago.
@@ -166,8 +164,10 @@ impl Owner<'_> {
 
     /// Counts the lease from when the bid was sent, on the monotonic clock, less the guard.
     async fn take(&self, Granted { bid: number, sent_ns, epoch }: Granted) -> Option<()> {
-        let (Rules { lease, guard, .. }, now_ns) = (self.rules, self.node.now());
-        let (bid, until_ns) = (self.bid.get(), sent_ns + lease - guard.min(lease / 2));
+        let Rules { lease, guard, .. } = self.rules;
+        let now_ns = self.node.now();
+        let bid = self.bid.get();
+        let until_ns = sent_ns + lease - guard.min(lease / 2);
         if !self.is_stopping.get() && number == bid.number && until_ns > bid.until_ns.max(now_ns) {
             self.bid.set(Bid { number, epoch, renew_ns: now_ns + lease / 3, until_ns });
             // The timer makes the node notice the end of the lease.
@@ -267,19 +267,20 @@ impl Owner<'_> {
             return Some(Reply::Redirect(self.holder.get()));
         }
         let is_owner = || self.is_owner.get();
-        let (node, deposed) = (self.node, &self.changes.deposed);
-        match (is_owner(), is_read(&request.function), self.holder.get()) {
-            (false, false, None) => Some(Reply::Unknown("no owner is known".into())),
-            (false, _, holder) => Some(Reply::Redirect(holder)),
-            (true, true, _) => {
-                let reply = deposed.during(node, is_owner, pin!(self.read(&request))).await;
-                Some(reply.flatten().unwrap_or(Reply::Redirect(None)))
+        if !is_owner() {
+            let holder = self.holder.get();
+            if holder.is_none() && !is_read(&request.function) {
+                return Some(Reply::Unknown("no owner is known".into()));
             }
-            (true, false, _) => {
-                let reply = deposed.during(node, is_owner, pin!(self.change(request))).await;
-                reply.unwrap_or(Some(Reply::Unknown("the owner lost its ownership".into())))
-            }
+            return Some(Reply::Redirect(holder));
         }
+        let deposed = &self.changes.deposed;
+        if is_read(&request.function) {
+            let reply = deposed.during(self.node, is_owner, pin!(self.read(&request))).await;
+            return Some(reply.flatten().unwrap_or(Reply::Redirect(None)));
+        }
+        let reply = deposed.during(self.node, is_owner, pin!(self.change(request))).await;
+        reply.unwrap_or(Some(Reply::Unknown("the owner lost its ownership".into())))
     }
 
     async fn read(&self, request: &Request) -> Option<Reply> {
