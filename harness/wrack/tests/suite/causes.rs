@@ -132,6 +132,42 @@ fn with_only(case: Case<'_>, run: &Run, stays: impl Fn(&ResolvedFault) -> bool) 
     Case { scenario: &scenario, ..case }.run(run.seed)
 }
 
+// A cause stores its claims only as text, so `check_faults` recognises them by these phrases.
+// Rewording a phrase changes the golden file, and then the next test fails.
+const ONLY_WITH: &str = "only with";
+const SPARED_NODES: &str = "also hit";
+const NO_SINGLE_FAULT: &str = "No single fault";
+const HAPPENS_ANYWAY: &str = "also happens without faults";
+const VIOLATED_ANYWAY: &str = "also violated without faults";
+/// The backtick ends the name of a failpoint.
+const STOP_VERBS: [&str; 4] = ["crashed", "paused", "cut off", "`"];
+
+#[test]
+fn the_golden_causes_use_each_phrase_that_selects_a_check() {
+    let page = include_str!("../golden/causes.md");
+    // The first column describes the variant, and is not part of the cause.
+    let causes = String::from_iter(page.lines().filter_map(|row| row.split(" | ").nth(1)));
+    for claim in [ONLY_WITH, SPARED_NODES, NO_SINGLE_FAULT, HAPPENS_ANYWAY, VIOLATED_ANYWAY] {
+        assert!(causes.contains(claim), "no cause says {claim:?}");
+    }
+    for verb in STOP_VERBS {
+        assert!(causes.contains(&format!("{verb} at ")), "no cause says {verb:?}");
+    }
+    assert!(stop_times_ns(&causes).len() > 20);
+}
+
+/// The times of all phrases such as `crashed at 1.500 s`.
+fn stop_times_ns(text: &str) -> Vec<u64> {
+    let mut times_ns = Vec::new();
+    for verb in STOP_VERBS {
+        for rest in text.split(&format!("{verb} at ")).skip(1) {
+            let seconds = rest.split_once(" s").and_then(|(time, _)| time.parse::<f64>().ok());
+            times_ns.extend(seconds.map(|seconds| (seconds * 1e9) as u64));
+        }
+    }
+    times_ns
+}
+
 /// Checks what the cause of the first anomaly says about faults, with runs of its own. Returns how many it names.
 fn check_faults(case: Case<'_>, run: &Run) -> usize {
     let first = summary::first_anomaly(run).unwrap();
@@ -142,43 +178,32 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
     let named = Vec::from_iter(why.faults.iter().map(|number| &run.faults[*number as usize - 1]));
     for fault in &named {
         assert!(
-            text.contains(&wrack_plain_text::fault::in_time(fault)) || text.contains("also hit"),
+            text.contains(&wrack_plain_text::fault::in_time(fault)) || text.contains(SPARED_NODES),
             "{said}"
         );
-        if text.contains("only with") && !text.contains("also hit") {
+        if text.contains(ONLY_WITH) && !text.contains(SPARED_NODES) {
             let without = with_only(case, run, |other| other != *fault);
             assert!(without.anomalies().all(|one| one.code != first.code), "{said}");
         }
         let earlier = with_only(case, run, |other| other.injected_ns < fault.injected_ns);
         assert!(!has_it(&earlier), "the harm was done before {fault:?}: {said}");
-        if !text.contains("No single fault") {
+        if !text.contains(NO_SINGLE_FAULT) {
             assert!(
                 !has_it(&with_only(case, run, |other| other != *fault)),
                 "it does not need {fault:?}: {said}"
             );
         }
     }
-    if ["also happens without faults", "also violated without faults"]
-        .iter()
-        .any(|it| text.contains(it))
-    {
+    if text.contains(HAPPENS_ANYWAY) || text.contains(VIOLATED_ANYWAY) {
         let calm = with_only(case, run, |_| false);
         assert!(calm.anomalies().any(|one| one.code == first.code), "{said}");
     }
     // Each stop of the story lies within a fault of the last sentence.
-    for (before, after) in text.match_indices(" s").map(|(at, _)| text.split_at(at)) {
-        let Some((words, time)) = before.rsplit_once(" at ") else { continue };
-        let is_stop =
-            ["crashed", "paused", "cut off", "`"].iter().any(|verb| words.ends_with(verb));
-        let Some(ns) = time.parse::<f64>().ok().filter(|_| is_stop && !words.ends_with(" `"))
-        else {
-            continue;
-        };
-        let ns = (ns * 1e9) as u64;
+    for ns in stop_times_ns(&text) {
         let covers = |fault: &&ResolvedFault| {
             fault.injected_ns <= Some(ns + 1_000_000) && ns <= fault.healed_ns.unwrap_or(u64::MAX)
         };
-        assert!(named.iter().any(covers), "no named fault at {time}{after}: {said}");
+        assert!(named.iter().any(covers), "no named fault at {ns} ns: {said}");
     }
     named.len()
 }

@@ -82,6 +82,8 @@ fn a_file_takes_precedence_over_a_built_in_scenario() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path();
     let prints = |contains: &str| check(path, &["run", NAME, "--format", "json"], 0, contains);
+    let built_in = "\nraft/leader-isolated ";
+    check(path, &["list", "scenarios"], 0, built_in);
     std::fs::create_dir_all(path.join("scenarios/raft")).unwrap();
     short_scenario(&path.join("scenarios/raft"), "leader-isolated", &[]);
     prints(
@@ -93,7 +95,7 @@ fn a_file_takes_precedence_over_a_built_in_scenario() {
     check(path, &["run", "raft"], 0, "using raft instead of the built-in raft");
     let listed = check(path, &["list", "scenarios"], 0, "A short one (reference → valid)");
     listed.prints("\nscenarios/raft/leader-isolated.toml ");
-    assert!(!listed.out.contains("\nraft/leader-isolated "), "{}", listed.out);
+    assert!(!listed.out.contains(built_in), "{}", listed.out);
     // A folder without scenarios does not hide the built-in family of the same name.
     std::fs::create_dir(path.join("retries")).unwrap();
     std::fs::write(path.join("retries/Cargo.toml"), "[package]").unwrap();

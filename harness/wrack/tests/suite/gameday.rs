@@ -53,12 +53,13 @@ fn tier_ci_the_example_day_is_planned_run_and_written_up() {
     go("postmortem", &first).exits(74).eprints("run the day first: `wrack gameday run");
     let day = go("run", &first);
     day.exits(0).prints("seen: fencing violated, in 3 of 3 seeds");
+    let report = std::fs::read_to_string(format!("{first}/report.html")).unwrap();
     for hidden in ["cut off", "leader-isolated", "stale_local_read", "linearizable"] {
+        assert!(report.contains(hidden), "{hidden} is not in the report");
         assert!(!day.out.contains(hidden), "{hidden} is in {}", day.out);
     }
     let next = format!("next    wrack gameday postmortem {example} --out {first}\n");
     assert!(day.out.ends_with(&next), "{}", day.out);
-    let report = std::fs::read_to_string(format!("{first}/report.html")).unwrap();
     assert!(report.contains(&format!("wrack gameday postmortem {example} --out FOLDER")));
     let after = go("postmortem", &first);
     after.exits(0);

@@ -73,7 +73,9 @@ fn tier_all_the_test_of_a_new_project_finds_its_bug_and_passes_once_it_is_fixed(
     let searched = cargo(&["wrack", "sweep", "my-check", "--seeds", "0..40"], &project);
     assert_eq!(searched.code, 0, "{}{}", searched.out, searched.err);
     // The command line uses the libraries that the tests have built.
-    assert!(!searched.err.contains("Compiling wrack-checkers"), "{}", searched.err);
+    let library = "wrack-checkers";
+    assert!(std::fs::read_to_string(project.join("Cargo.lock")).unwrap().contains(library));
+    assert!(!searched.err.contains(&format!("Compiling {library}")), "{}", searched.err);
     let explained = cargo(&["wrack", "explain", "my-check"], &project);
     let title = "Orders that send one mail each";
     assert!(explained.out.contains(title), "{}{}", explained.out, explained.err);

@@ -89,7 +89,9 @@ fn a_level_of_elle_is_judged_as_itself_or_refused_with_a_stronger_one() {
     run(&["verify-certificate", proof, &format!("{DATA}/rw-write-skew-t0.jsonl")]).exits(0);
     let (refused, unknown) = (late("update-serializable"), late("strong-serializabel"));
     refused.exits(64).eprints("stronger level serializable");
-    assert!(unknown.code == 64 && !unknown.err.contains("tip"), "{}", unknown.err);
+    let tip = "tip";
+    run(&["check", path, "--consistenc"]).exits(64).eprints(tip);
+    assert!(unknown.code == 64 && !unknown.err.contains(tip), "{}", unknown.err);
 }
 
 #[test]

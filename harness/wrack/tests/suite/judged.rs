@@ -105,8 +105,8 @@ fn too_few_operations_for_a_violation_are_unknown() {
 fn an_empty_result_is_not_reported_as_ignored() {
     for (model, empty) in [("g-set", "[]"), ("set", "[]"), ("counter", "0")] {
         let history = edn(&[(0, "add", "1", "1"), (1, "read", "nil", empty)], true);
-        let ran = check_text("a.edn", &history, &["--model", model]);
-        assert!(ran.code == 1 && !ran.out.contains("not judged"), "{}", ran.out);
+        let ran = check_text("a.edn", &history, &["--model", model, "--format", "json"]);
+        assert_eq!(ran.exits(1).json()["unused"], serde_json::json!([]), "{ran}");
     }
 }
 
@@ -114,10 +114,11 @@ fn an_empty_result_is_not_reported_as_ignored() {
 fn a_shifted_clock_and_an_unterminated_last_row_are_assumptions() {
     let table = "process,f,call_ms,return_ms,value\n0,write,1777720000100,1777720000110,12\n\
                  1,read,1777720000120,1777720000130,1";
+    let line_break = "line break";
     check_text("a.csv", table, &REGISTER)
         .prints("recorded at 1777720000.1 s")
-        .prints("the last line has no line break");
-    assert!(!check_text("a.csv", &format!("{table}2\n"), &REGISTER).out.contains("line break"));
+        .prints(&format!("the last line has no {line_break}"));
+    assert!(!check_text("a.csv", &format!("{table}2\n"), &REGISTER).out.contains(line_break));
 }
 
 /// A history with a partition from 1 s to 2 s, followed by operations on two keys.

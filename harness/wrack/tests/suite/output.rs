@@ -15,8 +15,9 @@ fn a_run_ends_with_its_verdict_and_the_next_command() {
     let words = ["run", "a.toml", "--variant", "blind_rmw", "-v"];
     let brief = run_in(&folder, &words[..4]).out;
     assert_order(&brief, &["INVALID: ", "\n  cause: ", "\n  Add -v to see ", "\nnext\n"]);
-    assert!(!brief.contains("  valid  "), "{brief}");
-    run_in(&folder, &words).prints("  valid  ").prints("\nverdict\n  INVALID, as expected.");
+    let valid_row = "  valid  ";
+    assert!(!brief.contains(valid_row), "{brief}");
+    run_in(&folder, &words).prints(valid_row).prints("\nverdict\n  INVALID, as expected.");
 }
 
 #[test]
@@ -37,8 +38,9 @@ fn a_sweep_names_what_it_missed_and_lists_the_rest_on_request() {
     short_scenario(folder.path(), "a", &[]);
     let words = ["sweep", "a.toml", "--seeds", "0..1", "--resume", "-v"];
     let brief = run_in(&folder, &words[..4]).out;
-    assert!(brief.contains("never reached: ") && !brief.contains("reached in "), "{brief}");
-    run_in(&folder, &words).prints("reached in 0 seeds: ");
+    let reached_in = "reached in ";
+    assert!(brief.contains("never reached: ") && !brief.contains(reached_in), "{brief}");
+    run_in(&folder, &words).prints(&format!("{reached_in}0 seeds: "));
 }
 
 #[test]

@@ -4,6 +4,8 @@ use wrack_runner::determinism::revision;
 
 use crate::program::{BLIND, Ran, run, run_in, write};
 
+const VARIATION: &str = "variation";
+
 const SCENARIO: &str = include_str!("regressions.toml");
 const FIXED: &str = "[variants.reference]\nexpect = 'valid'";
 const NOT_FIXED: &str = "[variants.blind_rmw]\nexpect = 'valid'";
@@ -38,7 +40,11 @@ fn both_say([run, gate]: [Ran; 2], notice: &str) {
 
 #[test]
 fn a_variation_shows_the_expected_anomaly() {
-    both_say(check("seed = 0\nrevision = 1", BLIND, true), "does, and runs in its place");
+    let ran = check("seed = 0\nrevision = 1", BLIND, true);
+    for command in &ran {
+        command.says(VARIATION);
+    }
+    both_say(ran, "does, and runs in its place");
 }
 
 #[test]
@@ -62,7 +68,7 @@ fn a_fixed_bug_passes_after_as_many_variations_as_its_rate_needs() {
 #[test]
 fn a_seed_that_shows_its_anomaly_runs_alone() {
     for ran in check("seed = 3", BLIND, true) {
-        assert!(!(ran.out + &ran.err).contains("variation"));
+        assert!(!(ran.out + &ran.err).contains(VARIATION));
     }
 }
 

@@ -89,10 +89,11 @@ fn tier_ci_a_design_is_searched_without_a_scenario() {
         .prints("tried: append-set, counter, register")
         .prints("roles such as leader");
     let words = ["sweep", "search/single-writer", "--seeds", "0..3", "--variant", "token_volatile"];
+    let not_found = "was not found";
     run(&[&words[..], &["--out", folder.path().join("few").to_str().unwrap()]].concat())
-        .prints("the bug of this variant was not found");
+        .prints(&format!("the bug of this variant {not_found}"));
     let found = sweep("stale_map", &out);
-    assert!(!found.out.contains("was not found"), "{}", found.out);
+    assert!(!found.out.contains(not_found), "{}", found.out);
     found.exits(1);
     let example = found.out.lines().find_map(|line| line.strip_prefix("  result: "));
     let result = Path::new(example.expect("the sweep names a stored run"));

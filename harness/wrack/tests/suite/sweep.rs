@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::process::{Child, Stdio};
 
+use wrack_history::gameday::Standing;
+
 use crate::program::{BLIND, Ran, TWO_SERVICES, ran, run, wrack};
 
 /// Writes the scenario, and returns its path.
@@ -81,7 +83,7 @@ fn a_finding_is_gone_only_if_enough_seeds_lack_it() {
         .prints("  cause: ");
     new.prints("  new: no-lost-updates")
         .prints("in 4 of 4 seeds, and in 0 of 4 seeds of the baseline");
-    assert!(!new.out.contains("finding 2"), "{}", new.out);
+    assert_eq!(new.out.matches("finding ").count(), 1, "{}", new.out);
     let result = new.out.lines().find_map(|line| line.strip_prefix("  result: ")).unwrap();
     compare(&broken, result).exits(65).eprints("compare two sweeps, or two results");
 
@@ -119,7 +121,7 @@ fn an_interrupted_sweep_reports_missing_seeds_and_how_to_continue() {
         assert!(last.starts_with("interrupted after "), "{}", ran.out);
         assert!(last.ends_with(" of 2000000 runs: continue with --resume"), "{}", ran.out);
         assert!(ran.out.contains(" of 1000000 seeds did not run"), "{}", ran.out);
-        assert!(!ran.out.contains("PASS "), "{}", ran.out);
+        assert!(!ran.out.contains(&Standing::AsExpected.to_string()), "{}", ran.out);
     }
 }
 

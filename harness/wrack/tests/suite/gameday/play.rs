@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use tempfile::TempDir;
+use wrack_history::run::FINAL_READER;
 
 use super::{day, go, json, left, step};
 use crate::program::{inside, read_json, root, run, write, write_scenario};
@@ -70,7 +71,8 @@ fn is_near(text: &str, expected: f64, tolerance: f64) {
 fn a_miss_is_as_expected_only_if_a_signal_announces_it() {
     let (_folder, path) = hidden(LAG, LAG_SIGNAL);
     assert!(!go("run", &path, &[]).exits(0).out.contains("case"));
-    assert!(!left(&path, "report.html").contains("FAIL"));
+    let failed = "FAIL";
+    assert!(!left(&path, "report.html").contains(failed));
     let strict = format!("{OUTAGE}slo = [{{ metric = \"availability\", at_least = \"99%\" }}]");
     for signal in [PAGE_SIGNAL, "[[step.signal]]\nslo = \"availability\""] {
         let (_folder, path) = hidden(&strict, signal);
@@ -81,6 +83,7 @@ fn a_miss_is_as_expected_only_if_a_signal_announces_it() {
     for (scenario, signal) in [(LAG, ""), (&strict, PAGE_SIGNAL), (&lenient, LAG_SIGNAL)] {
         let (_folder, path) = hidden(scenario, signal);
         go("run", &path, &[]).exits(1).prints("FAIL Run case");
+        assert!(left(&path, "report.html").contains(failed));
     }
 }
 
@@ -111,7 +114,7 @@ fn what_did_not_happen_has_no_number() {
     let figures = ["Time to detect", "Time to recover", "Recovery after the fault ended"]
         .map(|it| figure(&page, it));
     assert_eq!(figures, ["never detected", "never recovered", "unknown"]);
-    assert!(page.contains("still down at the end: orders") && !page.contains("reader is paused"));
+    assert!(page.contains("still down at the end: orders") && !page.contains(FINAL_READER));
 }
 
 #[test]
@@ -157,7 +160,9 @@ fn lag_grows_with_time_on_the_dashboard_and_in_the_export() {
         is_near(sample("wrack_backlog", second), waited * 40.0, 20.0);
         is_near(sample("wrack_staleness_seconds", second), 0.0, 0.0);
     }
-    assert!(!export.contains("wrack_replica_lag_seconds{"));
+    let replica_lag = "wrack_replica_lag_seconds";
+    assert!(export.contains(&format!("# TYPE {replica_lag} ")));
+    assert!(!export.lines().any(|line| line.starts_with(replica_lag)));
 }
 
 #[test]
@@ -259,7 +264,9 @@ fn a_step_without_an_answer_or_an_alert_gets_the_documented_bug_the_logs_and_the
                   fault = [{ kind = 'deploy', target = 'app-1', at = '2s' }]\nphases = { faults = '6s', quiet = '2s' }\nminimum = { overlapping_pairs = 0 }";
     let (_folder, path) = hidden(prices, "variant = 'in_place'");
     let after = postmortem(&path);
-    assert!(after.contains("DRAFT") && !after.contains("banner good"));
+    let green = "banner good";
+    assert!(after.contains("DRAFT") && !after.contains(green));
+    assert!(left(&path, "report.html").contains(green));
     for page in [after, left(&path, "facilitator-1.html"), left(&path, "report.html")] {
         assert!(page.contains("Version 2 stores cents in the old column"));
     }

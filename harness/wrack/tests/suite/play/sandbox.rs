@@ -9,6 +9,8 @@ use super::{commands, has_all_cases, part, request};
 use crate::manual::scenarios;
 use crate::program::{inside, run, write};
 
+const NOT_AVAILABLE: &str = "not available";
+
 fn open(designs: &Catalogue, scenario: &Scenario, seed: u64) -> Result<Sandbox, String> {
     let variant = scenario.variants.last().unwrap();
     Sandbox::new(Case { scenario, design: designs.of(scenario), variant }, designs.names(), seed)
@@ -71,10 +73,10 @@ fn a_move_that_no_control_offers_or_that_is_too_costly_is_refused_and_changes_no
     );
     let before = send(&mut sandbox, Value::Null);
     for (what, problem) in [
-        (json!({ "move": "crash", "node": "\"\n[system]" }), "not available"),
-        (json!({ "move": "surge", "multiplier": 1_000 }), "not available"),
-        (json!({ "move": "set", "key": "client.attempts", "value": "1000" }), "not available"),
-        (json!({ "move": "set", "key": "design.relays", "value": "1" }), "not available"),
+        (json!({ "move": "crash", "node": "\"\n[system]" }), NOT_AVAILABLE),
+        (json!({ "move": "surge", "multiplier": 1_000 }), NOT_AVAILABLE),
+        (json!({ "move": "set", "key": "client.attempts", "value": "1000" }), NOT_AVAILABLE),
+        (json!({ "move": "set", "key": "design.relays", "value": "1" }), NOT_AVAILABLE),
         (json!({ "move": "set", "key": "workload.rate", "value": "8000/s" }), "too long to play"),
     ] {
         let mut command = what;
@@ -121,7 +123,7 @@ fn tier_ci_the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files(
         for command in offered.into_iter().skip(number % 9).step_by(9) {
             let problem = &send(&mut sandbox, command.clone())["problem"];
             assert!(
-                problem.as_str().is_none_or(|why| !why.contains("not available")),
+                problem.as_str().is_none_or(|why| !why.contains(NOT_AVAILABLE)),
                 "{}: {command}",
                 scenario.name
             );

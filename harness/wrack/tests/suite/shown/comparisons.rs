@@ -6,6 +6,7 @@ use std::fs;
 use wrack_history::comparison::{ComparedKey, Comparison, GuaranteeCounts, Point};
 use wrack_history::figure::{Attainment, MetricSummary};
 use wrack_history::gameday::Standing;
+use wrack_plain_text::cause::NOT_FOUND;
 use wrack_sim::chance::Digest;
 
 use crate::program::{BLIND, TWO_SERVICES, run_in, write};
@@ -236,5 +237,5 @@ fn a_sample_report_does_not_claim_that_a_search_for_its_cause_failed() {
     run_in(&folder, &["gate", "two.toml", "--seeds", "0..1"]).exits(0);
     let page =
         fs::read_to_string(folder.path().join("wrack-gate/samples/two/blind_rmw.html")).unwrap();
-    assert!(page.contains("not analysed") && !page.contains("could not find"));
+    assert!(page.contains("not analysed") && !page.contains(NOT_FOUND));
 }

@@ -35,7 +35,9 @@ fn reordered_effects_are_named_by_their_requests() {
          workload = { name = 'append-set', keys = 1, rate = '60/s' }",
     );
     assert!(line.starts_with("INVALID: Out of order: consumer applied add("), "{line}");
-    assert!(!line.contains("operation") && !line.contains("Proof"), "{line}");
+    assert!(!line.contains("operation"), "{line}");
+    assert_eq!(line.matches("add(").count(), 3, "{line}");
+    assert!(!line.contains(". "), "the headline is one sentence, without its proof: {line}");
 }
 
 #[test]

@@ -198,7 +198,14 @@ fn one_slow_request_is_not_downtime() {
     write(&folder, "slow.csv", rows);
     run_in(&folder, &["check", "slow.csv", "--report", "page.html"]).exits(0);
     let page = std::fs::read_to_string(folder.path().join("page.html")).unwrap();
-    assert!(page.contains("no complete outage") && !page.contains("still down"));
+    let still_down = "still down";
+    assert!(page.contains("no complete outage") && !page.contains(still_down));
+
+    let failures =
+        "1,write,3,,info,6000,10000\n2,read,,,fail,7000,7100\n2,read,,,fail,8000,10000\n";
+    write(&folder, "down.csv", format!("{rows}{failures}"));
+    run_in(&folder, &["check", "down.csv", "--report", "down.html"]).exits(0);
+    assert!(std::fs::read_to_string(folder.path().join("down.html")).unwrap().contains(still_down));
 }
 
 #[test]

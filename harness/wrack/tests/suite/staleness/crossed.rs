@@ -4,7 +4,7 @@ use wrack_history::catalogue::{DesignInfo, ParameterKind, WorkloadInfo};
 use wrack_history::{Judgement, Verdict};
 use wrack_runner::{Case, Catalogue};
 
-use crate::program::{run, write};
+use crate::program::{check_text, run, write};
 
 /// The designs whose reads lag, and the guarantees that they violate even without faults.
 const WEAKER: &[(&[&str], &[&str])] = &[
@@ -67,6 +67,20 @@ fn named(code: &str) -> String {
     format!("[[guarantee]]\ncode = \"{code}\"\n{}", settings(code))
 }
 
+/// The phrases of an anomaly that claims that a value came from nowhere.
+const MISREAD: [&str; 3] = ["no client", "took effect", "Unwritten value"];
+
+#[test]
+fn a_value_from_nowhere_is_reported_with_the_phrases_of_a_misread() {
+    let history = "process,f,call_ms,return_ms,value\n0,write,1,2,1\n1,read,3,4,9\n";
+    let outputs = ["LIN", "DELTA:bound=1ms"].map(|guarantee| {
+        check_text("a.csv", history, &["--model", "register", "--guarantee", guarantee]).out
+    });
+    for phrase in MISREAD {
+        assert!(outputs.iter().any(|output| output.contains(phrase)), "{phrase}: {outputs:?}");
+    }
+}
+
 /// What is wrong with the judgement of a reference design.
 fn flaw(design: &DesignInfo, judgement: &Judgement) -> Option<String> {
     let code = judgement.code.as_str();
@@ -79,9 +93,7 @@ fn flaw(design: &DesignInfo, judgement: &Judgement) -> Option<String> {
     match (judgement.verdict, judgement.anomalies.first()) {
         (Verdict::Unknown, _) => judgement.reason.clone(),
         (_, Some(anomaly)) => {
-            let is_misread = ["no client", "took effect", "unwritten"]
-                .iter()
-                .any(|words| anomaly.explanation.contains(words));
+            let is_misread = MISREAD.iter().any(|words| anomaly.explanation.contains(words));
             (!may_break || is_misread && !anomaly.explanation.contains("no client removed"))
                 .then(|| anomaly.explanation.clone())
         }
