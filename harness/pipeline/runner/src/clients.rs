@@ -39,14 +39,10 @@ impl ClientSet {
     /// The nodes, the clients of the workload and the final readers, which call these entries.
     pub fn new(request: &RunRequest<'_>, entries: &[NodeId]) -> Self {
         let readers = final_readers(request, entries);
-        let clients = client_plans(request, entries, &readers);
+        let (clients, uneven_load) = plans_and_note(request, entries, &readers);
         let names = names_of(&request.scenario.nodes, clients.len() - readers.len(), readers.len());
-        let scenario = request.scenario;
-        let load = &clients[..clients.len() - readers.len()];
-        let mut homes = Homes::new(scenario, entries, &names[scenario.nodes.len()..][..load.len()]);
-        let uneven_load = sharing::uneven_load(scenario, &mut homes, load);
         let readers = (names.len() - readers.len()) as u16..names.len() as u16;
-        let settles_within_ns = timing::settles_within_ns(scenario);
+        let settles_within_ns = timing::settles_within_ns(request.scenario);
         Self { names, clients, readers, settles_within_ns, uneven_load }
     }
 }
@@ -80,6 +76,15 @@ pub fn client_plans(
     entries: &[NodeId],
     readers: &[Vec<NodeId>],
 ) -> Vec<ClientPlan> {
+    plans_and_note(request, entries, readers).0
+}
+
+/// Also returns a note if the plans spread the load unevenly.
+fn plans_and_note(
+    request: &RunRequest<'_>,
+    entries: &[NodeId],
+    readers: &[Vec<NodeId>],
+) -> (Vec<ClientPlan>, Option<Note>) {
     let scenario = request.scenario;
     let duration_ns = scenario.phases.faults_ns + scenario.phases.quiet_ns;
     let plans = match &scenario.operations {
@@ -118,7 +123,7 @@ pub fn client_plans(
         .zip(plans.into_iter().map(|operations| operations.in_sessions(scenario.sessions_max())))
         .map(|(client, operations)| plan(client, operations, pace, policy_of(client)))
         .collect();
-    add_options(&mut all, request, entries);
+    let uneven_load = add_options(&mut all, request, entries);
     let reads = keys::final_reads(request, timing::final_reads_ns(scenario));
     let policy = patient(&scenario.client);
     all.extend((first_reader..).zip(readers).map(|(client, entries)| ClientPlan {
@@ -127,7 +132,7 @@ pub fn client_plans(
         stops_ns: u64::MAX,
         ..plan(client, reads.clone(), Pace::Open, &policy)
     }));
-    all
+    (all, uneven_load)
 }
 
 /// The connections of the clients. A design that relies on ordered links gets the requests of each session in order.
@@ -142,8 +147,12 @@ pub(crate) fn connections(request: &RunRequest<'_>) -> Connections {
     if may_reorder { Connections::PerAttempt } else { Connections::PerSession }
 }
 
-/// Gives the clients of the workload their homes, retry budgets and other options.
-fn add_options(plans: &mut [ClientPlan], request: &RunRequest<'_>, entries: &[NodeId]) {
+/// Gives the clients of the workload their homes, retry budgets and other options. Returns a note if the load is uneven.
+fn add_options(
+    plans: &mut [ClientPlan],
+    request: &RunRequest<'_>,
+    entries: &[NodeId],
+) -> Option<Note> {
     let scenario = request.scenario;
     let has_duplicates = scenario.client.late_duplicate_per_million > 0
         || scenario.faults.iter().any(|entry| entry.fault.kind == FaultKind::Duplicate);
@@ -182,6 +191,7 @@ fn add_options(plans: &mut [ClientPlan], request: &RunRequest<'_>, entries: &[No
         }
         plan.operations = plan.operations.clone().with_options(options);
     }
+    sharing::uneven_load(scenario, &mut homes, plans)
 }
 
 /// How far a plan must reach to last for `duration_ns`, although load surges and a raised rate use it up faster.
