@@ -96,6 +96,9 @@ pub(crate) fn fact(kind: &EventKind) -> Fact {
         EventKind::Row(row) => ("row", row.write()),
         EventKind::Mention(mention) => ("mention", mention.write()),
         EventKind::Assertion(assertion) => ("assertion", assertion.write()),
+        EventKind::ActionFailed { action, error } => {
+            ("action-failed", Value::pair(action.write(), error.write()))
+        }
         EventKind::Finished => ("finished", Value::Nil),
         EventKind::LateStart => ("late-start", Value::Nil),
         EventKind::Note(note) => ("note", SmolStr::from(sentence(note)).write()),
@@ -134,6 +137,9 @@ pub(crate) fn event_kind(name: &str, value: &Value) -> Option<EventKind> {
         "row" => EventKind::Row(Field::read(value)?),
         "mention" => EventKind::Mention(Field::read(value)?),
         "assertion" => EventKind::Assertion(Field::read(value)?),
+        "action-failed" => {
+            Field::read(value).map(|(action, error)| EventKind::ActionFailed { action, error })?
+        }
         "finished" => EventKind::Finished,
         "late-start" => EventKind::LateStart,
         "note" => EventKind::Note(crate::notes::from_sentence(Field::read(value)?)),

@@ -16,6 +16,12 @@ use crate::{Fault, FaultKind, ScheduledFault, Setting, Settings, Target, When};
 
 /// The id of a file's first action. Faults of files have lower ids, and faults that a swarm generates have higher ones.
 pub const FIRST_ID: u32 = 500_000;
+/// The largest number of actions in a file.
+pub const ACTIONS_MAX: usize = 10_000;
+/// The setting that tells the driver of a running system which action a command belongs to. Files do not contain it.
+pub const ACTION_ID: &str = "action_id";
+/// The setting that marks a crash as the action `stop` rather than `restart`. Files do not contain it.
+pub const IS_STOP: &str = "is_stop";
 /// The setting with the time between an operator's decision and its effect.
 pub const TAKES: &str = "takes";
 /// The setting of `set` that names another variant.
@@ -213,6 +219,11 @@ impl ActionKind {
 /// Whether a scheduled or resolved fault of this kind is an action.
 pub fn is_action(kind: &str) -> bool {
     ActionKind::of(kind).is_some()
+}
+
+/// Whether this id belongs to an action. On a running system, an action keeps its id when it becomes a fault.
+pub fn is_action_id(id: u32) -> bool {
+    (FIRST_ID..FIRST_ID + ACTIONS_MAX as u32).contains(&id)
 }
 
 /// The settings of a `set` action that belong to a section, such as `client`, without the section's name.

@@ -112,6 +112,13 @@ pub enum EventKind {
     Finished,
     /// The test suite of the system has run once.
     TestRun(TestRun),
+    /// The command of an action has failed on the member.
+    ActionFailed {
+        /// The id of the action.
+        action: u32,
+        /// How the command ended.
+        error: SmolStr,
+    },
 }
 
 impl Event {

@@ -130,6 +130,7 @@ impl Rewrite for Event {
                 }
             }
             EventKind::Outage(outage) => outage.error.rewrite(change),
+            EventKind::ActionFailed { action: _, error } => error.rewrite(change),
             EventKind::Remark(text) => text.rewrite(change),
             EventKind::Note(note) => note.rewrite(change),
             EventKind::Member(MemberEvent::GivenUp | MemberEvent::NotRestarted)

@@ -187,7 +187,9 @@ impl Run {
 
     /// How an entry of `faults` ended, if it is an action. Results of earlier releases do not say.
     pub fn outcome_of(&self, action: &ResolvedFault) -> Option<&ActionOutcome> {
-        self.actions.iter().find(|outcome| outcome.id == action.id)
+        self.actions
+            .iter()
+            .find(|outcome| outcome.id == action.id && outcome.occurrence == action.occurrence)
     }
 
     /// Whether the expected anomaly was found.

@@ -1,9 +1,11 @@
 //! Decides how each action ended, from what the nodes did afterwards.
 
+mod programs;
+
 use std::collections::BTreeMap;
 
 use wrack_history::action::outcome::{ActionOutcome, ActionReason, ActionStatus};
-use wrack_history::action::{ActionKind, RollingPace};
+use wrack_history::action::{ActionKind, RollingPace, is_action_id};
 use wrack_history::duration::SECOND;
 use wrack_history::fact::is_exclusive;
 use wrack_history::fault::ResolvedFault;
@@ -20,16 +22,37 @@ const PROMOTION_NS: u64 = 5 * SECOND;
 /// On slow links, a promotion may take this many round trips.
 const PROMOTION_ROUND_TRIPS: u64 = 10;
 
+/// What the file calls an entry, if it is an action. On real programs, most actions have become the fault that carries them out.
+pub(crate) fn name<'a>(scenario: &Scenario, entry: &'a ScheduledFault) -> Option<&'a str> {
+    if let Some(kind) = ActionKind::of(&entry.fault.kind) {
+        return Some(kind.name());
+    }
+    if !is_action_id(entry.id) || scenario.system().is_none() {
+        return None;
+    }
+    Some(programs::built_in_kind(entry).map_or(entry.fault.kind.as_str(), |kind| kind.name()))
+}
+
 /// Returns how each action of a run ended. A failover that promoted nobody is no longer counted as a change.
 pub(crate) fn outcomes(scenario: &Scenario, record: &mut Record) -> Vec<ActionOutcome> {
-    if scenario.actions().next().is_none() {
+    if scenario.faults.iter().all(|entry| name(scenario, entry).is_none()) {
         return Vec::new();
     }
     let outcomes = with_entries(scenario, &record.faults).filter_map(|(entry, action)| {
-        let kind = ActionKind::of(&action.kind)?;
-        let Ending { status, at_ns, reason } =
-            Evidence { scenario, record, entry, action }.ending(kind);
-        Some(ActionOutcome { id: action.id, kind: kind.name().into(), status, at_ns, reason })
+        let kind = name(scenario, entry)?.into();
+        let evidence = Evidence { scenario, record, entry, action };
+        let Ending { status, at_ns, reason } = match ActionKind::of(&action.kind) {
+            Some(kind) => evidence.ending(kind),
+            None => evidence.ending_on_programs(),
+        };
+        Some(ActionOutcome {
+            id: action.id,
+            occurrence: action.occurrence,
+            kind,
+            status,
+            at_ns,
+            reason,
+        })
     });
     let outcomes = Vec::from_iter(outcomes);
     for action in &mut record.faults {
@@ -57,8 +80,8 @@ pub(crate) fn doubts(
 ) -> Vec<String> {
     let unfinished = outcomes.iter().filter(|outcome| outcome.is_unfinished());
     let doubt = |ending: &ActionOutcome| {
-        let (entry, action) =
-            with_entries(scenario, faults).find(|(_, action)| action.id == ending.id)?;
+        let (entry, action) = with_entries(scenario, faults)
+            .find(|(_, action)| action.id == ending.id && action.occurrence == ending.occurrence)?;
         (entry.min_effect > 0).then(|| outcome::doubt(action, ending))
     };
     unfinished.filter_map(doubt).collect()
@@ -96,12 +119,7 @@ impl Evidence<'_> {
     fn ending(&self, kind: ActionKind) -> Ending {
         let heal_ns = self.record.phases.heal_ns;
         let Some(began_ns) = self.action.injected_ns else {
-            return match self.action.detail {
-                FaultDetail::NotInjected(Obstacle::AfterHeal | Obstacle::RunEnded) => {
-                    Ending::pending(heal_ns, ActionReason::NeverBegan)
-                }
-                _ => Ending::failed(heal_ns, ActionReason::NeverBegan),
-            };
+            return self.never_began();
         };
         let ended_ns = self.action.healed_ns.unwrap_or(heal_ns);
         let is_idle = self.action.effect == 0;
@@ -121,6 +139,19 @@ impl Evidence<'_> {
             ActionKind::RollBack | ActionKind::Set => self.rolling_restart(began_ns, ended_ns),
             ActionKind::ShiftLoad => self.drain(began_ns),
             ActionKind::Stop => self.stop(began_ns),
+        }
+    }
+
+    fn never_began(&self) -> Ending {
+        let heal_ns = self.record.phases.heal_ns;
+        match self.action.detail {
+            FaultDetail::NotInjected(Obstacle::AfterHeal | Obstacle::RunEnded) => {
+                Ending::pending(heal_ns, ActionReason::NeverBegan)
+            }
+            FaultDetail::NotInjected(Obstacle::InjectFailed) => {
+                Ending::failed(heal_ns, ActionReason::Incomplete { finished: 0 })
+            }
+            _ => Ending::failed(heal_ns, ActionReason::NeverBegan),
         }
     }
 
@@ -205,7 +236,10 @@ impl Evidence<'_> {
     }
 
     fn stop(&self, began_ns: u64) -> Ending {
-        let mut facts = self.facts_from(began_ns).take_while(|record| record.ns == began_ns);
+        // Killing a real program takes a moment, so its crash can precede the recorded start of the action.
+        let delay_ns = if self.scenario.system().is_some() { self.action.delay_ns } else { 0 };
+        let facts = self.facts_from(began_ns.saturating_sub(delay_ns));
+        let mut facts = facts.take_while(|record| record.ns <= began_ns);
         let is_stopped = |record: &FactRecord| {
             matches!(record.fact, Fact::Crashed) && self.action.nodes.contains(self.name(record))
         };

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use wrack_checkers::guards;
-use wrack_history::action::{ActionKind, FIRST_ID};
+use wrack_history::action::ActionKind;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{
-    FaultKind, History, Judgement, ScenarioKind, ScheduledFault, SmolStr, Verdict,
-};
+use wrack_history::fault_detail::{FaultDetail, Obstacle};
+use wrack_history::{History, Judgement, ScenarioKind, ScheduledFault, SmolStr, Verdict};
 use wrack_plain_text::fault::detail;
 use wrack_scenario::system::CONNECTED;
 use wrack_scenario::{Minimum, Scenario, System};
@@ -218,11 +217,15 @@ fn too_weak(
     if entry.min_effect == 0 {
         return None;
     }
-    if let Some(action) = action_name(scenario, entry) {
+    if let Some(action) = crate::actions::name(scenario, entry)
+        && entry.min_effect == 1
+    {
         // An action that changes nothing is a result. One that never happened leaves the runbook untested.
         let remedy = "set `optional = true` if that is acceptable";
         let doubt = || format!("the action {action} never took place: {}; {remedy}", detail(fault));
-        return fault.injected_ns.is_none().then(doubt);
+        // The outcome of a failed command raises the doubt, with the error.
+        let has_failed = matches!(fault.detail, FaultDetail::NotInjected(Obstacle::InjectFailed));
+        return (fault.injected_ns.is_none() && !has_failed).then(doubt);
     }
     let Some(injected) = fault.injected_ns else {
         let (kind, number) = (&fault.kind, fault.occurrence + 1);
@@ -242,21 +245,6 @@ fn too_weak(
         let needed = needed(least, "open_in_fault");
         format!("only {open} operations were open during fault {name}: {needed}")
     })
-}
-
-/// What the file calls an entry, if it is an action. On a running system, some actions have become the fault that carries them out.
-fn action_name(scenario: &Scenario, entry: &ScheduledFault) -> Option<&'static str> {
-    if let Some(action) = ActionKind::of(&entry.fault.kind) {
-        return Some(action.name());
-    }
-    if scenario.system().is_none() || scenario.swarm.is_some() || entry.id < FIRST_ID {
-        return None;
-    }
-    match FaultKind::from_name(&entry.fault.kind)? {
-        FaultKind::Crash => Some("restart or stop"),
-        FaultKind::Partition => Some(ActionKind::Isolate.name()),
-        _ => None,
-    }
 }
 
 /// Whether a client waited for an answer for half of this time, or until its timeout. It invokes nothing while it waits, so

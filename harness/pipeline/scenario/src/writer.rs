@@ -11,7 +11,7 @@ mod values;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use wrack_history::action::{ActionKind, is_action};
+use wrack_history::action::{ACTION_ID, ActionKind, IS_STOP, is_action};
 use wrack_history::catalogue::{Catalogue, defaults};
 use wrack_history::duration::format as time;
 use wrack_history::load::{ExplicitOperation, RetryKey, RetryPolicy, Workload};
@@ -252,6 +252,7 @@ impl Writer<'_> {
         let mut settings = fault.fault.settings.clone();
         // The name of a fault that a system describes is its kind already.
         settings.0.retain(|name, _| info.is_some() || name != "described");
+        settings.0.retain(|name, _| name != ACTION_ID && name != IS_STOP);
         let lines = Lines::of("[[fault]]")
             .key("kind", quoted(&fault.fault.kind))
             .settings(&settings, &defaults(parameters))

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use wrack_driver::Doubt;
 use wrack_history::duration::MILLISECOND;
+use wrack_history::event::EventKind;
 use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_sim::network::FaultHandle;
 use wrack_sim::world::World;
@@ -75,6 +76,8 @@ pub(crate) struct Testbed {
     pub damages: Damages,
     /// Controls that nodes have received and that are still active.
     pub given: BTreeMap<(FaultHandle, NodeId), Control>,
+    /// The faults that carry out an action, each with the id of that action.
+    pub actions: BTreeMap<FaultHandle, u32>,
     pub boots: Vec<u32>,
     /// For each member, the last time at which its connections may have broken without a sign to the other end.
     pub severed_ns: Vec<u64>,
@@ -121,6 +124,7 @@ impl Testbed {
             restarts,
             damages: Damages::default(),
             given: BTreeMap::new(),
+            actions: BTreeMap::new(),
             boots: vec![0; count],
             severed_ns: vec![0; count],
             fresh: Vec::new(),
@@ -262,6 +266,14 @@ impl Testbed {
 
     pub fn failed(&mut self, member: usize, what: &str, error: &std::io::Error) {
         self.mishap(&format!("{} could not be {what}: {error}", self.names[member]));
+    }
+
+    /// Records a failed command as the outcome of its action. Returns `false` if the fault does not carry out an action.
+    pub fn fail_action(&mut self, fault: FaultHandle, member: usize, error: &str) -> bool {
+        let Some(&action) = self.actions.get(&fault) else { return false };
+        self.shared.observe(member, EventKind::ActionFailed { action, error: error.into() });
+        self.doubts.extend(ledger::stuck(&self.context).map(Doubt::Unfinished));
+        true
     }
 
     /// Records that something went wrong that no fault explains.

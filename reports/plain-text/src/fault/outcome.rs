@@ -1,8 +1,9 @@
 //! How the actions of a run ended, in words.
 
-use wrack_history::action::ActionKind;
 use wrack_history::action::outcome::{ActionOutcome, ActionReason, ActionStatus};
+use wrack_history::action::{ActionKind, is_action};
 use wrack_history::fault::ResolvedFault;
+use wrack_history::fault_kind::UPGRADE;
 use wrack_history::{Run, SmolStr};
 
 use crate::text;
@@ -70,6 +71,15 @@ fn subject(action: &ResolvedFault, outcome: &ActionOutcome) -> String {
     if action.injected_ns.is_none() {
         return format!("the action {}", outcome.kind);
     }
+    // On real programs, a fault carries out the action.
+    if !is_action(&action.kind) {
+        return format!(
+            "the action {} on {} ({})",
+            outcome.kind,
+            names(&action.nodes),
+            super::span(action)
+        );
+    }
     super::in_time(action)
 }
 
@@ -82,6 +92,9 @@ pub fn explanation(action: &ResolvedFault, outcome: &ActionOutcome) -> Option<St
     let target = names(&action.nodes);
     Some(match reason {
         ActionReason::NeverBegan => format!("it never began: {}", super::detail(action)),
+        ActionReason::NothingToChange if action.kind == UPGRADE => {
+            "no selected node has an `upgrade` command".into()
+        }
         ActionReason::NothingToChange => match ActionKind::from_name(&outcome.kind)? {
             ActionKind::AddCapacity => "no selected node has a `[[capacity]]`".into(),
             ActionKind::FailOver => format!("{target} was already in charge"),
@@ -103,6 +116,13 @@ pub fn explanation(action: &ResolvedFault, outcome: &ActionOutcome) -> Option<St
         ActionReason::StillDown { nodes } => format!("{} did not come back up", names(nodes)),
         ActionReason::NotRestarted { nodes } => {
             format!("the fault phase ended before the restart of {}", names(nodes))
+        }
+        ActionReason::CommandFailed { node, error } => {
+            format!("its command failed on {}: {error}", text::label(node))
+        }
+        ActionReason::Incomplete { finished } => {
+            let nodes = text::counted(action.nodes.len() as u64, "nodes");
+            format!("it finished on {finished} of {nodes}")
         }
         ActionReason::StillInCharge { node, role } => format!(
             "{} was still the {}, so it served the requests that other nodes redirected to it",

@@ -8,6 +8,9 @@ use smol_str::SmolStr;
 pub struct ActionOutcome {
     /// The id of the action among the faults of the run.
     pub id: u32,
+    /// Which repetition it is, from 0. Only the commands of a system file can be repeated.
+    #[serde(default)]
+    pub occurrence: u32,
     /// Its name in a scenario file, such as `fail-over`.
     pub kind: SmolStr,
     /// How it ended.
@@ -20,7 +23,7 @@ pub struct ActionOutcome {
 }
 
 /// The result of an action.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ActionStatus {
     /// It has changed what it names.
@@ -48,6 +51,10 @@ pub enum ActionReason {
     NotRestarted { nodes: Vec<SmolStr> },
     /// A drained node is still in charge, so the others redirect requests to it.
     StillInCharge { node: SmolStr, role: SmolStr },
+    /// A command of the system file failed on this node.
+    CommandFailed { node: SmolStr, error: SmolStr },
+    /// A command, a membership change or an upgrade had finished on only this many of its nodes.
+    Incomplete { finished: u64 },
 }
 
 impl ActionOutcome {

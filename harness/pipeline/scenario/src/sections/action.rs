@@ -2,7 +2,7 @@
 
 pub(crate) mod settings;
 
-use wrack_history::action::{self, ActionKind, FIRST_ID, PROMOTE, TAKES};
+use wrack_history::action::{self, ACTIONS_MAX, ActionKind, FIRST_ID, PROMOTE, TAKES};
 use wrack_history::capacity::Capacity;
 use wrack_history::catalogue::{Lasting, ParameterInfo, ParameterKind};
 use wrack_history::duration::{SECOND, format};
@@ -52,8 +52,6 @@ pub(crate) const KEYS: &[ParameterInfo] = &[
         "The key of the action's random draws. Default: its position in the file, from 0.",
     ),
 ];
-
-const ACTIONS_MAX: usize = 10_000;
 
 /// The other sections of a file, as far as actions depend on them.
 pub(crate) struct Context<'a> {
@@ -144,7 +142,11 @@ fn draft(mut fields: Fields, id: u32, context: &Context<'_>, scope: &Scope) -> O
 /// The operator actions of a system file are faults that run its commands.
 fn own_action(mut fields: Fields, id: u32, scope: &Scope) -> Option<Draft> {
     let takes_ns = parameters::read(&mut fields, &KEYS[..1], scope).duration(TAKES);
+    let is_optional = fields.read("optional", crate::value::flag) == Some(true);
     let mut draft = fault::draft(fields, id, scope)?;
+    if is_optional {
+        draft.scheduled.min_effect = 0;
+    }
     let (When::At(ns) | When::OnFact { delay_ns: ns, .. }) = &mut draft.scheduled.when;
     *ns = ns.saturating_add(takes_ns);
     Some(draft)

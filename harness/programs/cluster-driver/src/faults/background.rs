@@ -105,6 +105,9 @@ impl Testbed {
 
     /// A failed command has no effect, unless it worked before and another fault may have stopped it halfway.
     fn count_failure(&mut self, job: Job, attempts: Attempts, began_ns: u64) {
+        if self.fail_action(job.fault, job.member, attempts.error.as_deref().unwrap_or_default()) {
+            return;
+        }
         self.note_failure(job, attempts);
         let tally = &self.background.tallies[job.name];
         if tally.successes > 0 && tally.is_disturbed {
@@ -132,7 +135,11 @@ impl Testbed {
         if !job.is_heal && matches!(attempts.poll(self), Outcome::Failed(_)) {
             return self.count_failure(job, attempts, began_ns);
         }
-        attempts.fail("it was killed with the member".into());
+        let why = "it was killed with the member";
+        attempts.fail(why.into());
+        if !job.is_heal && self.fail_action(job.fault, member, why) {
+            return;
+        }
         match job.is_heal {
             true => self.background.current = Some((job, attempts, began_ns)),
             false => {

@@ -102,6 +102,8 @@ impl Testbed {
             (Outcome::Succeeded, _) => self.changes.current = self.next_step(change),
             (Outcome::Failed(Some(DECLINED)), Step::Before | Step::Leave) => self.decline(&change),
             (_, step) if self.is_overdue() => {
+                let error = change.attempts.error.as_deref().unwrap_or("it did not finish in time");
+                self.fail_action(change.fault, change.member, error);
                 self.count_action(change.fault, change.began_ns);
                 self.give_up(
                     &format!("{} of {}", step.name(), self.names[change.member]),
@@ -306,7 +308,8 @@ impl Testbed {
         );
     }
 
-    fn decline(&mut self, &Change { member, step, .. }: &Change) {
+    fn decline(&mut self, &Change { fault, member, step, .. }: &Change) {
+        self.fail_action(fault, member, "it declined the change");
         self.tell_of(member, &format!("did not {}: its command declined", step.verb()));
         self.set_status(member, if step == Step::Leave { Status::Inside } else { Status::Outside });
         if step == Step::Leave {

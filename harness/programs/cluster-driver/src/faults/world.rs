@@ -1,6 +1,7 @@
 //! Injects the nemesis's faults into a running system.
 
 use wrack_driver::Doubt;
+use wrack_history::action::ACTION_ID;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::EventKind;
 use wrack_history::fault::failpoints::{KNOWN_PLACE, PLACE};
@@ -54,7 +55,10 @@ impl Testbed {
                 if let Err(why) = result {
                     // There is nothing left for the schedule to heal.
                     self.given.remove(&(fault, node));
-                    self.mishap(&why);
+                    let is_outcome = is_injected && self.fail_action(fault, member, &why);
+                    if !is_outcome {
+                        self.mishap(&why);
+                    }
                     return false;
                 }
             }
@@ -378,6 +382,9 @@ impl World for Testbed {
     }
 
     fn control(&mut self, fault: FaultHandle, node: NodeId, control: Control) {
+        if let Some(id) = control.settings.integer(ACTION_ID) {
+            self.actions.insert(fault, id as u32);
+        }
         self.given.insert((fault, node), control.clone());
         let is_effect = self.tell(fault, node, control);
         // A stop, an upgrade or a command changes the member, even if no operation is in flight.

@@ -2,7 +2,7 @@
 
 use std::mem::take;
 
-use wrack_history::action::{ActionKind, as_fault};
+use wrack_history::action::{ACTION_ID, ActionKind, IS_STOP, as_fault, is_action_id};
 use wrack_history::stack::Hit;
 use wrack_history::{Fault, FaultKind, ScheduledFault, Setting, SmolStr, Target, When};
 use wrack_nemesis::DESCRIBED;
@@ -45,6 +45,13 @@ impl Fitting<'_> {
                 let lasts = self.system.own_fault_lasts(kind);
                 entry.lasts_ns = entry.lasts_ns.or(lasts.then_some(self.scenario.phases.faults_ns));
                 entry.fault.settings.0.insert(DESCRIBED.into(), Setting::Choice(kind.clone()));
+                if is_action_id(entry.id) {
+                    entry
+                        .fault
+                        .settings
+                        .0
+                        .insert(ACTION_ID.into(), Setting::Integer(entry.id.into()));
+                }
             } else if let Some(why) = self.obstacle(&entry.fault) {
                 self.refused.add(why);
                 continue;
@@ -67,8 +74,12 @@ impl Fitting<'_> {
     fn fit_action(&mut self, entry: ScheduledFault) -> Option<ScheduledFault> {
         match ActionKind::of(&entry.fault.kind) {
             None | Some(ActionKind::Repair) => Some(entry),
-            Some(ActionKind::Isolate | ActionKind::Restart | ActionKind::Stop) => {
-                as_fault(&entry, |kind| Some(wrack_nemesis::entry(kind).info))
+            Some(action @ (ActionKind::Isolate | ActionKind::Restart | ActionKind::Stop)) => {
+                let mut entry = as_fault(&entry, |kind| Some(wrack_nemesis::entry(kind).info))?;
+                if action == ActionKind::Stop {
+                    entry.fault.settings.0.insert(IS_STOP.into(), Setting::Flag(true));
+                }
+                Some(entry)
             }
             Some(other) => {
                 let name = other.name();

@@ -154,3 +154,92 @@ fn a_runbook_acts_on_a_real_program_and_an_action_that_never_happens_gives_no_ve
     check(with(never).path(), &RUN, 2, "never took place");
     check(with(&format!("{never}optional = true")).path(), &RUN, 0, "valid");
 }
+
+/// The store exits at once if it is started after the action `break`.
+fn with_runbook(actions: &str) -> TempDir {
+    let system = store(COMMAND).replace("nodes = 1", "nodes = 1\npromises = ['liveness']")
+        + "[system.faults]\nflush.inject = 'true'\nbreak.inject = 'touch {data}/broken'\n\
+           promote.inject = \"sh -c 'echo no standby >&2; exit 3'\"\n";
+    let python = format!("import os\nassert not os.path.exists('broken')\n{}", store_in_python());
+    let sections = actions
+        .lines()
+        .map(|keys| format!("[[action]]\ntarget = 'n1'\n{}\n", keys.trim().replace(", ", "\n")));
+    project(&system, &python, &String::from_iter(sections))
+}
+
+/// The kind and the status of each action of the run in this folder.
+fn outcomes(folder: &TempDir) -> Vec<String> {
+    let summary = crate::program::read_json(folder.path().join("wrack-out/summary.json"));
+    let actions = summary["runs"][0]["actions"].as_array().into_iter().flatten();
+    actions
+        .map(|action| format!("{} {}", action["kind"], action["status"]).replace('"', ""))
+        .collect()
+}
+
+#[test]
+fn every_action_on_a_real_program_is_done_failed_or_pending() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = with_runbook(
+        "kind = 'restart', at = '200ms', down = '200ms'
+         kind = 'stop', at = '1s', for = '300ms'
+         kind = 'stop', at = '1100ms', for = '100ms'
+         kind = 'isolate', at = '2s', for = '100ms'
+         kind = 'flush', at = '2200ms'
+         kind = 'flush', at = '2400ms', background = true
+         kind = 'restart', on = { fact = 'crashed' }, takes = '5s', optional = true",
+    );
+    check(folder.path(), &RUN, 0, "no faults; 5 actions done, 1 failed, 1 pending");
+    let expected = [
+        "restart done",
+        "stop done",
+        "stop failed",
+        "isolate done",
+        "flush done",
+        "flush done",
+        "restart pending",
+    ];
+    assert_eq!(outcomes(&folder), expected);
+}
+
+#[test]
+fn an_action_whose_command_fails_says_why_and_passes_only_if_it_is_optional() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    for is_background in [false, true] {
+        for (optional, code) in [("", 2), (", optional = true", 0)] {
+            let keys =
+                format!("kind = 'promote', at = '1s', background = {is_background}{optional}");
+            let folder = with_runbook(&keys);
+            check(folder.path(), &RUN, code, "its command failed on n1").says("no standby");
+            assert_eq!(outcomes(&folder), ["promote failed"]);
+        }
+    }
+}
+
+#[test]
+fn an_upgrade_is_done_only_if_the_new_version_keeps_running() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    for (command, code, outcome) in [(COMMAND, 0, "upgrade done"), ("false", 2, "upgrade failed")] {
+        let keys = format!("nodes = 1\npromises = ['liveness']\nupgrade = '{command}'");
+        let action = "[[action]]\nkind = 'upgrade'\ntarget = 'n1'\nat = '500ms'\n";
+        let folder =
+            project(&store(COMMAND).replace("nodes = 1", &keys), &store_in_python(), action);
+        check(folder.path(), &RUN, code, "the action upgrade on n1");
+        assert_eq!(outcomes(&folder), [outcome]);
+    }
+}
+
+#[test]
+fn a_restart_fails_if_the_program_exits_again() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = with_runbook("kind = 'break', at = '500ms'\nkind = 'restart', at = '1s'");
+    check(folder.path(), &RUN, 1, "n1 did not come back up");
+    assert_eq!(outcomes(&folder), ["break done", "restart failed"]);
+}
