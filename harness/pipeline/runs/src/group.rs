@@ -8,6 +8,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
+use wrack_history::action::outcome::ActionStatus;
 use wrack_history::gameday::Standing;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::setting::percent;
@@ -56,6 +57,8 @@ pub struct Group {
     worst: Standing,
     unknown: Seeds,
     missed: Seeds,
+    /// The seeds in which an action failed or stayed pending, by its id, kind and status.
+    unsuccessful_actions: BTreeMap<(u32, SmolStr, ActionStatus), Seeds>,
     /// The number of seeds that were planned, but did not run.
     pub(crate) absent: u64,
     /// What the tally found missing, one line each.
@@ -142,6 +145,7 @@ impl Group {
             worst: Standing::AsExpected,
             unknown: Seeds::default(),
             missed: Seeds::default(),
+            unsuccessful_actions: BTreeMap::new(),
             absent: 0,
             missing: Vec::new(),
             objectives: Vec::new(),
@@ -160,6 +164,10 @@ impl Group {
             standing = standing.max(self.add_anomaly(run)).max(self.add_objectives(run));
         }
         self.barely_tested += u64::from(run.barely_tested && run.verdict == Verdict::Valid);
+        for action in &run.unsuccessful_actions {
+            let key = (action.id, action.kind.clone(), action.status);
+            self.unsuccessful_actions.entry(key).or_default().add(&run.seed, &action.why);
+        }
         for code in &run.foreign {
             *self.foreign.entry(code.clone()).or_default() += 1;
         }
@@ -326,7 +334,7 @@ impl Group {
             .collect()
     }
 
-    /// What a reader must know about how the SLOs count, one line each. None of it is a shortfall.
+    /// What a reader must know about the actions and about how the SLOs count, one line each. None of it is a shortfall.
     pub fn notes(&self) -> Vec<String> {
         let objectives = self.objectives();
         let has_shortfall = objectives.iter().any(|slo| slo.standing != Standing::AsExpected);
@@ -348,7 +356,20 @@ impl Group {
             self.foreign.keys(),
         ));
         notes.extend(self.barely_tested());
+        notes.extend(self.action_notes());
         notes
+    }
+
+    /// A line for each action that failed or stayed pending in some seeds.
+    pub(crate) fn action_notes(&self) -> impl Iterator<Item = String> {
+        self.unsuccessful_actions.iter().filter_map(|((_, kind, status), seeds)| {
+            let (seed, why) = seeds.first.as_ref()?;
+            let verb =
+                if *status == ActionStatus::Pending { "was still pending" } else { "failed" };
+            let count = text::count(seeds.count);
+            let all = text::counted(self.seeds, "seeds");
+            Some(format!("the action {kind} {verb} in {count} of {all}; seed {seed}: {why}"))
+        })
     }
 
     /// The warning that seeds were valid without testing consistency well, if any were.
@@ -406,7 +427,7 @@ pub struct GroupSummary {
     /// What else falls short of the expected result, one line each.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reasons: Vec<String>,
-    /// What a reader must know about how the SLOs count, one line each.
+    /// What a reader must know about the actions and about how the SLOs count, one line each.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
 }

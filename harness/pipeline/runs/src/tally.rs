@@ -42,7 +42,7 @@ pub use findings::{Finding, Sightings};
 use kinds::Kinds;
 pub use kinds::Signature;
 pub use known::{KnownFinding, KnownFindings};
-pub use record::{RunRecord, Unexpected};
+pub use record::{RunRecord, Unexpected, UnsuccessfulAction};
 pub use sighting::{Breach, Family, Sighting, Size};
 pub use traffic::{Durations, Traffic};
 

@@ -179,6 +179,7 @@ fn point(planned: &GridPoint, tally: &Tally, earlier: &[Tally]) -> Point {
     let mut guarantees = tally.verdicts.guarantees.clone();
     let mut caveats = tally.figures.caveats();
     caveats.extend(tally.group.barely_tested());
+    caveats.extend(tally.group.action_notes());
     if accepts_loss(tally, &metrics) {
         let accepted = guarantees.keys().filter(|code| tally.expected.contains(*code));
         let names = names_of(&Vec::from_iter(accepted));

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use wrack_checkers::explanation::{headline, is_excess};
 use wrack_checkers::{LOST_WRITES, UNLISTED_ANOMALIES};
 use wrack_coverage::FunctionCoverage;
+use wrack_history::action::outcome::ActionStatus;
 use wrack_history::event::late_recovery_ns;
 use wrack_history::figure::Figure;
 use wrack_history::outage_matrix::OutageCase;
@@ -14,6 +15,7 @@ use wrack_history::run::{Pooled, Slo};
 use wrack_history::slo_terms::SloTarget;
 use wrack_history::{Judgement, Run, Seed, SmolStr, Verdict};
 use wrack_plain_text::asserted;
+use wrack_plain_text::fault::outcome;
 use wrack_plain_text::objective::terms::NOT_MEASURED;
 use wrack_runner::states::Moment;
 use wrack_runner::{Purpose, swarm};
@@ -60,6 +62,9 @@ pub struct RunRecord {
     /// Whether it had too few reads or overlaps to test consistency, in a scenario that only asks about SLOs.
     #[serde(default, skip_serializing_if = "is_false")]
     pub barely_tested: bool,
+    /// The actions that failed or are pending.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsuccessful_actions: Vec<UnsuccessfulAction>,
     /// Why the verdict is unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub doubts: Vec<String>,
@@ -127,6 +132,35 @@ pub struct RunRecord {
     pub simulated_ns: u64,
     /// A digest of all events of the engine.
     pub trace_hash: String,
+}
+
+/// An action that failed or is pending.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnsuccessfulAction {
+    /// Its id among the faults of the run.
+    pub id: u32,
+    /// Its name in the scenario file.
+    pub kind: SmolStr,
+    /// How it ended.
+    pub status: ActionStatus,
+    /// The explanation.
+    pub why: String,
+}
+
+impl UnsuccessfulAction {
+    /// A repeated action is listed once.
+    fn all_of(run: &Run) -> Vec<Self> {
+        let unsuccessful =
+            outcome::all(run).filter(|(_, ending)| ending.status != ActionStatus::Done);
+        let mut all = Vec::from_iter(unsuccessful.map(|(action, ending)| Self {
+            id: ending.id,
+            kind: ending.kind.clone(),
+            status: ending.status,
+            why: outcome::explanation(action, ending).unwrap_or_default(),
+        }));
+        all.dedup_by_key(|action| action.id);
+        all
+    }
 }
 
 /// An anomaly that the scenario does not expect.
@@ -249,6 +283,7 @@ impl RunRecord {
             foreign: run.foreign.clone(),
             doubts: run.doubts.clone(),
             barely_tested: run.is_barely_tested,
+            unsuccessful_actions: UnsuccessfulAction::all_of(run),
             slos: slos(run),
             caveats: Caveat::all_of(run),
             guarantees: guarantees(run),
