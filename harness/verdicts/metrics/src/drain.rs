@@ -2,10 +2,10 @@
 
 use wrack_history::duration::SECOND;
 use wrack_history::sort::OrderBy;
-use wrack_plain_text::text::counted;
 use wrack_scenario::Objective;
 use wrack_scenario::slo::selection::{Faults, TimeSpan};
 
+use super::recovery::counted_faults;
 use super::{Delay, MetricSources, Observed, Wait, at_quantile, spans};
 
 /// The normal delay of an event, if too few were processed before the first fault to measure it.
@@ -23,7 +23,7 @@ pub(super) fn observe(objective: &Objective, sources: &MetricSources<'_>) -> Obs
     };
     let events = all.len() as u64;
     if all.iter().all(|(_, wait)| wait.is_over) {
-        return Observed::Span { ns, beside: counted(events, "faults") };
+        return Observed::Span { ns, beside: counted_faults(sources.run, events) };
     }
     Observed::Unfinished { ns, beside: "a backlog remained when the load ended".into(), events }
 }
@@ -76,6 +76,7 @@ fn drained_ns(events: &[Delay], healed_ns: u64, normal_ns: u64) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use super::recovery::counted_faults;
     use super::{Delay, drained_ns};
 
     /// An event arrives every 10 ns, and the consumer starts at 1,000 ns.

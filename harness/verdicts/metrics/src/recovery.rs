@@ -1,5 +1,6 @@
 //! The time until the service works again: from the end of each fault (recovery), and from its start (failover time).
 
+use wrack_history::action::is_action_id;
 use wrack_history::duration::short;
 use wrack_history::fact::is_exclusive;
 use wrack_history::run::{EXTERNAL, VIRTUAL};
@@ -23,7 +24,7 @@ struct Downtime {
 
 /// The time from the end of each fault until the service is back for good, at a quantile.
 pub(super) fn recovery(run: &Run, objective: &Objective) -> Observed {
-    of_faults(&recoveries(run, objective), objective).unwrap_or(Observed::Nothing(
+    of_faults(run, &recoveries(run, objective), objective).unwrap_or(Observed::Nothing(
         "no fault was healed before the last request; add a fault that ends during the load",
     ))
 }
@@ -45,7 +46,7 @@ pub(super) fn failover(run: &Run, objective: &Objective) -> Observed {
             "does not apply, because no node reported a role such as leader, primary or owner; use `recovery` or `availability`",
         );
     }
-    of_faults(&failovers(run, objective), objective).unwrap_or(Observed::Nothing(
+    of_faults(run, &failovers(run, objective), objective).unwrap_or(Observed::Nothing(
         "no fault was injected before the last write; add a fault that begins during a load with writes",
     ))
 }
@@ -103,8 +104,14 @@ fn waits(all: &[Downtime]) -> Vec<(u64, Wait)> {
     all.iter().map(|one| (one.at_ns, wait(one))).collect()
 }
 
+/// `2 faults`, or `2 actions` if only an operator has disturbed the run.
+pub(super) fn counted_faults(run: &Run, count: u64) -> String {
+    let has_faults = run.history.nemesis.iter().any(|event| !is_action_id(event.fault));
+    counted(count, if has_faults || run.actions.is_empty() { "faults" } else { "actions" })
+}
+
 /// The quantile over all faults; `None` without faults. It meets a limit only if the upper bounds do.
-fn of_faults(all: &[Downtime], objective: &Objective) -> Option<Observed> {
+fn of_faults(run: &Run, all: &[Downtime], objective: &Objective) -> Option<Observed> {
     let quantile = |value: fn(&Downtime) -> u64| {
         let mut values = Vec::from_iter(all.iter().map(value));
         values.sort_unstable();
@@ -113,7 +120,7 @@ fn of_faults(all: &[Downtime], objective: &Objective) -> Option<Observed> {
     let ns = quantile(|one| one.took_ns)?;
     let proven_ns = quantile(|one| one.proven_ns.unwrap_or(u64::MAX))?;
     let events = all.len() as u64;
-    let faults = counted(events, "faults");
+    let faults = counted_faults(run, events);
     let is_undecided =
         matches!(objective.bound, Bound::AtMost(limit_ns) if (ns..proven_ns).contains(&limit_ns));
     let why = if proven_ns == u64::MAX {

@@ -42,7 +42,7 @@ impl Service<'_> {
         self.faults.iter().filter_map(|fault| self.failover(*fault)).collect()
     }
 
-    fn failover(&self, Fault { injected_ns, healed_ns }: Fault) -> Option<Failover> {
+    fn failover(&self, Fault { injected_ns, healed_ns, .. }: Fault) -> Option<Failover> {
         // Harm can come late, when a lease expires or a node returns. It belongs to the most recent fault.
         let next_ns = self.next_fault_ns(healed_ns.max(injected_ns + 1)).unwrap_or(u64::MAX);
         let earlier = sent_in(&self.requests, 0..injected_ns);

@@ -50,6 +50,8 @@ pub struct Recovery {
     pub proven_ns: Option<u64>,
     /// How it ended.
     pub ending: Ending,
+    /// Whether the disturbance was an operator's action.
+    pub follows_action: bool,
 }
 
 /// How a recovery ended.
@@ -80,12 +82,14 @@ impl Recovery {
 impl fmt::Display for Recovery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let took = short(self.took_ns);
-        let fault = format!("the fault ended at {}", seconds(self.healed_ns));
+        let cause = if self.follows_action { "action" } else { "fault" };
+        let fault = format!("the {cause} ended at {}", seconds(self.healed_ns));
         match self.ending {
             Ending::NotNeeded => write!(f, "0 s: the service was up when {fault}"),
             Ending::Recovered => write!(f, "{took} after {fault}"),
             Ending::Interrupted => {
-                write!(f, "at least {took} after {fault}; then the next fault began")
+                let next = if self.follows_action { "action or fault" } else { "fault" };
+                write!(f, "at least {took} after {fault}; then the next {next} began")
             }
             Ending::NotRecovered => {
                 write!(
@@ -168,6 +172,7 @@ impl<'a> Service<'a> {
                 took_ns: 0,
                 proven_ns: Some(if was_idle { next.sent_ns - healed_ns } else { 0 }),
                 ending: Ending::NotNeeded,
+                follows_action: fault.is_action,
             });
         };
         let ending = match (trouble.proven_ns, next_ns) {
@@ -180,6 +185,7 @@ impl<'a> Service<'a> {
             took_ns: trouble.until_ns.saturating_sub(healed_ns),
             proven_ns: trouble.proven_ns.map(|ns| ns - healed_ns),
             ending,
+            follows_action: fault.is_action,
         })
     }
 

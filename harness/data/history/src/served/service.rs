@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use crate::action::is_action_id;
 use crate::answer::{is_served, measurable};
 use crate::duration::SECOND;
 use crate::{History, Moment, Operation, Run};
@@ -54,6 +55,7 @@ pub(super) struct Fault {
     pub injected_ns: u64,
     /// `u64::MAX` if it was never healed.
     pub healed_ns: u64,
+    pub is_action: bool,
 }
 
 impl<'a> Service<'a> {
@@ -184,7 +186,8 @@ fn faults(history: &History) -> Vec<Fault> {
         let name = (event.fault, event.occurrence);
         if event.injected {
             active.insert(name, faults.len());
-            faults.push(Fault { injected_ns: event.at.ns, healed_ns: u64::MAX });
+            let is_action = is_action_id(event.fault);
+            faults.push(Fault { injected_ns: event.at.ns, healed_ns: u64::MAX, is_action });
         } else if let Some(index) = active.remove(&name) {
             faults[index].healed_ns = event.at.ns;
         }

@@ -42,6 +42,7 @@ mod waits;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use wrack_history::action::is_action_id;
 use wrack_history::answer::is_served;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::event::late_recovery_ns;
@@ -171,10 +172,10 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
     if waits::is_still_out(evidence) {
         judgement.observed = Some("no full recovery".into());
     } else if let Some(took_ns) = late_recovery_ns(evidence.history, evidence.derived.events) {
-        judgement.observed = Some(format!(
-            "recovery {} after the fault ended",
-            duration::beside(took_ns, within_ns)
-        ));
+        let last = evidence.history.nemesis.last();
+        let after = after_end(last.is_some_and(|event| is_action_id(event.fault)));
+        judgement.observed =
+            Some(format!("recovery {} {after}", duration::beside(took_ns, within_ns)));
     } else if let Some(recovery) = service.longest_recovery() {
         tell(&mut judgement, recovery, within_ns);
     }
@@ -187,11 +188,15 @@ fn tell(judgement: &mut Judgement, recovery: Recovery, within_ns: u64) {
     let took_ns = recovery.took_ns;
     let is_over = recovery.is_over();
     let how = if is_over { "recovery" } else { "no recovery" };
-    judgement.observed =
-        Some(format!("{how} {} after the fault ended", duration::beside(took_ns, within_ns)));
+    let after = after_end(recovery.follows_action);
+    judgement.observed = Some(format!("{how} {} {after}", duration::beside(took_ns, within_ns)));
     if is_over && (took_ns <= within_ns) == judgement.anomalies.is_empty() {
         judgement.compare(within_ns, took_ns, Unit::Ns);
     }
+}
+
+fn after_end(is_action: bool) -> &'static str {
+    if is_action { "after the action ended" } else { "after the fault ended" }
 }
 
 /// The periods without faults.
