@@ -1,7 +1,7 @@
 //! Executes the [actions](wrack_history::action) of operators. The schedule ends the faults that an action mends.
 
 mod load;
-mod nodes;
+pub(crate) mod nodes;
 mod roll_back;
 mod rolling;
 mod set;

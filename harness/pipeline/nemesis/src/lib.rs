@@ -187,6 +187,13 @@ pub trait FaultBehaviour {
         0
     }
 
+    /// Called when its `for` has passed before the end of the fault phase. A fault that needs more time to end returns
+    /// when to call this again, and is healed once it returns `None`.
+    fn wind_down(&mut self, context: &mut FaultContext<'_>) -> Option<u64> {
+        let _ = context;
+        None
+    }
+
     /// Stops a deploy, and returns the nodes that have its version. It leaves them alone from then on.
     fn halt(&mut self) -> Vec<NodeId> {
         Vec::new()

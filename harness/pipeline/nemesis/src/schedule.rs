@@ -189,7 +189,10 @@ impl Nemesis {
                     self.agenda.push(next_ns, Step::Turn, name);
                 }
             }
-            Step::Heal => occurrence.heal(&self.terms, world),
+            Step::Heal => match occurrence.wind_down(&self.terms, world) {
+                Some(next_ns) => self.agenda.push(next_ns, Step::Heal, name),
+                None => occurrence.heal(&self.terms, world),
+            },
             Step::GiveUp => {
                 if self.waiting.remove(&name) {
                     occurrence.time_out(within_ns);

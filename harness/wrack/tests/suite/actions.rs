@@ -1,7 +1,8 @@
 //! Actions of operators: the past stays the same, their effects follow from formulas, and a runbook can be gated.
 
+use wrack_history::action::outcome::{ActionReason, ActionStatus};
 use wrack_history::duration::SECOND;
-use wrack_history::{Operation, Run};
+use wrack_history::{Fact, Operation, Run};
 use wrack_runner::{Case, Catalogue};
 
 use crate::program::{inside, run, write_scenario};
@@ -145,4 +146,89 @@ fn of_overlapping_sheds_only_the_one_that_rejects_requests_has_an_effect() {
         operations.filter(|operation| !wrack_history::answer::is_served(operation)).count();
     assert!(failed > 100, "{failed}");
     assert_eq!(Vec::from_iter(run.faults.iter().map(|action| action.effect)), [failed as u64, 0]);
+}
+
+#[test]
+fn a_rolling_restart_fails_exactly_if_one_of_its_nodes_stays_dead() {
+    for node in ["n1", "n2", "n3"] {
+        let outcome = |lasts: &str| {
+            let sections = format!(
+                "design = {{ name = 'raft', nodes = 3 }}\nworkload.name = 'register'\n\
+                 phases = {{ faults = '7s', quiet = '1s', beyond_model = true }}\n\
+                 action = [{{ kind = 'set', design.heartbeat = '20ms', at = '2s' }}]\n\
+                 [[fault]]\nkind = 'crash'\ntarget = '{node}'\nat = '1s'\n{lasts}"
+            );
+            execute(&sections, 0).actions.remove(0)
+        };
+        let dead = outcome("");
+        assert_eq!(dead.status, ActionStatus::Failed);
+        assert_eq!(dead.reason, Some(ActionReason::StillDown { nodes: vec![node.into()] }));
+        let revived = outcome("for = '5s'");
+        assert_eq!((revived.status, revived.at_ns), (ActionStatus::Done, 6 * SECOND));
+    }
+}
+
+/// This also holds for the restarts that are still due when `for` has passed, and for those of a rollback.
+#[test]
+fn a_deploy_keeps_one_node_at_a_time_down_for_a_second() {
+    for (keys, restarts) in [
+        ("", 3),
+        ("for = '500ms'", 3),
+        ("for = '1100ms'", 3),
+        ("for = '1500ms'\nrollback = true", 4),
+        ("for = '4s'\nrollback = true", 6),
+    ] {
+        let sections = format!(
+            "design.name = 'schema-migration'\nworkload.name = 'register'\n\
+             phases = {{ faults = '9s', quiet = '1s' }}\n\
+             [[fault]]\nkind = 'deploy'\ntarget = ['app-1', 'app-2', 'app-3']\nat = '1s'\n{keys}"
+        );
+        let mut facts = execute(&sections, 0).facts;
+        facts.retain(|record| matches!(record.fact, Fact::Crashed | Fact::Booted { boot: 1.. }));
+        assert_eq!(facts.len(), 2 * restarts, "{keys}: {facts:?}");
+        // One node can start in the same instant in which the next one stops.
+        facts.sort_by_key(|record| (record.ns, record.fact == Fact::Crashed));
+        for [stop, start] in facts.as_chunks().0 {
+            assert_eq!((start.node, start.ns), (stop.node, stop.ns + SECOND), "{keys}");
+        }
+    }
+}
+
+const SHORT_RAFT: &str = "design = { name = 'raft', nodes = 3 }
+workload = { name = 'register', rate = '100/s' }
+phases = { faults = '3s', quiet = '3s' }
+minimum = { overlapping_pairs = 0, open_in_fault = 0 }
+";
+
+#[test]
+fn many_seeds_name_each_optional_action_that_is_not_done() {
+    let folder = tempfile::tempdir().unwrap();
+    let actions = "action = [
+        { kind = 'repair', at = '1s', optional = true },
+        { kind = 'shed-load', share = '10%', at = '1s', for = '1s' },
+        { kind = 'set', design.heartbeat = '20ms', at = '2500ms', optional = true },
+    ]";
+    let path = write_scenario(&folder, "case.toml", &format!("{SHORT_RAFT}{actions}"));
+    for command in ["run", "sweep"] {
+        let ran = run(&[command, &path, "--seeds", "0..3", "--out", &inside(&folder, command)]);
+        ran.exits(0)
+            .says("the action repair failed in 3 of 3 seeds; seed 0: there was nothing to repair")
+            .says("the action set was still pending in 3 of 3 seeds");
+        assert!(!ran.out.contains("the action shed-load"), "{ran}");
+    }
+}
+
+#[test]
+fn a_recovery_names_the_fault_or_the_action_that_it_follows() {
+    for (section, kind, other) in [("action", "stop", "fault"), ("fault", "crash", "action")] {
+        let folder = tempfile::tempdir().unwrap();
+        let sections = format!(
+            "{SHORT_RAFT}slo = [{{ metric = 'recovery', at_most = '3s' }}]\n\
+             {section} = [{{ kind = '{kind}', target = 'n1', at = '1s', for = '1s' }}]"
+        );
+        let path = write_scenario(&folder, "case.toml", &sections);
+        let ran = run(&["run", &path, "-v", "--out", &inside(&folder, "out")]);
+        ran.exits(0).says(&format!("after the {section} ended")).says(&format!("(1 {section})"));
+        assert!(!ran.out.contains(&format!("{other} ended")), "{ran}");
+    }
 }

@@ -242,7 +242,7 @@ fn other_cases() -> Vec<(String, Vec<Truth>)> {
     let mut cached =
         Vec::from([1.0, 1.05, 1.5, 2.0, 2.9, 4.0].map(|at| (at, "read", "k0", ", to = 'app-1'")));
     cached.insert(2, (1.1, "write", "k0", ", value = 1, to = 'app-2'"));
-    let deploy = "[[fault]]\nkind = 'deploy'\ntarget = 'app-1'\nat = '2s'\n";
+    let deploy = "[[fault]]\nkind = 'deploy'\ntarget = 'app-1'\ndown = '0s'\nat = '2s'\n";
     let migration = |rest: &str| {
         of("'schema-migration'\napps = 1", "reference", &format!("{both}\nkeys = 100"), PHASES)
             + deploy

@@ -50,7 +50,7 @@ impl FaultBehaviour for Kill {
 }
 
 /// Makes a host refuse connections while its process is down. A dead host cannot do that.
-pub(super) fn close_port(node: NodeId, context: &mut FaultContext<'_>) {
+pub(crate) fn close_port(node: NodeId, context: &mut FaultContext<'_>) {
     if context.world.is_up(node) {
         context.world.refuse_connections(context.handle, node);
     }

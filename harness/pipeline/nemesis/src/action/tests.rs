@@ -56,10 +56,11 @@ fn hosts_that_crashed_together_are_repaired_one_by_one() {
 
 #[test]
 fn a_rollback_halts_a_deploy_and_also_undoes_a_finished_one() {
-    let halted = run(&[fault("deploy").at(100).lasts(800), action("roll-back").at(350)]);
+    let deploy = || fault("deploy").with("down", Setting::Duration(0));
+    let halted = run(&[deploy().at(100).lasts(800), action("roll-back").at(350)]);
     assert_eq!(halted.times_of("deploy"), [100, 300]);
     assert_eq!(halted.faults[1].nodes, ["n1", "n2"]);
-    let finished = run(&[fault("deploy").at(100).lasts(100), action("roll-back").at(350)]);
+    let finished = run(&[deploy().at(100).lasts(100), action("roll-back").at(350)]);
     assert_eq!(finished.faults[1].nodes.len(), 5);
 }
 

@@ -224,6 +224,16 @@ impl Occurrence {
         Some(now.saturating_add(period_ns))
     }
 
+    /// Begins or continues to end the fault. Returns the time of the next step, or `None` if it can be healed now.
+    pub fn wind_down(&mut self, terms: &Terms, world: &mut dyn World) -> Option<u64> {
+        if self.state != State::Active || world.now_ns() >= terms.heal_ns {
+            return None;
+        }
+        let next_ns =
+            self.with_context(terms, world, |behaviour, context| behaviour.wind_down(context))?;
+        Some(next_ns.min(terms.heal_ns))
+    }
+
     /// Heals the fault, unless it persists to the end or an operator has already ended it.
     pub fn heal(&mut self, terms: &Terms, world: &mut dyn World) {
         if std::mem::replace(&mut self.state, State::Over) != State::Active {

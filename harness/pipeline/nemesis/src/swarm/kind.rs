@@ -14,6 +14,7 @@ use super::{
 };
 use crate::clock_step::TO_TIMER;
 use crate::crash::KILLS;
+use crate::deploy;
 use crate::failpoint::{ALONG, POWER_FAILURE, STALL};
 use crate::links::{MESSAGES as MESSAGES_OF_FAULT, PORT};
 use crate::partition::{self, REFUSE};
@@ -135,6 +136,11 @@ impl<'a> KindSampler<'a> {
             let is_whole =
                 self.info.name == partition::INFO.name && info.name == MESSAGES_OF_FAULT.name;
             if is_whole || [ALONG, KILLS, PORT.name, TO_TIMER].contains(&info.name) {
+                continue;
+            }
+            // A search deploys in order to mix versions. Its crashes already keep nodes down.
+            if self.info.name == deploy::INFO.name && info.name == deploy::DOWN {
+                settings.0.insert(info.name.into(), Setting::Duration(0));
                 continue;
             }
             match self.setting(info, stream) {

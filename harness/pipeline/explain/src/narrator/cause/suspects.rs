@@ -166,7 +166,7 @@ impl Reach {
             _ if fault.settings.flag(ROLLBACK) == Some(false) => Some(u64::MAX),
             // What was lost before a change began is not that change.
             (Some(_), _) if is_lossy && self.from_ns > Some(harm_ns) => None,
-            (Some(_), Some(down_ns)) => Some(harm_ns + down_ns),
+            (Some(_), Some(down_ns)) if fault.kind != FaultKind::Deploy => Some(harm_ns + down_ns),
             _ => Some(fault.healed_ns.unwrap_or(u64::MAX)),
         };
         let is_commanded = fault_profile::is_described(&fault.settings);
