@@ -12,6 +12,7 @@ mod documents;
 #[cfg(feature = "openslo")]
 mod indicator;
 #[cfg(feature = "openslo")]
+mod outcomes;
 mod query;
 #[cfg(feature = "openslo")]
 mod reading;

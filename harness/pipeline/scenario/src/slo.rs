@@ -90,7 +90,7 @@ impl Objective {
     }
 }
 
-/// The name of an imported SLO, and the selectors of its queries that Wrack cannot apply.
+/// The name of an imported SLO, and the selectors of its queries that no annotation accounts for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Imported {
@@ -100,6 +100,10 @@ pub struct Imported {
     pub selectors: Vec<String>,
     /// Selectors that name a region or a zone. They matter only if the scenario has regions.
     pub region_selectors: Vec<String>,
+    /// Selectors that no annotation can express, because they name instances or particular errors.
+    pub unsupported_selectors: Vec<String>,
+    /// Selectors that restrict a latency SLO to successful requests. Wrack applies these.
+    pub success_selectors: Vec<String>,
 }
 
 /// Slices of equal length, from the beginning of a run on. Slices without operations do not count.

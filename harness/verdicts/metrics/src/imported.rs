@@ -10,15 +10,33 @@ pub(super) fn qualified(slo: Slo, objective: &Objective, scenario: &Scenario) ->
     let Some(imported) = &objective.imported else { return slo };
     let name = &imported.name;
     let of_regions = imported.region_selectors.iter().filter(|_| !scenario.regions.is_empty());
-    let unapplied = Vec::from_iter(imported.selectors.iter().chain(of_regions).map(String::as_str));
+    let unapplied =
+        imported.selectors.iter().chain(of_regions).chain(&imported.unsupported_selectors);
+    let unapplied = Vec::from_iter(unapplied.map(String::as_str));
     if unapplied.is_empty() {
-        return remark(slo, &format!("this is the SLO `{name}`"));
+        let scope = if counts_only_successes(objective) {
+            ", which counts only successful requests"
+        } else {
+            ""
+        };
+        return remark(slo, &format!("this is the SLO `{name}`{scope}"));
     }
-    let annotation = if imported.selectors.is_empty() { "wrack-region" } else { "wrack-function" };
+    let alternative = if !imported.unsupported_selectors.is_empty() {
+        ""
+    } else if imported.selectors.is_empty() {
+        "`wrack-region`, or "
+    } else {
+        "`wrack-function`, or "
+    };
     let observed = format!(
         "the SLO `{name}` counts only {}, and Wrack cannot tell which requests those are: add the annotation \
-         `{annotation}`, or `wrack-ignore-labels` if they are the whole workload",
+         {alternative}`wrack-ignore-labels` if they are the whole workload",
         unapplied.join(", ")
     );
     Slo { met: None, measured: None, pooled: None, observed, ..slo }
+}
+
+/// Whether the query of a latency SLO excludes the requests that failed.
+pub(super) fn counts_only_successes(objective: &Objective) -> bool {
+    objective.imported.as_ref().is_some_and(|imported| !imported.success_selectors.is_empty())
 }

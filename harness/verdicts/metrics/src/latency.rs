@@ -1,12 +1,14 @@
 //! Response times, counted so that errors can make an SLO fail, but cannot make it pass.
 
 use wrack_history::Run;
+use wrack_history::answer::is_served;
 use wrack_history::run::Slo;
 use wrack_history::served::{Due, due};
 use wrack_plain_text::text::counted;
 use wrack_scenario::{Bound, Objective};
 
 use super::clients::{doubt, remark};
+use super::imported::counts_only_successes;
 use super::{Fold, Observed, Samples, Spans, Wait};
 
 /// Which error responses count as samples.
@@ -47,6 +49,9 @@ pub(super) fn of_waits<I: Iterator<Item = Wait>>(waits: impl Fn() -> I, quantile
 
 /// Reports the errors beside the latency. The SLO cannot be met if its value ignores most requests.
 pub(super) fn with_errors(slo: Slo, run: &Run, objective: &Objective, spans: &Spans) -> Slo {
+    if counts_only_successes(objective) {
+        return with_excluded(slo, run, objective, spans);
+    }
     let mut all = 0;
     let mut errors = 0;
     let mut ignored = 0;
@@ -67,6 +72,32 @@ pub(super) fn with_errors(slo: Slo, run: &Run, objective: &Objective, spans: &Sp
         );
     }
     slo
+}
+
+/// Like [`with_errors`], for an SLO that excludes all errors and timeouts.
+fn with_excluded(slo: Slo, run: &Run, objective: &Objective, spans: &Spans) -> Slo {
+    let mut all = 0;
+    let mut excluded = 0;
+    for request in requests(run, objective).filter(|one| one.is_counted && spans.contain(one.at_ns))
+    {
+        all += request.count;
+        if !is_success(&request) {
+            excluded += request.count;
+        }
+    }
+    if excluded == 0 {
+        return slo;
+    }
+    let slo = remark(slo, &format!("{excluded} of {} did not succeed", counted(all, "requests")));
+    if excluded * 2 > all {
+        return doubt(slo, "the latency of the others says little: check `availability`");
+    }
+    slo
+}
+
+/// A successful response counts however late it was.
+fn is_success(request: &Due<'_>) -> bool {
+    request.operation.is_some_and(is_served)
 }
 
 fn deciding(run: &Run, objective: &Objective) -> Errors {
@@ -94,7 +125,11 @@ fn requests<'a>(run: &'a Run, objective: &Objective) -> impl Iterator<Item = Due
 }
 
 fn waits(run: &Run, objective: &Objective, errors: Errors) -> impl Iterator<Item = (u64, Wait)> {
+    let only_successes = counts_only_successes(objective);
     requests(run, objective).filter_map(move |one| {
+        if only_successes && !is_success(&one) {
+            return None;
+        }
         let ns = match (errors, objective.bound) {
             (Errors::BeyondLimit, Bound::AtMost(limit_ns)) if one.is_error() => {
                 Some(one.until_ns.saturating_sub(one.at_ns))

@@ -7,6 +7,7 @@ use wrack_history::{Catalogue, duration};
 
 use super::documents::{Document, Spec, Target, V1ALPHA, Window, span};
 use super::indicator::{Indicator, Unclear};
+use super::outcomes::Outcomes;
 use super::selector::{Selector, Subject, texts};
 use crate::decimal;
 use crate::diagnostic::Span;
@@ -103,17 +104,22 @@ impl Reading<'_> {
         let is_unapplied = |selector: &&Selector| match selector.subject {
             _ if ignored.split(',').any(|label| label.trim() == selector.label) => false,
             Subject::Region => !has_clients,
+            Subject::Instance => true,
+            Subject::Outcome(_) => objective.metric == "latency",
             Subject::Operation => is_of_requests && !has_function,
             _ => is_of_requests && !has_function && !has_clients,
         };
         let narrowing = found.into_iter().flat_map(|found| &found.indicator.narrowing);
-        let (regions, others): (Vec<_>, Vec<_>) = narrowing
-            .filter(is_unapplied)
-            .partition(|selector| selector.subject == Subject::Region);
+        let unapplied = Vec::from_iter(narrowing.filter(is_unapplied));
+        let about = |subjects: &[Subject]| {
+            texts(unapplied.iter().copied().filter(|selector| subjects.contains(&selector.subject)))
+        };
         Some(Imported {
             name: self.document.metadata.name.value.clone(),
-            selectors: texts(others),
-            region_selectors: texts(regions),
+            selectors: about(&[Subject::Operation, Subject::Other]),
+            region_selectors: about(&[Subject::Region]),
+            unsupported_selectors: about(&[Subject::Instance, Subject::Outcome(Outcomes::Other)]),
+            success_selectors: about(&[Subject::Outcome(Outcomes::Successes)]),
         })
     }
 

@@ -5,6 +5,7 @@
 
 use serde_json::Value;
 
+use super::outcomes::Outcomes;
 use super::query::says;
 
 /// The longer ones come first.
@@ -15,8 +16,8 @@ const QUOTES: [char; 3] = ['"', '\'', '`'];
 const LABEL_LISTS: &[&str] = &["dimensions", "filters", "labels", "tags"];
 
 /// Labels that name the service or the metric, although their words suggest something else.
-const SERVICE_LABELS: &str = "__name__ functionname grpc_type index metric.type resource.type source sourcetype \
-                              span_kind url_map_name";
+const SERVICE_LABELS: &str = "__name__ app_kubernetes_io_instance functionname grpc_type index metric.type \
+                              resource.type source sourcetype span_kind url_map_name";
 /// The words in the names of labels. The first subject that matches applies.
 const WORDS: &[(Subject, &str)] = &[
     (Subject::Region, "az continent country datacenter dc geo location region site zone"),
@@ -27,13 +28,14 @@ const WORDS: &[(Subject, &str)] = &[
          verb view",
     ),
     (
-        Subject::Outcome,
+        Subject::Outcome(Outcomes::Other),
         "code err error errors exception failed le ok outcome quantile result status success successful up",
     ),
+    (Subject::Instance, "instance pod"),
     (
         Subject::Service,
         "account api app application backend balancer cluster component container deployment domain entity env \
-         environment host hostname ingress instance job namespace pod project protocol reporter scheme server service \
+         environment host hostname ingress job namespace project protocol reporter scheme server service \
          stage svc system team workload",
     ),
 ];
@@ -50,7 +52,9 @@ pub(super) enum Subject {
     /// It names the service, or admits every request of a workload.
     Service,
     /// It separates good requests from bad ones.
-    Outcome,
+    Outcome(Outcomes),
+    /// It names some of the processes that run the service.
+    Instance,
     Operation,
     Region,
     Other,
@@ -109,8 +113,7 @@ fn in_text(text: &str) -> Vec<Selector> {
         let comparison = Comparison::at(after).filter(|one| is_in_braces || !one.joins_name(label));
         let end = comparison.as_ref().map_or(after, |comparison| comparison.rest);
         let subject = match comparison {
-            Some(comparison) if comparison.admits_all(word) => Some(Subject::Service),
-            Some(_) => Some(subject_of(label)),
+            Some(comparison) => Some(comparison.subject(label, word.starts_with('!'))),
             None => is_metric_of_operation(word).then_some(Subject::Operation),
         };
         let words = rest[..rest.len() - end.len()].split_whitespace();
@@ -197,11 +200,20 @@ impl<'a> Comparison<'a> {
         self.operator == ":" && (!is_label || self.value.contains(':'))
     }
 
+    /// `is_inverted` says that an exclamation mark precedes the label.
+    fn subject(&self, label: &str, is_inverted: bool) -> Subject {
+        let is_negative =
+            is_inverted || matches!(self.operator, "!~" | "!=" | "<>" | "not in" | "not like");
+        match subject_of(label) {
+            _ if self.admits_all(is_negative) => Subject::Service,
+            Subject::Outcome(_) => Subject::Outcome(Outcomes::of(label, self.value, is_negative)),
+            subject => subject,
+        }
+    }
+
     /// Whether it is a wildcard, or excludes only requests that no workload sends.
-    fn admits_all(&self, label: &str) -> bool {
+    fn admits_all(&self, is_negative: bool) -> bool {
         let value = self.value.trim_matches(QUOTES);
-        let is_negative = label.starts_with('!')
-            || matches!(self.operator, "!~" | "!=" | "<>" | "not in" | "not like");
         if !is_negative {
             return matches!(value, "*" | ".*" | ".+" | "%");
         }
@@ -217,9 +229,9 @@ pub(super) fn narrowing(counted: &[Selector], total: &[Selector]) -> Vec<Selecto
         total.iter().all(|other| other.text != selector.text) || counted.iter().any(differs)
     };
     let narrows = |selector: &&Selector| match selector.subject {
-        Subject::Service | Subject::Outcome => false,
-        Subject::Operation | Subject::Region => true,
-        Subject::Other => !separates(selector),
+        Subject::Service | Subject::Outcome(Outcomes::All) => false,
+        Subject::Instance | Subject::Operation | Subject::Region => true,
+        Subject::Other | Subject::Outcome(_) => !separates(selector),
     };
     total.iter().chain(counted).filter(narrows).cloned().collect()
 }

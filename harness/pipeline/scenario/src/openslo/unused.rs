@@ -28,7 +28,7 @@ pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
                 && sli["metadata"]["name"].as_str().is_some_and(|sli| refers_to(document, sli))
         });
         let mut labels = Vec::from_iter(slis.clone().chain([document]).flat_map(in_indicators));
-        labels.retain(|selector| selector.subject != Subject::Outcome);
+        labels.retain(|selector| !matches!(selector.subject, Subject::Outcome(_)));
         if slis.count() > 0 {
             used.push("spec.indicatorRef".into());
         }

@@ -60,7 +60,13 @@ impl Builder<'_> {
         let texts = json!({ "type": "array", "items": { "type": "string" } });
         let imported = json!({
             "type": "object",
-            "properties": { "name": { "type": "string" }, "selectors": texts, "region_selectors": texts },
+            "properties": {
+                "name": { "type": "string" },
+                "selectors": texts,
+                "region_selectors": texts,
+                "unsupported_selectors": texts,
+                "success_selectors": texts,
+            },
             "required": ["name"],
             "additionalProperties": false,
         });

@@ -137,8 +137,13 @@ fn imported(mut fields: Fields) -> Imported {
     let name = fields.read_required("name", value::title).unwrap_or_default();
     let texts = |item: &Item| value::list(item, "a list of strings", value::title);
     let mut list = |key| fields.read(key, texts).unwrap_or_default();
-    let imported =
-        Imported { name, selectors: list("selectors"), region_selectors: list("region_selectors") };
+    let imported = Imported {
+        name,
+        selectors: list("selectors"),
+        region_selectors: list("region_selectors"),
+        unsupported_selectors: list("unsupported_selectors"),
+        success_selectors: list("success_selectors"),
+    };
     fields.finish();
     imported
 }

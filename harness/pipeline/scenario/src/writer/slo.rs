@@ -40,9 +40,14 @@ pub(crate) fn objective(objective: &Objective) -> String {
     lines.optional("quantile", quantile).key(key, bound).optional("share", share).0
 }
 
-fn imported(Imported { name, selectors, region_selectors }: &Imported) -> String {
-    let mut entries = vec![format!("name = {}", quoted(name))];
-    for (key, texts) in [("selectors", selectors), ("region_selectors", region_selectors)] {
+fn imported(imported: &Imported) -> String {
+    let mut entries = vec![format!("name = {}", quoted(&imported.name))];
+    for (key, texts) in [
+        ("selectors", &imported.selectors),
+        ("region_selectors", &imported.region_selectors),
+        ("unsupported_selectors", &imported.unsupported_selectors),
+        ("success_selectors", &imported.success_selectors),
+    ] {
         if !texts.is_empty() {
             entries.push(format!("{key} = {}", list(texts.iter().map(|text| quoted(text)))));
         }
