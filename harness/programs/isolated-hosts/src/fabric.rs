@@ -57,8 +57,10 @@ pub(crate) struct Fabric {
 impl Fabric {
     pub fn new(seed: u64, plan: Plan, environment: &Environment) -> Self {
         let latency = (environment.peer_latency.clone(), environment.client_latency.clone());
+        let mut network = Network::new(plan.hosts, plan.servers, Noise::new(seed), latency);
+        network.separate_sessions();
         Self {
-            network: Network::new(plan.hosts, plan.servers, Noise::new(seed), latency),
+            network,
             touched: Vec::new(),
             health: Health::default(),
             is_over: false,

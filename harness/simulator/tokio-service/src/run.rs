@@ -67,7 +67,7 @@ pub fn start(
     needs_disk: bool,
     pulse: Pulse,
 ) -> Result<Box<dyn Driver>, Refusal> {
-    let Start { config, clients, nemesis, observer, windows, .. } = start;
+    let Start { config, clients, nemesis, observer, windows, connections, .. } = start;
     if runtime == Runtime::Turmoil && config.names.len() > HOSTS_MAX {
         let count = config.names.len();
         return Err(
@@ -87,7 +87,12 @@ pub fn start(
     let mut state = State::new(&config, names.len(), recorder);
     let engine: Box<dyn Engine> = match runtime {
         Runtime::Turmoil => Box::new(crate::turmoil::Turmoil::start(
-            &config, &names, &context, &machine, &mut state,
+            &config,
+            connections,
+            &names,
+            &context,
+            &machine,
+            &mut state,
         )),
         #[cfg(madsim)]
         Runtime::Madsim => Box::new(crate::madsim::Madsim::start(&config, &names, &context)),

@@ -24,7 +24,7 @@ use ::turmoil::{Builder, Sim};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::LocalSet;
 use wrack_clock::Machine;
-use wrack_driver::Doubt;
+use wrack_driver::{Connections, Doubt};
 use wrack_history::SmolStr;
 use wrack_history::event::EventKind;
 use wrack_sim::clock::WALL_EPOCH_NS;
@@ -70,6 +70,7 @@ struct Host {
 impl Turmoil {
     pub fn start(
         config: &EngineConfig,
+        connections: Connections,
         names: &[SmolStr],
         context: &Arc<Context>,
         machine: &Arc<Machine>,
@@ -96,7 +97,7 @@ impl Turmoil {
             reached_ns: 0,
             is_skipped: false,
         };
-        let links = Links::new(&sim, config, names);
+        let links = Links::new(&sim, config, connections, names);
         let mut this = Self {
             sim,
             hosts: names.iter().map(host).collect(),

@@ -3,9 +3,11 @@
 mod capacity;
 mod clients;
 mod designs;
+mod imported;
 mod incidents;
 mod real;
 mod regions;
 mod service;
+mod sessions;
 mod slo;
 mod theory;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use ::turmoil::{Protocol, Segment, SentRef, Sim};
-use wrack_driver::Doubt;
+use wrack_driver::{Connections, Doubt};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::EventContent;
@@ -109,8 +109,9 @@ impl Flight {
         if state.members[from.index()].is_silent() {
             return self.stage = Stage::Held;
         }
-        let routed =
-            network.route_with_rules(state.now_ns, from, to, class_of(state.servers, from, to));
+        let class = class_of(state.servers, from, to);
+        let ports = [self.packet.from.1, self.packet.to.1];
+        let routed = network.route_packet(state.now_ns, (from, to), class, Some(ports));
         state.touch(routed.touched, 1);
         let Some((arrives_ns, _)) = routed.deliveries.first() else { return self.lose(state) };
         self.trace_send(state);
@@ -156,17 +157,22 @@ impl Flight {
 }
 
 impl Links {
-    pub fn new(sim: &Sim<'_>, config: &EngineConfig, names: &[SmolStr]) -> Self {
+    pub fn new(
+        sim: &Sim<'_>,
+        config: &EngineConfig,
+        connections: Connections,
+        names: &[SmolStr],
+    ) -> Self {
         let addresses = Vec::from_iter(names.iter().map(|name| sim.lookup(name.as_str())));
         let latencies =
             (config.environment.peer_latency.clone(), config.environment.client_latency.clone());
+        let mut network =
+            Network::new(config.names.len(), config.servers, Noise::new(config.seed), latencies);
+        if connections != Connections::PerClient {
+            network.separate_sessions();
+        }
         Self {
-            network: Network::new(
-                config.names.len(),
-                config.servers,
-                Noise::new(config.seed),
-                latencies,
-            ),
+            network,
             hosts: addresses.into_iter().zip((0..).map(NodeId)).collect(),
             linked: Vec::new(),
             links: Vec::new(),

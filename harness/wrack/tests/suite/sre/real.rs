@@ -46,6 +46,13 @@ fn a_partition_between_nodes_names_no_clients() {
 }
 
 #[test]
+fn a_bus_outage_calls_only_the_bus_unavailable() {
+    let outbox = "design.name = 'outbox'\nworkload.name = 'append-set'\n";
+    let (_, ran) = ask(&format!("{outbox}{}", fault("kind = 'bus-outage'")), &["-v"]);
+    ran.prints("bus-outage: message bus unavailable, ");
+}
+
+#[test]
 fn a_clock_that_nobody_reads_cannot_do_harm() {
     let step = fault("kind = 'clock-step', target = 'n2', offset = '1h'");
     for options in [&[][..], &["--seeds", "0..2"]] {

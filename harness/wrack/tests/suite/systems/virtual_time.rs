@@ -18,6 +18,7 @@ mod restores;
 mod retries;
 mod search;
 mod secrets;
+mod sessions;
 mod shortcuts;
 mod snapshots;
 mod spins;

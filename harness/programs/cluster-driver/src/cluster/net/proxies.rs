@@ -220,7 +220,10 @@ impl Links {
         let members: Vec<SocketAddr> = (0..system.nodes.len()).map(address).collect();
         // The real links have latencies of their own.
         let latency = || Delay::constant(0);
-        let network = Network::new(nodes, members.len(), Noise::new(seed), (latency(), latency()));
+        let mut network =
+            Network::new(nodes, members.len(), Noise::new(seed), (latency(), latency()));
+        // `carry` keeps the bytes of each connection in order.
+        network.separate_sessions();
         let (rules, touched, strangers) = Default::default();
         let state = Mutex::new(State { network, rules, touched, strangers });
         Self { nodes, members, began: Instant::now(), state, changed: Notify::new() }
@@ -451,6 +454,22 @@ mod tests {
         proxies.remove_rule(cut);
         client.read_exact(&mut answer).unwrap();
         assert_eq!(&answer, b"b");
+    }
+
+    #[test]
+    fn a_late_request_does_not_hold_back_another_connection_of_its_client() {
+        let (proxies, mut slow) = echo();
+        let delay = Delay::constant(60_000_000_000);
+        let late = rule(1, 0, LinkAction::Delay { delay, per_million: 1_000_000 });
+        let late = proxies.add_rule(0, late, None);
+        slow.write_all(b"a").unwrap();
+        let is_delayed = (0..100).any(|_| slow.read(&mut [0]).is_err() && proxies.touched(0) > 0);
+        assert!(is_delayed);
+        proxies.remove_rule(late);
+        let mut other = TcpStream::connect(slow.peer_addr().unwrap()).unwrap();
+        other.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+        other.write_all(b"b").unwrap();
+        other.read_exact(&mut [0]).unwrap();
     }
 
     #[test]
