@@ -12,11 +12,12 @@ use wrack_history::{Setting, SmolStr};
 pub use wrack_history::{Settings, TracedMessage};
 pub use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 
+pub use crate::calling::ANSWER_NS as USUAL_CALL_TIMEOUT_NS;
 use crate::node::Surroundings;
 pub use crate::node::Task;
 use crate::{Message, Node};
 
-/// Declares a design. [The front page](crate) has an example; `variants`, `parameters` and `kinds` may be left out.
+/// Declares a design. [The front page](crate) has an example; `variants`, `parameters`, `call_timeout_ns` and `kinds` may be left out.
 ///
 /// | part | declares |
 /// |---|---|
@@ -25,6 +26,7 @@ use crate::{Message, Node};
 /// | `parameters` | `struct Rules`, with these fields and `variant`. Each names a function of `ParameterInfo`, without its name and doc |
 /// | `nodes` | a [`Group`](crate::Group) for each entry: its name, perhaps the parameter that counts its nodes, and its `async fn(&Node, Rules)`. Counted nodes are `name-1`, `name-2` …, or have their number in place of a `{}` |
 /// | `clients` | the groups that take requests |
+/// | `call_timeout_ns` | the timeout that results report as raised on slow links. The default is the timeout of [`Node::call`]; write `None` if every call has a fixed timeout |
 /// | `kinds` | what faults select by a name in `messages`, if that is not the name of a call: `"lock" = [Lock, Unlock]` are these calls and their answers, `[Fetch.calls]` and `[Fetch.answers]` one direction |
 #[macro_export]
 macro_rules! design {
@@ -37,6 +39,7 @@ macro_rules! design {
         ),* $(,)? })?
         nodes { $($group:ident = $name:literal $(* $count:ident)? => $run:path),+ $(,)? }
         clients = $($entries:ident),+;
+        $(call_timeout_ns = $call_timeout_ns:expr;)?
         $(kinds { $($message_kind:literal = [$($call:ident $(.$direction:ident)?),+ $(,)?]),+ $(,)? })?
     ) => {
         $(#[$doc])*
@@ -70,6 +73,7 @@ macro_rules! design {
                     nodes: <Rules as Declared>::INFO.nodes,
                     ..$info
                 };
+                const CALL_TIMEOUT_NS: Option<u64> = [$($call_timeout_ns,)? Some(USUAL_CALL_TIMEOUT_NS)][0];
 
                 fn boot(cluster: &Cluster, id: NodeId) -> Self::Node {
                     let mains: &[for<'a> fn(&'a $crate::Node, Rules) -> Task<'a>] =

@@ -127,6 +127,7 @@ design! {
     }
     nodes { DATABASES = "db" * databases => database::run, MONITOR = "monitor" => monitor }
     clients = DATABASES;
+    call_timeout_ns = Some(ANSWER_NS);
     kinds { "replication" = [Stream] }
 }
 

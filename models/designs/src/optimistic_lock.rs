@@ -106,6 +106,7 @@ design! {
     }
     nodes { SERVICES = "service" * services => service, STORE = "store" => store }
     clients = SERVICES;
+    call_timeout_ns = None;
 }
 
 /// How long a service waits for the store. It sends nothing twice: its clients retry.

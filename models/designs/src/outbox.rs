@@ -193,6 +193,7 @@ design! {
         RELAYS = "relay" * relays => relay::run,
     }
     clients = ORDERS;
+    call_timeout_ns = None;
     kinds { "delivery" = [Deliver, Acknowledge] }
 }
 

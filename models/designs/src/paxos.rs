@@ -98,6 +98,7 @@ design! {
     }
     nodes { MEMBERS = "n{}" * nodes => member }
     clients = MEMBERS;
+    call_timeout_ns = Some(PHASE_NS);
 }
 
 /// How long a proposer waits for a majority.

@@ -136,6 +136,7 @@ design! {
     }
     nodes { SERVICE = "payments" => service, GATEWAY = "gateway" => gateway, LEDGER = "ledger" => ledger }
     clients = SERVICE;
+    call_timeout_ns = None;
     kinds { "capture" = [Capture, Captured], "post" = [Post, Posted] }
 }
 

@@ -75,6 +75,7 @@ design! {
     }
     nodes { PROXY = "proxy" => proxy, REPLICAS = "replica" * replicas => replica }
     clients = PROXY;
+    call_timeout_ns = Some(PATIENCE_NS);
 }
 
 impl Rules {

@@ -123,6 +123,7 @@ design! {
     }
     nodes { VIEWS = "projection" * projections => view, OWNER = "owner" => owner, BUS = "bus" => bus }
     clients = VIEWS;
+    call_timeout_ns = None;
     kinds { "resync" = [Compare, Missing] }
 }
 

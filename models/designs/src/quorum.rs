@@ -113,6 +113,7 @@ design! {
     }
     nodes { MEMBERS = "n{}" * nodes => member }
     clients = MEMBERS;
+    call_timeout_ns = None;
 }
 
 /// How long a coordinator waits for the answers of a phase. It sends nothing twice.

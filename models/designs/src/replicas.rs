@@ -111,6 +111,7 @@ design! {
         REPLICAS = "replica" * replicas => replica,
     }
     clients = GATEWAY;
+    call_timeout_ns = None;
     kinds { "replication" = [Replicate] }
 }
 

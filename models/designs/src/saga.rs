@@ -112,6 +112,7 @@ design! {
         CAR = "car" => service,
     }
     clients = ORCHESTRATOR;
+    call_timeout_ns = None;
 }
 
 calls! {

@@ -123,6 +123,7 @@ design! {
     }
     nodes { SHARDS = "shard" * shards => shard }
     clients = SHARDS;
+    call_timeout_ns = None;
     kinds { "copy" = [Backfill], "map" = [Moved] }
 }
 

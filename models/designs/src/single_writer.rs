@@ -156,6 +156,7 @@ design! {
         STORE = "store" => store::run,
     }
     clients = OWNERS;
+    call_timeout_ns = None;
 }
 
 /// The owner that the parameter `first_leader` names.

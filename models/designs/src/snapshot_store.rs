@@ -107,6 +107,7 @@ design! {
     }
     nodes { GATEWAYS = "gateway" * gateways => gateway, STORE = "store" => store }
     clients = GATEWAYS;
+    call_timeout_ns = None;
 }
 
 /// How long a gateway waits for the store. It sends nothing twice: its clients retry.

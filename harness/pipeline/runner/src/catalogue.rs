@@ -57,6 +57,8 @@ pub struct DesignEntry {
     pub abilities: &'static Abilities,
     /// Whether it is a tokio service, which only runs on its own engine. Only users' programs read it.
     pub is_service: bool,
+    /// The shortest of its call timeouts that grow on slow links, if it has any.
+    pub(crate) call_timeout_ns: Option<u64>,
     /// Workloads, guarantees and models for its scenarios, beside the built-in ones.
     pub own: Arc<Own>,
 }
@@ -126,7 +128,8 @@ impl Own {
 
 impl Registry for Catalogue {
     fn add<D: Design>(&mut self) {
-        self.enter(D::INFO, &Abilities::DESIGN, &engines::SIM, design::execute::<D>);
+        let entry = self.enter(D::INFO, &Abilities::DESIGN, &engines::SIM, design::execute::<D>);
+        entry.call_timeout_ns = D::CALL_TIMEOUT_NS;
     }
 }
 
@@ -196,6 +199,7 @@ impl Catalogue {
             engine,
             abilities,
             is_service: !abilities.runs_on_any_engine,
+            call_timeout_ns: None,
             own: Arc::clone(&self.own),
         };
         self.designs.retain(|other| other.info.name != info.name);

@@ -6,6 +6,7 @@ use wrack_checkers::profile::End;
 use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
 use wrack_driver::Doubt;
 use wrack_history::catalogue::{DesignInfo, defaults};
+use wrack_history::derived_timer::DerivedTimer;
 use wrack_history::event::EventKind;
 use wrack_history::{Judgement, Settings, SmolStr, Verdict};
 use wrack_scenario::{Scenario, nearest};
@@ -32,6 +33,8 @@ pub struct JudgedRecord {
     pub record: Record,
     /// Empty if the record is void.
     pub judgements: Vec<Judgement>,
+    /// The default deadlines that the run missed, each with the longer deadline by which it was judged.
+    pub extended_bounds: Vec<DerivedTimer>,
 }
 
 impl JudgedRecord {
@@ -52,20 +55,20 @@ pub fn judge_record(request: &RunRequest<'_>, mut record: Record) -> JudgedRecor
     add_doubts(request, &mut record);
     if record.is_void() {
         record.samples = Samples::default();
-        return JudgedRecord { record, judgements: Vec::new() };
+        return JudgedRecord { record, judgements: Vec::new(), extended_bounds: Vec::new() };
     }
     let mut promises = promises(request.scenario, request.design);
     if record.ended_early {
         promises.retain(|(code, _)| code == early::CODE);
     }
-    let judgements = judge(request, &promises, &record);
-    match overtime::retry(request, &promises, &record, &judgements) {
+    let judged = judge(request, &promises, record);
+    match overtime::retry(request, &promises, &judged.record, &judged.judgements) {
         Some(mut longer) => {
             // A search branches from the run without overtime.
-            longer.record.samples.states = record.samples.states;
+            longer.record.samples.states = judged.record.samples.states;
             longer
         }
-        None => JudgedRecord { record, judgements },
+        None => judged,
     }
 }
 
@@ -125,12 +128,21 @@ pub fn applies(guarantee: &Guarantee, scenario: &Scenario, design: &DesignEntry)
     guarantee.applies(workload.expect("the reader knows the workload").info.model, &functions)
 }
 
-/// The judgement of each of these guarantees.
+/// Judges a record by each of these guarantees.
 pub fn judge(
     request: &RunRequest<'_>,
     promises: &[(SmolStr, Settings)],
+    record: Record,
+) -> JudgedRecord {
+    let (judgements, extended_bounds) = judgements_and_bounds(request, promises, &record);
+    JudgedRecord { record, judgements, extended_bounds }
+}
+
+fn judgements_and_bounds(
+    request: &RunRequest<'_>,
+    promises: &[(SmolStr, Settings)],
     record: &Record,
-) -> Vec<Judgement> {
+) -> (Vec<Judgement>, Vec<DerivedTimer>) {
     let (own, workload) = (&request.design.own, request.workload());
     let initial = (workload.initial)(&request.scenario.workload.settings);
     let readers = final_sessions(record);
@@ -158,6 +170,7 @@ pub fn judge(
     // Their keys have a final state, even if other keys or members have none.
     let has_stuck_replicas =
         record.events.iter().any(|event| matches!(event.kind, EventKind::Stuck { .. }));
+    let mut extended_bounds = Vec::new();
     let judge = |(code, settings): &(SmolStr, Settings)| {
         let Judge::Evidence(judge) = own.guarantee(code)?.judge else {
             return record.watched.iter().find(|watched| watched.code == *code).cloned();
@@ -173,17 +186,21 @@ pub fn judge(
             return Some(undecided(code, reason));
         }
         let evidence = if code == "LIVE" { &of_all } else { &of_model };
-        let judgement = bounds::judge(request, judge, evidence, settings);
-        let excuse = (judgement.verdict == Verdict::Invalid)
-            .then(|| timing::excuse(request, code, settings));
-        Some(excuse.flatten().map_or(judgement, |reason| undecided(code, &reason)))
+        let (judgement, extended_bound) = bounds::judge(request, judge, evidence, settings);
+        if judgement.verdict == Verdict::Invalid
+            && let Some(reason) = timing::excuse(request, code, settings)
+        {
+            return Some(undecided(code, &reason));
+        }
+        extended_bounds.extend(extended_bound);
+        Some(judgement)
     };
     let mut judgements = promises.iter().filter_map(judge).collect();
     if request.design.abilities.is_black_box {
         wrack_checkers::judge_damage(&modelled, &mut judgements);
     }
     wrack_checkers::clients::name_in_run(&mut judgements, &of_all);
-    judgements
+    (judgements, extended_bounds)
 }
 
 /// The judgement of a guarantee about which the run proves nothing.

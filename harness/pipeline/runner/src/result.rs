@@ -37,7 +37,7 @@ pub fn describe(request: &RunRequest<'_>, judged: JudgedRecord) -> Run {
 /// Also returns its figures, if the request asks for them.
 pub(crate) fn describe_with_figures(
     request: &RunRequest<'_>,
-    JudgedRecord { mut record, mut judgements }: JudgedRecord,
+    JudgedRecord { mut record, mut judgements, extended_bounds }: JudgedRecord,
 ) -> (Run, Vec<Figure>) {
     let RunRequest { scenario, design, variant, .. } = *request;
     let is_whole = !record.ended_early && !record.is_void();
@@ -45,7 +45,7 @@ pub(crate) fn describe_with_figures(
     let refusal = refusal(&record);
     let has_untested = vacuity::drop_untestable(scenario, &mut judgements);
     let actions = actions::outcomes(scenario, &mut record);
-    let derived_timers = derived::of_run(request, &record, &judgements);
+    let derived_timers = derived::of_run(request, &record, extended_bounds);
     let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
     vacuity::count_open_operations(&recording.history, &mut faults, phases.end_ns);
     // A stall concerns only the guarantees about time, which name it.

@@ -86,6 +86,9 @@ pub trait Design: 'static {
     type Node: Node<Message = Wire<Self::Peer>>;
     /// Name, parameters, variants and guarantees, for the catalogue.
     const INFO: &'static DesignInfo;
+    /// The shortest of its call timeouts that grow on slow links, if it has any. Results say when that timeout has grown.
+    #[doc(hidden)]
+    const CALL_TIMEOUT_NS: Option<u64> = None;
 
     /// Boots a server. It recovers everything but its cluster from its disk.
     fn boot(cluster: &Cluster, id: NodeId) -> Self::Node;

@@ -127,7 +127,11 @@ fn a_run_that_cannot_go_on_is_not_settled_and_one_that_is_refused_is_void() {
     let refusal = Refusal::NeedsTimers("n1 has a timer".into());
     let refused = failing(refusal.clone().into());
     assert!(refused.is_void());
-    let judged = crate::judge::JudgedRecord { record: refused, judgements: Vec::new() };
+    let judged = crate::judge::JudgedRecord {
+        record: refused,
+        judgements: Vec::new(),
+        extended_bounds: Vec::new(),
+    };
     let run = with_case(|case| crate::result::describe(&RunRequest::new(case, 0), judged));
     assert_eq!((run.verdict, run.refusal), (Verdict::Unknown, Some(refusal)));
 }

@@ -2,7 +2,7 @@
 
 use wrack_checkers::Evidence;
 use wrack_history::catalogue::DesignInfo;
-use wrack_history::derived_timer::TimerReason;
+use wrack_history::derived_timer::{DerivedTimer, TimerName, TimerReason};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::{Judgement, Setting, Settings, Verdict, When};
 use wrack_scenario::Scenario;
@@ -50,21 +50,6 @@ pub(super) fn unstated_age(scenario: &Scenario, code: &str) -> Option<&'static s
     age.map(|(_, name)| *name)
 }
 
-/// The deadline that replaces the default of a guarantee if a run misses that default, and what it follows from.
-pub(super) fn extension(request: &RunRequest<'_>, code: &str) -> Option<(u64, TimerReason)> {
-    if !matches!(code, "LIVE" | "RETRY") {
-        return CLEAN_UPS.contains(&code).then(|| (clean_up_ns(request), TimerReason::Recovery));
-    }
-    let usual_ns = service_ns(request);
-    if let Some((slo, limit_ns)) = request.scenario.longest_recovery_slo(request.variant)
-        && let of_slo_ns = slo_deadline_ns(request, limit_ns)
-        && of_slo_ns > usual_ns
-    {
-        return Some((of_slo_ns, TimerReason::Slo { metric: slo.metric.clone() }));
-    }
-    Some((usual_ns, TimerReason::Recovery))
-}
-
 /// An SLO counts until the first successful request is sent, but the bound until its response.
 fn slo_deadline_ns(request: &RunRequest<'_>, limit_ns: u64) -> u64 {
     limit_ns.saturating_add(client_timeout_ns(request.scenario).next_multiple_of(SECOND))
@@ -101,30 +86,32 @@ fn outage_ns(scenario: &Scenario) -> u64 {
 }
 
 /// Judges a guarantee. If the run misses a deadline that is only a default, the one that follows from the settings
-/// and the recovery SLOs decides.
+/// and the recovery SLOs decides, and is returned with the judgement.
 pub(crate) fn judge(
     request: &RunRequest<'_>,
     checker: fn(&Evidence<'_>, &Settings) -> Judgement,
     evidence: &Evidence<'_>,
     settings: &Settings,
-) -> Judgement {
+) -> (Judgement, Option<DerivedTimer>) {
     let judgement = checker(evidence, settings);
     let code = judgement.code.as_str();
-    let Some(&Setting::Duration(default_ns)) = settings.0.get("within") else { return judgement };
+    let Some(&Setting::Duration(default_ns)) = settings.0.get("within") else {
+        return (judgement, None);
+    };
     if judgement.verdict != Verdict::Invalid || is_stated(request.scenario, code, "within") {
-        return judgement;
+        return (judgement, None);
     }
     let slo = request.scenario.longest_recovery_slo(request.variant).filter(|(_, limit_ns)| {
         *limit_ns > default_ns && wrack_checkers::profile(code).is_liveness
     });
     if request.design.abilities.is_black_box && slo.is_none() {
-        return judgement;
+        return (judgement, None);
     }
     let of_slo_ns = slo.map_or(0, |(_, limit_ns)| slo_deadline_ns(request, limit_ns));
     let usual_ns = service_ns(request).max(default_ns);
     let extended_ns = usual_ns.max(of_slo_ns);
     let within = |ns| checker(evidence, &settings.clone().with("within", Setting::Duration(ns)));
-    let mut again = match code {
+    let (mut again, bound_ns) = match code {
         "LIVE" => {
             let mut late = wrack_checkers::judge_late_progress(evidence, extended_ns);
             if late.verdict == Verdict::Unknown {
@@ -135,20 +122,24 @@ pub(crate) fn judge(
                 };
                 late.reason = Some(super::excuse(request, code, settings).unwrap_or_else(short));
             }
-            late
+            (late, extended_ns)
         }
-        "RETRY" => within(extended_ns),
+        "RETRY" => (within(extended_ns), extended_ns),
         _ if request.has_overtime && CLEAN_UPS.contains(&code) => {
-            within(clean_up_ns(request).max(default_ns))
+            let bound_ns = clean_up_ns(request).max(default_ns);
+            (within(bound_ns), bound_ns)
         }
-        _ => return judgement,
+        _ => return (judgement, None),
     };
+    let mut reason = TimerReason::Recovery;
     if let (Some((slo, _)), Some(bound)) = (slo, &mut again.bound)
         && extended_ns > usual_ns
     {
         *bound += &format!(" (extended by the {} SLO)", slo.metric);
+        reason = TimerReason::Slo { metric: slo.metric.clone() };
     }
-    again
+    let timer = DerivedTimer::duration(TimerName::Bound(code.into()), default_ns, bound_ns, reason);
+    (again, (bound_ns > default_ns).then_some(timer))
 }
 
 /// The time in which the design has repaired what a fault did to it.

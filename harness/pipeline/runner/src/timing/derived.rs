@@ -1,9 +1,8 @@
 //! Lists every timer that Wrack has derived or raised, so that results can name it.
 
+use wrack_history::Settings;
 use wrack_history::catalogue::defaults;
 use wrack_history::derived_timer::{DerivedTimer, TimerName, TimerReason};
-use wrack_history::duration::{self, MILLISECOND};
-use wrack_history::{Judgement, Settings};
 use wrack_scenario::Scenario;
 
 use super::{
@@ -15,31 +14,8 @@ use crate::judge::promises;
 use crate::record::Record;
 use crate::request::{RunRequest, phases};
 
-/// The design kit's usual timeout for a call, and the number of round trips that it covers at least.
-const CALL_NS: u64 = 300 * MILLISECOND;
+/// The design kit's call timeouts cover at least this many round trips.
 const CALL_ROUND_TRIPS: u64 = 3;
-/// Designs whose shortest call timeout is another one.
-const OTHER_CALLS_NS: &[(&str, u64)] =
-    &[("failover", 200 * MILLISECOND), ("paxos", 150 * MILLISECOND)];
-/// Designs that make no call with the kit's timeout.
-const WITHOUT_CALL_TIMEOUT: &[&str] = &[
-    "crdt",
-    "crdts",
-    "last-writer-wins",
-    "optimistic-lock",
-    "outbox",
-    "payments",
-    "projection",
-    "quorum",
-    "raft",
-    "raft-tikv",
-    "replicas",
-    "saga",
-    "sharding",
-    "single-writer",
-    "snapshot-store",
-    "yrs",
-];
 
 /// The derived timers that all runs of a scenario share.
 pub fn of_scenario(scenario: &Scenario, design: &DesignEntry) -> Vec<DerivedTimer> {
@@ -50,11 +26,11 @@ pub fn of_scenario(scenario: &Scenario, design: &DesignEntry) -> Vec<DerivedTime
 pub(crate) fn of_run(
     request: &RunRequest<'_>,
     record: &Record,
-    judgements: &[Judgement],
+    extended_bounds: Vec<DerivedTimer>,
 ) -> Vec<DerivedTimer> {
     let RunRequest { scenario, design, .. } = *request;
     let mut timers = planned(scenario, design, &request.cluster().settings);
-    timers.extend(judgements.iter().filter_map(|judgement| deadline(request, judgement)));
+    timers.extend(extended_bounds);
     if design.abilities.is_black_box {
         return timers;
     }
@@ -107,30 +83,10 @@ fn planned(scenario: &Scenario, design: &DesignEntry, parameters: &Settings) -> 
 }
 
 fn call_timeout(scenario: &Scenario, design: &DesignEntry) -> Option<DerivedTimer> {
-    let name = design.info.name;
-    if !design.abilities.runs_on_any_engine || WITHOUT_CALL_TIMEOUT.contains(&name) {
-        return None;
-    }
-    let other = OTHER_CALLS_NS.iter().find(|(design, _)| *design == name);
-    let default_ns = other.map_or(CALL_NS, |(_, ns)| *ns);
+    let default_ns = design.call_timeout_ns?;
     let ns = scenario.round_trip_ns();
     let timeout_ns = default_ns.max(ns.saturating_mul(CALL_ROUND_TRIPS));
     changed(TimerName::CallTimeout, default_ns, timeout_ns, TimerReason::RoundTrip { ns })
-}
-
-/// The deadline by which a guarantee was judged, if that is the extended one.
-fn deadline(request: &RunRequest<'_>, judgement: &Judgement) -> Option<DerivedTimer> {
-    let code = &judgement.code;
-    let (extended_ns, reason) = bounds::extension(request, code)?;
-    let default_ns = default_bound_ns(request.design, code, "within")?;
-    // A judgement has its bound only as text.
-    let extended = duration::format(extended_ns);
-    let is_used = judgement.bound.as_ref()?.split(' ').any(|word| word == extended);
-    if !is_used || extended_ns <= default_ns || bounds::is_stated(request.scenario, code, "within")
-    {
-        return None;
-    }
-    changed(TimerName::Bound(code.clone()), default_ns, extended_ns, reason)
 }
 
 fn default_bound_ns(design: &DesignEntry, code: &str, name: &str) -> Option<u64> {

@@ -55,12 +55,13 @@ pub(crate) fn retry(
     let request = &RunRequest { has_overtime: true, ..*request };
     let mut longer = request.execute();
     add_doubts(request, &mut longer);
-    let again = judge(request, promises, &longer);
-    let is_same = again.iter().zip(judgements).all(|(one, other)| one.verdict == other.verdict);
-    if is_same && longer.is_settled == record.is_settled {
+    let again = judge(request, promises, longer);
+    let is_same =
+        again.judgements.iter().zip(judgements).all(|(one, other)| one.verdict == other.verdict);
+    if is_same && again.record.is_settled == record.is_settled {
         return None;
     }
-    Some(JudgedRecord { record: longer, judgements: again })
+    Some(again)
 }
 
 fn may_help(request: &RunRequest<'_>, record: &Record, judgements: &[Judgement]) -> bool {

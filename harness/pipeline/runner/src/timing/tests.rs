@@ -1,6 +1,7 @@
 //! Reference designs with long timers, slow links and long outages.
 
-use wrack_history::duration::SECOND;
+use wrack_history::derived_timer::{DerivedTimer, TimerName, TimerReason};
+use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::event::{Event, EventKind};
 use wrack_history::served::Pacing;
 use wrack_history::{Run, Setting, Target, Verdict};
@@ -151,5 +152,31 @@ fn no_design_sends_ever_more_messages_during_an_outage() {
             });
             assert!(long < 5 * short, "{} without {node}: {short} and {long}", design.name);
         }
+    }
+}
+
+#[test]
+fn a_raised_call_timeout_starts_from_the_timeout_that_the_design_uses() {
+    let designs = Catalogue::builtin();
+    for (design, default_ms) in [
+        ("cache", Some(300)),
+        ("paxos", Some(150)),
+        ("pbft", Some(400)),
+        ("quorum", None),
+        ("raft", None),
+    ] {
+        let far = scenario(&[&RAFT.replace("raft", design), FAR]);
+        let timers = super::derived::of_scenario(&far, designs.of(&far));
+        let ns = far.round_trip_ns();
+        let expected = default_ms.map(|ms| {
+            DerivedTimer::duration(
+                TimerName::CallTimeout,
+                ms * MILLISECOND,
+                3 * ns,
+                TimerReason::RoundTrip { ns },
+            )
+        });
+        let found = timers.into_iter().find(|timer| timer.name == TimerName::CallTimeout);
+        assert_eq!(found, expected, "{design}");
     }
 }

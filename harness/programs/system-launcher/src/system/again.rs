@@ -21,7 +21,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     let (watched, samples) = watch.finish(&stored.nodes, &stored.history);
     let doubts =
         stored.recorded_doubts.clone().unwrap_or_else(|| doubts_of_old_result(scenario, stored));
-    let mut record = Record {
+    let record = Record {
         recording: TypedRecording {
             history: stored.history.clone(),
             facts: stored.facts.clone(),
@@ -51,16 +51,16 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
         samples,
     };
     let is_withheld = |one: &&Judgement| one.verdict == Verdict::Unknown && one.examined.is_empty();
-    let mut judgements = judge(&request, &promises(scenario, case.design), &record);
+    let mut judged = judge(&request, &promises(scenario, case.design), record);
+    let JudgedRecord { record, judgements, .. } = &mut judged;
     judgements.retain(|one| stored.judgements.iter().any(|then| then.code == one.code));
     let system = &super::subject(&request).system;
-    super::judge_assertions(system, &record, &mut judgements);
-    super::excuse(system, &mut record, &mut judgements);
+    super::judge_assertions(system, record, judgements);
+    super::excuse(system, record, judgements);
     for withheld in stored.judgements.iter().filter(is_withheld) {
         let anew = judgements.iter_mut().filter(|one| one.code == withheld.code);
         anew.for_each(|one| one.clone_from(withheld));
     }
-    let mut judged = JudgedRecord { record, judgements };
     super::withhold_convergence(&request, &mut judged);
     crate::judge::annotate_anomalies(&request, &mut judged);
     describe(&request, judged)

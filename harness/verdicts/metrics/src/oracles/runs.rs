@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::{FactRecord, Run};
 use wrack_runner::clients::client_plans;
-use wrack_runner::judge::{JudgedRecord, judge, promises};
+use wrack_runner::judge::{judge, promises};
 use wrack_runner::result::describe;
 use wrack_runner::{Catalogue, RunRequest};
 use wrack_scenario::{Bound, Objective};
@@ -133,9 +133,8 @@ fn run(
         RunRequest::new(wrack_runner::Case { scenario: &scenario, design: entry, variant }, 1);
     let record = request.execute();
     let facts = record.recording.facts.clone();
-    let judgements = judge(&request, &promises, &record);
     (
-        describe(&request, JudgedRecord { record, judgements }),
+        describe(&request, judge(&request, &promises, record)),
         facts,
         client_plans(&request, &[NodeId(0)], &[]),
     )
