@@ -514,9 +514,11 @@ def plays(browser, page):
 def reveals_faults(browser, page, axe):
     browser.open(page)
     browser.key("End")
-    check("crash" not in browser.evaluate("document.body.innerText"), "the answer shows before it is revealed")
+    answer = "crash"
+    check(answer not in browser.evaluate("document.body.innerText"), "the answer shows before it is revealed")
     check(not any(browser.each(".fault-spans", "e.getBoundingClientRect().width")), "a fault is drawn before it is revealed")
     browser.key("r")
+    check(answer in browser.evaluate("document.body.innerText"), "the answer does not show when it is revealed")
     check(browser.count("#played .fault-spans") == browser.count("#played .area") > 5, "a chart lacks the fault")
     browser.click(".remedy summary")
     check(browser.count(".remedy path.values"), "a remedy has no charts")

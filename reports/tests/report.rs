@@ -256,10 +256,11 @@ fn a_run_of_operations_with_unknown_outcome_has_a_page() {
     }
     run.counts = run.history.counts();
     let page = html(&run);
-    assert!(page.contains("200 of 200 requests failed or timed out"));
+    let failed = "failed or timed out";
+    assert!(page.contains(&format!("200 of 200 requests {failed}")));
     run.history.operations.clear();
     run.counts = run.history.counts();
-    assert!(!html(&run).contains("failed or timed out"), "no operations have no share");
+    assert!(!html(&run).contains(failed), "no operations have no share");
 }
 
 #[test]
@@ -456,6 +457,8 @@ fn panels_are_in_order_and_each_chart_has_a_name_and_values() {
 fn a_page_states_the_limits_of_its_verdict() {
     let nothing = "No anomaly was found with seed";
     assert!(html(&sample::valid(100)).contains(nothing));
+    let passed = "This history passed every check";
+    assert!(check_html(&Check { run: sample::valid(100), ..Check::default() }).contains(passed));
     for (run, title) in [
         (sample::invalid(100), "Limits of an invalid verdict"),
         (sample::unknown(100), "Limits of an unknown verdict"),
@@ -463,10 +466,7 @@ fn a_page_states_the_limits_of_its_verdict() {
         let page = html(&run);
         assert!(page.contains(title) && !page.contains(nothing), "{title}");
         let page = check_html(&Check { run, ..Check::default() });
-        assert!(
-            page.contains(title) && !page.contains("No judged guarantee is violated"),
-            "{title}"
-        );
+        assert!(page.contains(title) && !page.contains(passed), "{title}");
     }
 }
 
@@ -484,7 +484,8 @@ fn a_baseline_is_compared_by_settings_and_results() {
         assert!(page.contains(cells), "{cells}");
     }
     assert!(page.contains("the different settings below cause all other differences"));
-    assert!(!html(&now).contains("Comparison with a baseline"));
+    let panel = "id=\"baseline\"";
+    assert!(page.contains(panel) && !html(&now).contains(panel));
     let same = html_against(&before, &before);
     assert!(same.contains("0 worse, 0 better") && same.contains("event for event"));
     let other = Run { seed: 7, ..sample::valid(500) };
@@ -578,6 +579,16 @@ fn a_signal_comes_after_its_cause() {
     assert!((10.13..10.2).contains(&at), "{signals:?}");
 }
 
+/// The same run, except that every operation succeeds after 5 ms.
+fn without_symptoms(mut run: Run) -> Run {
+    for operation in &mut run.history.operations {
+        operation.outcome = Outcome::Ok;
+        operation.complete.ns = operation.invoke.ns + 5_000_000;
+        operation.complete.index = operation.invoke.index + 1;
+    }
+    run
+}
+
 #[test]
 fn an_outage_is_visible_although_every_operation_ends_ok() {
     let mut run = sample::invalid(3_000);
@@ -597,7 +608,9 @@ fn an_outage_is_visible_although_every_operation_ends_ok() {
         }
     }
     let page = html(&run);
-    assert!(!page.contains("would have shown nothing"));
+    let unnoticed = "would have looked normal";
+    assert!(!page.contains(unnoticed));
+    assert!(html(&without_symptoms(sample::invalid(3_000))).contains(unnoticed));
     assert!(page.contains("<dt>No responses</dt><dd><b>for 9.0"));
     let signals = signals(&page);
     let shows = |words: &str| signals.iter().any(|(_, seen)| seen.contains(words));
@@ -758,7 +771,8 @@ fn the_text_ends_with_the_next_commands() {
     };
     let end = "\nnext\n  report  wrack-out/a/report.html\n  replay  wrack run a.toml --seed 42\n";
     assert!(human(&run, &links).ends_with(end));
-    assert!(!human(&run, &Links::default()).contains("\nnext\n"));
+    let (heading, _) = end.split_once("  ").unwrap();
+    assert!(!human(&run, &Links::default()).contains(heading));
 }
 
 #[test]

@@ -113,10 +113,11 @@ fn a_report_shows_the_questions_and_folds_the_answers() {
     day.steps[0].title = "The leader is cut off".into();
     day.steps[0].question = "Why is the value old?".into();
     day.steps.resize(500, day.steps[2].clone());
-    let open = crate::timeline::unfolded(&gameday_report(&day, &runs));
+    let page = gameday_report(&day, &runs);
+    let open = crate::timeline::unfolded(&page);
     assert!(open.contains("Why is the value old?") && open.contains("Later steps"));
     for answer in ["The leader is cut off", "stale_local_read", "linearizable", "Step 21"] {
-        assert!(!open.contains(answer), "{answer}");
+        assert!(page.contains(answer) && !open.contains(answer), "{answer}");
     }
 }
 

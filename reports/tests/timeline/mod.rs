@@ -57,7 +57,9 @@ fn a_system_is_not_called_reference_and_real_time_does_not_repeat() {
     let (engine, replay) = ("external".into(), "wrack run a.toml".into());
     let page = html(&Run { engine, replay, not_deterministic: true, ..sample::valid(50) });
     assert!(!page.replace("no-preference", "").contains("reference"));
-    assert!(page.contains("Rerun (may differ)") && !page.contains("byte for byte"));
+    let repeats = "byte for byte";
+    assert!(page.contains("Rerun (may differ)") && !page.contains(repeats));
+    assert!(html(&sample::valid(50)).contains(repeats));
 }
 
 #[test]

@@ -8,6 +8,8 @@ use wrack_scenario::{Policy, Tolerance};
 use super::{against, allowing, bad, baseline, check, default, gate, good, seen};
 use crate::{Baseline, Meaning, Observed, Seen};
 
+const IMPROVEMENT: &str = "improvement";
+
 #[test]
 fn a_metric_that_is_worse_is_a_regression() {
     let before = baseline(&[good()]);
@@ -19,6 +21,7 @@ fn a_metric_that_is_worse_is_a_regression() {
     check(&with("latency-p99", 1_001), Level::Regression, Class::Metric, "was 1 us, now 1.001 us");
     check(&with("ok-share", 989_999), Level::Regression, Class::Metric, "was 99%, now 98.9999%");
     check(&with("latency-p99", 999), Level::Note, Class::Metric, "update the baseline");
+    check(&with("latency-p99", 999), Level::Note, Class::Metric, IMPROVEMENT);
 }
 
 #[test]
@@ -212,7 +215,7 @@ fn the_number_of_messages_is_a_note_unless_the_policy_limits_it() {
     let before = baseline(&[with_messages(4_020)]);
     check(&against(&before, with_messages(8_470)), Level::Note, Class::Metric, "was 4, now 8.5");
     let fewer = against(&before, with_messages(2_000));
-    assert!(fewer.all().iter().all(|(_, finding)| !finding.text.contains("improvement")));
+    assert!(fewer.all().iter().all(|(_, finding)| !finding.text.contains(IMPROVEMENT)));
     let limit = Tolerance { metric: "messages".into(), ratio_per_million: 100_000, floor: 0 };
     let policy = Policy { tolerances: vec![limit], ..default() };
     assert_eq!(gate(&policy, Some(&before), &[with_messages(8_470)]).level, Level::Regression);

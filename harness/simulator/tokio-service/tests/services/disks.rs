@@ -88,7 +88,7 @@ fn a_crash_during_a_sync_loses_an_early_answer_and_the_cause_says_so() {
     let failure = Scenario::new("answers_first", &crashes("")).failure::<Tested>();
     assert!(failure.contains("no-lost-writes") && failure.contains("/journal"), "{failure}");
     assert!(failure.contains("the sync of the file had not finished"), "{failure}");
-    assert!(!failure.contains("after a power failure"), "{failure}");
+    assert!(failure.contains("after a crash had "), "{failure}");
 }
 
 #[test]
@@ -99,7 +99,9 @@ fn the_cause_names_the_missing_sync_of_a_file_that_is_rewritten_as_a_whole() {
         ("skips_folder_sync", "the rename of /next to /state"),
     ] {
         let failure = Scenario::new(variant, crash).failure::<Tested>();
-        assert!(failure.contains(loss) && !failure.contains("unrelated"), "{failure}");
+        // The loss is a step of the cause, and not only a remark about a loss that may be unrelated.
+        let (_, step) = failure.split_once("The disk of store lost ").expect(&failure);
+        assert!(step.lines().next().unwrap().contains(loss), "{failure}");
     }
 }
 

@@ -172,8 +172,12 @@ mod tests {
     fn a_counter_may_return_a_value_that_no_client_wrote() {
         let judgement = GUARANTEE.on("counter", "p1 read k - 1..2 0\n p2 read k - 3..4 5").judge();
         assert_eq!(judgement.verdict, Verdict::Invalid);
+        let never_written = "never written";
         let why = &judgement.anomalies[0].explanation;
-        assert!(!why.contains("never written"), "{why}");
+        assert!(!why.contains(never_written), "{why}");
+        let register = GUARANTEE.on("register", "p2 read k - 3..4 5").judge();
+        let why = &register.anomalies[0].explanation;
+        assert!(why.contains(never_written), "{why}");
     }
 
     #[test]

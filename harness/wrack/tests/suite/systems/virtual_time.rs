@@ -443,7 +443,8 @@ fn an_aborted_transaction_of_redis_has_failed() {
     let folder = with_redis("time = 'virtual'", "[network]\nclient_latency = '3ms..9ms'");
     let ran =
         check(folder.path(), &["run", "./faults.toml"], 0, " failed, 0 with unknown outcome)");
-    assert!(!ran.out.contains(" 0 fail"), "{}", ran.out);
+    let (before, _) = ran.out.split_once(" failed, ").expect(&ran.out);
+    assert!(!before.ends_with(" 0"), "{}", ran.out);
 }
 
 #[test]

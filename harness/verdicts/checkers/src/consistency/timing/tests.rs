@@ -296,11 +296,15 @@ fn a_proof_says_how_its_times_differ_from_the_recorded_ones() {
 
     let seen = proof("p1@1 write x 1 10..11\n p1@1 read x - 12..13");
     assert!(seen.contains("0.011 s"), "{seen}");
-    assert!(seen.contains("clock of process 1") && seen.contains("extended by 10ms"), "{seen}");
+    let clock = "clock";
+    assert!(
+        seen.contains(&format!("{clock} of process 1")) && seen.contains("extended by 10ms"),
+        "{seen}"
+    );
 
     let asked = (&["LIN"][..], &Settings::default());
     let exact = judged(&story::history(far_apart), "register", asked, Some(0));
-    assert!(!exact[0].anomalies[0].explanation.contains("clock"));
+    assert!(!exact[0].anomalies[0].explanation.contains(clock));
 }
 
 #[test]

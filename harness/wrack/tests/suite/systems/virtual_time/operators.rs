@@ -123,11 +123,9 @@ fn a_command_that_never_succeeds_has_no_effect_and_gives_no_verdict() {
         "`inject` of tidy succeeded in no seed",
     );
     ran.says("`inject` of tidy failed in ").says("without effect: tidy");
-    assert!(
-        !ran.out.lines().any(|line| line.contains("tried:") && line.contains("tidy")),
-        "{}",
-        ran.out
-    );
+    let tried = "tried:";
+    ran.prints(tried);
+    assert!(!ran.out.lines().any(|line| line.contains(tried) && line.contains("tidy")), "{ran}");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use wrack_history::{Value, Verdict};
 
 use crate::consistency::linearizability::GUARANTEE;
 use crate::support::story::value;
+use crate::support::words::sentence;
 
 #[test]
 fn a_list_keeps_its_entries_in_their_places() {
@@ -50,7 +51,11 @@ fn an_explanation_is_true_of_the_whole_history() {
                 p1 read   k - 5..6 ba
                 p1 append k b 7..8";
     let why = explained("kv", Value::Nil, late).explanation;
-    assert!(!why.contains("did not begin"), "{why}");
+    let too_late = "did not begin";
+    assert!(!why.contains(too_late), "{why}");
+    let why =
+        explained("register", Value::Nil, "p1 read k - 1..2 9\n p2 write k 9 3..4").explanation;
+    assert!(why.contains(too_late), "{why}");
     let initial = || Value::list([1.into()]);
     let list = "p1 append k 5 1..2\n p1 read k - 3..4 [1]\n p1 append k 1 5..6";
     let why = explained("list", initial(), list).explanation;
@@ -61,7 +66,12 @@ fn an_explanation_is_true_of_the_whole_history() {
     let accounts = value("[[a,0],[b,0]]");
     let bank = "p1 transfer k [b,a,2] 1..2 true\n p1 read k - 3..4 [[a,0],[b,1]]";
     let steps = explained("bank", accounts, bank).counterexample.unwrap().operations;
-    assert!(steps.iter().all(|step| !step.text.contains("unknown outcome")), "{steps:#?}");
+    let recorded = crate::support::story::history(bank).operations;
+    assert!(!steps.is_empty());
+    for step in steps {
+        let operation = recorded.iter().find(|operation| operation.id == step.id).unwrap();
+        assert!(step.text.starts_with(&sentence(operation)), "{step:?}");
+    }
 }
 
 #[test]
