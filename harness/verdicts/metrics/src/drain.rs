@@ -76,7 +76,6 @@ fn drained_ns(events: &[Delay], healed_ns: u64, normal_ns: u64) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::recovery::counted_faults;
     use super::{Delay, drained_ns};
 
     /// An event arrives every 10 ns, and the consumer starts at 1,000 ns.
