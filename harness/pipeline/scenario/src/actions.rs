@@ -8,7 +8,6 @@ use wrack_history::{ScheduledFault, Setting, Settings};
 
 use crate::Scenario;
 use crate::sections::action::settings::{OF_CLIENTS, is_settable};
-use crate::sections::client;
 
 /// Why an action cannot set the request rate of such a load, if it cannot.
 pub(crate) fn fixed_rate(
@@ -63,7 +62,7 @@ impl Scenario {
     /// The values at the start of a run of the client settings that an action can set.
     pub fn settable_client_settings(&self) -> Settings {
         let mut settings = crate::writer::client_settings(&self.client);
-        settings.0.retain(|name, _| OF_CLIENTS.contains(&name.as_str()));
+        settings.0.retain(|name, _| OF_CLIENTS.iter().any(|info| info.name == name));
         settings
     }
 
@@ -85,7 +84,7 @@ impl Scenario {
 
 /// The keys of `[client]` that an action can set.
 pub fn settable_client_keys() -> impl Iterator<Item = &'static ParameterInfo> {
-    client::KEYS.iter().filter(|info| OF_CLIENTS.contains(&info.name))
+    OF_CLIENTS.iter()
 }
 
 /// The parameters of a design that an action can set.

@@ -33,6 +33,9 @@ use toml::de::DeValue;
 use crate::fields::Item;
 use crate::findings::Findings;
 use crate::parse_error::ParseError;
+use crate::sections::system::keys::{
+    COMPOSE, COMPOSE_ENV_FILE, COMPOSE_FILES, COMPOSE_PROFILES, COMPOSE_WITHOUT,
+};
 use crate::system::{Services, is_host_name};
 use node::{Entry, Node, Place, Tag, Value, Wrong};
 pub use outline::{Outline, outline};
@@ -60,9 +63,12 @@ fn services(reading: &Reading, named: &Node) -> Option<Services> {
     let mut paths = Paths { files: named, variables: None, folder: None };
     let mut selection = Selection::default();
     if named.is_map() {
-        let mut table = Table::of(reading, named, "compose");
-        selection = Selection { profiles: table.get("profiles"), without: table.items("without") };
-        let (files, variables) = (table.need("files"), table.get("env_file"));
+        let mut table = Table::of(reading, named, COMPOSE.name);
+        selection = Selection {
+            profiles: table.get(COMPOSE_PROFILES.name),
+            without: table.items(COMPOSE_WITHOUT.name),
+        };
+        let (files, variables) = (table.need(COMPOSE_FILES.name), table.get(COMPOSE_ENV_FILE.name));
         table.finish();
         paths = Paths { files: reading.accept(files)?, variables, ..paths };
     }

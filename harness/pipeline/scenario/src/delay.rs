@@ -7,10 +7,44 @@ use wrack_history::setting::Delay;
 
 use crate::fields::{Fields, Item, key_path};
 use crate::findings::Findings;
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::value;
 
-const FORMS: &[&str] = &["exponential", "lognormal"];
+const FORMS: &[&str] = &[EXPONENTIAL.name, LOGNORMAL.name];
+
+pub(crate) const EXPONENTIAL: Key =
+    Key::required("exponential", form::DURATION, "The mean of the time that is added to `min`.");
+pub(crate) const MIN: Key =
+    Key::optional("min", form::DURATION, "The shortest delay. Default: 0s.");
+pub(crate) const LOGNORMAL: Key = Key::required("lognormal", form::DURATION, "The median delay.");
+pub(crate) const SIGMA: Key =
+    Key::required("sigma", form::MILLI, "The standard deviation of the logarithm of the delay.");
+const RANGE_FORM: Form = Form::Named {
+    name: "range",
+    doc: "`5ms`, or `1ms..5ms`.",
+    form: &Form::Pattern(
+        r"^\s*[0-9]+(\.[0-9]+)?\s*(ns|us|ms|s|m|h)\s*(\.\.\s*[0-9]+(\.[0-9]+)?\s*(ns|us|ms|s|m|h)\s*)?$",
+        &["5ms", "1ms..5ms"],
+    ),
+};
+
+pub(crate) const FORM: Form = Form::Named {
+    name: "delay",
+    doc: "A delay: constant, or drawn from a distribution.",
+    form: &Form::AnyOf(&[
+        Form::Described("Constant, or uniformly distributed between two bounds.", &RANGE_FORM),
+        Form::Described(
+            "`min` plus an exponentially distributed time with this mean.",
+            &Form::Table(&Table::of(&[EXPONENTIAL, MIN])),
+        ),
+        Form::Described(
+            "Log-normal with this median.",
+            &Form::Table(&Table::of(&[LOGNORMAL, SIGMA])),
+        ),
+    ]),
+};
 
 /// The mean of a delay, or its median if it is log-normal, in nanoseconds.
 pub fn typical_ns(delay: &Delay) -> u64 {
@@ -47,14 +81,14 @@ fn range(text: &str, item: &Item) -> Result<Delay, ParseError> {
 
 fn table(mut fields: Fields) -> Option<Delay> {
     let delay = match fields.form(FORMS) {
-        Some(("exponential", item)) => {
-            let mean_ns = fields.keep("exponential", value::duration(item));
-            let min_ns = fields.read("min", value::duration);
+        Some((key, item)) if key == EXPONENTIAL.name => {
+            let mean_ns = fields.keep(EXPONENTIAL.name, value::duration(item));
+            let min_ns = fields.parse(MIN, value::duration);
             mean_ns.map(|mean_ns| Delay::Exponential { min_ns: min_ns.unwrap_or(0), mean_ns })
         }
         Some((_, item)) => {
-            let median_ns = fields.keep("lognormal", value::duration(item));
-            let sigma_milli = fields.read_required("sigma", value::milli);
+            let median_ns = fields.keep(LOGNORMAL.name, value::duration(item));
+            let sigma_milli = fields.parse(SIGMA, value::milli);
             median_ns
                 .zip(sigma_milli)
                 .map(|(median_ns, sigma_milli)| Delay::LogNormal { median_ns, sigma_milli })

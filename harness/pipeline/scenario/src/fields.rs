@@ -4,7 +4,7 @@
 //! that was not requested as unknown. Mistakes are collected in the [`Findings`], and reading
 //! continues.
 //!
-//! A reader may skip keys after a bad value. Once a file has a mistake, a key that the schema declares
+//! A reader may skip keys after a bad value. Once a file has a mistake, a key that `[system]` declares
 //! for its table is therefore never reported as unknown.
 
 use toml::Spanned;
@@ -14,8 +14,8 @@ use wrack_history::sort::OrderBy;
 
 use crate::diagnostic::Span;
 use crate::findings::Findings;
+use crate::key::Key;
 use crate::parse_error::ParseError;
-use crate::schema;
 use crate::sections;
 use crate::suggestion::{nearest, quoted};
 use crate::value;
@@ -108,6 +108,8 @@ impl<'a> Fields<'a> {
 
     /// The value of `key`, if the file has it. The key counts as known from now on.
     pub fn get(&mut self, key: &'static str) -> Option<&'a Item<'a>> {
+        #[cfg(test)]
+        crate::key::tests::note_request(&self.path, key);
         if !self.known.contains(&key) {
             self.known.push(key);
         }
@@ -147,6 +149,26 @@ impl<'a> Fields<'a> {
     ) -> Option<T> {
         let item = self.need(key)?;
         self.keep(key, read(item))
+    }
+
+    /// Reads a declared key; reports a mistake if it is required and missing.
+    pub fn parse<T>(
+        &mut self,
+        key: Key,
+        read: impl Fn(&'a Item<'a>) -> Result<T, ParseError>,
+    ) -> Option<T> {
+        let item = if key.is_required { self.need(key.name) } else { self.get(key.name) };
+        self.keep(key.name, read(item?))
+    }
+
+    /// Reads a whole number within the bounds that `key` declares.
+    pub fn whole(&mut self, key: Key) -> Option<i64> {
+        self.parse(key, |item| key.whole(item))
+    }
+
+    /// Reads one of the choices that `key` declares.
+    pub fn choice(&mut self, key: Key) -> Option<SmolStr> {
+        self.parse(key, |item| key.choice(item))
     }
 
     /// Reads the name under `key`, which is required, and what `find` knows by this name.
@@ -270,8 +292,8 @@ impl<'a> Fields<'a> {
         let known = std::mem::take(&mut self.known);
         let may_have_skipped = self.findings.count() > 0;
         for (key, span, _) in self.entries() {
-            let is_valid =
-                known.contains(&key) || may_have_skipped && schema::declares(&self.path_of(key));
+            let is_valid = known.contains(&key)
+                || may_have_skipped && sections::is_system_key(&self.path_of(key));
             if !is_valid {
                 if let Some(meant) = nearest(key, &known) {
                     self.findings.withdraw_help(&misspelling(key, meant));

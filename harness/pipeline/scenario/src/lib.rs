@@ -6,10 +6,9 @@
 //! file may use in a [`Catalogue`](wrack_history::Catalogue). [`schema()`] describes the same
 //! format to editors, and [`template()`] is a file to start from.
 //!
-//! Each section of the file is read by one file in `sections`. Most keys are rows of a table of
-//! [`ParameterInfo`](wrack_history::catalogue::ParameterInfo)s there; the reader, the defaults and
-//! the schema are all generated from these tables. Checks that involve several sections are in
-//! `checks`.
+//! Each section of the file is read by one file in `sections`. That file also declares the
+//! section's keys, and the schema and the writer use these declarations. Checks that involve several
+//! sections are in `checks`.
 //!
 #![doc = include_str!(concat!("../", env!("CARGO_PKG_README")))]
 
@@ -26,7 +25,9 @@ mod dotenv;
 mod fault_support;
 mod fields;
 mod findings;
+mod form;
 mod interpolation;
+mod key;
 mod load_shape;
 mod objective;
 mod openslo;

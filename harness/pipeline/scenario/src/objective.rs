@@ -6,7 +6,7 @@ use wrack_history::setting::percent;
 
 use crate::reader::hash_of;
 use crate::scenario::Scenario;
-use crate::sections::slo::has_quantile;
+use crate::sections::slo::{METRIC, SECTION, has_quantile};
 use crate::slo::{BUDGET_SPENT, Bound, Objective, PERIOD_DAYS, PERIODS, Slices};
 
 /// The name of the objective that `[alert]` sets.
@@ -99,8 +99,8 @@ impl Scenario {
         let Ok(document) = DeTable::parse(file) else { return Vec::new() };
         let section = |key| document.get_ref().get(key);
         let slo = |(index, objective): (usize, &Objective)| {
-            let written = section("slo")?.get_ref().get(index)?;
-            let metric = written.get_ref().get("metric")?.get_ref().as_str()?;
+            let written = section(SECTION.name)?.get_ref().get(index)?;
+            let metric = written.get_ref().get(METRIC.name)?.get_ref().as_str()?;
             (metric == objective.metric).then_some(written)
         };
         let sections = self.slos.iter().enumerate().map(slo).chain([section("alert")]);

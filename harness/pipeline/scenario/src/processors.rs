@@ -1,9 +1,7 @@
 //! The number of processors that programs see in virtual time.
 
 use crate::Scenario;
-use crate::fields::Item;
-use crate::parse_error::ParseError;
-use crate::value;
+use crate::form::Form;
 
 /// The smallest number with which runtimes start parallel workers. Each further thread makes a run more expensive.
 const DEFAULT: u32 = 2;
@@ -12,9 +10,7 @@ const MAX: i64 = 64;
 /// The last revision of the engine in which every host had one processor.
 const SINGLE_PROCESSOR_REVISION: u32 = 22;
 
-pub(crate) fn read(item: &Item) -> Result<u32, ParseError> {
-    Ok(value::whole(item, 1, MAX)? as u32)
-}
+pub(crate) const FORM: Form = Form::Whole(1, MAX);
 
 impl Scenario {
     /// The number of processors that each host of its system has in virtual time.

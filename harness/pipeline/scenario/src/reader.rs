@@ -174,12 +174,12 @@ fn read_changed<T>(
 fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) -> Option<Scenario> {
     let heading = heading::read(&mut root);
     scope.regions = region::outline(&mut root);
-    let (design, system) = match (root.get("system"), given.system) {
+    let (design, system) = match (root.get(system::SECTION.name), given.system) {
         (_, Some(given)) => {
-            let is_for_systems =
-                root.get("design").is_none() && misses::item(&mut root, "reference").is_some();
+            let is_for_systems = root.get(design::SECTION.name).is_none()
+                && misses::item(&mut root, "reference").is_some();
             if !is_for_systems {
-                root.forget(&["design", "variants"]);
+                root.forget(&[design::SECTION.name, variants::SECTION.name]);
             }
             system::enter(given.clone(), &mut root, &mut scope)
         }
@@ -235,8 +235,8 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     let minimum = environment::read_minimum(&mut root, &scope);
     let budget = environment::read_budget(&mut root, &scope);
     let (findings, size_span) =
-        (root.findings, phases.longer.unwrap_or_else(|| root.place_of("workload")));
-    let workload_span = root.place_of("workload");
+        (root.findings, phases.longer.unwrap_or_else(|| root.place_of(workload::SECTION.name)));
+    let workload_span = root.place_of(workload::SECTION.name);
     root.finish();
     let mut load = load?;
     findings.report_all(checks::clients::hedge(&client, &load.workload, &scope));
@@ -325,7 +325,7 @@ fn judge_faults(drafts: &[Draft], of_actions: &[Draft], root: &Fields, scope: &S
 /// The name of the design that the scenario `text` names, if it names one.
 pub fn design_of(text: &str) -> Option<String> {
     let (document, _) = DeTable::parse_recoverable(text);
-    let name = document.get_ref().get("design")?.get_ref().get("name")?;
+    let name = document.get_ref().get(design::SECTION.name)?.get_ref().get(design::NAME.name)?;
     Some(name.get_ref().as_str()?.to_owned())
 }
 

@@ -1,21 +1,20 @@
 //! The JSON Schema of a scenario file, for editors and for other tools.
 //!
-//! The forms of values come from the types in [`forms`], sections from the tables of parameters
-//! that the reader uses, and names from the catalogue.
+//! Keys and their forms come from the [declarations](crate::key) beside the readers, and names from
+//! the catalogue.
 
-mod forms;
+pub(crate) mod builder;
+pub(crate) mod catalogued;
 mod object;
-mod sections;
-mod slo;
-mod system;
-
-use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 use wrack_history::catalogue::{Catalogue, MESSAGES, SENT_UNSYNCED};
 
-use crate::schema::sections::Builder;
+use crate::form::Form;
+use crate::key::Key;
+use crate::schema::builder::Builder;
 use crate::scope::{facts, names};
+use crate::sections::{ROOT, design, regression, system, variants, workload};
 
 /// The JSON Schema (draft 2020-12) of the scenario files that use the names of `catalogue`.
 ///
@@ -23,86 +22,48 @@ use crate::scope::{facts, names};
 /// such as overlapping or intolerable faults, are only checked by `read`.
 pub fn schema(catalogue: &Catalogue) -> Value {
     let mut builder = Builder::new(catalogue);
-    let sections = builder.sections();
-    let variants = catalogue.designs.iter().map(|design| builder.variants_of(design)).collect();
-    let mut root = builder.root();
-    root["title"] = json!("Wrack scenario");
-    for (name, section) in sections.into_iter().chain(comparisons()) {
-        root["properties"][name] = section;
+    let mut root = builder.table(&ROOT).build();
+    // Editors describe a header such as `[[fault]]` by the schema of the array's items.
+    for section in ROOT.keys.iter().filter(|key| matches!(key.form, Form::List(_))) {
+        root["properties"][section.name]["items"]["description"] = section.doc.into();
     }
-    let file = json!({ "type": "string", "description": "The file that describes the system." });
-    root["properties"]["system"] = json!({ "anyOf": [root["properties"]["system"], file] });
-    let required = root["required"].as_array_mut().expect("the title is required");
-    required.push(json!("workload"));
     // Without both, the command line names the system.
-    root["not"] = json!({ "required": ["design", "system"] });
-    root["allOf"] = variants;
-    root["dependentSchemas"]["design"] = functions_of_workloads(catalogue);
-    fill_in_names(&mut root["$defs"], catalogue);
-    root
-}
-
-/// The keys that change other keys. Only the reader checks their settings.
-fn comparisons() -> [(&'static str, Value); 5] {
-    [
-        ("alternative", "string", "The alternative to run."),
-        ("alternatives", "object", "Named sets of changes to this file, which a sweep compares."),
-        ("compare", "object", "One or two keys, each with a list of values that a sweep compares."),
-        ("set", "array", "Settings from the command line, in the copy that a result contains."),
-        ("variant", "string", "The variant to run in the place of `reference`."),
-    ]
-    .map(|(key, kind, doc)| (key, json!({ "type": kind, "description": doc })))
-}
-
-/// Only a system has operations of its own, so a design is called with the functions of its workload.
-fn functions_of_workloads(catalogue: &Catalogue) -> Value {
-    let each = catalogue.workloads.iter().map(|info| {
-        let known = json!({ "enum": info.functions });
-        let named = json!({ "properties": { "name": { "const": info.name } } });
-        json!({
-            "if": { "properties": { "workload": named } },
-            "then": { "properties": {
-                "workload": { "properties": { "mix": { "propertyNames": known } } },
-                "operation": { "items": { "properties": { "function": known } } },
-            } },
-        })
+    root["not"] = json!({ "required": [design::SECTION.name, system::SECTION.name] });
+    // A test suite can provide the load in the place of a workload.
+    let has_only_tests = json!({
+        "required": [system::test_suite::SECTION.name],
+        "properties": { system::requests::SECTION.name: false },
     });
-    json!({ "allOf": Vec::from_iter(each) })
+    root["if"] = json!({
+        "required": [system::SECTION.name],
+        "properties": { system::SECTION.name: has_only_tests },
+    });
+    root["else"] = json!({ "required": [workload::SECTION.name] });
+    let designs = catalogue.designs.iter();
+    root["allOf"] = designs.map(|design| catalogued::variants_of(&mut builder, design)).collect();
+    root["dependentSchemas"][design::SECTION.name] = catalogued::limits_of_designs(&mut builder);
+    document("Wrack scenario", root, builder)
 }
 
 /// The JSON Schema of a file that describes a running system alone.
 pub fn system_schema(catalogue: &Catalogue) -> Value {
     let mut builder = Builder::new(catalogue);
-    let system = builder.system();
-    let mut root = builder.root();
-    root["title"] = json!("Wrack system");
-    root["properties"] = json!({ "system": system });
-    root["required"] = json!(["system"]);
-    fill_in_names(&mut root["$defs"], catalogue);
+    let section = Key { form: system::keys::SYSTEM_FORM, is_required: true, ..system::SECTION };
+    let root = builder.keys(&[section]).build();
+    // These definitions are part of the published schema, so other schemas may refer to them.
+    builder.keys(&[regression::SECTION, variants::SECTION]);
+    document("Wrack system", root, builder)
+}
+
+/// Completes the schema of a top-level table with the definitions that it refers to.
+fn document(title: &str, mut root: Value, builder: Builder) -> Value {
+    root["$schema"] = "https://json-schema.org/draft/2020-12/schema".into();
+    root["title"] = title.into();
+    root["description"] =
+        "The top level, without the sections that depend on the catalogue.".into();
+    root["$defs"] = builder.definitions.into();
+    fill_in_names(&mut root["$defs"], builder.catalogue);
     root
-}
-
-/// Whether `[system]` can have a key with this dotted path, such as `system.invariant.0.value`. The keys of other sections
-/// depend on the catalogue, and their readers check them only when the name or kind is known.
-pub(crate) fn declares(path: &str) -> bool {
-    static SYSTEM: LazyLock<Value> =
-        LazyLock::new(|| schemars::schema_for!(system::System).to_value());
-    let Some(path) = path.strip_prefix("system.") else { return false };
-    has_path(&SYSTEM, &SYSTEM, &Vec::from_iter(path.split('.')))
-}
-
-fn has_path(root: &Value, form: &Value, path: &[&str]) -> bool {
-    let Some((key, rest)) = path.split_first() else { return true };
-    let referenced = form["$ref"].as_str().and_then(|name| root.pointer(name.strip_prefix('#')?));
-    let choices = ["allOf", "anyOf", "oneOf"].into_iter().filter_map(|word| form[word].as_array());
-    if choices.flatten().chain(referenced).any(|choice| has_path(root, choice, path)) {
-        return true;
-    }
-    let inner = [&form["properties"][key], &form["items"], &form["additionalProperties"]];
-    inner
-        .into_iter()
-        .find(|inner| inner.is_object())
-        .is_some_and(|inner| has_path(root, inner, rest))
 }
 
 /// Restricts names to those of the catalogue.
@@ -162,6 +123,7 @@ mod tests {
     fn the_schema_accepts_what_the_reader_accepts() {
         check("", true);
         check(example(), true);
+        check("seed = \"17@12.4s:903\"", true);
         check(&crate::template("raft/first"), true);
         check(
             "[[fault]]\nkind = \"disk_loss\"\ntarget = \"n1\"\nat = \"1s\"\n[phases]\nbeyond_model = true",
@@ -178,6 +140,18 @@ mod tests {
         check(&format!("# no design\n{system}"), true);
         check(&format!("# no design\n{system}").replace("GET /{key}", "/{key}"), false);
         check(&format!("# no design\n{system}").replace("command", "comand"), false);
+        let with =
+            |line: &str| system.replace("[system]", &format!("# no design\n[system]\n{line}"));
+        check(&with("environment.EMPTY = ''\nfiles.empty = ''"), true);
+        let own_fault = "[[fault]]\nkind = 'flush'\nat = '1s'";
+        check(&(with("faults.flush.inject = 'flush'") + own_fault), true);
+        check(own_fault, false);
+        check("# no design, no [workload]\n[system]\ncommand = 'a'\ntests.command = 'b'", true);
+        check(&with("# no [workload]"), false);
+        check(&with("tests.command = 'b' # no [workload]"), false);
+        check("# no [workload]", false);
+        check(&with("ports = [0]"), false);
+        check(&with("image = 'redis'\nstop_signal = 'please'"), false);
         let value = toml::from_str::<Value>(system).unwrap();
         let validator = jsonschema::draft202012::new(&super::system_schema(&catalogue())).unwrap();
         assert!(validator.is_valid(&value));
@@ -222,6 +196,8 @@ mod tests {
         check("[[slo]]\nmetric = \"availability\"\nat_most = \"1%\"", false);
         check("[[guarantee]]\ncode = \"STALE\"", false);
         check("[client]\nretries = 3", false);
+        check("[[action]]\nkind = 'set'\nat = '1s'\nworkload.rate = ['5/s']", false);
+        check("[regression]\nfailed = 1\nvariations = 1000001", false);
         check("[variants.reference]\nexpect = \"valid\"\nparameters = { nodse = 3 }", false);
     }
 }

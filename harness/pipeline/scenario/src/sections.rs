@@ -26,110 +26,70 @@ pub(crate) mod trigger;
 pub(crate) mod variants;
 pub(crate) mod workload;
 
-use wrack_history::catalogue::ParameterInfo;
 use wrack_history::shell;
 
+use crate::key::{Key, Table};
 use crate::suggestion::quoted;
 
-/// A section with keys that are described here.
-pub(crate) struct Section {
-    /// The key of the section.
-    pub name: &'static str,
-    /// One sentence about its purpose.
-    pub doc: &'static str,
-    /// Its keys, except those with a special reader.
-    pub keys: &'static [ParameterInfo],
-}
+/// The top level of a scenario file. Help texts list sections in this order.
+pub(crate) const ROOT: Table = Table::of(&[
+    design::SECTION,
+    system::SECTION,
+    variants::SECTION,
+    variants::VARIANT,
+    environment::NETWORK,
+    region::SECTION,
+    route::SECTION,
+    capacity::SECTION,
+    environment::DISK,
+    workload::SECTION,
+    operation::SECTION,
+    client::SECTION,
+    fault::SECTION,
+    action::SECTION,
+    swarm::SECTION,
+    phases::SECTION,
+    guarantee::SECTION,
+    slo::SECTION,
+    slo::OPENSLO,
+    alert::SECTION,
+    environment::MINIMUM,
+    environment::BUDGET,
+    regression::SECTION,
+])
+.including(&[heading::TABLE, comparison::TABLE]);
 
-/// The sections with at least some keys that do not depend on the catalogue.
-pub(crate) const ALL: &[Section] = &[
-    Section {
-        name: "network",
-        doc: "Latencies of the network without faults.",
-        keys: environment::NETWORK,
-    },
-    Section {
-        name: "route",
-        doc: "The distance between members that are far apart.",
-        keys: route::KEYS,
-    },
-    Section {
-        name: "capacity",
-        doc: "How much work nodes can do. Without this section, their capacity is unlimited.",
-        keys: capacity::KEYS,
-    },
-    Section {
-        name: "disk",
-        doc: "The latency of disks without faults, and what a power failure takes back.",
-        keys: environment::DISK,
-    },
-    Section {
-        name: "workload",
-        doc: "The operations that clients run, and their rate.",
-        keys: workload::KEYS,
-    },
-    Section {
-        name: "operation",
-        doc: "An explicit operation; explicit operations replace the generated ones.",
-        keys: operation::KEYS,
-    },
-    Section { name: "client", doc: "How clients retry.", keys: client::KEYS },
-    Section { name: "fault", doc: "A fault to inject, and when.", keys: timing::KEYS },
-    Section {
-        name: "swarm",
-        doc: "Faults and settings that are drawn at random for every seed.",
-        keys: swarm::KEYS,
-    },
-    Section {
-        name: "phases",
-        doc: "The length of the fault phase and of the quiet period.",
-        keys: phases::KEYS,
-    },
-    Section {
-        name: "alert",
-        doc: "An error budget, and the alerts that would fire if the run spends it too fast.",
-        keys: alert::KEYS,
-    },
-    Section {
-        name: "minimum",
-        doc: "If less than this happens, a valid verdict becomes unknown.",
-        keys: environment::MINIMUM,
-    },
-    Section {
-        name: "budget",
-        doc: "Limits of one run. A run that exceeds them is stopped, and its verdict is unknown.",
-        keys: environment::BUDGET,
-    },
+/// Keys other than parameters that are easy to misplace, each with the section that it belongs to.
+const OFTEN_MISPLACED: &[(Key, Key)] = &[
+    (rate::RATE, workload::SECTION),
+    (workload::DISTRIBUTION, workload::SECTION),
+    (mix::MIX, workload::SECTION),
+    (operation::CLIENT, operation::SECTION),
+    (operation::FUNCTION, operation::SECTION),
+    (operation::KEY, operation::SECTION),
+    (operation::TO, operation::SECTION),
+    (fault::KIND, fault::SECTION),
+    (trigger::AT, fault::SECTION),
+    (trigger::ON, fault::SECTION),
+    (phases::STAYS_DOWN, phases::SECTION),
+    (swarm::PARAMETERS, swarm::SECTION),
+    (swarm::REACH, swarm::SECTION),
+    (variants::MISSES, variants::SECTION),
+    (slo::METRIC, slo::SECTION),
+    (slo::AT_LEAST, slo::SECTION),
+    (slo::AT_MOST, slo::SECTION),
+    (slo::QUANTILE, slo::SECTION),
+    (slo::SLICE, slo::SECTION),
+    (slo::selection::DURING, slo::SECTION),
+    (slo::selection::WINDOW, slo::SECTION),
 ];
 
-/// Keys with a special reader, and the section that they belong to.
-const SPECIAL: &[(&str, &str)] = &[
-    ("rate", "workload"),
-    ("distribution", "workload"),
-    ("mix", "workload"),
-    ("client", "operation"),
-    ("function", "operation"),
-    ("key", "operation"),
-    ("to", "operation"),
-    ("kind", "fault"),
-    ("at", "fault"),
-    ("on", "fault"),
-    ("stays_down", "phases"),
-    ("parameters", "swarm"),
-    ("reach", "swarm"),
-    ("misses", "variants"),
-    ("metric", "slo"),
-    ("at_least", "slo"),
-    ("at_most", "slo"),
-    ("quantile", "slo"),
-    ("slice", "slo"),
-    ("during", "slo"),
-    ("window", "slo"),
-];
-
-/// The described keys of a section.
-pub(crate) fn keys_of(name: &str) -> &'static [ParameterInfo] {
-    ALL.iter().find(|section| section.name == name).map_or(&[], |section| section.keys)
+/// Whether `[system]` can have a key with this dotted path, such as `system.invariant.0.value`. The
+/// keys of other sections depend on the catalogue, and their readers check them only when the name
+/// or kind is known.
+pub(crate) fn is_system_key(path: &str) -> bool {
+    let path = Vec::from_iter(path.split('.'));
+    path[0] == system::SECTION.name && !system::SECTION.form.keys_at(&path[1..]).is_empty()
 }
 
 /// The help for a key that is unknown in `place` but exists in other sections.
@@ -138,9 +98,13 @@ pub(crate) fn hint(key: &str, place: &str) -> Option<String> {
         let several = shell::named("to run several seeds use `wrack run PATH --seeds 0..20`");
         return Some(format!("`seed = 3` at the top level pins one seed; {several}"));
     }
-    let described = ALL.iter().filter(|section| section.keys.iter().any(|info| info.name == key));
-    let special = SPECIAL.iter().filter(|(name, _)| *name == key).map(|(_, section)| *section);
-    let homes = described.map(|section| section.name).chain(special);
+    // Most keys of an action are also keys of a fault, which is the likelier intention.
+    let sections = ROOT.keys.iter().filter(|section| section.name != action::SECTION.name);
+    let of_parameters =
+        sections.filter(|section| section.parameters().iter().any(|info| info.name == key));
+    let of_others = OFTEN_MISPLACED.iter().filter(|(misplaced, _)| misplaced.name == key);
+    let homes =
+        of_parameters.chain(of_others.map(|(_, section)| section)).map(|section| section.name);
     let homes = homes.filter(|home| *home != place).collect::<Vec<_>>();
     (!homes.is_empty()).then(|| format!("`{key}` is a key of {}", quoted(&homes)))
 }

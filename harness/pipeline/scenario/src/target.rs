@@ -3,20 +3,95 @@
 //! `"n1"`, `"client-2"`, `["n1", "n2"]`, `{ role = "leader" }`, `{ random = "follower" }`,
 //! `{ count = 2 }`, `{ some = "minority" }` (or `majority`, `all`, `clients`), `{ source = true }`.
 
+use serde_json::json;
 use toml::de::DeValue;
 use wrack_history::{SmolStr, Target};
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item, key_path};
 use crate::findings::Findings;
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::scope::{Scope, client_number};
 use crate::value;
 
-const FORMS: &[&str] = &["role", "random", "count", "some", "source"];
+const FORMS: &[&str] = &[ROLE.name, RANDOM.name, COUNT.name, SOME.name, SOURCE.name];
 
 /// The values of `some`.
-pub(crate) const GROUPS: &[&str] = &["minority", "majority", "all", "clients"];
+pub(crate) const GROUPS: &[&str] = &[MINORITY, MAJORITY, ALL, CLIENTS];
+const MINORITY: &str = "minority";
+const MAJORITY: &str = "majority";
+const ALL: &str = "all";
+const CLIENTS: &str = "clients";
+
+const ROLE_FORM: Form =
+    Form::Named { name: "role", doc: "A role that nodes report.", form: &Form::Text };
+
+const GROUP_FORM: Form = Form::Named {
+    name: "group",
+    doc: "A group of nodes or clients.",
+    form: &Form::AnyOf(&[
+        Form::Described(
+            "The largest number of nodes that is less than half.",
+            &Form::Choice(&[MINORITY]),
+        ),
+        Form::Described(
+            "The smallest number of nodes that is more than half.",
+            &Form::Choice(&[MAJORITY]),
+        ),
+        Form::Described("Every node.", &Form::Choice(&[ALL])),
+        Form::Described("Every client.", &Form::Choice(&[CLIENTS])),
+    ]),
+};
+
+pub(crate) const ROLE: Key = Key::required("role", ROLE_FORM, "The role of the node.");
+pub(crate) const RANDOM: Key = Key::required("random", ROLE_FORM, "The role to pick a node from.");
+pub(crate) const COUNT: Key =
+    Key::required("count", Form::Whole(1, u32::MAX as i64), "The number of nodes.");
+pub(crate) const SOME: Key = Key::required("some", GROUP_FORM, "The name of the group.");
+pub(crate) const SOURCE: Key = Key::required(
+    "source",
+    Form::Custom(|_| json!({ "type": "boolean", "const": true })),
+    "Selects the node that reported the fact.",
+);
+pub(crate) const FORM: Form = Form::Named {
+    name: "target",
+    doc: "The target of a fault.",
+    form: &Form::AnyOf(&[
+        Form::Described(
+            "The node or client of this name; clients are named `client-1`, `client-2` and so on.",
+            &Form::Text,
+        ),
+        Form::Described("All nodes and clients of these names.", &Form::NonEmptyList(&Form::Text)),
+        Form::Described(
+            "The node that has this role when the fault starts.",
+            &Form::Table(&Table::of(&[ROLE])),
+        ),
+        Form::Described(
+            "One node of this role, drawn at random.",
+            &Form::Table(&Table::of(&[RANDOM])),
+        ),
+        Form::Described(
+            "This number of nodes, drawn at random.",
+            &Form::Table(&Table::of(&[COUNT])),
+        ),
+        Form::Described("A group.", &Form::Table(&Table::of(&[SOME]))),
+        Form::Described(
+            "The node whose fact triggered the fault; only with `on`.",
+            &Form::Table(&Table::of(&[SOURCE])),
+        ),
+    ]),
+};
+
+const SIDE_FORM: Form =
+    Form::Named { name: "side", doc: "One side of a partition.", form: &Form::NonEmptyList(&FORM) };
+
+pub(crate) const GROUPS_FORM: Form = Form::Named {
+    name: "groups",
+    doc: "The sides of a partition.",
+    form: &Form::NonEmptyList(&SIDE_FORM),
+};
 
 /// Reads a target, and reports one that can never match.
 pub(crate) fn target<'a>(
@@ -90,13 +165,13 @@ fn table(mut fields: Fields, scope: &Scope) -> Option<Target> {
 
 fn read_form(form: &str, item: &Item) -> Result<Target, ParseError> {
     Ok(match form {
-        "role" => Target::Role(value::name(item)?),
-        "random" => Target::Random(value::name(item)?),
-        "count" => Target::Count(value::whole(item, 1, i64::from(u32::MAX))? as u32),
-        "some" => match value::choice(item, GROUPS)?.as_str() {
-            "minority" => Target::Minority,
-            "majority" => Target::Majority,
-            "all" => Target::All,
+        _ if form == ROLE.name => Target::Role(value::name(item)?),
+        _ if form == RANDOM.name => Target::Random(value::name(item)?),
+        _ if form == COUNT.name => Target::Count(COUNT.whole(item)? as u32),
+        _ if form == SOME.name => match value::choice(item, GROUPS)?.as_str() {
+            MINORITY => Target::Minority,
+            MAJORITY => Target::Majority,
+            ALL => Target::All,
             _ => Target::Clients,
         },
         _ if value::flag(item)? => Target::Source,

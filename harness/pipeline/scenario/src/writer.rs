@@ -13,21 +13,23 @@ use std::path::{Path, PathBuf};
 
 use wrack_history::action::{ACTION_ID, ActionKind, IS_STOP, is_action};
 use wrack_history::catalogue::{Catalogue, defaults};
-use wrack_history::duration::format as time;
 use wrack_history::load::{ExplicitOperation, RetryKey, RetryPolicy, Workload};
 use wrack_history::load_shape::{Arrivals, LoadShape, RateChange};
 use wrack_history::setting::{Delay, Setting, Settings, percent};
 use wrack_history::{ScheduledFault, SmolStr, Swarm, Value, When};
 
+use crate::key::Key;
 use crate::overrides::is_bare;
 use crate::scenario::{Budget, Expectation, Load, Patience, Scenario};
-use crate::secret::copies::SECRETS_FROM;
 use crate::secret::is_placeholder;
-use crate::sections::keys_of;
+use crate::sections::{
+    client, design, environment, fault, guarantee, heading, mix, operation, phases, rate, swarm,
+    system, timing, trigger, variants, workload,
+};
 use crate::system::{Programs, System, TOPOLOGIES, Time, path_between};
 use crate::{DiskModel, KeyDistribution, Override, Pace};
 pub(crate) use slo::objective;
-use values::{decimal, list, quoted, setting, target, value};
+use values::{decimal, duration, inline, list, quoted, setting, target, value};
 
 /// The comments of a written file, and its place.
 #[derive(Clone, Debug, Default)]
@@ -56,7 +58,7 @@ pub fn write(scenario: &Scenario, catalogue: &Catalogue, remarks: &Remarks) -> S
 
 /// A section such as `[[action]]` with these keys, to append to a [written](write()) scenario.
 pub fn section_of(name: &str, keys: toml::Table) -> String {
-    let mut lines = Lines::of(&format!("\n[[{name}]]"));
+    let mut lines = Lines::default().followed_by(Lines::array_table(&[name]));
     for (key, value) in keys {
         let key = if is_bare(&key) { key } else { quoted(&key) };
         lines = lines.key(&key, value);
@@ -94,7 +96,12 @@ impl Writer<'_> {
         sections.extend(topology::sections(scenario));
         sections.extend([
             self.workload(),
-            client("client", &scenario.client, scenario.patience, scenario.hedge_after_ns),
+            client(
+                &[client::SECTION.name],
+                &scenario.client,
+                scenario.patience,
+                scenario.hedge_after_ns,
+            ),
         ]);
         let faults = scenario.faults.iter().enumerate();
         let (actions, faults): (Vec<_>, Vec<_>) =
@@ -110,34 +117,41 @@ impl Writer<'_> {
         sections.extend(scenario.loads.iter().map(|load| self.load(load)));
         sections.push(self.phases());
         sections.extend(scenario.guarantees.iter().map(|promise| {
-            let head = Lines::of("[[guarantee]]").key("code", quoted(&promise.code));
+            let head = Lines::array_table(&[guarantee::SECTION.name])
+                .key(guarantee::CODE.name, quoted(&promise.code));
             head.settings(&promise.settings, &promise.defaults).0
         }));
         sections.extend(scenario.slos.iter().map(objective));
         sections.extend(scenario.alert.as_ref().map(slo::alert));
         let minimum = &scenario.minimum;
         let counts = Settings::default()
-            .with("ok_operations", Setting::Integer(minimum.ok_operations as i64))
-            .with("reads", Setting::Integer(minimum.reads as i64))
-            .with("overlapping_pairs", Setting::Integer(minimum.overlapping_pairs as i64))
-            .with("open_in_fault", Setting::Integer(minimum.open_in_fault as i64));
-        sections.push(section("minimum", &counts));
+            .with(environment::OK_OPERATIONS.name, Setting::Integer(minimum.ok_operations as i64))
+            .with(environment::READS.name, Setting::Integer(minimum.reads as i64))
+            .with(
+                environment::OVERLAPPING_PAIRS.name,
+                Setting::Integer(minimum.overlapping_pairs as i64),
+            )
+            .with(environment::OPEN_IN_FAULT.name, Setting::Integer(minimum.open_in_fault as i64));
+        sections.push(section(environment::MINIMUM, &counts));
         let Budget { events, memory_gib } = scenario.budget;
         let budget = Settings::default()
-            .with("events", Setting::Integer(events as i64))
-            .with("memory_gib", Setting::Integer(memory_gib as i64));
-        sections.push(section("budget", &budget));
+            .with(environment::EVENTS.name, Setting::Integer(events as i64))
+            .with(environment::MEMORY_GIB.name, Setting::Integer(memory_gib as i64));
+        sections.push(section(environment::BUDGET, &budget));
         sections
     }
 
     fn heading(&self) -> String {
         let scenario = self.scenario;
         let lines = Lines::default()
-            .key("title", quoted(&scenario.title))
-            .key("story", quoted(&scenario.story))
-            .key("hypothesis", quoted(&scenario.hypothesis))
-            .optional("owner", (!scenario.owner.is_empty()).then(|| quoted(&scenario.owner)))
-            .optional("tier", scenario.tier);
+            .key(heading::TITLE.name, quoted(&scenario.title))
+            .key(heading::STORY.name, quoted(&scenario.story))
+            .key(heading::HYPOTHESIS.name, quoted(&scenario.hypothesis))
+            .optional(
+                heading::OWNER.name,
+                (!scenario.owner.is_empty()).then(|| quoted(&scenario.owner)),
+            )
+            .optional(heading::TIER.name, scenario.tier);
         let seed = scenario.seed.map(|first| scenario.whole_seed(first));
         let seed = seed.map(|seed| match seed.branches.is_empty() {
             true => seed.to_string(),
@@ -145,9 +159,9 @@ impl Writer<'_> {
         });
 
         lines
-            .optional("seed", seed)
-            .optional("revision", scenario.revision)
-            .optional("system", self.system_file())
+            .optional(heading::SEED.name, seed)
+            .optional(heading::REVISION.name, scenario.revision)
+            .optional(system::SECTION.name, self.system_file())
             .0
     }
 
@@ -162,7 +176,7 @@ impl Writer<'_> {
     fn operations(&self) -> String {
         let Some(operations) = &self.scenario.operations else { return String::new() };
         if operations.is_empty() {
-            return "operation = []\n".into();
+            return Lines::default().key(operation::SECTION.name, "[]").0;
         }
         let one = |(place, one): (usize, &ExplicitOperation)| {
             let before = operations[..place].iter().filter(|other| other.client == one.client);
@@ -172,7 +186,7 @@ impl Writer<'_> {
             format!("    {},{remark}\n", operation(one, number))
         };
         let lines: String = operations.iter().enumerate().map(one).collect();
-        format!("operation = [\n{lines}]\n")
+        Lines::default().key(operation::SECTION.name, format!("[\n{lines}]")).0
     }
 
     fn design(&self) -> String {
@@ -186,7 +200,7 @@ impl Writer<'_> {
         let name = &self.scenario.design;
         let info = self.catalogue.design(name);
         let usual = self.scenario.stretched(defaults(info.map_or(&[], |info| info.parameters)));
-        let lines = Lines::of("[design]").key("name", quoted(name));
+        let lines = Lines::table(&[design::SECTION.name]).key(design::NAME.name, quoted(name));
         lines.settings(&self.scenario.parameters, &usual).0
     }
 
@@ -194,7 +208,7 @@ impl Writer<'_> {
         let scenario = self.scenario;
         let is_drawn = scenario.operations.is_none();
         self.workload_of(
-            "workload",
+            &[workload::SECTION.name],
             &scenario.workload,
             &scenario.load_shape,
             (scenario.final_reads, scenario.sessions),
@@ -204,7 +218,7 @@ impl Writer<'_> {
 
     fn workload_of(
         &self,
-        name: &str,
+        path: &[&str],
         workload: &Workload,
         shape: &LoadShape,
         (final_reads, sessions): (bool, Option<u32>),
@@ -212,31 +226,35 @@ impl Writer<'_> {
     ) -> String {
         let info = self.catalogue.workload(&workload.name);
         let usual = defaults(info.map_or(&[], |info| info.parameters));
-        let mut lines = Lines::of(&format!("[{name}]"))
-            .key("name", quoted(&workload.name))
-            .key("clients", workload.clients);
+        let mut lines = Lines::table(path)
+            .key(workload::NAME.name, quoted(&workload.name))
+            .key(workload::CLIENTS.name, workload.clients);
         if is_drawn {
             lines = drawn(workload, shape, lines);
         }
         lines
-            .optional("sessions", sessions.filter(|_| workload.pace == Pace::Open))
-            .optional("final_reads", (!final_reads).then_some(false))
+            .optional(workload::SESSIONS.name, sessions.filter(|_| workload.pace == Pace::Open))
+            .optional(workload::FINAL_READS.name, (!final_reads).then_some(false))
             .settings(&workload.settings, &usual)
             .0
     }
 
     /// A load that the swarm can draw.
     fn load(&self, load: &Load) -> String {
-        let design = section_with("swarm.load.design", &load.parameters, &Settings::default());
+        let path = |key: Key| [swarm::SECTION.name, swarm::LOAD.name, key.name];
+        let header = Lines::array_table(&[swarm::SECTION.name, swarm::LOAD.name]).0;
+        let design =
+            section_with(&path(swarm::LOAD_DESIGN), &load.parameters, &Settings::default());
         let workload = self.workload_of(
-            "swarm.load.workload",
+            &path(workload::SECTION),
             &load.workload,
             &load.load_shape,
             (load.final_reads, load.sessions),
             true,
         );
-        let client = client("swarm.load.client", &load.client, load.patience, load.hedge_after_ns);
-        paragraphs(vec!["[[swarm.load]]\n".into(), design, workload, client])
+        let client =
+            client(&path(client::SECTION), &load.client, load.patience, load.hedge_after_ns);
+        paragraphs(vec![header, design, workload, client])
     }
 
     /// The comment above the fault or action with this index.
@@ -253,8 +271,8 @@ impl Writer<'_> {
         // The name of a fault that a system describes is its kind already.
         settings.0.retain(|name, _| info.is_some() || name != "described");
         settings.0.retain(|name, _| name != ACTION_ID && name != IS_STOP);
-        let lines = Lines::of("[[fault]]")
-            .key("kind", quoted(&fault.fault.kind))
+        let lines = Lines::array_table(&[fault::SECTION.name])
+            .key(fault::KIND.name, quoted(&fault.fault.kind))
             .settings(&settings, &defaults(parameters))
             .when(&fault.when);
         // A fault's own parameter takes precedence over the general key of the same name.
@@ -263,43 +281,46 @@ impl Writer<'_> {
             (!own(name) && count != usual).then_some(Setting::Integer(count as i64))
         };
         let length = |name: &str, ns: Option<u64>| ns.filter(|_| !own(name)).map(Setting::Duration);
-        let id = count("id", u64::from(fault.id), place as u64);
+        let id = count(timing::ID.name, u64::from(fault.id), place as u64);
         let timing = [
-            ("for", length("for", fault.lasts_ns)),
-            ("every", length("every", fault.every_ns)),
-            ("times", count("times", u64::from(fault.times), 1)),
-            ("jitter", length("jitter", Some(fault.jitter_ns))),
-            ("within", length("within", Some(fault.within_ns))),
-            ("min_effect", count("min_effect", fault.min_effect, 1)),
-            ("id", id),
-            ("occurrence", count("occurrence", u64::from(fault.occurrence), 0)),
+            (timing::FOR.name, length(timing::FOR.name, fault.lasts_ns)),
+            (timing::EVERY.name, length(timing::EVERY.name, fault.every_ns)),
+            (timing::TIMES.name, count(timing::TIMES.name, u64::from(fault.times), 1)),
+            (timing::JITTER.name, length(timing::JITTER.name, Some(fault.jitter_ns))),
+            (timing::WITHIN.name, length(timing::WITHIN.name, Some(fault.within_ns))),
+            (timing::MIN_EFFECT.name, count(timing::MIN_EFFECT.name, fault.min_effect, 1)),
+            (timing::ID.name, id),
+            (
+                timing::OCCURRENCE.name,
+                count(timing::OCCURRENCE.name, u64::from(fault.occurrence), 0),
+            ),
         ];
         let timing = timing.into_iter().filter_map(|(name, setting)| Some((name.into(), setting?)));
-        lines.settings(&Settings(timing.collect()), &defaults(keys_of("fault"))).0
+        lines.settings(&Settings(timing.collect()), &defaults(timing::KEYS)).0
     }
 
     fn phases(&self) -> String {
         let scenario = self.scenario;
         let lengths = Settings::default()
-            .with("faults", Setting::Duration(scenario.phases.faults_ns))
-            .with("quiet", Setting::Duration(scenario.phases.quiet_ns))
-            .with("beyond_model", Setting::Flag(scenario.beyond_model));
+            .with(phases::FAULTS.name, Setting::Duration(scenario.phases.faults_ns))
+            .with(phases::QUIET.name, Setting::Duration(scenario.phases.quiet_ns))
+            .with(phases::BEYOND_MODEL.name, Setting::Flag(scenario.beyond_model));
         let stalls = scenario.stalls_per_million.filter(|it| *it > 0 || scenario.draws_stalls());
         let lengths = match stalls {
-            Some(share) => lengths.with("stalls", Setting::PerMillion(share)),
+            Some(share) => lengths.with(phases::STALLS.name, Setting::PerMillion(share)),
             None => lengths,
         };
         let lengths = match scenario.follows_recovery {
-            true => lengths.with("follow_recovery", Setting::Flag(true)),
+            true => lengths.with(phases::FOLLOW_RECOVERY.name, Setting::Flag(true)),
             false => lengths,
         };
-        let mut text = section("phases", &lengths);
+        let mut text = section(phases::SECTION, &lengths);
         if !scenario.stays_down.is_empty() {
-            let names = scenario.stays_down.iter().map(|name| quoted(name)).collect::<Vec<_>>();
+            let names = list(scenario.stays_down.iter().map(|name| quoted(name)));
             if text.is_empty() {
-                text = "[phases]\n".into();
+                text = Lines::table(&[phases::SECTION.name]).0;
             }
-            let _ = writeln!(text, "stays_down = [{}]", names.join(", "));
+            text = Lines(text).key(phases::STAYS_DOWN.name, names).0;
         }
         text
     }
@@ -309,8 +330,19 @@ impl Writer<'_> {
 struct Lines(String);
 
 impl Lines {
-    fn of(header: &str) -> Self {
-        Self(format!("{header}\n"))
+    /// Starts a section such as `[swarm.mix]`.
+    fn table(path: &[&str]) -> Self {
+        Self(format!("[{}]\n", path.join(".")))
+    }
+
+    /// Starts a section such as `[[swarm.load]]`.
+    fn array_table(path: &[&str]) -> Self {
+        Self(format!("[[{}]]\n", path.join(".")))
+    }
+
+    /// Adds an empty line, and continues with `next`.
+    fn followed_by(self, next: Self) -> Self {
+        Self(format!("{}\n{}", self.0, next.0))
     }
 
     fn key(mut self, key: &str, value: impl std::fmt::Display) -> Self {
@@ -328,13 +360,19 @@ impl Lines {
     /// Adds `at` or `on`.
     fn when(self, when: &When) -> Self {
         match when {
-            When::At(ns) => self.key("at", quoted(&time(*ns))),
+            When::At(ns) => self.key(trigger::AT.name, duration(*ns)),
             When::OnFact { fact, by, nth, delay_ns } => {
-                let by = by.as_ref().map(|by| format!(", by = {}", target(by)));
-                let nth = (*nth != 1).then(|| format!(", nth = {nth}"));
-                let after = (*delay_ns != 0).then(|| format!(", after = \"{}\"", time(*delay_ns)));
-                let rest: String = [by, nth, after].into_iter().flatten().collect();
-                self.key("on", format!("{{ fact = {}{rest} }}", quoted(fact)))
+                let mut entries = vec![(trigger::FACT.name, quoted(fact))];
+                if let Some(by) = by {
+                    entries.push((trigger::BY.name, target(by)));
+                }
+                if *nth != 1 {
+                    entries.push((trigger::NTH.name, nth.to_string()));
+                }
+                if *delay_ns != 0 {
+                    entries.push((trigger::AFTER.name, duration(*delay_ns)));
+                }
+                self.key(trigger::ON.name, inline(&entries))
             }
         }
     }
@@ -347,14 +385,14 @@ impl Lines {
 }
 
 /// A section with described keys; empty if all of them have their defaults.
-fn section(name: &str, settings: &Settings) -> String {
-    section_with(name, settings, &defaults(keys_of(name)))
+fn section(key: Key, settings: &Settings) -> String {
+    section_with(&[key.name], settings, &defaults(key.parameters()))
 }
 
 /// A section with the settings that differ from the `usual` ones; empty if none does.
-fn section_with(name: &str, settings: &Settings, usual: &Settings) -> String {
+fn section_with(path: &[&str], settings: &Settings, usual: &Settings) -> String {
     let lines = Lines::default().settings(settings, usual).0;
-    if lines.is_empty() { lines } else { format!("[{name}]\n{lines}") }
+    if lines.is_empty() { lines } else { Lines::table(path).0 + &lines }
 }
 
 /// A copy of the section `[system]` of `source`, for another file.
@@ -373,52 +411,60 @@ fn programs_of(system: &System, programs: &Programs, secrets_from: Option<String
         here if here.is_absolute() => quoted(&text.replace("{here}", &here.display().to_string())),
         _ => quoted(text),
     };
-    let mut lines = Lines::of("[system]")
-        .key("name", quoted(&system.name))
-        .key("protocol", quoted("maelstrom"))
-        .optional("requests", programs.requests.map(|requests| quoted(requests.name())))
-        .key("command", here(&kind.command))
-        .optional(SECRETS_FROM, secrets_from.map(|path| quoted(&path)))
-        .key("nodes", system.nodes.len())
-        .optional("numbered_from", (programs.numbered_from == 0).then_some(0))
-        .optional("like_maelstrom", programs.like_maelstrom.then_some(true))
-        .optional("in_order", (!programs.in_order).then_some(false))
-        .optional("keys_at_once", programs.keys_at_once)
+    let mut lines = Lines::table(&[system::SECTION.name])
+        .key(system::keys::NAME.name, quoted(&system.name))
+        .key(system::programs::PROTOCOL.name, quoted("maelstrom"))
+        .optional(
+            system::programs::REQUESTS.name,
+            programs.requests.map(|requests| quoted(requests.name())),
+        )
+        .key(system::kinds::COMMAND.name, here(&kind.command))
+        .optional(system::keys::SECRETS_FROM.name, secrets_from.map(|path| quoted(&path)))
+        .key(system::kinds::NODES.name, system.nodes.len())
+        .optional(system::programs::NUMBERED_FROM.name, (programs.numbered_from == 0).then_some(0))
+        .optional(system::programs::LIKE_MAELSTROM.name, programs.like_maelstrom.then_some(true))
+        .optional(system::programs::IN_ORDER.name, (!programs.in_order).then_some(false))
+        .optional(system::programs::KEYS_AT_ONCE.name, programs.keys_at_once)
         .key(
-            "time",
+            system::keys::TIME.name,
             quoted(if system.is_supervised { Time::Virtual } else { programs.time }.name()),
         )
-        .optional("timers", system.is_supervised.then_some(true));
+        .optional(system::programs::TIMERS.name, system.is_supervised.then_some(true));
     if programs.topology != TOPOLOGIES[0] {
-        lines = lines.key("topology", quoted(&programs.topology));
+        lines = lines.key(system::programs::TOPOLOGY.name, quoted(&programs.topology));
     }
     if !kind.environment.is_empty() {
         let one = |(name, value): (&String, &String)| format!("{} = {}", quoted(name), here(value));
         let all = kind.environment.iter().map(one).collect::<Vec<_>>();
-        lines = lines.key("environment", format!("{{ {} }}", all.join(", ")));
+        lines = lines.key(system::kinds::ENVIRONMENT.name, format!("{{ {} }}", all.join(", ")));
     }
     let promises = system.promises.as_ref();
-    lines.optional("promises", promises.map(|codes| list(codes.iter().map(|code| quoted(code))))).0
+    lines
+        .optional(
+            system::keys::PROMISES.name,
+            promises.map(|codes| list(codes.iter().map(|code| quoted(code)))),
+        )
+        .0
 }
 
 fn swarm(swarm: &Swarm, vary_per_million: u32) -> String {
     let names = |names: &[SmolStr]| list(names.iter().map(|name| quoted(name)));
     let drawn = Settings::default()
-        .with("absent", Setting::PerMillion(swarm.absent_per_million))
-        .with("times", Setting::Integer(swarm.times_max.into()))
-        .with("vary", Setting::PerMillion(vary_per_million));
-    let mut lines = Lines::of("[swarm]")
-        .key("faults", names(&swarm.faults))
-        .optional("reach", (!swarm.reach.is_empty()).then(|| names(&swarm.reach)))
-        .settings(&drawn, &defaults(keys_of("swarm")));
+        .with(swarm::ABSENT.name, Setting::PerMillion(swarm.absent_per_million))
+        .with(swarm::TIMES.name, Setting::Integer(swarm.times_max.into()))
+        .with(swarm::VARY.name, Setting::PerMillion(vary_per_million));
+    let mut lines = Lines::table(&[swarm::SECTION.name])
+        .key(swarm::FAULTS.name, names(&swarm.faults))
+        .optional(swarm::REACH.name, (!swarm.reach.is_empty()).then(|| names(&swarm.reach)))
+        .settings(&drawn, &defaults(swarm::KEYS));
     if !swarm.parameters.is_empty() {
-        lines.0 += "\n[swarm.parameters]\n";
+        lines = lines.followed_by(Lines::table(&[swarm::SECTION.name, swarm::PARAMETERS.name]));
     }
     for (name, settings) in &swarm.parameters {
         lines = lines.key(name, list(settings.iter().map(setting)));
     }
     if !swarm.mix.is_empty() {
-        lines.0 += "\n[swarm.mix]\n";
+        lines = lines.followed_by(Lines::table(&[swarm::SECTION.name, swarm::MIX.name]));
     }
     for (function, weights) in &swarm.mix {
         lines = lines.key(function, list(weights.iter().map(u32::to_string)));
@@ -427,27 +473,30 @@ fn swarm(swarm: &Swarm, vary_per_million: u32) -> String {
 }
 
 fn variant(expectation: &Expectation) -> String {
-    let lines = Lines::of(&format!("[variants.{}]", expectation.variant));
-    let mut lines = lines.key("expect", quoted(expectation.expected()));
+    let lines = Lines::table(&[variants::SECTION.name, &expectation.variant]);
+    let mut lines = lines.key(variants::EXPECT.name, quoted(expectation.expected()));
     if !expectation.misses.is_empty() {
         let names = Vec::from_iter(expectation.misses.iter().map(|name| quoted(name)));
-        lines = lines.key("misses", format!("[{}]", names.join(", ")));
+        lines = lines.key(variants::MISSES.name, format!("[{}]", names.join(", ")));
     }
     if expectation.share_per_million != 1_000_000 {
-        lines = lines.key("share", quoted(&percent(expectation.share_per_million)));
+        lines = lines.key(variants::SHARE.name, quoted(&percent(expectation.share_per_million)));
     }
     if !expectation.follows.is_empty() {
         let one = |follow: &crate::Follow| {
-            let (code, because) = (quoted(&follow.code), quoted(&follow.because));
-            format!("    {{ code = {code}, because = {because} }},\n")
+            let entries = [
+                (variants::CODE.name, quoted(&follow.code)),
+                (variants::BECAUSE.name, quoted(&follow.because)),
+            ];
+            format!("    {},\n", inline(&entries))
         };
         let follows: String = expectation.follows.iter().map(one).collect();
-        lines = lines.key("follows", format!("[\n{follows}]"));
+        lines = lines.key(variants::FOLLOWS.name, format!("[\n{follows}]"));
     }
     if !expectation.parameters.0.is_empty() {
         let one = |(name, value): (_, &Setting)| format!("{name} = {}", setting(value));
         let all = expectation.parameters.0.iter().map(one).collect::<Vec<_>>();
-        lines = lines.key("parameters", format!("{{ {} }}", all.join(", ")));
+        lines = lines.key(variants::PARAMETERS.name, format!("{{ {} }}", all.join(", ")));
     }
     lines.0
 }
@@ -455,13 +504,14 @@ fn variant(expectation: &Expectation) -> String {
 fn environment(Scenario { environment, disk_model, .. }: &Scenario) -> [String; 2] {
     let delay = |delay: &Delay| Setting::Delay(delay.clone());
     let network = Settings::default()
-        .with("peer_latency", delay(&environment.peer_latency))
-        .with("client_latency", delay(&environment.client_latency));
-    let mut disk = Settings::default().with("sync_latency", delay(&environment.sync_latency));
+        .with(environment::PEER_LATENCY.name, delay(&environment.peer_latency))
+        .with(environment::CLIENT_LATENCY.name, delay(&environment.client_latency));
+    let mut disk =
+        Settings::default().with(environment::SYNC_LATENCY.name, delay(&environment.sync_latency));
     if *disk_model == DiskModel::Posix {
-        disk = disk.with("model", Setting::Choice("posix".into()));
+        disk = disk.with(environment::MODEL.name, Setting::Choice("posix".into()));
     }
-    [section("network", &network), section("disk", &disk)]
+    [section(environment::NETWORK, &network), section(environment::DISK, &disk)]
 }
 
 /// The keys that configure generated operations.
@@ -472,22 +522,23 @@ fn drawn(workload: &Workload, shape: &LoadShape, lines: Lines) -> Lines {
         KeyDistribution::Uniform => None,
         KeyDistribution::Zipf { exponent_milli } => Some(decimal(exponent_milli.into())),
     };
-    let zipf = zipf.map(|exponent| format!("{{ zipf = {exponent} }}"));
+    let zipf = zipf.map(|exponent| inline(&[(workload::ZIPF.name, exponent)]));
     let hot = shape.hot_per_million.filter(|_| workload.keys > 1);
-    let hot = hot.map(|share| format!("{{ hot = {} }}", setting(&Setting::PerMillion(share))));
+    let hot =
+        hot.map(|share| inline(&[(workload::HOT.name, setting(&Setting::PerMillion(share)))]));
     let arrivals =
         shape.arrivals.filter(|_| workload.pace == Pace::Open).map(|arrivals| match arrivals {
             Arrivals::Poisson => quoted("poisson"),
             Arrivals::Even => quoted("even"),
         });
     lines
-        .key("keys", workload.keys)
-        .key("rate", load_rate(workload, shape))
-        .optional("arrivals", arrivals)
-        .key("mix", format!("{{ {} }}", weights.join(", ")))
-        .optional("pace", (workload.pace == Pace::Closed).then(|| quoted("closed")))
-        .optional("distribution", hot.or(zipf))
-        .optional("operations", workload.operations_max)
+        .key(workload::KEY_COUNT.name, workload.keys)
+        .key(rate::RATE.name, load_rate(workload, shape))
+        .optional(workload::ARRIVALS.name, arrivals)
+        .key(mix::MIX.name, format!("{{ {} }}", weights.join(", ")))
+        .optional(workload::PACE.name, (workload.pace == Pace::Closed).then(|| quoted("closed")))
+        .optional(workload::DISTRIBUTION.name, hot.or(zipf))
+        .optional(workload::OPERATIONS.name, workload.operations_max)
 }
 
 /// The value of `workload.rate`.
@@ -498,30 +549,32 @@ fn load_rate(workload: &Workload, shape: &LoadShape) -> String {
         return start;
     }
     let change = |change: &RateChange| {
-        let at = time(change.at_ns);
-        let to = per_second(change.to_per_kilosecond);
-        match change.over_ns {
-            0 => format!("{{ at = \"{at}\", to = {to} }}"),
-            ns => format!("{{ at = \"{at}\", to = {to}, over = \"{}\" }}", time(ns)),
+        let mut entries = vec![
+            (rate::AT.name, duration(change.at_ns)),
+            (rate::TO.name, per_second(change.to_per_kilosecond)),
+        ];
+        if change.over_ns > 0 {
+            entries.push((rate::OVER.name, duration(change.over_ns)));
         }
+        inline(&entries)
     };
     list(std::iter::once(start).chain(shape.rate_changes.iter().map(change)))
 }
 
-/// The section of this name with the retry policy; empty if it has only defaults.
+/// The section at this path with the retry policy; empty if it has only defaults.
 fn client(
-    name: &str,
+    path: &[&str],
     policy: &RetryPolicy,
     patience: Patience,
     hedge_after_ns: Option<u64>,
 ) -> String {
     let mut settings = client_settings(policy)
-        .with("patient", Setting::Integer(patience.clients.into()))
-        .with("patience", Setting::Duration(patience.timeout_ns));
+        .with(client::PATIENT.name, Setting::Integer(patience.clients.into()))
+        .with(client::PATIENCE.name, Setting::Duration(patience.timeout_ns));
     if let Some(after_ns) = hedge_after_ns {
-        settings = settings.with("hedge", Setting::Duration(after_ns));
+        settings = settings.with(client::HEDGE.name, Setting::Duration(after_ns));
     }
-    section_with(name, &settings, &defaults(keys_of("client")))
+    section_with(path, &settings, &defaults(client::KEYS))
 }
 
 /// A retry policy as the keys of `[client]`.
@@ -532,50 +585,49 @@ pub(crate) fn client_settings(policy: &RetryPolicy) -> Settings {
         RetryKey::Colliding => "colliding",
     };
     let mut settings = Settings::default()
-        .with("timeout", Setting::Duration(policy.timeout_ns))
-        .with("attempts", Setting::Integer(policy.attempts_max.into()))
-        .with("backoff", Setting::Duration(policy.backoff_ns))
-        .with("backoff_max", Setting::Duration(policy.backoff_max_ns))
-        .with("jitter", Setting::PerMillion(policy.jitter_per_million))
-        .with("key", Setting::Choice(key.into()))
-        .with("late_duplicates", Setting::PerMillion(policy.late_duplicate_per_million))
-        .with("late_after", Setting::Duration(policy.late_duplicate_after_ns));
+        .with(client::TIMEOUT.name, Setting::Duration(policy.timeout_ns))
+        .with(client::ATTEMPTS.name, Setting::Integer(policy.attempts_max.into()))
+        .with(client::BACKOFF.name, Setting::Duration(policy.backoff_ns))
+        .with(client::BACKOFF_MAX.name, Setting::Duration(policy.backoff_max_ns))
+        .with(client::JITTER.name, Setting::PerMillion(policy.jitter_per_million))
+        .with(client::KEY.name, Setting::Choice(key.into()))
+        .with(client::LATE_DUPLICATES.name, Setting::PerMillion(policy.late_duplicate_per_million))
+        .with(client::LATE_AFTER.name, Setting::Duration(policy.late_duplicate_after_ns));
     if let Some(budget) = policy.budget_per_million {
-        settings = settings.with("budget", Setting::PerMillion(budget));
+        settings = settings.with(client::BUDGET.name, Setting::PerMillion(budget));
     }
     settings
 }
 
 fn operation(operation: &ExplicitOperation, number: Option<u32>) -> String {
     let client = format!("client-{}", operation.client + 1);
-    let mut text = format!(
-        "{{ at = \"{}\", client = {}, function = {}",
-        time(operation.at_ns),
-        quoted(&client),
-        quoted(&operation.function),
-    );
+    let mut entries = vec![
+        (operation::AT.name, duration(operation.at_ns)),
+        (operation::CLIENT.name, quoted(&client)),
+        (operation::FUNCTION.name, quoted(&operation.function)),
+    ];
     if !operation.key.is_empty() {
-        let _ = write!(text, ", key = {}", quoted(&operation.key));
+        entries.push((operation::KEY.name, quoted(&operation.key)));
     }
-    let mut given = |name: &str, given: &Value| {
+    let mut given = |name: &'static str, given: &Value| {
         if !given.is_nil() {
-            let _ = write!(text, ", {name} = {}", value(given));
+            entries.push((name, value(given)));
         }
     };
     match operation.argument.as_pair() {
         Some((expected, new)) if operation.function == "cas" => {
-            given("expected", expected);
-            given("value", new);
+            given(operation::EXPECTED.name, expected);
+            given(operation::VALUE.name, new);
         }
-        _ => given("value", &operation.argument),
+        _ => given(operation::VALUE.name, &operation.argument),
     }
     if let Some(node) = &operation.to {
-        let _ = write!(text, ", to = {}", quoted(node));
+        entries.push((operation::TO.name, quoted(node)));
     }
     if let Some(number) = number {
-        let _ = write!(text, ", number = {number}");
+        entries.push((operation::NUMBER.name, number.to_string()));
     }
-    text + " }"
+    inline(&entries)
 }
 
 #[cfg(test)]

@@ -4,13 +4,13 @@ use wrack_history::load::{RetryKey, Workload};
 
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
-use crate::sections::client::Client;
+use crate::sections::client::{Client, HEDGE};
 use crate::sections::fault::Draft;
 
 /// Reports a `hedge` that no client would ever send.
 pub(crate) fn hedge(client: &Client, workload: &Workload, scope: &Scope) -> Option<ParseError> {
     let after_ns = client.hedge_after_ns?;
-    let span = client.spans.get("hedge")?.clone();
+    let span = client.spans.get(HEDGE.name)?.clone();
     if scope.system.is_some() {
         let title = "the clients of real programs cannot hedge";
         return Some(ParseError::new(span, title, "remove it, or run the scenario on a design"));

@@ -85,7 +85,9 @@ pub(crate) fn limits(design: &DesignInfo) -> impl Iterator<Item = Vec<Part>> {
 /// Settings of clients with this number of attempts and an idempotency key.
 fn client_settings(attempts: i64) -> Settings {
     let key = Setting::Choice("unique".into());
-    Settings::default().with("attempts", Setting::Integer(attempts)).with("key", key)
+    Settings::default()
+        .with(client::ATTEMPTS.name, Setting::Integer(attempts))
+        .with(client::KEY.name, key)
 }
 
 impl Declared<'_> {
@@ -136,7 +138,7 @@ impl Declared<'_> {
 fn duplicated(part: &Part, client: &Client) -> Option<MetCondition> {
     let copies = late_copies(&client.policy)?;
     let is_it = copies.kind == part.section && part.fits(&copies.settings);
-    let span = client.spans.get("late_duplicates").cloned();
+    let span = client.spans.get(client::LATE_DUPLICATES.name).cloned();
     is_it.then(|| ("delayed duplicates of requests".to_owned(), span))
 }
 

@@ -6,6 +6,7 @@ use toml::de::{DeString, DeTable};
 use super::{ALTERNATIVE, BASE, SET, owned};
 use crate::fields::Item;
 use crate::findings::Findings;
+use crate::sections::{comparison, design};
 use crate::suggestion::unknown;
 use crate::value;
 
@@ -52,7 +53,7 @@ pub(super) fn of_command_line<'a>(root: &DeTable<'a>, findings: &Findings) -> Ve
 
 /// The same change at its place in `[compare]`, so that a mistake is shown there.
 fn in_compare<'a>(root: &DeTable<'a>, change: &Change<'a>) -> Option<Change<'a>> {
-    let lists = of_table(root.get("compare")?.get_ref().as_table()?, &[]);
+    let lists = of_table(root.get(comparison::COMPARE.name)?.get_ref().as_table()?, &[]);
     let list = lists.into_iter().find(|list| list.names() == change.names())?;
     let value =
         list.value.get_ref().as_array()?.iter().find(|it| owned(it) == owned(&change.value))?;
@@ -66,7 +67,7 @@ fn alternative<'t, 'a>(
     findings: &Findings,
 ) -> Option<&'t DeTable<'a>> {
     let name = chosen.get_ref().as_str()?;
-    let all = root.get("alternatives").and_then(|item| item.get_ref().as_table());
+    let all = root.get(comparison::ALTERNATIVES.name).and_then(|item| item.get_ref().as_table());
     let found = all.and_then(|all| all.get(name));
     if found.is_none() && name != BASE {
         let names = all.into_iter().flatten().map(|(key, _)| &**key.get_ref());
@@ -82,7 +83,10 @@ fn of_alternative<'a>(table: &DeTable<'a>) -> Vec<Change<'a>> {
     for (key, item) in table.iter().filter(|(key, _)| key.get_ref() != "title") {
         let path = parts(key);
         match item.get_ref().as_table() {
-            Some(design) if key.get_ref() == "design" && design.contains_key("name") => {
+            Some(design)
+                if key.get_ref() == design::SECTION.name
+                    && design.contains_key(design::NAME.name) =>
+            {
                 changes.insert(0, Change { path, value: item.clone() });
             }
             Some(section) if path.len() == 1 => changes.extend(of_table(section, &path)),

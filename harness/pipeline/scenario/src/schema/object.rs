@@ -2,48 +2,62 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::key::Key;
+
 /// A builder for an object schema.
 #[derive(Default)]
 pub(super) struct Object {
     description: Option<String>,
     properties: Map<String, Value>,
     required: Vec<&'static str>,
+    /// The schema of entries with other names; `None` if there must be none.
+    pub others: Option<Value>,
 }
 
 impl Object {
-    pub(super) fn describe(mut self, doc: &str) -> Self {
-        self.description = Some(doc.into());
+    /// Adds a key with the schema of its value, or replaces the key of the same name.
+    pub fn with(self, key: Key, mut schema: Value) -> Self {
+        let mut object = self.without(key.name);
+        schema["description"] = key.doc.into();
+        object.properties.insert(key.name.into(), schema);
+        if key.is_required {
+            object.required.push(key.name);
+        }
+        object
+    }
+
+    pub fn without(mut self, name: &str) -> Self {
+        self.properties.remove(name);
+        self.required.retain(|required| *required != name);
         self
     }
 
-    pub(super) fn optional(mut self, key: &str, value: Value) -> Self {
-        self.properties.insert(key.into(), value);
+    /// Adds the keys of `other`, which replace keys of the same name.
+    pub fn and(mut self, other: Self) -> Self {
+        self.required.retain(|name| !other.properties.contains_key(*name));
+        self.required.extend(other.required);
+        self.properties.extend(other.properties);
         self
-    }
-
-    pub(super) fn required(mut self, key: &'static str, value: Value) -> Self {
-        self.required.push(key);
-        self.optional(key, value)
     }
 
     /// Restricts `key` to this name, and describes the object with the first paragraph of `doc`.
-    pub(super) fn named(self, key: &'static str, name: &str, doc: &str) -> Self {
-        let first = doc.trim().split("\n\n").next().unwrap_or_default();
-        self.describe(first).required(key, json!({ "const": name }))
+    pub fn named(mut self, key: Key, name: &str, doc: &str) -> Self {
+        self.description = doc.trim().split("\n\n").next().map(str::to_owned);
+        self.with(key, json!({ "const": name }))
     }
 
     /// Makes every key optional.
-    pub(super) fn all_optional(mut self) -> Self {
+    pub fn all_optional(mut self) -> Self {
         self.required.clear();
         self
     }
 
-    pub(super) fn build(self) -> Value {
+    pub fn build(self) -> Value {
         let mut object = json!({
             "type": "object",
             "properties": self.properties,
             "required": self.required,
-            "additionalProperties": false,
+            "additionalProperties": self.others.unwrap_or(Value::Bool(false)),
         });
         if let Some(description) = self.description {
             object["description"] = description.into();

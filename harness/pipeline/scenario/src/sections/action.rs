@@ -2,7 +2,7 @@
 
 pub(crate) mod settings;
 
-use wrack_history::action::{self, ACTIONS_MAX, ActionKind, FIRST_ID, PROMOTE, TAKES};
+use wrack_history::action::{self, ACTIONS_MAX, ActionKind, FIRST_ID, PROMOTE};
 use wrack_history::capacity::Capacity;
 use wrack_history::catalogue::{Lasting, ParameterInfo, ParameterKind};
 use wrack_history::duration::{SECOND, format};
@@ -10,8 +10,11 @@ use wrack_history::{Fault, FaultKind, ScheduledFault, Setting, Settings, Target,
 
 use crate::distance::has_clients;
 use crate::fields::Fields;
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parameters::{self, Given};
 use crate::parse_error::ParseError;
+use crate::schema::catalogued;
 use crate::scope::{Scope, names};
 use crate::sections::fault::{self, Draft};
 use crate::sections::{region, trigger};
@@ -19,39 +22,48 @@ use crate::suggestion::position;
 use crate::target::{extent, includes, is_fixed};
 use settings::Baseline;
 
+const TAKES: ParameterInfo = ParameterInfo::duration(
+    action::TAKES,
+    0,
+    "The time from the operator's decision until the action takes effect.",
+);
+pub(crate) const FOR: ParameterInfo = ParameterInfo::optional(
+    "for",
+    ParameterKind::Duration,
+    "When the operator undoes the action. Default: at the end of the fault phase.",
+);
+pub(crate) const JITTER: ParameterInfo = ParameterInfo::duration(
+    "jitter",
+    0,
+    "The maximum random shift of the start, in both directions.",
+);
+pub(crate) const WITHIN: ParameterInfo = ParameterInfo::duration(
+    "within",
+    2 * SECOND,
+    "How long the action waits for a node with the target role.",
+);
+pub(crate) const OPTIONAL: ParameterInfo = ParameterInfo::flag(
+    "optional",
+    false,
+    "Whether a run can be valid although the action never took place, failed, or is still pending.",
+);
+pub(crate) const ID: ParameterInfo = ParameterInfo::optional(
+    "id",
+    ParameterKind::Integer { min: 0, max: ACTIONS_MAX as i64 - 1 },
+    "The key of the action's random draws. Default: its position in the file, from 0.",
+);
 /// Keys of every `[[action]]`, beside `kind`, `at`, `on` and the action's own.
-pub(crate) const KEYS: &[ParameterInfo] = &[
-    ParameterInfo::duration(
-        TAKES,
-        0,
-        "The time from the operator's decision until the action takes effect.",
-    ),
-    ParameterInfo::optional(
-        "for",
-        ParameterKind::Duration,
-        "When the operator undoes the action. Default: at the end of the fault phase.",
-    ),
-    ParameterInfo::duration(
-        "jitter",
-        0,
-        "The maximum random shift of the start, in both directions.",
-    ),
-    ParameterInfo::duration(
-        "within",
-        2 * SECOND,
-        "How long the action waits for a node with the target role.",
-    ),
-    ParameterInfo::flag(
-        "optional",
-        false,
-        "Whether a run can be valid although the action never took place, failed, or is still pending.",
-    ),
-    ParameterInfo::optional(
-        "id",
-        ParameterKind::Integer { min: 0, max: ACTIONS_MAX as i64 - 1 },
-        "The key of the action's random draws. Default: its position in the file, from 0.",
-    ),
-];
+pub(crate) const KEYS: &[ParameterInfo] = &[TAKES, FOR, JITTER, WITHIN, OPTIONAL, ID];
+
+pub(crate) const KIND: Key = Key::required("kind", Form::Text, "The kind of action.");
+pub(crate) const TABLE: Table =
+    Table::of(&[KIND]).with_parameters(KEYS).including(&[trigger::TABLE, settings::TABLE]);
+
+pub(crate) const SECTION: Key = Key::optional(
+    "action",
+    Form::List(&Form::Catalogued(&TABLE, catalogued::actions)),
+    "What an operator does, and when.",
+);
 
 /// The other sections of a file, as far as actions depend on them.
 pub(crate) struct Context<'a> {
@@ -63,7 +75,7 @@ pub(crate) struct Context<'a> {
 /// Reads every action. Actions with a mistake are omitted.
 pub(crate) fn read(root: &mut Fields, context: &Context<'_>, scope: &Scope) -> Vec<Draft> {
     let mut drafts = Vec::<Draft>::new();
-    for (position, fields) in root.list("action").into_iter().take(ACTIONS_MAX).enumerate() {
+    for (position, fields) in root.list(SECTION.name).into_iter().take(ACTIONS_MAX).enumerate() {
         let Some(draft) = draft(fields, FIRST_ID + position as u32, context, scope) else {
             continue;
         };
@@ -110,30 +122,31 @@ fn draft(mut fields: Fields, id: u32, context: &Context<'_>, scope: &Scope) -> O
     }
     let when = trigger::when(&mut fields, scope);
     let timing = parameters::read(&mut fields, KEYS, scope);
-    timing.positive(&fields, &["for"]);
+    timing.positive(&fields, &[FOR.name]);
     if info.lasts == Lasting::Instant {
-        fields.refuse("for", &format!("does not apply to `{}`, which is not undone", kind.name()));
+        fields
+            .refuse(FOR.name, &format!("does not apply to `{}`, which is not undone", kind.name()));
     }
     if let Some(When::At(at_ns)) = when {
         fault::judge_source(&own, &fields);
         check_start(at_ns, &timing, &fields, scope);
     }
-    let place = fields.place_of("kind");
+    let place = fields.place_of(KIND.name);
     fields.finish();
-    let takes_ns = timing.duration(TAKES);
+    let takes_ns = timing.duration(TAKES.name);
     if takes_ns > 0 {
-        own.settings.0.insert(TAKES.into(), Setting::Duration(takes_ns));
+        own.settings.0.insert(TAKES.name.into(), Setting::Duration(takes_ns));
     }
     let scheduled = ScheduledFault {
-        id: timing.settings.integer("id").map_or(id, |id| FIRST_ID + id as u32),
+        id: timing.settings.integer(ID.name).map_or(id, |id| FIRST_ID + id as u32),
         occurrence: 0,
         when: when?,
-        lasts_ns: timing.settings.duration("for"),
+        lasts_ns: timing.settings.duration(FOR.name),
         every_ns: None,
         times: 1,
-        jitter_ns: timing.duration("jitter"),
-        within_ns: timing.duration("within"),
-        min_effect: u64::from(timing.settings.flag("optional") != Some(true)),
+        jitter_ns: timing.duration(JITTER.name),
+        within_ns: timing.duration(WITHIN.name),
+        min_effect: u64::from(timing.settings.flag(OPTIONAL.name) != Some(true)),
         fault: Fault { kind: info.name.into(), settings: own.settings },
     };
     (findings.count() == before).then_some(Draft { scheduled, info, kind: place, spans: own.spans })
@@ -141,8 +154,8 @@ fn draft(mut fields: Fields, id: u32, context: &Context<'_>, scope: &Scope) -> O
 
 /// The operator actions of a system file are faults that run its commands.
 fn own_action(mut fields: Fields, id: u32, scope: &Scope) -> Option<Draft> {
-    let takes_ns = parameters::read(&mut fields, &KEYS[..1], scope).duration(TAKES);
-    let is_optional = fields.read("optional", crate::value::flag) == Some(true);
+    let takes_ns = parameters::read(&mut fields, &[TAKES], scope).duration(TAKES.name);
+    let is_optional = fields.read(OPTIONAL.name, crate::value::flag) == Some(true);
     let mut draft = fault::draft(fields, id, scope)?;
     if is_optional {
         draft.scheduled.min_effect = 0;
@@ -156,7 +169,7 @@ fn own_action(mut fields: Fields, id: u32, scope: &Scope) -> Option<Draft> {
 fn read_kind(fields: &mut Fields, scope: &Scope) -> Option<Option<ActionKind>> {
     let own = scope.own_faults.iter().map(|info| info.name);
     let known = Vec::from_iter(own.chain(ActionKind::ALL.map(ActionKind::name)));
-    fields.look_up("kind", |name, span| {
+    fields.look_up(KIND.name, |name, span| {
         let index = position("action", &name, span, &known).map_err(|mistake| {
             match scope.catalogue.fault(&name) {
                 Some(_) => mistake.help(format!("`{name}` is a fault: write it as a `[[fault]]`")),
@@ -214,7 +227,8 @@ fn check_support(
     scope: &Scope,
 ) -> Result<(), ParseError> {
     let refuse = |title: String, help: &str| {
-        Err(ParseError::new(fields.place_of("kind"), title, "can never have an effect").help(help))
+        Err(ParseError::new(fields.place_of(KIND.name), title, "can never have an effect")
+            .help(help))
     };
     let (Some(design), Some(nodes)) = (scope.design, &scope.nodes) else { return Ok(()) };
     match kind {
@@ -270,15 +284,16 @@ fn check_support(
 
 /// An action must take effect in the fault phase, because the quiet period shows whether the system recovers by itself.
 fn check_start(at_ns: u64, timing: &Given, fields: &Fields, scope: &Scope) {
-    let latest_ns =
-        at_ns.saturating_add(timing.duration(TAKES)).saturating_add(timing.duration("jitter"));
+    let latest_ns = at_ns
+        .saturating_add(timing.duration(TAKES.name))
+        .saturating_add(timing.duration(JITTER.name));
     let Some(faults_ns) = scope.faults_ns.filter(|faults_ns| latest_ns >= *faults_ns) else {
         return;
     };
-    let verb = if timing.duration("jitter") > 0 { "can take" } else { "takes" };
+    let verb = if timing.duration(JITTER.name) > 0 { "can take" } else { "takes" };
     let title = format!("the action {verb} effect at {}, after the fault phase", format(latest_ns));
     let label = format!("the fault phase ends at {}", format(faults_ns));
-    let mistake = ParseError::new(fields.place_of("at"), title, label);
+    let mistake = ParseError::new(fields.place_of(trigger::AT.name), title, label);
     fields.report(mistake.help("`phases.faults` sets the length of the fault phase"));
 }
 

@@ -7,50 +7,58 @@ use wrack_history::{FaultKind, Target};
 use crate::checks::tolerance::BEYOND_MODEL_HELP;
 use crate::distance::has_clients;
 use crate::fields::Fields;
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::scope::{Scope, names};
 use crate::sections::region;
 use crate::target::{includes, is_fixed};
 use crate::{Scenario, parameters};
 
-pub(crate) const KEYS: &[ParameterInfo] = &[
-    ParameterInfo::new(
-        "target",
-        ParameterKind::Target,
-        DefaultSetting::All,
-        "The nodes or regions. Each node has its own workers and queue.",
-    ),
-    ParameterInfo::required(
-        "service_time",
-        ParameterKind::Delay,
-        "How long a message occupies a worker.",
-    ),
-    ParameterInfo::optional(
-        "peer_service_time",
-        ParameterKind::Delay,
-        "The service time of a message from another node, if it differs.",
-    ),
-    ParameterInfo::integer(
-        "workers",
-        (1, 100_000),
-        1,
-        "How many messages a node works on at once.",
-    ),
-    ParameterInfo::optional(
-        "queue",
-        ParameterKind::Integer { min: 0, max: 10_000_000 },
-        "How many messages can wait for a worker; unlimited if absent.",
-    ),
-    ParameterInfo::choice(
-        "when_full",
-        &WhenFull::NAMES,
-        "reject",
-        "Whether a full queue rejects a new request, drops it silently, or drops the oldest message.",
-    ),
-];
+pub(crate) const TARGET: ParameterInfo = ParameterInfo::new(
+    "target",
+    ParameterKind::Target,
+    DefaultSetting::All,
+    "The nodes or regions. Each node has its own workers and queue.",
+);
+pub(crate) const SERVICE_TIME: ParameterInfo = ParameterInfo::required(
+    "service_time",
+    ParameterKind::Delay,
+    "How long a message occupies a worker.",
+);
+pub(crate) const PEER_SERVICE_TIME: ParameterInfo = ParameterInfo::optional(
+    "peer_service_time",
+    ParameterKind::Delay,
+    "The service time of a message from another node, if it differs.",
+);
+pub(crate) const WORKERS: ParameterInfo = ParameterInfo::integer(
+    "workers",
+    (1, 100_000),
+    1,
+    "How many messages a node works on at once.",
+);
+pub(crate) const QUEUE: ParameterInfo = ParameterInfo::optional(
+    "queue",
+    ParameterKind::Integer { min: 0, max: 10_000_000 },
+    "How many messages can wait for a worker; unlimited if absent.",
+);
+pub(crate) const WHEN_FULL: ParameterInfo = ParameterInfo::choice(
+    "when_full",
+    &WhenFull::NAMES,
+    "reject",
+    "Whether a full queue rejects a new request, drops it silently, or drops the oldest message.",
+);
+const KEYS: &[ParameterInfo] =
+    &[TARGET, SERVICE_TIME, PEER_SERVICE_TIME, WORKERS, QUEUE, WHEN_FULL];
+
+pub(crate) const SECTION: Key = Key::optional(
+    "capacity",
+    Form::List(&Form::Table(&Table::of_parameters(KEYS))),
+    "How much work nodes can do. Without this section, their capacity is unlimited.",
+);
 
 pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Vec<(Target, Capacity)> {
-    let sections = root.list("capacity");
+    let sections = root.list(SECTION.name);
     let Some(first) = sections.first() else { return Vec::new() };
     if scope.is_real() {
         let title = "`[[capacity]]` applies only to simulated designs";
@@ -67,19 +75,19 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Vec<(Target, Capacit
 fn capacity(mut fields: Fields, scope: &Scope) -> Option<(Target, Capacity)> {
     let given = parameters::read(&mut fields, KEYS, scope);
     let settings = &given.settings;
-    let target = settings.target("target")?;
+    let target = settings.target(TARGET.name)?;
     if !is_fixed(&target) || has_clients(&target) {
         let title = "a capacity belongs to fixed nodes";
-        let mistake = ParseError::new(fields.place_of("target"), title, "not a node or region");
+        let mistake = ParseError::new(fields.place_of(TARGET.name), title, "not a node or region");
         fields.report(mistake.help("name nodes or a region, or omit `target` for all nodes"));
     }
-    let policy = settings.choice("when_full")?;
+    let policy = settings.choice(WHEN_FULL.name)?;
     let when_full = WhenFull::ALL.into_iter().find(|one| one.name() == policy)?;
     let has_peers = scope.nodes.as_ref().is_some_and(|nodes| nodes.len() > 1);
     let loses_messages = has_peers || when_full != WhenFull::Reject;
-    match given.span("queue") {
+    match given.span(QUEUE.name) {
         None => {
-            fields.refuse("when_full", "needs `queue`, because an unlimited queue is never full")
+            fields.refuse(WHEN_FULL.name, "needs `queue`, because an unlimited queue is never full")
         }
         Some(span)
             if loses_messages
@@ -94,12 +102,12 @@ fn capacity(mut fields: Fields, scope: &Scope) -> Option<(Target, Capacity)> {
         Some(_) => {}
     }
     fields.finish();
-    let service_time = settings.delay("service_time")?;
+    let service_time = settings.delay(SERVICE_TIME.name)?;
     let capacity = Capacity {
-        peer_service_time: settings.delay("peer_service_time").unwrap_or(service_time.clone()),
+        peer_service_time: settings.delay(PEER_SERVICE_TIME.name).unwrap_or(service_time.clone()),
         service_time,
-        workers: given.integer("workers") as u32,
-        queue: settings.integer("queue").map(|limit| limit as u32),
+        workers: given.integer(WORKERS.name) as u32,
+        queue: settings.integer(QUEUE.name).map(|limit| limit as u32),
         when_full,
         keeps_order: !tolerates(FaultKind::Reorder.name(), scope),
         can_be_slowed: scope.can_slow_workers,

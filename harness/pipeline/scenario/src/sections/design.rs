@@ -8,10 +8,22 @@ use wrack_history::{Settings, SmolStr};
 use crate::checks::limit;
 use crate::diagnostic::Span;
 use crate::fields::Fields;
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parameters;
 use crate::parse_error::ParseError;
+use crate::schema::catalogued;
 use crate::scope::Scope;
 use crate::suggestion::find;
+
+pub(crate) const NAME: Key = Key::required("name", Form::Text, "The name of the design.");
+pub(crate) const TABLE: Table = Table::of(&[NAME]);
+
+pub(crate) const SECTION: Key = Key::optional(
+    "design",
+    Form::Catalogued(&TABLE, catalogued::designs),
+    "The design under test, with its parameters.",
+);
 
 #[derive(Default)]
 pub(crate) struct Design {
@@ -23,8 +35,8 @@ pub(crate) struct Design {
 
 /// Reads the section, and stores the design and its nodes in `scope`.
 pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Design {
-    let mut fields = root.required_section("design");
-    let Some(design) = fields.look_up("name", |name, span| named(&name, span, scope.catalogue))
+    let mut fields = root.required_section(SECTION.name);
+    let Some(design) = fields.look_up(NAME.name, |name, span| named(&name, span, scope.catalogue))
     else {
         return Design::default();
     };
@@ -33,7 +45,7 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Design {
         let title = format!("a limit of `{name}` refers to `{what}`, which does not exist");
         let help = format!("its `tolerates` contains \"{limit}\"");
         fields.report(
-            ParseError::new(fields.place_of("name"), title, "an error in the design").help(help),
+            ParseError::new(fields.place_of(NAME.name), title, "an error in the design").help(help),
         );
     }
     let given = parameters::read(&mut fields, design.parameters, scope);

@@ -6,6 +6,8 @@ use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
 
 use crate::fields::Fields;
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parameters::{self, Given};
 use crate::parse_error::ParseError;
 use crate::scenario::{Budget, DiskModel, Minimum, Scenario};
@@ -16,84 +18,110 @@ const PEER_LATENCY_NS: (u64, u64) = (MILLISECOND, 5 * MILLISECOND);
 const CLIENT_LATENCY_NS: (u64, u64) = (MILLISECOND, 3 * MILLISECOND);
 const SYNC_LATENCY_NS: (u64, u64) = (MILLISECOND, 4 * MILLISECOND);
 
-pub(crate) const NETWORK: &[ParameterInfo] = &[
-    ParameterInfo::delay("peer_latency", PEER_LATENCY_NS, "Latency between nodes, one way."),
-    ParameterInfo::delay(
-        "client_latency",
-        CLIENT_LATENCY_NS,
-        "Latency between a client and a node, one way.",
-    ),
-];
+pub(crate) const PEER_LATENCY: ParameterInfo =
+    ParameterInfo::delay("peer_latency", PEER_LATENCY_NS, "Latency between nodes, one way.");
+pub(crate) const CLIENT_LATENCY: ParameterInfo = ParameterInfo::delay(
+    "client_latency",
+    CLIENT_LATENCY_NS,
+    "Latency between a client and a node, one way.",
+);
+const NETWORK_KEYS: &[ParameterInfo] = &[PEER_LATENCY, CLIENT_LATENCY];
 
-pub(crate) const DISK: &[ParameterInfo] = &[
-    ParameterInfo::delay("sync_latency", SYNC_LATENCY_NS, "The duration of a disk sync."),
-    ParameterInfo::optional(
-        "model",
-        ParameterKind::Choice(&["linux", "posix"]),
-        "What a power failure takes back in a running system: what ext4 or XFS may (`linux`, the \
-         default), or all that POSIX permits.",
-    ),
-];
+pub(crate) const NETWORK: Key = Key::optional(
+    "network",
+    Form::Table(&Table::of_parameters(NETWORK_KEYS)),
+    "Latencies of the network without faults.",
+);
 
+pub(crate) const SYNC_LATENCY: ParameterInfo =
+    ParameterInfo::delay("sync_latency", SYNC_LATENCY_NS, "The duration of a disk sync.");
+pub(crate) const MODEL: ParameterInfo = ParameterInfo::optional(
+    "model",
+    ParameterKind::Choice(&["linux", "posix"]),
+    "What a power failure takes back in a running system: what ext4 or XFS may (`linux`, the \
+     default), or all that POSIX permits.",
+);
+const DISK_KEYS: &[ParameterInfo] = &[SYNC_LATENCY, MODEL];
+
+pub(crate) const DISK: Key = Key::optional(
+    "disk",
+    Form::Table(&Table::of_parameters(DISK_KEYS)),
+    "The latency of disks without faults, and what a power failure takes back.",
+);
+
+pub(crate) const OK_OPERATIONS: ParameterInfo =
+    ParameterInfo::integer("ok_operations", COUNT, 100, "Operations that ended `ok`.");
+pub(crate) const READS: ParameterInfo =
+    ParameterInfo::integer("reads", COUNT, 30, "Reads that ended `ok`, if the workload reads.");
+pub(crate) const OVERLAPPING_PAIRS: ParameterInfo = ParameterInfo::integer(
+    "overlapping_pairs",
+    COUNT,
+    10,
+    "Pairs of a read and a write of one key that overlap in time.",
+);
+pub(crate) const OPEN_IN_FAULT: ParameterInfo =
+    ParameterInfo::integer("open_in_fault", COUNT, 20, "Operations open during each timed fault.");
 /// Keys of `[minimum]`; the defaults are those of [`Minimum`].
-pub(crate) const MINIMUM: &[ParameterInfo] = &[
-    ParameterInfo::integer("ok_operations", COUNT, 100, "Operations that ended `ok`."),
-    ParameterInfo::integer("reads", COUNT, 30, "Reads that ended `ok`, if the workload reads."),
-    ParameterInfo::integer(
-        "overlapping_pairs",
-        COUNT,
-        10,
-        "Pairs of a read and a write of one key that overlap in time.",
-    ),
-    ParameterInfo::integer("open_in_fault", COUNT, 20, "Operations open during each timed fault."),
-];
+const MINIMUM_KEYS: &[ParameterInfo] = &[OK_OPERATIONS, READS, OVERLAPPING_PAIRS, OPEN_IN_FAULT];
 
+pub(crate) const MINIMUM: Key = Key::optional(
+    "minimum",
+    Form::Table(&Table::of_parameters(MINIMUM_KEYS)),
+    "If less than this happens, a valid verdict becomes unknown.",
+);
+
+pub(crate) const EVENTS: ParameterInfo = ParameterInfo::integer(
+    "events",
+    (1, i64::MAX),
+    100_000_000,
+    "The maximum number of events in one run: messages, timers and syncs.",
+);
+pub(crate) const MEMORY_GIB: ParameterInfo =
+    ParameterInfo::integer("memory_gib", (1, 1 << 20), 4, "The maximum memory of one run, in GiB.");
 /// Keys of `[budget]`; the defaults are those of [`Budget`].
-pub(crate) const BUDGET: &[ParameterInfo] = &[
-    ParameterInfo::integer(
-        "events",
-        (1, i64::MAX),
-        100_000_000,
-        "The maximum number of events in one run: messages, timers and syncs.",
-    ),
-    ParameterInfo::integer("memory_gib", (1, 1 << 20), 4, "The maximum memory of one run, in GiB."),
-];
+const BUDGET_KEYS: &[ParameterInfo] = &[EVENTS, MEMORY_GIB];
 
-/// Reads a section that has only these keys.
-fn section(root: &mut Fields, name: &'static str, keys: &[ParameterInfo], scope: &Scope) -> Given {
-    let mut fields = root.section(name);
-    let given = parameters::read(&mut fields, keys, scope);
+pub(crate) const BUDGET: Key = Key::optional(
+    "budget",
+    Form::Table(&Table::of_parameters(BUDGET_KEYS)),
+    "Limits of one run. A run that exceeds them is stopped, and its verdict is unknown.",
+);
+
+/// Reads a section that has only parameters.
+fn section(root: &mut Fields, section: Key, scope: &Scope) -> Given {
+    let mut fields = root.section(section.name);
+    let given = parameters::read(&mut fields, section.parameters(), scope);
     fields.finish();
     given
 }
 
 pub(crate) fn read(root: &mut Fields, scope: &Scope) -> (Environment, DiskModel) {
-    let network = section(root, "network", NETWORK, scope);
-    let disk = section(root, "disk", DISK, scope);
-    let is_posix = disk.settings.choice("model").is_some_and(|model| model == "posix");
+    let network = section(root, NETWORK, scope);
+    let disk = section(root, DISK, scope);
+    let is_posix = disk.settings.choice(MODEL.name).is_some_and(|model| model == "posix");
     let environment = Environment {
-        peer_latency: network.delay("peer_latency"),
-        client_latency: network.delay("client_latency"),
-        sync_latency: disk.delay("sync_latency"),
+        peer_latency: network.delay(PEER_LATENCY.name),
+        client_latency: network.delay(CLIENT_LATENCY.name),
+        sync_latency: disk.delay(SYNC_LATENCY.name),
     };
     if let Some(engine) = scope.service_engine() {
         let refuse = |span, key: &str, help: &str| {
             let title = format!("`{key}` does not apply to a service on {}", engine.name);
             root.report(ParseError::new(span, title, "would have no effect").help(help));
         };
-        if let Some(span) = disk.span("model").filter(|_| !is_posix) {
+        if let Some(span) = disk.span(MODEL.name).filter(|_| !is_posix) {
             refuse(span, "disk.model", "remove it: the files of a service always follow POSIX");
         }
         let has_no_peers = engine.name == "turmoil" && has_one_host(scope);
         let is_changed = !is_uniform(&environment.peer_latency, PEER_LATENCY_NS);
-        if let Some(span) = network.span("peer_latency").filter(|_| has_no_peers && is_changed) {
+        if let Some(span) = network.span(PEER_LATENCY.name).filter(|_| has_no_peers && is_changed) {
             let help = "this service has one host, so set `client_latency` instead";
             refuse(span, "network.peer_latency", help);
         }
         let is_usual = is_uniform(&environment.client_latency, CLIENT_LATENCY_NS)
             || environment.client_latency == environment.peer_latency;
         if let Some(span) =
-            network.span("client_latency").filter(|_| engine.name == "madsim" && !is_usual)
+            network.span(CLIENT_LATENCY.name).filter(|_| engine.name == "madsim" && !is_usual)
         {
             refuse(
                 span,
@@ -124,20 +152,20 @@ impl Scenario {
 }
 
 pub(crate) fn read_minimum(root: &mut Fields, scope: &Scope) -> Minimum {
-    let given = section(root, "minimum", MINIMUM, scope);
+    let given = section(root, MINIMUM, scope);
     let count = |name| given.integer(name) as u64;
     Minimum {
-        ok_operations: count("ok_operations"),
-        reads: count("reads"),
-        overlapping_pairs: count("overlapping_pairs"),
-        open_in_fault: count("open_in_fault"),
+        ok_operations: count(OK_OPERATIONS.name),
+        reads: count(READS.name),
+        overlapping_pairs: count(OVERLAPPING_PAIRS.name),
+        open_in_fault: count(OPEN_IN_FAULT.name),
     }
 }
 
 pub(crate) fn read_budget(root: &mut Fields, scope: &Scope) -> Budget {
-    let given = section(root, "budget", BUDGET, scope);
+    let given = section(root, BUDGET, scope);
     let count = |name| given.integer(name) as u64;
-    Budget { events: count("events"), memory_gib: count("memory_gib") }
+    Budget { events: count(EVENTS.name), memory_gib: count(MEMORY_GIB.name) }
 }
 
 #[cfg(test)]

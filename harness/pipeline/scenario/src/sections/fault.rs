@@ -8,11 +8,24 @@ use wrack_history::{Fault, ScheduledFault, Setting, Target, When};
 
 use crate::diagnostic::Span;
 use crate::fields::Fields;
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parameters::{self, Given};
 use crate::parse_error::ParseError;
+use crate::schema::catalogued;
 use crate::scope::Scope;
 use crate::sections::{region, timing, trigger};
 use crate::suggestion::find;
+
+pub(crate) const KIND: Key = Key::required("kind", Form::Text, "The kind of fault.");
+pub(crate) const TABLE: Table =
+    Table::of(&[KIND]).with_parameters(timing::KEYS).including(&[trigger::TABLE]);
+
+pub(crate) const SECTION: Key = Key::optional(
+    "fault",
+    Form::List(&Form::Catalogued(&TABLE, catalogued::faults)),
+    "A fault to inject, and when.",
+);
 
 /// A fault of the file, with positions for the diagnostics of later checks.
 pub(crate) struct Draft {
@@ -43,7 +56,7 @@ impl Draft {
 
 /// Reads every fault. Faults with a mistake are omitted.
 pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Vec<Draft> {
-    let faults = root.list("fault").into_iter().enumerate();
+    let faults = root.list(SECTION.name).into_iter().enumerate();
     let drafts = faults.filter_map(|(position, fields)| draft(fields, position as u32, scope));
     let drafts = drafts.collect::<Vec<_>>();
     judge_ids(&drafts, root);
@@ -54,10 +67,10 @@ pub(super) fn draft(mut fields: Fields, position: u32, scope: &Scope) -> Option<
     let (findings, before) = (fields.findings, fields.findings.count());
     let all = [&scope.own_faults[..], &scope.catalogue.faults].concat();
     let info = fields
-        .look_up("kind", |name, span| find("fault", (&name, span), &all, |info| info.name))?;
-    let kind = fields.place_of("kind");
-    fields.keep("kind", scope.fault(info, kind.clone()));
-    fields.keep("kind", scope.injected(info, kind.clone()));
+        .look_up(KIND.name, |name, span| find("fault", (&name, span), &all, |info| info.name))?;
+    let kind = fields.place_of(KIND.name);
+    fields.keep(KIND.name, scope.fault(info, kind.clone()));
+    fields.keep(KIND.name, scope.injected(info, kind.clone()));
     let mut own = parameters::read(&mut fields, info.parameters, &region::for_fault(info, scope));
     region::spare_bystanders(&mut own.settings, &scope.regions);
     for key in ["along", "port"] {
@@ -78,13 +91,13 @@ pub(super) fn draft(mut fields: Fields, position: u32, scope: &Scope) -> Option<
     let timing = timing::read(&mut fields, info, scope);
     let fault = Fault { kind: info.name.into(), settings: own.settings.clone() };
     let scheduled = when.clone().and_then(|when| timing.schedule(fault, when, position, scope));
-    let id_span = timing.given.span("id");
+    let id_span = timing.given.span(timing::ID.name);
     if let Some(When::At(_)) = when {
         judge_source(&own, &fields);
     }
     fields.finish();
     let mut spans = own.spans;
-    spans.extend(id_span.map(|span| ("id", span)));
+    spans.extend(id_span.map(|span| (timing::ID.name, span)));
     (findings.count() == before).then_some(Draft { scheduled: scheduled?, info, kind, spans })
 }
 
@@ -130,7 +143,7 @@ fn judge_ids(drafts: &[Draft], root: &Fields) {
         let Some(first) = first else {
             continue;
         };
-        let place = |draft: &Draft| draft.spans.get("id").unwrap_or(&draft.kind).clone();
+        let place = |draft: &Draft| draft.spans.get(timing::ID.name).unwrap_or(&draft.kind).clone();
         let title = format!("two faults have the id {}", draft.scheduled.id);
         root.report(
             ParseError::new(place(draft), title, "the second one")

@@ -4,16 +4,29 @@ use wrack_history::Setting;
 
 use crate::diagnostic::Span;
 use crate::fields::Fields;
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parameters;
 use crate::parse_error::ParseError;
 use crate::scenario::Promise;
+use crate::schema::catalogued;
 use crate::scope::Scope;
 use crate::value;
+
+pub(crate) const CODE: Key =
+    Key::required("code", Form::Text, "The name or code of the guarantee.");
+pub(crate) const TABLE: Table = Table::of(&[CODE]);
+
+pub(crate) const SECTION: Key = Key::optional(
+    "guarantee",
+    Form::List(&Form::Catalogued(&TABLE, catalogued::guarantees)),
+    "A guarantee in addition to those of the design.",
+);
 
 /// Reads every guarantee with the place of its code, and stores their codes in `scope`.
 pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> (Vec<Promise>, Vec<Span>) {
     let mut seen = Vec::new();
-    let promises = root.list("guarantee").into_iter();
+    let promises = root.list(SECTION.name).into_iter();
     let promises = promises.filter_map(|fields| promise(fields, &mut seen, scope));
     let promises = promises.collect::<Vec<_>>();
     scope.promised = promises.iter().map(|promise| promise.code.clone()).collect();
@@ -21,7 +34,7 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> (Vec<Promise>, Vec<S
 }
 
 fn promise(mut fields: Fields, seen: &mut Vec<(String, Span)>, scope: &Scope) -> Option<Promise> {
-    let item = fields.need("code")?;
+    let item = fields.need(CODE.name)?;
     let code = fields.accept(value::guarantee(item, scope.catalogue, ("guarantee", &[])))?;
     let info = scope.catalogue.guarantee(&code)?;
     if let Some((_, first)) = seen.iter().find(|(other, _)| *other == code) {

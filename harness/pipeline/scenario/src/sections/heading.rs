@@ -3,9 +3,29 @@
 use wrack_history::Seed;
 
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::policy::SEED_MAX;
 use crate::value;
+
+pub(crate) const TITLE: Key = Key::required("title", form::WORDS, "The title, in one line.");
+pub(crate) const STORY: Key = Key::required("story", form::WORDS, "What happens, in a paragraph.");
+pub(crate) const HYPOTHESIS: Key = Key::required("hypothesis", form::WORDS, "What should hold.");
+pub(crate) const OWNER: Key =
+    Key::optional("owner", form::WORDS, "The person or team responsible for the scenario.");
+pub(crate) const TIER: Key = Key::optional("tier", Form::Whole(1, 3), "The tier of the data.");
+pub(crate) const SEED: Key = Key::optional(
+    "seed",
+    Form::AnyOf(&[Form::Whole(0, SEED_MAX), Form::Pattern("^[0-9]", &["17@12.4s:903"])]),
+    "The one seed to run, even if a command requests a range of seeds.",
+);
+pub(crate) const REVISION: Key = Key::optional(
+    "revision",
+    Form::Whole(0, u32::MAX as i64),
+    "The revision of the engine with which `seed` showed the anomaly.",
+);
+pub(crate) const TABLE: Table = Table::of(&[TITLE, STORY, HYPOTHESIS, OWNER, TIER, SEED, REVISION]);
 
 /// The keys of the top level that are not sections.
 #[derive(Default)]
@@ -21,13 +41,13 @@ pub(crate) struct Heading {
 
 pub(crate) fn read(root: &mut Fields) -> Heading {
     Heading {
-        title: root.read_required("title", value::title).unwrap_or_default(),
-        story: root.read_required("story", value::words).unwrap_or_default(),
-        hypothesis: root.read_required("hypothesis", value::words).unwrap_or_default(),
-        owner: root.read("owner", value::words).unwrap_or_default(),
-        tier: root.read("tier", |item| value::whole(item, 1, 3)).map(|tier| tier as u8),
-        seed: root.read("seed", seed),
-        revision: root.read("revision", |item| Ok(value::whole(item, 0, u32::MAX.into())? as u32)),
+        title: root.parse(TITLE, value::title).unwrap_or_default(),
+        story: root.parse(STORY, value::words).unwrap_or_default(),
+        hypothesis: root.parse(HYPOTHESIS, value::words).unwrap_or_default(),
+        owner: root.parse(OWNER, value::words).unwrap_or_default(),
+        tier: root.whole(TIER).map(|tier| tier as u8),
+        seed: root.parse(SEED, seed),
+        revision: root.whole(REVISION).map(|revision| revision as u32),
     }
 }
 

@@ -8,23 +8,24 @@ use crate::fields::{Fields, Item};
 use crate::objective::{self, metric_of};
 use crate::parse_error::ParseError;
 use crate::scenario::Expectation;
+use crate::sections::{alert, slo, variants};
 use crate::slo::Objective;
 use crate::suggestion::unknown;
 use crate::value;
 
 /// The value of the key for this variant.
 pub(crate) fn item<'a>(root: &mut Fields<'a>, variant: &str) -> Option<&'a Item<'a>> {
-    let variant = root.get("variants")?.get_ref().as_table()?.get(variant)?;
-    variant.get_ref().as_table()?.get("misses")
+    let variant = root.get(variants::SECTION.name)?.get_ref().as_table()?.get(variant)?;
+    variant.get_ref().as_table()?.get(variants::MISSES.name)
 }
 
 pub(crate) fn read(root: &mut Fields, variants: &mut [Expectation], slos: &[Objective]) {
-    let written = root.get("slo").and_then(|item| item.get_ref().as_array());
+    let written = root.get(slo::SECTION.name).and_then(|item| item.get_ref().as_array());
     // An objective with a mistake has no name.
     if written.is_some_and(|written| written.len() > slos.len()) {
         return;
     }
-    let names = objective::names(slos, root.get("alert").is_some());
+    let names = objective::names(slos, root.get(alert::SECTION.name).is_some());
     for variant in variants {
         if let Some(item) = item(root, &variant.variant) {
             variant.misses = root.accept(misses(item, &names)).unwrap_or_default();

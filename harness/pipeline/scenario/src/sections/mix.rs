@@ -5,10 +5,18 @@ use wrack_history::catalogue::{DesignInfo, WorkloadInfo};
 
 use crate::diagnostic::Span;
 use crate::fields::Fields;
+use crate::form::Form;
+use crate::key::Key;
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
+use crate::sections::workload;
 use crate::suggestion::{position, quoted};
-use crate::value;
+
+pub(crate) const MIX: Key = Key::optional(
+    "mix",
+    Form::Map(&Form::Whole(0, 1_000_000)),
+    "Weights of the functions. Functions that are not listed are never called.",
+);
 
 /// The weight of each function, in the order of the workload's functions.
 type Mix = Vec<(SmolStr, u32)>;
@@ -16,14 +24,14 @@ type Mix = Vec<(SmolStr, u32)>;
 /// Reads the mix. Without one, every function that the design serves has the same weight.
 pub(crate) fn read(fields: &mut Fields, info: &WorkloadInfo, scope: &Scope) -> Mix {
     // Without clients, nothing calls any function.
-    let is_given = fields.get("mix").is_some();
+    let is_given = fields.get(MIX.name).is_some();
     if scope.has_only_tests() {
         return Mix::new();
     }
     if !is_given {
         return default(fields, info, scope);
     }
-    let mut table = fields.section("mix");
+    let mut table = fields.section(MIX.name);
     let own = scope.own_operations().map(|(name, _)| name.as_str());
     let own = own
         .chain(scope.delete().into_iter().collect::<Vec<&str>>())
@@ -37,7 +45,7 @@ pub(crate) fn read(fields: &mut Fields, info: &WorkloadInfo, scope: &Scope) -> M
             sound = false;
             continue;
         };
-        match table.keep(name, value::whole(item, 0, 1_000_000)) {
+        match table.keep(name, MIX.whole(item)) {
             Some(weight) => weights[position] = weight as u32,
             None => sound = false,
         }
@@ -64,7 +72,7 @@ fn default(fields: &Fields, info: &WorkloadInfo, scope: &Scope) -> Mix {
     let design = scope.design.filter(|_| scope.own_operations().next().is_none());
     if let Some((design, unserved)) = design.and_then(|d| Some((d, unserved(d, info)?))) {
         let title = format!("`{}` serves {} of `{}`", design.name, unserved.served, info.name);
-        let mistake = ParseError::new(fields.place_of("name"), title, unserved.label);
+        let mistake = ParseError::new(fields.place_of(workload::NAME.name), title, unserved.label);
         fields.report(help(mistake, design, scope));
     }
     mix

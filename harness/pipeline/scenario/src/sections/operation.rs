@@ -10,8 +10,11 @@ use wrack_history::{Setting, SmolStr, Value};
 
 use crate::diagnostic::Span;
 use crate::fields::Fields;
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parameters;
 use crate::parse_error::ParseError;
+use crate::schema::catalogued;
 use crate::scope::Scope;
 use crate::suggestion::position;
 use crate::system::own;
@@ -20,7 +23,7 @@ use crate::value;
 /// The limit of values, low enough that the sum of millions of them fits into 64 bits.
 const VALUE_MAX: i64 = 1_000_000_000_000;
 
-const VALUE: ParameterKind = ParameterKind::Value { max: VALUE_MAX };
+const ARGUMENT: ParameterKind = ParameterKind::Value { max: VALUE_MAX };
 
 /// The maximum number of operations of a client.
 const NUMBER_MAX: u64 = 10_000_000;
@@ -28,25 +31,47 @@ const NUMBER_MAX: u64 = 10_000_000;
 /// The maximum product of operation number and clients: a run reserves space for each.
 const PLACES_MAX: u64 = 50_000_000;
 
+pub(crate) const VALUE: ParameterInfo = ParameterInfo::optional(
+    "value",
+    ARGUMENT,
+    "The argument: `7`, `[0, 1, 20]` for a transfer, `[[\"r\", 0], [\"w\", 0, 7]]` for a transaction. A `read` \
+     has none, except for accounts of a bank, which it lists.",
+);
+pub(crate) const EXPECTED: ParameterInfo = ParameterInfo::optional(
+    "expected",
+    ARGUMENT,
+    "The value that a `cas` expects. Default: no value was written yet.",
+);
+pub(crate) const NUMBER: ParameterInfo = ParameterInfo::optional(
+    "number",
+    ParameterKind::Integer { min: 0, max: NUMBER_MAX as i64 - 1 },
+    "The key of the operation's random draws. Default: its position among the client's operations, from 0.",
+);
 /// Keys of every `[[operation]]`, beside `at`, `client`, `to`, `function` and `key`.
-pub(crate) const KEYS: &[ParameterInfo] = &[
-    ParameterInfo::optional(
-        "value",
-        VALUE,
-        "The argument: `7`, `[0, 1, 20]` for a transfer, `[[\"r\", 0], [\"w\", 0, 7]]` for a transaction. A `read` \
-         has none, except for accounts of a bank, which it lists.",
-    ),
-    ParameterInfo::optional(
-        "expected",
-        VALUE,
-        "The value that a `cas` expects. Default: no value was written yet.",
-    ),
-    ParameterInfo::optional(
-        "number",
-        ParameterKind::Integer { min: 0, max: NUMBER_MAX as i64 - 1 },
-        "The key of the operation's random draws. Default: its position among the client's operations, from 0.",
-    ),
-];
+const KEYS: &[ParameterInfo] = &[VALUE, EXPECTED, NUMBER];
+
+pub(crate) const AT: Key = Key::required("at", form::DURATION, "When the operation is due.");
+pub(crate) const CLIENT: Key =
+    Key::required("client", Form::Pattern("^client-", &[]), "The client that sends it.");
+pub(crate) const TO: Key =
+    Key::optional("to", Form::Pattern(r"\S", &[]), "The node that it is sent to.");
+pub(crate) const FUNCTION: Key = Key::required(
+    "function",
+    Form::Custom(catalogued::function_name),
+    "The function that it calls.",
+);
+pub(crate) const KEY: Key = Key::optional(
+    "key",
+    Form::Pattern(r"\S", &[]),
+    "The key that it acts on. Only a transaction can omit it.",
+);
+const TABLE: Table = Table::of(&[AT, CLIENT, TO, FUNCTION, KEY]).with_parameters(KEYS);
+
+pub(crate) const SECTION: Key = Key::optional(
+    "operation",
+    Form::List(&Form::Table(&TABLE)),
+    "An explicit operation; explicit operations replace the generated ones.",
+);
 
 /// An operation of the file, with its position.
 struct Draft {
@@ -57,46 +82,49 @@ struct Draft {
 
 /// Reads the operations; `None` if the workload generates them.
 pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Option<Vec<ExplicitOperation>> {
-    root.get("operation")?;
-    let drafts = root.list("operation").into_iter();
+    root.get(SECTION.name)?;
+    let drafts = root.list(SECTION.name).into_iter();
     let drafts = drafts.filter_map(|fields| draft(fields, scope)).collect::<Vec<_>>();
     Some(number(drafts, root, scope))
 }
 
 fn draft(mut fields: Fields, scope: &Scope) -> Option<Draft> {
     let (findings, before, span) = (fields.findings, fields.findings.count(), fields.span.clone());
-    let at_ns = fields.read_required("at", value::duration);
-    let at_ns = at_ns.and_then(|at_ns| fields.accept(in_time(at_ns, fields.place_of("at"), scope)));
-    let client = fields.look_up("client", |name, span| scope.client(&name, span));
+    let at_ns = fields.parse(AT, value::duration);
+    let at_ns =
+        at_ns.and_then(|at_ns| fields.accept(in_time(at_ns, fields.place_of(AT.name), scope)));
+    let client = fields.look_up(CLIENT.name, |name, span| scope.client(&name, span));
     let node = |name: SmolStr, span| scope.node(&name, span).map(|()| name);
-    let to = fields.get("to").and_then(|_| fields.look_up("to", node));
-    let function = fields.look_up("function", |name, span| known_function(name, span, scope));
+    let to = fields.get(TO.name).and_then(|_| fields.look_up(TO.name, node));
+    let function = fields.look_up(FUNCTION.name, |name, span| known_function(name, span, scope));
     let names_objects = function.as_deref() == Some("txn");
     // In earlier releases, each `delete` was an own operation, and kept runs have its placeholders.
-    let has_names = fields.get("value").is_some_and(|item| item.get_ref().is_array());
+    let has_names = fields.get(VALUE.name).is_some_and(|item| item.get_ref().is_array());
     let is_old_delete = has_names && function.as_deref() == scope.delete();
     let is_own = is_old_delete || function.as_deref().is_some_and(|name| is_own(name, scope));
-    let key = match names_objects && fields.get("key").is_none() {
+    let key = match names_objects && fields.get(KEY.name).is_none() {
         true => Some(String::new()),
-        false => fields.read_required("key", value::words),
+        false => fields.read_required(KEY.name, value::words),
     };
     let given = parameters::read(&mut fields, KEYS, scope);
     if let (Some(function), true) = (&function, given.sound) {
         let of_accounts = scope.workload.is_some_and(|workload| workload.model == "bank");
         let takes = if is_own { Takes::Names } else { Takes::of(function, of_accounts) };
         judge_value(&fields, takes, function, &given);
-        judge_names(&fields, function, &value_of(&given, "value"), scope);
+        judge_names(&fields, function, &value_of(&given, VALUE.name), scope);
     }
     fields.finish();
     let value = |name| value_of(&given, name);
     let function = function?;
     let argument = match function.as_str() {
-        "cas" => Value::pair(value("expected"), value("value")),
-        "txn" => transaction(&value("value")),
-        _ if is_old_delete => own::names(&value("value")).next().map_or(Value::Nil, |(_, one)| one),
-        _ => value("value"),
+        "cas" => Value::pair(value(EXPECTED.name), value(VALUE.name)),
+        "txn" => transaction(&value(VALUE.name)),
+        _ if is_old_delete => {
+            own::names(&value(VALUE.name)).next().map_or(Value::Nil, |(_, one)| one)
+        }
+        _ => value(VALUE.name),
     };
-    let number = given.settings.integer("number").map(|number| number as u32);
+    let number = given.settings.integer(NUMBER.name).map(|number| number as u32);
     let operation = ExplicitOperation {
         client: client?,
         number: 0,
@@ -230,18 +258,18 @@ impl Takes {
 
 /// Checks `value` and `expected` against the function.
 fn judge_value(fields: &Fields, takes: Takes, function: &str, given: &parameters::Given) {
-    let (value, expected) = (given.span("value"), given.span("expected"));
+    let (value, expected) = (given.span(VALUE.name), given.span(EXPECTED.name));
     match value {
         Some(span) if takes == Takes::Nothing => {
             let title = format!("a `{function}` has no `value`");
             fields.report(ParseError::new(span, title, "remove it"));
         }
-        Some(span) if !takes.fits(&value_of(given, "value")) => {
+        Some(span) if !takes.fits(&value_of(given, VALUE.name)) => {
             let title = format!("invalid `value` for a `{function}`");
             fields.report(ParseError::new(span, title, format!("expected {}", takes.example())));
         }
         None if !matches!(takes, Takes::Nothing | Takes::NumberOrNothing | Takes::Names) => {
-            fields.report_missing("value")
+            fields.report_missing(VALUE.name)
         }
         _ => (),
     }
@@ -250,7 +278,7 @@ fn judge_value(fields: &Fields, takes: Takes, function: &str, given: &parameters
             let title = format!("a `{function}` has no `expected`");
             fields.report(ParseError::new(span, title, "only a `cas` has it"));
         }
-        Some(span) if !Takes::Number.fits(&value_of(given, "expected")) => {
+        Some(span) if !Takes::Number.fits(&value_of(given, EXPECTED.name)) => {
             let label = format!("expected {}", Takes::Number.example());
             fields.report(ParseError::new(span, "invalid `expected` for a `cas`", label));
         }

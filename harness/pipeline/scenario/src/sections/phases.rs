@@ -1,50 +1,62 @@
 //! `[phases]`: the length of the fault phase and of the quiet period.
 
+use serde_json::json;
 use wrack_history::SmolStr;
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 use wrack_history::duration::SECOND;
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parameters;
 use crate::parse_error::ParseError;
 use crate::scenario::PhaseLengths;
 use crate::scope::Scope;
 use crate::value;
 
-const FOLLOW_RECOVERY: &str = "follow_recovery";
-const STALLS: &str = "stalls";
-
+pub(crate) const FAULTS: ParameterInfo = ParameterInfo::duration(
+    "faults",
+    50 * SECOND,
+    "The length of the fault phase: clients run operations and faults are injected. Then everything is healed.",
+);
+pub(crate) const QUIET: ParameterInfo = ParameterInfo::duration(
+    "quiet",
+    10 * SECOND,
+    "The length of the quiet period: operations continue; liveness and convergence are judged.",
+);
+pub(crate) const BEYOND_MODEL: ParameterInfo = ParameterInfo::flag(
+    "beyond_model",
+    false,
+    "Permits faults that the design does not tolerate. Any variant can then expect an anomaly.",
+);
+pub(crate) const FOLLOW_RECOVERY: ParameterInfo = ParameterInfo::optional(
+    "follow_recovery",
+    ParameterKind::Flag,
+    "For a running system. After each recovery, clients read every key before they change it again; \
+     the quiet period ends as soon as they have done so and are all served.",
+);
+pub(crate) const STALLS: ParameterInfo = ParameterInfo::optional(
+    "stalls",
+    ParameterKind::PerMillion,
+    "For a system in virtual time. The share of the fault phase for which threads of each member \
+     stall between system calls, which opens races in memory.",
+);
 /// Keys of `[phases]`, beside `stays_down`.
-pub(crate) const KEYS: &[ParameterInfo] = &[
-    ParameterInfo::duration(
-        "faults",
-        50 * SECOND,
-        "The length of the fault phase: clients run operations and faults are injected. Then everything is healed.",
+const KEYS: &[ParameterInfo] = &[FAULTS, QUIET, BEYOND_MODEL, FOLLOW_RECOVERY, STALLS];
+
+pub(crate) const STAYS_DOWN: Key = Key::optional(
+    "stays_down",
+    Form::Custom(
+        |_| json!({ "type": "array", "items": { "type": "string" }, "uniqueItems": true }),
     ),
-    ParameterInfo::duration(
-        "quiet",
-        10 * SECOND,
-        "The length of the quiet period: operations continue; liveness and convergence are judged.",
-    ),
-    ParameterInfo::flag(
-        "beyond_model",
-        false,
-        "Permits faults that the design does not tolerate. Any variant can then expect an anomaly.",
-    ),
-    ParameterInfo::optional(
-        FOLLOW_RECOVERY,
-        ParameterKind::Flag,
-        "For a running system. After each recovery, clients read every key before they change it again; \
-         the quiet period ends as soon as they have done so and are all served.",
-    ),
-    ParameterInfo::optional(
-        STALLS,
-        ParameterKind::PerMillion,
-        "For a system in virtual time. The share of the fault phase for which threads of each member \
-         stall between system calls, which opens races in memory.",
-    ),
-];
+    "Crashed nodes that are not restarted; fewer than half of the nodes.",
+);
+pub(crate) const SECTION: Key = Key::optional(
+    "phases",
+    Form::Table(&Table::of(&[STAYS_DOWN]).with_parameters(KEYS)),
+    "The length of the fault phase and of the quiet period.",
+);
 
 pub(crate) struct Phases {
     pub lengths: PhaseLengths,
@@ -57,41 +69,43 @@ pub(crate) struct Phases {
 
 /// Reads the section, and stores the phase lengths and `beyond_model` in `scope`.
 pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Phases {
-    let mut fields = root.section("phases");
+    let mut fields = root.section(SECTION.name);
     let given = parameters::read(&mut fields, KEYS, scope);
-    given.positive(&fields, &["faults", "quiet"]);
-    let lengths =
-        PhaseLengths { faults_ns: given.duration("faults"), quiet_ns: given.duration("quiet") };
-    scope.beyond_model = given.settings.flag("beyond_model").unwrap_or(false);
+    given.positive(&fields, &[FAULTS.name, QUIET.name]);
+    let lengths = PhaseLengths {
+        faults_ns: given.duration(FAULTS.name),
+        quiet_ns: given.duration(QUIET.name),
+    };
+    scope.beyond_model = given.settings.flag(BEYOND_MODEL.name).unwrap_or(false);
     scope.faults_ns = (given.sound && lengths.faults_ns > 0).then_some(lengths.faults_ns);
     let end_ns = lengths.faults_ns.saturating_add(lengths.quiet_ns);
     scope.end_ns = given.sound.then_some(end_ns);
-    let stays_down = match fields.get("stays_down") {
+    let stays_down = match fields.get(STAYS_DOWN.name) {
         Some(item) => stays_down(item, &fields, scope),
         None => Vec::new(),
     };
-    let follows_recovery = given.settings.flag(FOLLOW_RECOVERY).unwrap_or(false);
+    let follows_recovery = given.settings.flag(FOLLOW_RECOVERY.name).unwrap_or(false);
     if follows_recovery {
-        fields.accept(scope.running(FOLLOW_RECOVERY, fields.place_of(FOLLOW_RECOVERY)));
+        fields.accept(scope.running(FOLLOW_RECOVERY.name, fields.place_of(FOLLOW_RECOVERY.name)));
     }
-    let stalls_per_million = given.settings.per_million(STALLS);
+    let stalls_per_million = given.settings.per_million(STALLS.name);
     if stalls_per_million.is_some() {
-        fields.accept(scope.running(STALLS, fields.place_of(STALLS)));
+        fields.accept(scope.running(STALLS.name, fields.place_of(STALLS.name)));
     }
     fields.finish();
-    let longer = if lengths.faults_ns >= lengths.quiet_ns { "faults" } else { "quiet" };
+    let longer = if lengths.faults_ns >= lengths.quiet_ns { FAULTS.name } else { QUIET.name };
     Phases { lengths, stays_down, follows_recovery, stalls_per_million, longer: given.span(longer) }
 }
 
 fn stays_down(item: &Item, fields: &Fields, scope: &Scope) -> Vec<SmolStr> {
     let Some(array) = item.get_ref().as_array() else {
         let mistake = value::mismatch(item, "names of nodes such as [\"n1\"]");
-        fields.keep::<()>("stays_down", Err(mistake));
+        fields.keep::<()>(STAYS_DOWN.name, Err(mistake));
         return Vec::new();
     };
     let mut names = Vec::<SmolStr>::new();
     for item in array.iter() {
-        let Some(name) = fields.keep("stays_down", value::name(item)) else {
+        let Some(name) = fields.keep(STAYS_DOWN.name, value::name(item)) else {
             continue;
         };
         match scope.node(&name, item.span()) {

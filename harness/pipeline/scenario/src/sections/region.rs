@@ -9,18 +9,34 @@ use wrack_history::{Setting, Settings, SmolStr, Target};
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::scope::{Scope, client_number};
 use crate::suggestion::quoted;
 use crate::{target, value};
 
+const CLIENTS_MAX: i64 = u16::MAX as i64;
+
+pub(crate) const NODES: Key = Key::optional("nodes", form::TEXTS, "The nodes in this region.");
+pub(crate) const CLIENTS: Key = Key::optional(
+    "clients",
+    Form::AnyOf(&[Form::Whole(0, CLIENTS_MAX), form::TEXTS]),
+    "A number of clients, or their names. By default, an equal share of the remaining clients.",
+);
+pub(crate) const SECTION: Key = Key::optional(
+    "regions",
+    Form::Map(&Form::Table(&Table::of(&[NODES, CLIENTS]))),
+    "Where the nodes and clients are. Routes, faults and SLOs can name a region.",
+);
+
 /// The regions with their nodes, unchecked. A parameter of the design can name a region, but the nodes can be checked only
 /// after the design has been read.
 pub(crate) fn outline(root: &mut Fields) -> Regions {
-    let table = root.get("regions").and_then(|item| item.get_ref().as_table());
+    let table = root.get(SECTION.name).and_then(|item| item.get_ref().as_table());
     let mut regions = Vec::new();
     for (name, item) in table.into_iter().flatten() {
-        let nodes = item.get_ref().get("nodes").map_or(&[][..], one_or_many);
+        let nodes = item.get_ref().get(NODES.name).map_or(&[][..], one_or_many);
         regions.push(Region {
             name: SmolStr::new(name.get_ref()),
             nodes: nodes.iter().filter_map(|node| value::name(node).ok()).collect(),
@@ -35,7 +51,7 @@ pub(crate) fn outline(root: &mut Fields) -> Regions {
 pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Vec<SmolStr> {
     scope.regions = Regions::default();
     let mistakes_before = root.findings.count();
-    let mut section = root.section("regions");
+    let mut section = root.section(SECTION.name);
     let mut placed = Placed::new();
     let mut drafts = Vec::new();
     for (name, span, item) in section.entries() {
@@ -59,10 +75,10 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Vec<SmolStr> {
 
 /// The number of regions that share all clients evenly; 1 if there are none, or if a region asks for clients of its own.
 pub(crate) fn count_sharing_all_clients(root: &mut Fields) -> u32 {
-    let table = root.get("regions").and_then(|item| item.get_ref().as_table());
+    let table = root.get(SECTION.name).and_then(|item| item.get_ref().as_table());
     let mut count = 0;
     for (_, region) in table.into_iter().flatten() {
-        match region.get_ref().get("clients") {
+        match region.get_ref().get(CLIENTS.name) {
             None => count += 1,
             Some(clients) if value::whole(clients, 0, 0).is_ok() => {}
             Some(_) => return 1,
@@ -85,18 +101,18 @@ struct Draft {
 
 fn draft(name: &str, mut fields: Fields, placed: &mut Placed, scope: &Scope) -> Draft {
     let mut region = Region { name: name.into(), ..Region::default() };
-    for item in fields.get("nodes").map_or(&[][..], one_or_many) {
-        let nodes = target::named(item, &fields.path_of("nodes"), fields.findings, scope);
+    for item in fields.get(NODES.name).map_or(&[][..], one_or_many) {
+        let nodes = target::named(item, &fields.path_of(NODES.name), fields.findings, scope);
         for node in nodes.into_iter().flatten() {
             let checked = scope.node(&node, item.span()).and_then(|()| place(node, item, placed));
             region.nodes.extend(fields.accept(checked));
         }
     }
     let mut further_clients = None;
-    if let Some(item) = fields.get("clients") {
+    if let Some(item) = fields.get(CLIENTS.name) {
         further_clients = Some(0);
         if item.get_ref().is_integer() {
-            let count = fields.keep("clients", value::whole(item, 0, u16::MAX.into()));
+            let count = fields.keep(CLIENTS.name, value::whole(item, 0, CLIENTS_MAX));
             further_clients = count.map(|count| count as usize);
         } else {
             for client in one_or_many(item) {
@@ -106,7 +122,7 @@ fn draft(name: &str, mut fields: Fields, placed: &mut Placed, scope: &Scope) -> 
             }
         }
     }
-    let span = fields.place_of("clients");
+    let span = fields.place_of(CLIENTS.name);
     fields.finish();
     Draft { region, further_clients, span }
 }

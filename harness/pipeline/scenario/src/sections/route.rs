@@ -4,28 +4,36 @@ use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 use wrack_history::region::{Region, Regions};
 
 use crate::fields::Fields;
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parameters;
 use crate::parse_error::ParseError;
 use crate::scenario::Route;
 use crate::scope::Scope;
 use crate::target::is_fixed;
 
-pub(crate) const KEYS: &[ParameterInfo] = &[
-    ParameterInfo::required(
-        "between",
-        ParameterKind::Target,
-        "The regions, nodes or clients at one end.",
-    ),
-    ParameterInfo::required("and", ParameterKind::Target, "Those at the other end."),
-    ParameterInfo::required(
-        "latency",
-        ParameterKind::Delay,
-        "What each message takes in addition, in either direction: half of the round trip.",
-    ),
-];
+pub(crate) const BETWEEN: ParameterInfo = ParameterInfo::required(
+    "between",
+    ParameterKind::Target,
+    "The regions, nodes or clients at one end.",
+);
+pub(crate) const AND: ParameterInfo =
+    ParameterInfo::required("and", ParameterKind::Target, "Those at the other end.");
+pub(crate) const LATENCY: ParameterInfo = ParameterInfo::required(
+    "latency",
+    ParameterKind::Delay,
+    "What each message takes in addition, in either direction: half of the round trip.",
+);
+const KEYS: &[ParameterInfo] = &[BETWEEN, AND, LATENCY];
+
+pub(crate) const SECTION: Key = Key::optional(
+    "route",
+    Form::List(&Form::Table(&Table::of_parameters(KEYS))),
+    "The distance between members that are far apart.",
+);
 
 pub(crate) fn read(root: &mut Fields, scope: &Scope) -> Vec<Route> {
-    let sections = root.list("route");
+    let sections = root.list(SECTION.name);
     let count = sections.len();
     let Some(span) = sections.last().map(|fields| fields.span.clone()) else { return Vec::new() };
     let routes: Vec<Route> =
@@ -65,7 +73,7 @@ fn forgotten<'r>(routes: &[Route], regions: &'r Regions) -> Option<[&'r Region; 
 
 fn route(mut fields: Fields, scope: &Scope) -> Option<Route> {
     let settings = parameters::read(&mut fields, KEYS, scope).settings;
-    let [between, and] = ["between", "and"].map(|key| {
+    let [between, and] = [BETWEEN.name, AND.name].map(|key| {
         let end = settings.target(key)?;
         if !is_fixed(&end) {
             let title = "the ends of a route do not change";
@@ -75,7 +83,7 @@ fn route(mut fields: Fields, scope: &Scope) -> Option<Route> {
         is_fixed(&end).then_some(end)
     });
     fields.finish();
-    Some(Route { ends: [between?, and?], latency: settings.delay("latency")? })
+    Some(Route { ends: [between?, and?], latency: settings.delay(LATENCY.name)? })
 }
 
 #[cfg(test)]

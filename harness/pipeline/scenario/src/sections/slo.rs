@@ -1,6 +1,6 @@
 //! `[[slo]]`: service level objectives.
 
-mod selection;
+pub(crate) mod selection;
 
 use wrack_history::catalogue::{Catalogue, MetricInfo, ParameterKind};
 use wrack_history::run::Pooled;
@@ -9,8 +9,13 @@ use wrack_history::{ScheduledFault, SmolStr};
 use self::selection::Schedule;
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
+use crate::schema::catalogued;
 use crate::scope::Scope;
+use crate::sections::{alert, fault, swarm};
+use crate::slo::selection::keys_of;
 use crate::slo::{
     Alerting, BUDGET_SPENT, BY_DEADLINE, Bound, DRAIN_TIME, Imported, Objective, PERIODS, Slices,
     THROUGHPUT, TIME_TO_ALERT, days_in,
@@ -21,20 +26,135 @@ use crate::value;
 /// The quantile of a duration if the file does not set one.
 pub(crate) const P99: u32 = 990_000;
 
+pub(crate) const NAME: Key =
+    Key::required("name", Form::Text, "The name of the SLO in the OpenSLO file.");
+pub(crate) const SELECTORS: Key =
+    Key::optional("selectors", Form::List(&Form::Text), "The label selectors of its queries.");
+pub(crate) const REGION_SELECTORS: Key = Key::optional(
+    "region_selectors",
+    Form::List(&Form::Text),
+    "The label selectors that name a region.",
+);
+pub(crate) const UNSUPPORTED_SELECTORS: Key = Key::optional(
+    "unsupported_selectors",
+    Form::List(&Form::Text),
+    "The label selectors that name instances or particular errors.",
+);
+pub(crate) const SUCCESS_SELECTORS: Key = Key::optional(
+    "success_selectors",
+    Form::List(&Form::Text),
+    "The label selectors that restrict a latency SLO to successful requests.",
+);
+
+pub(crate) const METRIC: Key =
+    Key::required("metric", Form::Text, "The name or code of the metric.");
+pub(crate) const AT_LEAST: Key =
+    Key::optional("at_least", Form::Any, "The target of a metric for which higher is better.");
+pub(crate) const AT_MOST: Key =
+    Key::optional("at_most", Form::Any, "The target of a metric for which lower is better.");
+pub(crate) const QUANTILE: Key = Key::optional(
+    "quantile",
+    form::QUANTILE,
+    "The quantile that must meet the target. Default: p99.",
+);
+pub(crate) const DEADLINE: Key =
+    Key::required("deadline", form::DURATION, "The deadline for reconciliation.");
+pub(crate) const SLICE: Key =
+    Key::optional("slice", form::DURATION, "Measures availability in time slices of this length.");
+pub(crate) const GOOD_SLICE: Key =
+    Key::optional("good_slice", form::SHARE, "The availability at which a slice counts as good.");
+pub(crate) const PERIOD: Key =
+    Key::optional("period", Form::Choice(PERIODS), "The period of the error budget.");
+pub(crate) const OBJECTIVE: Key = Key::optional(
+    "objective",
+    form::SHARE,
+    "The availability target that defines the error budget.",
+);
+pub(crate) const SHARE: Key = Key::optional(
+    "share",
+    form::SHARE,
+    "The share of seeds that must meet the SLO. Default: 100%.",
+);
+pub(crate) const IMPORTED: Key = Key::optional(
+    "imported",
+    Form::Table(&Table::of(&[
+        NAME,
+        SELECTORS,
+        REGION_SELECTORS,
+        UNSUPPORTED_SELECTORS,
+        SUCCESS_SELECTORS,
+    ])),
+    "The origin of an SLO that was imported from an OpenSLO file.",
+);
+const TABLE: Table = Table::of(&[
+    METRIC, AT_LEAST, AT_MOST, QUANTILE, DEADLINE, SLICE, GOOD_SLICE, PERIOD, OBJECTIVE, SHARE,
+    IMPORTED,
+])
+.including(&[selection::TABLE]);
+
+pub(crate) const SECTION: Key = Key::optional(
+    "slo",
+    Form::List(&Form::Catalogued(&TABLE, catalogued::slos)),
+    "A service level objective.",
+);
+
+pub(crate) const OPENSLO: Key = Key::optional(
+    "openslo",
+    form::WORDS,
+    "An OpenSLO file beside the scenario, with further objectives.",
+);
+
+/// The keys that an SLO on this metric can have.
+pub(crate) fn keys_for(info: &MetricInfo) -> Vec<Key> {
+    let mut excluded = selection::TABLE.names();
+    excluded.retain(|name| !keys_of(info.name).contains(name));
+    excluded.extend([AT_LEAST.name, AT_MOST.name]);
+    let conditions = [
+        (QUANTILE, info.kind == ParameterKind::Duration && has_quantile(info.name)),
+        (DEADLINE, info.name == BY_DEADLINE),
+        (SLICE, info.name == "availability"),
+        (GOOD_SLICE, info.name == "availability"),
+        (PERIOD, has_period(info.name)),
+        (OBJECTIVE, matches!(info.name, BUDGET_SPENT | TIME_TO_ALERT)),
+        (SHARE, info.name != Pooled::METRIC),
+    ];
+    for (key, applies) in conditions {
+        if !applies {
+            excluded.push(key.name);
+        }
+    }
+    let mut keys = TABLE.all_keys();
+    keys.retain(|key| !excluded.contains(&key.name));
+    keys.push(target_key(info));
+    keys
+}
+
+/// `at_least` or `at_most`, with the form that the values of this metric have.
+fn target_key(info: &MetricInfo) -> Key {
+    let form = match info.kind {
+        _ if info.name == THROUGHPUT => form::RATE,
+        ParameterKind::PerMillion => form::SHARE,
+        ParameterKind::Integer { .. } => Form::Whole(0, i64::MAX),
+        _ => form::DURATION,
+    };
+    let key = if info.higher_is_better { AT_LEAST } else { AT_MOST };
+    Key::required(key.name, form, key.doc)
+}
+
 pub(crate) fn read(
     root: &mut Fields,
     scope: &Scope,
     faults: &[ScheduledFault],
     alert: Option<Alerting>,
 ) -> Vec<Objective> {
-    let written = root.get("fault").and_then(|item| item.get_ref().as_array());
-    let is_complete =
-        root.get("swarm").is_none() && written.is_none_or(|all| all.len() == faults.len());
+    let written = root.get(fault::SECTION.name).and_then(|item| item.get_ref().as_array());
+    let is_complete = root.get(swarm::SECTION.name).is_none()
+        && written.is_none_or(|all| all.len() == faults.len());
     let schedule = Schedule { faults, is_complete };
     let mut slos = Vec::new();
     let mut places = Vec::new();
-    for fields in root.list("slo") {
-        let place = fields.place_of("metric");
+    for fields in root.list(SECTION.name) {
+        let place = fields.place_of(METRIC.name);
         if let Some(slo) = objective(fields, scope, &schedule) {
             slos.push(slo);
             places.push(place);
@@ -45,7 +165,7 @@ pub(crate) fn read(
             continue;
         }
         slos[index].budget = budget(&slos[index], &slos, alert);
-        if slos[index].budget.is_none() && root.get("alert").is_none() {
+        if slos[index].budget.is_none() && root.get(alert::SECTION.name).is_none() {
             let title = format!("`{}` needs an availability target", slos[index].metric);
             let help = "add `objective = \"99.9%\"` to this SLO";
             root.report(ParseError::new(place, title, "no error budget").help(help));
@@ -77,19 +197,23 @@ fn budget(slo: &Objective, all: &[Objective], alert: Option<Alerting>) -> Option
 /// Reads `objective`, the availability target that defines the SLO's own error budget.
 fn own_budget(fields: &mut Fields, info: &MetricInfo) -> Option<Alerting> {
     if !matches!(info.name, BUDGET_SPENT | TIME_TO_ALERT) {
-        fields.refuse("objective", "is only valid for `budget-spent` and `time-to-alert`");
+        fields.refuse(OBJECTIVE.name, "is only valid for `budget-spent` and `time-to-alert`");
         return None;
     }
-    let target = fields.read("objective", value::share)?;
+    let target = fields.parse(OBJECTIVE, value::share)?;
     if target == 1_000_000 {
         let title = "an objective of 100% leaves no error budget";
-        fields.report(ParseError::new(fields.place_of("objective"), title, "must be below 100%"));
+        fields.report(ParseError::new(
+            fields.place_of(OBJECTIVE.name),
+            title,
+            "must be below 100%",
+        ));
     }
     Some(Alerting::new(target))
 }
 
 fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<Objective> {
-    let info = fields.look_up("metric", |name, span| metric(&name, span, scope.catalogue))?;
+    let info = fields.look_up(METRIC.name, |name, span| metric(&name, span, scope.catalogue))?;
     let function = function(&mut fields, scope);
     let selection = selection::read(&mut fields, info.name, scope, schedule);
     let period_days = period(&mut fields, info);
@@ -98,7 +222,7 @@ fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<O
     let slices = slices(&mut fields, info);
     let bound = bound(&mut fields, info);
     let budget = own_budget(&mut fields, info);
-    let imported = fields.get("imported").map(|_| imported(fields.section("imported")));
+    let imported = fields.get(IMPORTED.name).map(|_| imported(fields.section(IMPORTED.name)));
     let share_per_million = share_of_seeds(&mut fields, info);
     fields.finish();
     Some(Objective {
@@ -119,14 +243,17 @@ fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<O
 /// Reads `share`; `None` if every seed must meet the SLO.
 fn share_of_seeds(fields: &mut Fields, info: &MetricInfo) -> Option<u32> {
     if info.name == Pooled::METRIC {
-        fields.refuse("share", "does not apply to a metric that combines the effects of all seeds");
+        fields.refuse(
+            SHARE.name,
+            "does not apply to a metric that combines the effects of all seeds",
+        );
         return None;
     }
-    let share = fields.read("share", value::share)?;
+    let share = fields.parse(SHARE, value::share)?;
     if share == 0 {
         let title = "a share of 0% demands nothing";
         let help = "`share` is the share of seeds that must meet the SLO, such as \"90%\"";
-        let mistake = ParseError::new(fields.place_of("share"), title, "must be above 0%");
+        let mistake = ParseError::new(fields.place_of(SHARE.name), title, "must be above 0%");
         fields.report(mistake.help(help));
     }
     (share < 1_000_000).then_some(share)
@@ -134,15 +261,15 @@ fn share_of_seeds(fields: &mut Fields, info: &MetricInfo) -> Option<u32> {
 
 /// Reads the table that the import of an OpenSLO file writes.
 fn imported(mut fields: Fields) -> Imported {
-    let name = fields.read_required("name", value::title).unwrap_or_default();
+    let name = fields.parse(NAME, value::title).unwrap_or_default();
     let texts = |item: &Item| value::list(item, "a list of strings", value::title);
     let mut list = |key| fields.read(key, texts).unwrap_or_default();
     let imported = Imported {
         name,
-        selectors: list("selectors"),
-        region_selectors: list("region_selectors"),
-        unsupported_selectors: list("unsupported_selectors"),
-        success_selectors: list("success_selectors"),
+        selectors: list(SELECTORS.name),
+        region_selectors: list(REGION_SELECTORS.name),
+        unsupported_selectors: list(UNSUPPORTED_SELECTORS.name),
+        success_selectors: list(SUCCESS_SELECTORS.name),
     };
     fields.finish();
     imported
@@ -160,18 +287,18 @@ pub(crate) fn metric(
 
 /// Reads the slices of time, which only availability has; `None` if they are wrong.
 fn slices(fields: &mut Fields, info: &MetricInfo) -> Option<Option<Slices>> {
-    let (slice, good) = (fields.get("slice"), fields.get("good_slice"));
+    let (slice, good) = (fields.get(SLICE.name), fields.get(GOOD_SLICE.name));
     let Some(slice) = slice else {
-        fields.refuse("good_slice", "needs a `slice`");
+        fields.refuse(GOOD_SLICE.name, "needs a `slice`");
         return Some(None);
     };
     if info.name != "availability" {
-        fields.refuse("slice", "is only valid for `availability`");
+        fields.refuse(SLICE.name, "is only valid for `availability`");
     }
     let length_ns =
-        fields.keep("slice", value::duration(slice).and_then(|ns| not_zero(slice, ns)))?;
+        fields.keep(SLICE.name, value::duration(slice).and_then(|ns| not_zero(slice, ns)))?;
     let good_per_million = match good {
-        Some(item) => Some(fields.keep("good_slice", value::share(item))?),
+        Some(item) => Some(fields.keep(GOOD_SLICE.name, value::share(item))?),
         None => None,
     };
     Some(Some(Slices { length_ns, good_per_million }))
@@ -187,17 +314,17 @@ fn not_zero(item: &Item, ns: u64) -> Result<u64, ParseError> {
 /// Reads the deadline, which only the reconciliation metric has; `None` if it is missing or wrong.
 fn deadline(fields: &mut Fields, info: &MetricInfo) -> Option<Option<u64>> {
     if info.name == BY_DEADLINE {
-        return fields.read_required("deadline", value::duration).map(Some);
+        return fields.parse(DEADLINE, value::duration).map(Some);
     }
-    fields.refuse("deadline", "is only valid for `reconciliation`");
+    fields.refuse(DEADLINE.name, "is only valid for `reconciliation`");
     Some(None)
 }
 
 fn bound(fields: &mut Fields, info: &MetricInfo) -> Option<Bound> {
-    let (key, item) = fields.one_of(&["at_least", "at_most"])?;
+    let (key, item) = fields.one_of(&[AT_LEAST.name, AT_MOST.name])?;
     let (wanted, better) = match info.higher_is_better {
-        true => ("at_least", "higher"),
-        false => ("at_most", "lower"),
+        true => (AT_LEAST.name, "higher"),
+        false => (AT_MOST.name, "lower"),
     };
     if key != wanted {
         let title = format!("`{key}` does not fit `{}`: {better} is better", info.name);
@@ -229,13 +356,13 @@ fn amount(item: &Item, info: &MetricInfo) -> Result<Bound, ParseError> {
 }
 
 fn function(fields: &mut Fields, scope: &Scope) -> Option<SmolStr> {
-    let function = fields.read("function", value::name)?;
+    let function = fields.parse(selection::FUNCTION, value::name)?;
     if let Some(workload) = scope.workload {
         let what = format!("function of `{}`", workload.name);
         fields.accept(position(
             &what,
             &function,
-            fields.place_of("function"),
+            fields.place_of(selection::FUNCTION.name),
             workload.functions,
         ))?;
     }
@@ -243,22 +370,23 @@ fn function(fields: &mut Fields, scope: &Scope) -> Option<SmolStr> {
 }
 
 /// Whether an SLO on this metric can state the period of its error budget.
-pub(crate) fn has_period(metric: &str) -> bool {
+fn has_period(metric: &str) -> bool {
     matches!(metric, "availability" | BUDGET_SPENT)
 }
 
 fn period(fields: &mut Fields, info: &MetricInfo) -> Option<u32> {
     if !has_period(info.name) {
-        fields.refuse("period", "is only valid for `availability` and `budget-spent`");
+        fields.refuse(PERIOD.name, "is only valid for `availability` and `budget-spent`");
         return None;
     }
-    let timed =
-        ["slice", "during", "after", "window"].into_iter().find(|key| fields.get(key).is_some());
+    let timed = [SLICE.name, selection::DURING.name, selection::AFTER.name, selection::WINDOW.name]
+        .into_iter()
+        .find(|key| fields.get(key).is_some());
     if let Some(key) = timed.filter(|_| info.name != BUDGET_SPENT) {
-        fields.refuse("period", &format!("cannot be combined with `{key}`"));
+        fields.refuse(PERIOD.name, &format!("cannot be combined with `{key}`"));
         return None;
     }
-    days_in(&fields.read("period", |item| value::choice(item, PERIODS))?)
+    days_in(&fields.choice(PERIOD)?)
 }
 
 /// Metrics that are a duration with one value per run.
@@ -271,13 +399,13 @@ pub(crate) fn has_quantile(metric: &str) -> bool {
 
 fn quantile(fields: &mut Fields, info: &MetricInfo) -> u32 {
     if info.kind != ParameterKind::Duration || !has_quantile(info.name) {
-        fields.refuse("quantile", "is only valid for durations that a run measures many times");
+        fields.refuse(QUANTILE.name, "is only valid for durations that a run measures many times");
         return P99;
     }
-    if fields.get("quantile").is_none() {
-        fields.default("quantile", "p99");
+    if fields.get(QUANTILE.name).is_none() {
+        fields.default(QUANTILE.name, "p99");
     }
-    fields.read("quantile", value::quantile).unwrap_or(P99)
+    fields.parse(QUANTILE, value::quantile).unwrap_or(P99)
 }
 
 #[cfg(test)]

@@ -8,34 +8,87 @@ use wrack_history::{ScheduledFault, Setting, Settings, SmolStr, Swarm};
 use crate::checks::topology::{Topology, check_clients};
 use crate::fault_support::{FaultLayer, Searched};
 use crate::fields::{Fields, Item};
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parameters;
 use crate::parse_error::ParseError;
 use crate::scenario::Load;
+use crate::schema::catalogued;
 use crate::scope::Scope;
 use crate::sections::client::{self, Client};
 use crate::sections::workload::{self, WorkloadSection};
 use crate::suggestion::{find, position, quoted, unknown};
 use crate::value;
 
+pub(crate) const ABSENT: ParameterInfo = ParameterInfo::share(
+    "absent",
+    500_000,
+    "The probability that a run omits a kind of fault entirely.",
+);
+pub(crate) const TIMES: ParameterInfo = ParameterInfo::integer(
+    "times",
+    (1, 100),
+    3,
+    "The maximum number of occurrences of a kind of fault in one run.",
+);
+pub(crate) const VARY: ParameterInfo = ParameterInfo::share(
+    "vary",
+    0,
+    "The share of runs that also draw settings of `[client]`, `[workload]`, `[network]` and `[disk]`.",
+);
 /// Keys of `[swarm]`, beside `faults`, `without`, `parameters`, `mix`, `load` and `reach`.
-pub(crate) const KEYS: &[ParameterInfo] = &[
-    ParameterInfo::share(
-        "absent",
-        500_000,
-        "The probability that a run omits a kind of fault entirely.",
-    ),
-    ParameterInfo::integer(
-        "times",
-        (1, 100),
-        3,
-        "The maximum number of occurrences of a kind of fault in one run.",
-    ),
-    ParameterInfo::share(
-        "vary",
-        0,
-        "The share of runs that also draw settings of `[client]`, `[workload]`, `[network]` and `[disk]`.",
-    ),
-];
+pub(crate) const KEYS: &[ParameterInfo] = &[ABSENT, TIMES, VARY];
+
+pub(crate) const LOAD_DESIGN: Key = Key::optional(
+    "design",
+    Form::Map(&Form::Any),
+    "The parameters of the design that this load needs.",
+);
+const LOAD_WORKLOAD: Key = Key {
+    form: Form::Catalogued(&workload::TABLE, catalogued::like_workload),
+    is_required: true,
+    ..workload::SECTION
+};
+const LOAD_TABLE: Table = Table::of(&[LOAD_DESIGN, LOAD_WORKLOAD, client::SECTION]);
+
+pub(crate) const FAULTS: Key = Key::optional(
+    "faults",
+    Form::List(&Form::Custom(catalogued::fault_name)),
+    "The kinds of faults to pick from. Default: all that the design tolerates.",
+);
+pub(crate) const WITHOUT: Key = Key::optional(
+    "without",
+    Form::List(&Form::Custom(catalogued::fault_name)),
+    "The kinds of faults that are never picked.",
+);
+pub(crate) const REACH: Key = Key::optional(
+    "reach",
+    Form::List(&Form::Text),
+    "Situations of the design that at least one seed of a sweep must reach.",
+);
+pub(crate) const PARAMETERS: Key = Key::optional(
+    "parameters",
+    Form::Map(&Form::NonEmptyList(&Form::Any)),
+    "Parameters of the design; one setting of each list is drawn.",
+);
+pub(crate) const LOAD: Key = Key::optional(
+    "load",
+    Form::List(&Form::Table(&LOAD_TABLE)),
+    "Another workload with its clients, which some seeds draw instead.",
+);
+pub(crate) const MIX: Key = Key::optional(
+    "mix",
+    Form::Map(&Form::NonEmptyList(&Form::Whole(1, 1_000_000))),
+    "Weights of functions; one weight of each list is drawn.",
+);
+const TABLE: Table =
+    Table::of(&[FAULTS, WITHOUT, REACH, PARAMETERS, LOAD, MIX]).with_parameters(KEYS);
+
+pub(crate) const SECTION: Key = Key::optional(
+    "swarm",
+    Form::Table(&TABLE),
+    "Faults and settings that are drawn at random for every seed.",
+);
 
 /// A load that the swarm can draw.
 pub(crate) struct LoadDraft {
@@ -76,16 +129,16 @@ pub(crate) fn read(
     topology: &Topology,
     scope: &Scope,
 ) -> SwarmSection {
-    if root.get("swarm").is_none() {
+    if root.get(SECTION.name).is_none() {
         return SwarmSection::default();
     }
-    let mut fields = root.section("swarm");
+    let mut fields = root.section(SECTION.name);
     let given = parameters::read(&mut fields, KEYS, scope);
     let faults = faults(&mut fields, fixed, scope);
     let reach = reach(&mut fields, scope);
     let parameters = design_parameters(&mut fields, topology, scope);
     let loads: Vec<_> = fields
-        .list("load")
+        .list(LOAD.name)
         .into_iter()
         .filter_map(|fields| load(fields, topology, scope))
         .collect();
@@ -93,25 +146,29 @@ pub(crate) fn read(
     fields.finish();
     let swarm = given.sound.then(|| Swarm {
         faults,
-        absent_per_million: given.share("absent"),
-        times_max: given.integer("times") as u32,
+        absent_per_million: given.share(ABSENT.name),
+        times_max: given.integer(TIMES.name) as u32,
         parameters,
         mix,
         reach,
     });
-    SwarmSection { swarm, loads, vary_per_million: given.share("vary") }
+    SwarmSection { swarm, loads, vary_per_million: given.share(VARY.name) }
 }
 
 /// Reads a load: a workload with its clients, and the parameters of the design that it needs.
 fn load(mut fields: Fields, topology: &Topology, scope: &Scope) -> Option<LoadDraft> {
-    let mut design = fields.section("design");
+    let mut design = fields.section(LOAD_DESIGN.name);
     let known = scope.design.map_or(&[][..], |design| design.parameters);
     let parameters = parameters::read_given(&mut design, known, scope).settings;
     fields.accept(topology.check_nodes(&parameters, design.span.clone(), scope));
     design.finish();
     let section = workload::generated(&mut fields, &mut scope.clone());
     if let Some(section) = &section {
-        fields.accept(check_clients(section.workload.clients, fields.place_of("workload"), scope));
+        fields.accept(check_clients(
+            section.workload.clients,
+            fields.place_of(workload::SECTION.name),
+            scope,
+        ));
     }
     let client = client::read(&mut fields, scope);
     fields.finish();
@@ -162,11 +219,11 @@ fn faults(fields: &mut Fields, fixed: &[ScheduledFault], scope: &Scope) -> Vec<S
         let sound = items.filter(|(name, item)| fields.accept(fits(name, item)).is_some());
         Some(sound.map(|(name, _)| name).collect::<BTreeSet<_>>())
     };
-    let (only, without) = (named("faults"), named("without").unwrap_or_default());
+    let (only, without) = (named(FAULTS.name), named(WITHOUT.name).unwrap_or_default());
     let is_usual = |name: &&str| scope.system.is_none() || !Searched::IfListed.includes(name);
     let drawn = Vec::from_iter(drawn.iter().copied().filter(is_usual));
     if only.is_none() {
-        fields.default("faults", drawn.join(", "));
+        fields.default(FAULTS.name, drawn.join(", "));
     }
     let all = || drawn.iter().map(|name| SmolStr::new_static(name)).collect();
     only.unwrap_or_else(all).difference(&without).cloned().collect()
@@ -174,7 +231,7 @@ fn faults(fields: &mut Fields, fixed: &[ScheduledFault], scope: &Scope) -> Vec<S
 
 /// The situations that at least one seed must reach.
 fn reach(fields: &mut Fields, scope: &Scope) -> Vec<SmolStr> {
-    let items = names(fields, "reach").unwrap_or_default();
+    let items = names(fields, REACH.name).unwrap_or_default();
     let known = scope.design.map_or(&[][..], |design| design.situations);
     let known = known.iter().map(|situation| situation.name).collect::<Vec<_>>();
     for (name, item) in &items {
@@ -191,10 +248,10 @@ fn design_parameters(
     topology: &Topology,
     scope: &Scope,
 ) -> Vec<(SmolStr, Vec<Setting>)> {
-    let (Some(design), Some(_)) = (scope.design, fields.get("parameters")) else {
+    let (Some(design), Some(_)) = (scope.design, fields.get(PARAMETERS.name)) else {
         return Vec::new();
     };
-    let mut table = fields.section("parameters");
+    let mut table = fields.section(PARAMETERS.name);
     let mut drawn = Vec::new();
     for (name, span, item) in table.entries() {
         let what = format!("parameter of `{}`", design.name);
@@ -214,21 +271,21 @@ fn design_parameters(
 
 /// The functions of all loads, each with a list of weights to draw from.
 fn mix(fields: &mut Fields, loads: &[LoadDraft], scope: &Scope) -> Vec<(SmolStr, Vec<u32>)> {
-    let (Some(workload), Some(_)) = (scope.workload, fields.get("mix")) else {
+    let (Some(workload), Some(_)) = (scope.workload, fields.get(MIX.name)) else {
         return Vec::new();
     };
     let others =
         loads.iter().filter_map(|load| scope.catalogue.workload(&load.section.workload.name));
     let functions = others.flat_map(|other| other.functions).chain(workload.functions);
     let functions: Vec<&str> = functions.copied().collect::<BTreeSet<_>>().into_iter().collect();
-    let mut table = fields.section("mix");
+    let mut table = fields.section(MIX.name);
     let mut drawn = Vec::new();
     for (name, span, item) in table.entries() {
         let what = format!("function of `{}`", workload.name);
         let Some(found) = table.accept(position(&what, name, span, &functions)) else { continue };
         let function = functions[found];
         let weights = list(item, &table, function);
-        let weight = |item: &Item| table.keep(function, value::whole(item, 1, 1_000_000));
+        let weight = |item: &Item| table.keep(function, MIX.whole(item));
         let weights = weights.iter().filter_map(weight).map(|weight| weight as u32);
         drawn.push((SmolStr::new_static(function), weights.collect()));
     }

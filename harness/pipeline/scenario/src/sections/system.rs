@@ -1,17 +1,18 @@
 //! Reads `[system]`: a running system that replaces a design.
 
 mod call;
-mod container;
-mod kinds;
+pub(crate) mod container;
+pub(crate) mod keys;
+pub(crate) mod kinds;
 mod operator;
 mod own;
-mod programs;
+pub(crate) mod programs;
 mod provider;
 mod queries;
 mod ready;
-mod requests;
+pub(crate) mod requests;
 mod search;
-mod test_suite;
+pub(crate) mod test_suite;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -24,14 +25,15 @@ use wrack_history::{FaultKind, SmolStr};
 use crate::diagnostic::Span;
 use crate::fault_support::can_be_redefined;
 use crate::fields::{Fields, Item};
+use crate::form::Form;
+use crate::key::Key;
 use crate::parse_error::ParseError;
 use crate::placeholder::{ENCODED, Piece, pieces};
 use crate::scope::Scope;
-use crate::secret::copies::SECRETS_FROM;
 use crate::secret::{Secrets, Source};
+use crate::sections::design;
 use crate::sections::design::Design;
 use crate::suggestion::{position, suggest};
-use crate::system::reference::COPY_OF;
 use crate::system::{
     ANSWERS_WITHIN_NS, Commands, Date, Kind, Proxy, Services, Subject, System, Time, UPGRADE,
     is_host_name,
@@ -41,7 +43,7 @@ use crate::value;
 use kinds::{Kinds, names_of};
 use requests::{OF_OPERATIONS, client};
 
-const NODES: i64 = 3;
+const DEFAULT_NODES: i64 = 3;
 const STARTS_WITHIN_NS: u64 = 60 * SECOND;
 /// Health checks of services wait for their intervals.
 const SERVICES_START_WITHIN_NS: u64 = 180 * SECOND;
@@ -50,17 +52,26 @@ const SERVICES_START_WITHIN_NS: u64 = 180 * SECOND;
 const OF_MEMBERS: [&str; 7] = ["host", "address", "advertised", "data", "first", "peers", "here"];
 /// Keys that describe how a kind of members is started.
 const KIND_KEYS: [&str; 10] = [
-    "command",
-    "nodes",
-    "restart",
-    "exits",
-    "tolerates",
-    "upgrade",
-    "join",
-    "leave",
-    "files",
-    "ports",
+    kinds::COMMAND.name,
+    kinds::NODES.name,
+    kinds::RESTART.name,
+    kinds::EXITS.name,
+    kinds::TOLERATES.name,
+    kinds::UPGRADE_KEY.name,
+    operator::JOIN_KEY.name,
+    operator::LEAVE_KEY.name,
+    kinds::FILES.name,
+    kinds::PORTS.name,
 ];
+
+pub(crate) const SECTION: Key = Key::optional(
+    "system",
+    Form::AnyOf(&[
+        keys::SYSTEM_FORM,
+        Form::Described("The file that describes the system.", &Form::Text),
+    ]),
+    "The system under test, in the place of a design.",
+);
 
 /// Reads the section in a scenario, where it replaces the design.
 pub(crate) fn in_place(
@@ -69,7 +80,7 @@ pub(crate) fn in_place(
     path: &str,
     time: Option<Time>,
 ) -> (Design, Option<Subject>) {
-    if let Some(design) = root.get("design") {
+    if let Some(design) = root.get(design::SECTION.name) {
         let title = "`design` and `system` exclude each other";
         root.report(ParseError::new(design.span(), title, "give only one of them"));
     }
@@ -105,33 +116,33 @@ pub(crate) fn enter(
 /// Reads the section. If it contains mistakes, they are added to the findings, and the result is `None`.
 pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Option<System> {
     let before = root.findings.count();
-    let mut fields = root.required_section("system");
+    let mut fields = root.required_section(SECTION.name);
     let file = Path::new(path);
     let stem = file.file_stem().map_or("system".into(), |stem| stem.to_string_lossy());
     let heading = System {
-        name: fields.read("name", value::name).unwrap_or_else(|| stem.as_ref().into()),
-        title: fields.read("title", value::title).unwrap_or_default(),
-        package: fields.read("package", value::words),
-        expect: fields.read("expect", |item| expected(item, catalogue)).flatten(),
+        name: fields.parse(keys::NAME, value::name).unwrap_or_else(|| stem.as_ref().into()),
+        title: fields.parse(keys::TITLE, value::title).unwrap_or_default(),
+        package: fields.parse(keys::PACKAGE, value::words),
+        expect: fields.parse(keys::EXPECT, |item| expected(item, catalogue)).flatten(),
         path: file.to_owned(),
         starts_within_ns: STARTS_WITHIN_NS,
         ..System::default()
     };
     // The reader of the file has used it already.
-    fields.read(SECRETS_FROM, value::words);
+    fields.parse(keys::SECRETS_FROM, value::words);
     if programs::are_described(&mut fields) {
-        let promises = fields.read("promises", |item| codes(item, catalogue));
+        let promises = fields.parse(keys::PROMISES, |item| codes(item, catalogue));
         let system = programs::read(&mut fields, System { promises, ..heading });
         fields.finish();
         return system.filter(|_| root.findings.count() == before);
     }
     let members = members(&mut fields);
-    let here = fields.read("here", value::words).map(PathBuf::from);
-    fields.read(COPY_OF, value::words);
+    let here = fields.parse(keys::HERE, value::words).map(PathBuf::from);
+    fields.parse(keys::COPY_OF, value::words);
     let is_supervised =
-        fields.read("time", |item| is_virtual(item, members.is_empty())).unwrap_or(false);
-    let processors = fields.read("processors", crate::processors::read);
-    let heading = System { here, date: fields.read("date", date), processors, ..heading };
+        fields.parse(keys::TIME, |item| is_virtual(item, members.is_empty())).unwrap_or(false);
+    let processors = fields.whole(keys::PROCESSORS).map(|count| count as u32);
+    let heading = System { here, date: fields.parse(keys::DATE, date), processors, ..heading };
     let services = services(&mut fields, &heading.here())?;
     let mut names = names(&mut fields, &services);
     let secrets = secrets(&mut fields, services.secrets.clone(), &mut names);
@@ -143,17 +154,17 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     };
     let proxies = proxies(&mut fields, &nodes, !members.is_empty());
     let faults = faults(&mut fields, &kinds, &names, catalogue);
-    let setup = fields.read("setup", |item| filled(item, &names));
-    let starts_within_ns = fields.read("starts_within", value::duration);
-    let settles_within_ns = fields.read("settles_within", value::duration);
+    let setup = fields.parse(keys::SETUP, |item| filled(item, &names));
+    let starts_within_ns = fields.parse(keys::STARTS_WITHIN, value::duration);
+    let settles_within_ns = fields.parse(keys::SETTLES_WITHIN, value::duration);
     let forbidden =
-        fields.read("forbidden", |item| value::list(item, "a list of texts", value::words));
-    let promises = fields.read("promises", |item| codes(item, catalogue));
+        fields.parse(keys::FORBIDDEN, |item| value::list(item, "a list of texts", value::words));
+    let promises = fields.parse(keys::PROMISES, |item| codes(item, catalogue));
     let leader = queries::leader(&mut fields, &names);
     let (client, inherited) = client(&mut fields, &kinds, &names, catalogue).unzip();
     let invariants = queries::invariants(&mut fields, &inherited.unwrap_or_default(), &names);
     let tests = test_suite::read(&mut fields, &nodes, &names);
-    let search = fields.section("search");
+    let search = fields.section(search::SECTION.name);
     fields.finish();
     if root.findings.count() > before {
         return None;
@@ -188,7 +199,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
 
 /// Reads `time`.
 fn is_virtual(item: &Item, is_started: bool) -> Result<bool, ParseError> {
-    let is_virtual = value::choice(item, Time::NAMES)? == Time::Virtual.name();
+    let is_virtual = keys::TIME.choice(item)? == Time::Virtual.name();
     if is_virtual && !is_started {
         let title = "a system that runs already has no virtual time";
         let mistake = ParseError::new(item.span(), title, "Wrack must start its members");
@@ -208,7 +219,7 @@ fn date(item: &Item) -> Result<Date, ParseError> {
 
 /// Reads `compose`. Without its services, the rest of the section cannot be judged.
 fn services(fields: &mut Fields, here: &Path) -> Option<Services> {
-    let Some(item) = fields.get("compose") else { return Some(Services::default()) };
+    let Some(item) = fields.get(keys::COMPOSE.name) else { return Some(Services::default()) };
     #[cfg(feature = "compose")]
     return crate::compose::read(item, here, fields.findings);
     #[cfg(not(feature = "compose"))]
@@ -229,19 +240,22 @@ fn names<'a: 'n, 'n>(fields: &mut Fields<'a>, services: &'n Services) -> Vec<&'n
     };
     let members = services.all.iter().filter(|service| !service.is_job);
     let mut kinds = Vec::from_iter(members.map(|service| service.kind.name.as_str()));
-    let mut section = fields.section("kinds");
+    let mut section = fields.section(kinds::SECTION.name);
     for (name, span, item) in section.entries() {
         let has = |key: &str| item.get_ref().get(key).is_some();
         let is_like_service =
-            ["image", "build", "provides"].into_iter().any(has) || !services.all.is_empty();
+            [container::IMAGE.name, container::BUILD.name, provider::PROVIDES.name]
+                .into_iter()
+                .any(has)
+                || !services.all.is_empty();
         if !(is_free(name) || (is_like_service && is_host_name(name))) {
             let title = format!("`{name}` cannot be the name of a service");
             let label = "needs lower-case letters and digits, and no name of another placeholder";
             section.report(ParseError::new(span, title, label));
         }
         // A job has no address.
-        let is_job =
-            services.all.iter().any(|it| it.is_job && it.kind.name == name) || has("setup");
+        let is_job = services.all.iter().any(|it| it.is_job && it.kind.name == name)
+            || has(kinds::SETUP.name);
         kinds.retain(|kind| *kind != name);
         kinds.extend((!is_job).then_some(name));
     }
@@ -254,14 +268,15 @@ fn secrets<'a: 'n, 'n>(
     mut secrets: Secrets,
     names: &mut Vec<&'n str>,
 ) -> Secrets {
-    let mut section = fields.section("secrets");
+    let mut section = fields.section(keys::SECRETS.name);
     for (name, span, item) in section.entries() {
         section.keep(name, judge_new_name(name, span, names));
         let mut secret = Fields::of(item, section.path_of(name), section.findings);
-        if let Some((key, item)) = secret.one_of(&["env", "secret"])
+        if let Some((key, item)) = secret.one_of(&[keys::ENV.name, keys::SECRET.name])
             && let Some(text) = secret.keep(key, value::words(item))
         {
-            let source = if key == "env" { Source::Variable(text) } else { Source::Marked(text) };
+            let source =
+                if key == keys::ENV.name { Source::Variable(text) } else { Source::Marked(text) };
             secrets.name(name, source);
         }
         secret.finish();
@@ -295,12 +310,17 @@ fn exclude(fields: &mut Fields, keys: &[&'static str], item: &Item, (why, label)
 
 /// Reads the names and addresses of a system that already runs.
 fn members(fields: &mut Fields) -> Vec<(SmolStr, String)> {
-    let Some(item) = fields.get("members") else { return Vec::new() };
+    let Some(item) = fields.get(keys::MEMBERS.name) else { return Vec::new() };
     let why = ("is for systems that Wrack starts", "these members already run");
     exclude(fields, &KIND_KEYS, item, why);
-    exclude(fields, &container::KEYS, item, why);
-    exclude(fields, &["compose", "environment", "folder", "kinds"], item, why);
-    let mut section = Fields::of(item, fields.path_of("members"), fields.findings);
+    exclude(fields, &container::TABLE.names(), item, why);
+    exclude(
+        fields,
+        &[keys::COMPOSE.name, kinds::ENVIRONMENT.name, kinds::FOLDER.name, kinds::SECTION.name],
+        item,
+        why,
+    );
+    let mut section = Fields::of(item, fields.path_of(keys::MEMBERS.name), fields.findings);
     let entries = section.entries().into_iter();
     let read =
         |(name, _, item)| Some((SmolStr::from(name), section.keep(name, value::words(item))?));
@@ -309,7 +329,7 @@ fn members(fields: &mut Fields) -> Vec<(SmolStr, String)> {
 
 /// Reads the proxies of a system that already runs.
 fn proxies(fields: &mut Fields, nodes: &[SmolStr], is_given: bool) -> Option<Vec<Proxy>> {
-    let item = fields.get("proxies")?;
+    let item = fields.get(keys::PROXIES.name)?;
     if !is_given {
         let label = "only members that already run have proxies";
         fields.report(ParseError::new(item.span(), "`proxies` needs `members`", label));
@@ -317,14 +337,14 @@ fn proxies(fields: &mut Fields, nodes: &[SmolStr], is_given: bool) -> Option<Vec
     let known: Vec<&str> = nodes.iter().map(SmolStr::as_str).collect();
     let member = |item: &Item| position("member", &value::name(item)?, item.span(), &known);
     let read = |mut proxy: Fields| {
-        let at = proxy.read_required("at", value::words);
-        let from = proxy.read("from", member);
-        let to = proxy.read_required("to", member);
-        let target = proxy.read("target", value::words);
+        let at = proxy.parse(keys::PROXY_AT, value::words);
+        let from = proxy.parse(keys::PROXY_FROM, member);
+        let to = proxy.parse(keys::PROXY_TO, member);
+        let target = proxy.parse(keys::PROXY_TARGET, value::words);
         proxy.finish();
         Some(Proxy { at: at?, from, to: to?, target })
     };
-    Some(fields.list("proxies").into_iter().filter_map(read).collect())
+    Some(fields.list(keys::PROXIES.name).into_iter().filter_map(read).collect())
 }
 
 /// Reads the commands of the system's own faults, and of those that members which already run cannot get otherwise.
@@ -336,7 +356,7 @@ fn faults(
 ) -> BTreeMap<SmolStr, Commands> {
     const COMMANDED: &[&str] =
         &[FaultKind::Crash.name(), FaultKind::Partition.name(), FaultKind::Pause.name()];
-    let mut section = fields.section("faults");
+    let mut section = fields.section(keys::FAULTS.name);
     let mut faults = BTreeMap::new();
     for (name, span, item) in section.entries() {
         let may_replace = COMMANDED.contains(&name) || can_be_redefined(name);
@@ -350,10 +370,10 @@ fn faults(
             continue;
         }
         let mut commands = Fields::of(item, section.path_of(name), section.findings);
-        let inject = commands.read_required("inject", |item| filled(item, names));
+        let inject = commands.parse(keys::INJECT, |item| filled(item, names));
         let heal = match COMMANDED.contains(&name) {
-            true => commands.read_required("heal", |item| filled(item, names)),
-            false => commands.read("heal", |item| filled(item, names)),
+            true => commands.read_required(keys::HEAL.name, |item| filled(item, names)),
+            false => commands.parse(keys::HEAL, |item| filled(item, names)),
         };
         commands.finish();
         faults.extend(inject.map(|inject| (name.into(), Commands { inject, heal })));

@@ -8,54 +8,55 @@ use crate::fields::Fields;
 use crate::parameters::{self, Given};
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
+use crate::sections::trigger;
 
 /// The maximum number of occurrences of a fault.
 const TIMES_MAX: i64 = 10_000;
 
+pub(crate) const FOR: ParameterInfo = ParameterInfo::optional(
+    "for",
+    ParameterKind::Duration,
+    "The duration of the fault. Default: until the end of the fault phase.",
+);
+pub(crate) const EVERY: ParameterInfo = ParameterInfo::optional(
+    "every",
+    ParameterKind::Duration,
+    "The interval between the starts of two occurrences.",
+);
+pub(crate) const TIMES: ParameterInfo = ParameterInfo::optional(
+    "times",
+    ParameterKind::Integer { min: 1, max: TIMES_MAX },
+    "The number of occurrences. Default: one, or with `every` as many as fit into the fault phase.",
+);
+pub(crate) const JITTER: ParameterInfo = ParameterInfo::duration(
+    "jitter",
+    0,
+    "The maximum random shift of each start, in both directions.",
+);
+pub(crate) const WITHIN: ParameterInfo = ParameterInfo::duration(
+    "within",
+    2 * SECOND,
+    "How long the fault waits for a node with the target role.",
+);
+pub(crate) const MIN_EFFECT: ParameterInfo = ParameterInfo::integer(
+    "min_effect",
+    (0, i64::MAX),
+    1,
+    "With a smaller effect, a valid verdict becomes unknown. 0 permits a fault without an effect.",
+);
+pub(crate) const ID: ParameterInfo = ParameterInfo::optional(
+    "id",
+    ParameterKind::Integer { min: 0, max: u32::MAX as i64 },
+    "The key of the fault's random draws. Default: its position in the file, from 0.",
+);
+pub(crate) const OCCURRENCE: ParameterInfo = ParameterInfo::optional(
+    "occurrence",
+    ParameterKind::Integer { min: 0, max: TIMES_MAX },
+    "The number of the first occurrence, from 0. Random draws are keyed by it, too.",
+);
 /// Keys of every `[[fault]]`, beside `kind`, `at`, `on` and the fault's own.
-pub(crate) const KEYS: &[ParameterInfo] = &[
-    ParameterInfo::optional(
-        "for",
-        ParameterKind::Duration,
-        "The duration of the fault. Default: until the end of the fault phase.",
-    ),
-    ParameterInfo::optional(
-        "every",
-        ParameterKind::Duration,
-        "The interval between the starts of two occurrences.",
-    ),
-    ParameterInfo::optional(
-        "times",
-        ParameterKind::Integer { min: 1, max: TIMES_MAX },
-        "The number of occurrences. Default: one, or with `every` as many as fit into the fault phase.",
-    ),
-    ParameterInfo::duration(
-        "jitter",
-        0,
-        "The maximum random shift of each start, in both directions.",
-    ),
-    ParameterInfo::duration(
-        "within",
-        2 * SECOND,
-        "How long the fault waits for a node with the target role.",
-    ),
-    ParameterInfo::integer(
-        "min_effect",
-        (0, i64::MAX),
-        1,
-        "With a smaller effect, a valid verdict becomes unknown. 0 permits a fault without an effect.",
-    ),
-    ParameterInfo::optional(
-        "id",
-        ParameterKind::Integer { min: 0, max: u32::MAX as i64 },
-        "The key of the fault's random draws. Default: its position in the file, from 0.",
-    ),
-    ParameterInfo::optional(
-        "occurrence",
-        ParameterKind::Integer { min: 0, max: TIMES_MAX },
-        "The number of the first occurrence, from 0. Random draws are keyed by it, too.",
-    ),
-];
+pub(crate) const KEYS: &[ParameterInfo] =
+    &[FOR, EVERY, TIMES, JITTER, WITHIN, MIN_EFFECT, ID, OCCURRENCE];
 
 /// The values of these keys.
 pub(crate) struct Timing<'a, 'b> {
@@ -74,16 +75,16 @@ pub(crate) fn read<'a, 'b>(
     let own = |key: &&ParameterInfo| !info.parameters.iter().any(|own| own.name == key.name);
     let keys = KEYS.iter().filter(own).copied().collect::<Vec<_>>();
     let given = parameters::read(fields, &keys, scope);
-    given.positive(fields, &["for", "every"]);
+    given.positive(fields, &[FOR.name, EVERY.name]);
     let lasts = judge_lasting(fields, &given, info);
     Timing { fields, given, lasts }
 }
 
 /// Whether the fault lasts for some time. Reports `for` in an instantaneous fault.
 fn judge_lasting(fields: &Fields, given: &Given, info: &FaultInfo) -> bool {
-    match (info.lasts, given.span("for")) {
+    match (info.lasts, given.span(FOR.name)) {
         (Lasting::For, None) => {
-            fields.default("for", "until the heal");
+            fields.default(FOR.name, "until the heal");
             true
         }
         (Lasting::For, Some(_)) => true,
@@ -98,17 +99,17 @@ fn judge_lasting(fields: &Fields, given: &Given, info: &FaultInfo) -> bool {
 
 /// The number of occurrences that start in the fault phase.
 fn as_often_as_fits(fields: &Fields, given: &Given, when: &When, scope: &Scope) -> Option<u32> {
-    let every = given.settings.duration("every").filter(|every| *every > 0)?;
+    let every = given.settings.duration(EVERY.name).filter(|every| *every > 0)?;
     let When::At(at_ns) = when else {
         let title = "`every` needs `times` in a fault that waits for a fact";
         let label = "set the number of occurrences with `times`";
-        fields.report(ParseError::new(given.span("every")?, title, label));
+        fields.report(ParseError::new(given.span(EVERY.name)?, title, label));
         return None;
     };
-    let jitter = given.settings.duration("jitter").unwrap_or(0);
+    let jitter = given.settings.duration(JITTER.name).unwrap_or(0);
     let room = scope.faults_ns?.saturating_sub(at_ns.saturating_add(jitter));
     let times = room.div_ceil(every).clamp(1, TIMES_MAX as u64) as u32;
-    fields.default("times", times);
+    fields.default(TIMES.name, times);
     Some(times)
 }
 
@@ -122,20 +123,20 @@ impl Timing<'_, '_> {
         scope: &Scope,
     ) -> Option<ScheduledFault> {
         let settings = self.given.sound.then_some(&self.given.settings)?;
-        let times = match (settings.integer("times"), settings.duration("every")) {
+        let times = match (settings.integer(TIMES.name), settings.duration(EVERY.name)) {
             (None, Some(_)) => as_often_as_fits(self.fields, &self.given, &when, scope)?,
             (times, _) => times.unwrap_or(1) as u32,
         };
         let scheduled = ScheduledFault {
-            id: settings.integer("id").map_or(position, |id| id as u32),
-            occurrence: settings.integer("occurrence").unwrap_or(0) as u32,
+            id: settings.integer(ID.name).map_or(position, |id| id as u32),
+            occurrence: settings.integer(OCCURRENCE.name).unwrap_or(0) as u32,
             when,
-            lasts_ns: settings.duration("for"),
-            every_ns: settings.duration("every"),
+            lasts_ns: settings.duration(FOR.name),
+            every_ns: settings.duration(EVERY.name),
             times,
-            jitter_ns: settings.duration("jitter").unwrap_or(0),
-            within_ns: settings.duration("within").unwrap_or(2 * SECOND),
-            min_effect: settings.integer("min_effect").unwrap_or(1) as u64,
+            jitter_ns: settings.duration(JITTER.name).unwrap_or(0),
+            within_ns: settings.duration(WITHIN.name).unwrap_or(2 * SECOND),
+            min_effect: settings.integer(MIN_EFFECT.name).unwrap_or(1) as u64,
             fault,
         };
         self.repetition(&scheduled);
@@ -150,7 +151,7 @@ impl Timing<'_, '_> {
         if fault.times > 1 && fault.every_ns.is_none() {
             let title = "`times` needs `every`";
             let label = "set the interval with `every`";
-            self.fields.report(ParseError::new(self.fields.place_of("times"), title, label));
+            self.fields.report(ParseError::new(self.fields.place_of(TIMES.name), title, label));
         }
     }
 
@@ -163,7 +164,7 @@ impl Timing<'_, '_> {
         let Some(length) = fault.lasts_ns else {
             let title = "a fault that lasts until the end of the fault phase cannot repeat";
             let mistake =
-                ParseError::new(self.fields.place_of("every"), title, "would overlap itself");
+                ParseError::new(self.fields.place_of(EVERY.name), title, "would overlap itself");
             return self
                 .fields
                 .report(mistake.help("set the duration of each occurrence with `for`"));
@@ -182,11 +183,11 @@ impl Timing<'_, '_> {
             _ => return,
         };
         let mistake = ParseError::new(
-            self.fields.place_of("every"),
+            self.fields.place_of(EVERY.name),
             title,
             "an occurrence would overlap the next",
         );
-        self.fields.report(mistake.related(self.fields.place_of("for"), "lasts this long"));
+        self.fields.report(mistake.related(self.fields.place_of(FOR.name), "lasts this long"));
     }
 
     /// Every occurrence must start in the fault phase, and ends with it at the latest.
@@ -196,12 +197,14 @@ impl Timing<'_, '_> {
             .saturating_add(at_ns);
         let moved = later.saturating_add(fault.jitter_ns);
         let (key, what) = match faults_ns {
-            end if at_ns >= end => ("at", format!("the fault starts at {}", format(at_ns))),
+            end if at_ns >= end => {
+                (trigger::AT.name, format!("the fault starts at {}", format(at_ns)))
+            }
             end if later >= end => {
-                ("times", format!("the last occurrence starts at {}", format(later)))
+                (TIMES.name, format!("the last occurrence starts at {}", format(later)))
             }
             end if moved >= end => {
-                ("jitter", format!("jitter can shift a start to {}", format(moved)))
+                (JITTER.name, format!("jitter can shift a start to {}", format(moved)))
             }
             _ => return,
         };

@@ -4,47 +4,73 @@ use wrack_history::catalogue::ParameterInfo;
 use wrack_history::{Target, When};
 
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parameters;
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::target;
 use crate::value;
 
+pub(crate) const NTH: ParameterInfo = ParameterInfo::integer(
+    "nth",
+    (1, u32::MAX as i64),
+    1,
+    "Which of these facts triggers the fault. Default: 1.",
+);
+pub(crate) const AFTER: ParameterInfo =
+    ParameterInfo::duration("after", 0, "The delay after the fact. Default: 0s.");
 /// Keys of `on`, beside `fact` and `by`.
-pub(crate) const KEYS: &[ParameterInfo] = &[
-    ParameterInfo::integer(
-        "nth",
-        (1, u32::MAX as i64),
-        1,
-        "Which of these facts triggers the fault, counted from 1.",
-    ),
-    ParameterInfo::duration("after", 0, "The delay after the fact."),
-];
+const KEYS: &[ParameterInfo] = &[NTH, AFTER];
+
+const FACT_FORM: Form = Form::Named {
+    name: "fact",
+    doc: "`role.ROLE`, a fact of the design, or one of every node.",
+    form: &Form::Text,
+};
+
+pub(crate) const FACT: Key = Key::required("fact", FACT_FORM, "The name of the fact.");
+pub(crate) const BY: Key = Key::optional(
+    "by",
+    target::FORM,
+    "The node that reports the fact, by name or role. Default: any node.",
+);
+const TRIGGER_FORM: Form = Form::Named {
+    name: "trigger",
+    doc: "The fact that triggers a fault.",
+    form: &Form::Table(&Table::of(&[FACT, BY]).with_parameters(KEYS)),
+};
+
+pub(crate) const AT: Key =
+    Key::optional("at", form::DURATION, "The start, as a time since the run began.");
+pub(crate) const ON: Key =
+    Key::optional("on", TRIGGER_FORM, "The fact to wait for, instead of a fixed time.");
+pub(crate) const TABLE: Table = Table::of(&[AT, ON]);
 
 /// Reads `at` or `on`; exactly one of them is required.
 pub(crate) fn when(fields: &mut Fields, scope: &Scope) -> Option<When> {
-    match fields.one_of(&["at", "on"])? {
-        ("at", item) => fields.keep("at", value::duration(item)).map(When::At),
-        (_, item) => on_fact(Fields::of(item, fields.path_of("on"), fields.findings), scope),
+    match fields.one_of(&[AT.name, ON.name])? {
+        (key, item) if key == AT.name => fields.keep(AT.name, value::duration(item)).map(When::At),
+        (_, item) => on_fact(Fields::of(item, fields.path_of(ON.name), fields.findings), scope),
     }
 }
 
 fn on_fact(mut fields: Fields, scope: &Scope) -> Option<When> {
-    let fact = fields.look_up("fact", |name, span| scope.fact(&name, span).map(|()| name));
-    let by = fields.get("by").map(|item| by(item, &fields, scope));
+    let fact = fields.look_up(FACT.name, |name, span| scope.fact(&name, span).map(|()| name));
+    let by = fields.get(BY.name).map(|item| by(item, &fields, scope));
     let given = parameters::read(&mut fields, KEYS, scope);
     fields.finish();
     let by = match by {
         Some(by) => Some(by?),
         None => None,
     };
-    let (nth, delay_ns) = (given.integer("nth") as u32, given.duration("after"));
+    let (nth, delay_ns) = (given.integer(NTH.name) as u32, given.duration(AFTER.name));
     given.sound.then_some(When::OnFact { fact: fact?, by, nth, delay_ns })
 }
 
 /// Reads the node that reports the fact: by name, or by role.
 fn by<'a>(item: &'a Item<'a>, fields: &Fields<'a>, scope: &Scope) -> Option<Target> {
-    let target = target::target(item, &fields.path_of("by"), fields.findings, scope)?;
+    let target = target::target(item, &fields.path_of(BY.name), fields.findings, scope)?;
     let is_node = match &target {
         Target::Node(name) => !name.starts_with("client-"),
         other => matches!(other, Target::Role(_)),

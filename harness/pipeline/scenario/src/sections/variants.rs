@@ -8,6 +8,8 @@ use wrack_history::{Settings, SmolStr};
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::objective::ERROR_BUDGET;
 use crate::parameters;
 use crate::parse_error::ParseError;
@@ -23,9 +25,56 @@ const ALWAYS_JUDGED: &str = "ASSERT";
 /// A share of 100%.
 const EVERY_SEED: u32 = 1_000_000;
 
+pub(crate) const CODE: Key = Key::required("code", form::ANOMALY, "Its code.");
+pub(crate) const BECAUSE: Key = Key::required("because", form::WORDS, "Why it follows.");
+const FOLLOW_FORM: Form = Form::Named {
+    name: "follow",
+    doc: "An anomaly that follows from another.",
+    form: &Form::Table(&Table::of(&[CODE, BECAUSE])),
+};
+
+pub(crate) const EXPECT: Key = Key::required(
+    "expect",
+    form::EXPECTED,
+    "`valid`, or the code of the anomaly that must be found.",
+);
+pub(crate) const MISSES: Key = Key::optional(
+    "misses",
+    Form::List(&form::WORDS),
+    "The objectives that must be missed, by name or by metric.",
+);
+pub(crate) const SHARE: Key = Key::optional(
+    "share",
+    form::SHARE,
+    "The minimum share of seeds that must show the expected result. Default: 100%.",
+);
+pub(crate) const FOLLOWS: Key = Key::optional(
+    "follows",
+    Form::List(&FOLLOW_FORM),
+    "Anomalies that follow from the expected one.",
+);
+pub(crate) const PARAMETERS: Key = Key::optional(
+    "parameters",
+    Form::Map(&Form::Any),
+    "Parameters of the design that differ in this variant.",
+);
+const VARIANT_FORM: Form = Form::Named {
+    name: "variant",
+    doc: "The expected result of a variant.",
+    form: &Form::Table(&Table::of(&[EXPECT, MISSES, SHARE, FOLLOWS, PARAMETERS])),
+};
+
+pub(crate) const SECTION: Key = Key::optional(
+    "variants",
+    Form::Map(&VARIANT_FORM),
+    "The expected result of each variant. Default: the design's first variant must be valid.",
+);
+pub(crate) const VARIANT: Key =
+    Key::optional("variant", Form::Text, "The variant to run in the place of `reference`.");
+
 /// Reads the expected results. If there are none, the design's first variant must be valid.
 pub(crate) fn read(root: &mut Fields, base: &Settings, scope: &mut Scope) -> Vec<Expectation> {
-    let mut fields = root.section("variants");
+    let mut fields = root.section(SECTION.name);
     let entries = fields.entries();
     if let ([], Some(first)) = (&entries[..], scope.design.and_then(|d| d.variants.first())) {
         fields.default(&format!("{}.expect", first.name), "valid");
@@ -41,8 +90,8 @@ pub(crate) fn choose(
     all: &mut Vec<Expectation>,
     scope: &Scope,
 ) -> Option<SmolStr> {
-    let name = root.read("variant", value::name)?;
-    root.accept(known(&name, root.place_of("variant"), scope.design?))?;
+    let name = root.parse(VARIANT, value::name)?;
+    root.accept(known(&name, root.place_of(VARIANT.name), scope.design?))?;
     if all.iter().all(|one| one.variant != name) {
         all.push(valid(name.clone()));
     }
@@ -73,8 +122,8 @@ fn variant<'a>(
     let mut fields = Fields::of(item, parent.path_of(name), parent.findings);
     let mut expectation = valid(name.into());
     expectation.parameters = own_parameters(&mut fields, name, base, scope);
-    let expected = fields.need("expect").and_then(|item| {
-        let name = fields.keep("expect", value::name(item))?;
+    let expected = fields.need(EXPECT.name).and_then(|item| {
+        let name = fields.keep(EXPECT.name, value::name(item))?;
         let code = value::guarantee(item, scope.catalogue, ("anomaly", &["valid"]));
         let is_metric = scope.catalogue.metric(&name).is_some() || name == ERROR_BUDGET;
         let code =
@@ -89,10 +138,10 @@ fn variant<'a>(
             read_follows(&mut fields, code, &mut expectation, scope);
         }
         Some((_, span)) => reject_follows(&mut fields, &span),
-        None => drop(fields.get("follows")),
+        None => drop(fields.get(FOLLOWS.name)),
     }
     expectation.share_per_million = read_share(&mut fields, expectation.anomaly.is_some());
-    fields.get("misses");
+    fields.get(MISSES.name);
     fields.finish();
     Some(expectation)
 }
@@ -118,10 +167,10 @@ fn own_parameters(
     scope: &mut Scope,
 ) -> Settings {
     let Some(design) = scope.design else {
-        fields.get("parameters");
+        fields.get(PARAMETERS.name);
         return Settings::default();
     };
-    let mut section = fields.section("parameters");
+    let mut section = fields.section(PARAMETERS.name);
     let given = parameters::read_given(&mut section, design.parameters, scope);
     if scope.nodes.is_some() && !given.spans.is_empty() {
         let mut settings = base.clone();
@@ -185,13 +234,13 @@ fn judge_promised(code: &str, span: Span, scope: &Scope) -> Result<(), ParseErro
 }
 
 fn read_share(fields: &mut Fields, of_anomaly: bool) -> u32 {
-    let Some(item) = fields.get("share") else {
+    let Some(item) = fields.get(SHARE.name) else {
         if of_anomaly {
-            fields.default("share", "100%");
+            fields.default(SHARE.name, "100%");
         }
         return EVERY_SEED;
     };
-    let share = fields.keep("share", value::share(item)).unwrap_or(EVERY_SEED);
+    let share = fields.keep(SHARE.name, value::share(item)).unwrap_or(EVERY_SEED);
     if share == 0 {
         let title = "a share of 0% expects nothing";
         let help = "if no anomaly is expected, write `expect = \"valid\"` and remove `share`";
@@ -201,14 +250,14 @@ fn read_share(fields: &mut Fields, of_anomaly: bool) -> u32 {
 }
 
 fn read_follows(fields: &mut Fields, code: SmolStr, expectation: &mut Expectation, scope: &Scope) {
-    let follows = fields.list("follows");
+    let follows = fields.list(FOLLOWS.name);
     let one = |fields| follow(fields, &code, scope);
     expectation.follows = follows.into_iter().filter_map(one).collect();
     expectation.anomaly = Some(code);
 }
 
 fn follow(mut fields: Fields, expected: &str, scope: &Scope) -> Option<Follow> {
-    let code = fields.need("code").and_then(|item| {
+    let code = fields.need(CODE.name).and_then(|item| {
         let code = fields.accept(value::guarantee(item, scope.catalogue, ("anomaly", &[])))?;
         if code == expected {
             let title = format!("`{code}` is already the expected anomaly");
@@ -216,7 +265,7 @@ fn follow(mut fields: Fields, expected: &str, scope: &Scope) -> Option<Follow> {
         }
         (code != expected).then_some(code)
     });
-    let because = fields.read_required("because", value::words);
+    let because = fields.parse(BECAUSE, value::words);
     fields.finish();
     Some(Follow { code: code?, because: because? })
 }
@@ -224,7 +273,7 @@ fn follow(mut fields: Fields, expected: &str, scope: &Scope) -> Option<Follow> {
 fn reject_follows(fields: &mut Fields, expect: &Span) {
     // An alternative cannot remove the key, but it can empty the list.
     let is_empty = |item: &Item| item.get_ref().as_array().is_some_and(|list| list.is_empty());
-    if let Some(item) = fields.get("follows").filter(|item| !is_empty(item)) {
+    if let Some(item) = fields.get(FOLLOWS.name).filter(|item| !is_empty(item)) {
         let title = "`follows` has no effect if \"valid\" is expected";
         let mistake = ParseError::new(item.span(), title, "only valid for an expected anomaly");
         fields.report(mistake.related(expect.clone(), "set here"));

@@ -7,6 +7,7 @@ use wrack_history::capacity::{QUEUE_LENGTH, UTILISATION};
 use wrack_history::{ScheduledFault, SmolStr, duration};
 
 use super::{BUDGET_SPENT, DRAIN_TIME, THROUGHPUT, TIME_TO_ALERT};
+use crate::sections::slo::selection::{AFTER, CLIENTS, DURING, FUNCTION, REGION, WINDOW};
 
 /// The clients and the time that an SLO measures. The default is the whole run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -46,7 +47,8 @@ pub enum Faults {
 }
 
 /// The keys by which an SLO selects.
-pub(crate) const KEYS: [&str; 6] = ["function", "region", "clients", "during", "after", "window"];
+pub(crate) const KEYS: [&str; 6] =
+    [FUNCTION.name, REGION.name, CLIENTS.name, DURING.name, AFTER.name, WINDOW.name];
 
 /// The keys that have a meaning for this metric.
 pub fn keys_of(metric: &str) -> &'static [&'static str] {
@@ -58,10 +60,10 @@ pub fn keys_of(metric: &str) -> &'static [&'static str] {
         | "staleness"
         | THROUGHPUT
         | "write-success" => &KEYS,
-        BUDGET_SPENT => &["function", "region", "clients", "during", "after"],
-        "failover-time" | "recovery" | TIME_TO_ALERT => &["function", "region", "clients"],
-        "replica-lag" | UTILISATION => &["region", "during", "after", "window"],
-        QUEUE_LENGTH => &["region", "during", "after"],
+        BUDGET_SPENT => &[FUNCTION.name, REGION.name, CLIENTS.name, DURING.name, AFTER.name],
+        "failover-time" | "recovery" | TIME_TO_ALERT => &[FUNCTION.name, REGION.name, CLIENTS.name],
+        "replica-lag" | UTILISATION => &[REGION.name, DURING.name, AFTER.name, WINDOW.name],
+        QUEUE_LENGTH => &[REGION.name, DURING.name, AFTER.name],
         "backlog-age"
         | "cache-hits"
         | "cold-starts"
@@ -79,9 +81,9 @@ pub fn keys_of(metric: &str) -> &'static [&'static str] {
         | "reconciliation"
         | "region-conflicts"
         | "replica-lag-positions"
-        | "stale-hits" => &["during", "after", "window"],
-        "peak-backlog" => &["during", "after"],
-        DRAIN_TIME => &["after"],
+        | "stale-hits" => &[DURING.name, AFTER.name, WINDOW.name],
+        "peak-backlog" => &[DURING.name, AFTER.name],
+        DRAIN_TIME => &[AFTER.name],
         _ => &[],
     }
 }
@@ -145,8 +147,8 @@ impl TimeSpan {
     /// Its key in `[[slo]]`.
     pub fn key(&self) -> &'static str {
         match self {
-            Self::During(_) | Self::Between(_) => "during",
-            Self::After(..) | Self::From(_) => "after",
+            Self::During(_) | Self::Between(_) => DURING.name,
+            Self::After(..) | Self::From(_) => AFTER.name,
         }
     }
 

@@ -9,6 +9,7 @@ use super::{BUILT_IN, System};
 use crate::Scenario;
 use crate::overrides::applied;
 use crate::secret::copies::{SECRETS_FROM, disown_settings, lacks_secrets, omit, original_of};
+use crate::sections::system::{SECTION, container, keys, kinds};
 
 impl Scenario {
     /// Its text as a result stores it: also without the unmarked secrets of its `[system]`.
@@ -53,16 +54,16 @@ impl System {
     fn with_secrets_from(&self, source: &str) -> Option<String> {
         let original = self.secrets_from(source, None)?;
         let mut file = source.parse::<Table>().ok()?;
-        file.get_mut("system")?.as_table_mut()?.insert(SECRETS_FROM.into(), original.into());
+        file.get_mut(SECTION.name)?.as_table_mut()?.insert(SECRETS_FROM.into(), original.into());
         Some(file.to_string())
     }
 
     /// The `source` with a kind for each service, if it names compose files. That is enough to judge a history again.
     fn without_compose(&self) -> Option<String> {
         let mut file = applied(&self.source)?;
-        let section = file.get_mut("system")?.as_table_mut()?;
-        section.remove("compose")?;
-        let described = section.remove("kinds");
+        let section = file.get_mut(SECTION.name)?.as_table_mut()?;
+        section.remove(keys::COMPOSE.name)?;
+        let described = section.remove(kinds::SECTION.name);
         let mut kinds = Table::new();
         for (kind, is_job) in
             self.kinds.iter().map(|it| (it, false)).chain(self.jobs.iter().map(|it| (it, true)))
@@ -70,18 +71,20 @@ impl System {
             let own =
                 described.as_ref().and_then(|kinds| kinds.get(kind.name.as_str())?.as_table());
             let mut table = own.cloned().unwrap_or_default();
-            if kind.container.is_some() && !table.contains_key("build") {
-                table.entry("image").or_insert("that of the service".into());
+            if kind.container.is_some() && !table.contains_key(container::BUILD.name) {
+                table.entry(container::IMAGE.name).or_insert("that of the service".into());
             }
             match is_job {
-                true => _ = table.entry("setup").or_insert("".into()),
+                true => _ = table.entry(kinds::SETUP.name).or_insert("".into()),
                 false if kind.provider.is_some() => {}
-                false => _ = table.insert("nodes".into(), (kind.members.len() as i64).into()),
+                false => {
+                    _ = table.insert(kinds::NODES.name.into(), (kind.members.len() as i64).into())
+                }
             }
-            table.remove("after");
+            table.remove(kinds::AFTER.name);
             kinds.insert(kind.name.to_string(), table.into());
         }
-        section.insert("kinds".into(), kinds.into());
+        section.insert(kinds::SECTION.name.into(), kinds.into());
         Some(file.to_string())
     }
 
@@ -101,11 +104,15 @@ impl System {
         let source = if has_original { omit(source) } else { source.to_owned() };
         let mut file = applied(&disown_settings(&source)).expect("it was read before");
         let is_original = self.path.is_file() && !is_written_by_wrack(&file);
-        file.retain(|key, _| key == "system");
-        let section = file["system"].as_table_mut().expect("it describes this system");
+        file.retain(|key, _| key == SECTION.name);
+        let section = file[SECTION.name].as_table_mut().expect("it describes this system");
         let here = relative.map_or_else(|| self.absolute_here(), |path| path.display().to_string());
         let here = if self.helpers.is_empty() { here } else { BUILT_IN.into() };
-        let texts = [("name", self.name.to_string()), ("time", "virtual".into()), ("here", here)];
+        let texts = [
+            (keys::NAME.name, self.name.to_string()),
+            (keys::TIME.name, "virtual".into()),
+            (keys::HERE.name, here),
+        ];
         section.extend(texts.map(|(key, text)| (key.to_owned(), Value::String(text))));
         let original = path_between(&self.here(), &self.path).or_else(|| resolved(&self.path));
         let original = original.unwrap_or_default().display().to_string();
@@ -117,7 +124,7 @@ impl System {
         }
         if let Some(promises) = &self.promises {
             section.insert(
-                "promises".into(),
+                keys::PROMISES.name.into(),
                 promises.iter().map(|code| code.as_str()).collect::<Vec<_>>().into(),
             );
         }

@@ -12,6 +12,7 @@ use wrack_history::Catalogue;
 use crate::overrides::{Override, applied, overrides_of_system, with_overrides};
 use crate::reader::{File, read_overridden};
 use crate::secret::copies::{lacks_secrets, omit};
+use crate::sections::{heading, system};
 use crate::{Diagnostics, Scenario, sections};
 
 /// The key of a copy of `[system]` that names its original, from `here`.
@@ -24,7 +25,7 @@ pub fn system_file(text: &str) -> Option<String> {
 
 fn reference(text: &str) -> Option<(Range<usize>, String)> {
     let document = DeTable::parse(text).ok()?;
-    let (key, value) = document.get_ref().get_key_value("system")?;
+    let (key, value) = document.get_ref().get_key_value(system::SECTION.name)?;
     Some((key.span().start..value.span().end, value.get_ref().as_str()?.into()))
 }
 
@@ -54,7 +55,7 @@ impl Scenario {
     pub fn original_of_system(&self) -> Option<(PathBuf, Vec<Override>)> {
         let system = self.system()?;
         let file = applied(if system.source.is_empty() { &self.source } else { &system.source })?;
-        let path = match file.get("system")?.get(COPY_OF) {
+        let path = match file.get(system::SECTION.name)?.get(COPY_OF) {
             Some(original) => system.here().join(original.as_str()?),
             None if is_written_by_wrack(&file) => return None,
             None => system.path.clone(),
@@ -68,5 +69,5 @@ impl Scenario {
 
 /// Whether a file comes from `shrink` or `keep`, so that its `[system]` is no original.
 pub(super) fn is_written_by_wrack(file: &toml::Table) -> bool {
-    file.contains_key("revision")
+    file.contains_key(heading::REVISION.name)
 }

@@ -5,65 +5,74 @@ use std::borrow::Cow;
 use wrack_history::duration::format as time;
 use wrack_history::setting::{Setting, Settings, percent};
 
-use super::values::{list, quoted};
+use super::values::{inline, list, quoted};
 use super::{Lines, section};
 use crate::scenario::Scenario;
 use crate::scope::client_number;
 use crate::sections::slo::has_quantile;
+use crate::sections::slo::selection;
+use crate::sections::{alert, slo};
 use crate::slo::selection::{Selection, TimeSpan};
 use crate::slo::{Alerting, Bound, Imported, Objective};
 
 pub(crate) fn objective(objective: &Objective) -> String {
-    let lines = Lines::of("[[slo]]").key("metric", quoted(&objective.metric));
-    let lines = lines.optional("function", objective.function.as_deref().map(quoted));
+    let lines =
+        Lines::array_table(&[slo::SECTION.name]).key(slo::METRIC.name, quoted(&objective.metric));
+    let lines = lines.optional(selection::FUNCTION.name, objective.function.as_deref().map(quoted));
     let lines = selection(lines, &objective.selection);
     let target = objective.budget.map(|budget| quoted(&percent(budget.objective_per_million)));
-    let lines = lines.optional("objective", target);
-    let lines = lines.optional("period", objective.period_days.map(|days| format!("\"{days}d\"")));
+    let lines = lines.optional(slo::OBJECTIVE.name, target);
+    let lines =
+        lines.optional(slo::PERIOD.name, objective.period_days.map(|days| format!("\"{days}d\"")));
     let (key, bound, quantile) = match objective.bound {
-        Bound::AtLeast(share) => ("at_least", quoted(&percent(share)), false),
-        Bound::AtMost(ns) => ("at_most", quoted(&time(ns)), has_quantile(&objective.metric)),
-        Bound::AtMostShare(share) => ("at_most", quoted(&percent(share)), false),
-        Bound::AtMostCount(count) => ("at_most", count.to_string(), false),
-        Bound::AtLeastRate(rate) => ("at_least", format!("\"{rate}/s\""), false),
+        Bound::AtLeast(share) => (slo::AT_LEAST.name, quoted(&percent(share)), false),
+        Bound::AtMost(ns) => {
+            (slo::AT_MOST.name, quoted(&time(ns)), has_quantile(&objective.metric))
+        }
+        Bound::AtMostShare(share) => (slo::AT_MOST.name, quoted(&percent(share)), false),
+        Bound::AtMostCount(count) => (slo::AT_MOST.name, count.to_string(), false),
+        Bound::AtLeastRate(rate) => (slo::AT_LEAST.name, format!("\"{rate}/s\""), false),
     };
     let quantile = quantile.then(|| {
         let share = percent(objective.quantile_per_million);
         quoted(&format!("p{}", share.trim_end_matches('%')))
     });
-    let lines = lines.optional("deadline", objective.deadline_ns.map(|ns| quoted(&time(ns))));
-    let lines = lines.optional("slice", objective.slices.map(|one| quoted(&time(one.length_ns))));
+    let lines =
+        lines.optional(slo::DEADLINE.name, objective.deadline_ns.map(|ns| quoted(&time(ns))));
+    let lines =
+        lines.optional(slo::SLICE.name, objective.slices.map(|one| quoted(&time(one.length_ns))));
     let good = objective.slices.and_then(|slices| slices.good_per_million);
-    let lines = lines.optional("good_slice", good.map(|share| quoted(&percent(share))));
+    let lines = lines.optional(slo::GOOD_SLICE.name, good.map(|share| quoted(&percent(share))));
     let share = objective.share_per_million.map(|share| quoted(&percent(share)));
-    let lines = lines.optional("imported", objective.imported.as_ref().map(imported));
-    lines.optional("quantile", quantile).key(key, bound).optional("share", share).0
+    let lines = lines.optional(slo::IMPORTED.name, objective.imported.as_ref().map(imported));
+    lines.optional(slo::QUANTILE.name, quantile).key(key, bound).optional(slo::SHARE.name, share).0
 }
 
 fn imported(imported: &Imported) -> String {
-    let mut entries = vec![format!("name = {}", quoted(&imported.name))];
+    let mut entries = vec![(slo::NAME.name, quoted(&imported.name))];
     for (key, texts) in [
-        ("selectors", &imported.selectors),
-        ("region_selectors", &imported.region_selectors),
-        ("unsupported_selectors", &imported.unsupported_selectors),
-        ("success_selectors", &imported.success_selectors),
+        (slo::SELECTORS.name, &imported.selectors),
+        (slo::REGION_SELECTORS.name, &imported.region_selectors),
+        (slo::UNSUPPORTED_SELECTORS.name, &imported.unsupported_selectors),
+        (slo::SUCCESS_SELECTORS.name, &imported.success_selectors),
     ] {
         if !texts.is_empty() {
-            entries.push(format!("{key} = {}", list(texts.iter().map(|text| quoted(text)))));
+            entries.push((key, list(texts.iter().map(|text| quoted(text)))));
         }
     }
-    format!("{{ {} }}", entries.join(", "))
+    inline(&entries)
 }
 
 fn selection(lines: Lines, selection: &Selection) -> Lines {
-    let mut lines = lines.optional("region", selection.region.as_deref().map(quoted));
+    let mut lines = lines.optional(selection::REGION.name, selection.region.as_deref().map(quoted));
     if !selection.clients.is_empty() {
-        lines = lines.key("clients", list(selection.clients.iter().map(|name| quoted(name))));
+        lines = lines
+            .key(selection::CLIENTS.name, list(selection.clients.iter().map(|name| quoted(name))));
     }
     if let Some(span) = &selection.span {
         lines = lines.key(span.key(), quoted(&span.to_string()));
     }
-    lines.optional("window", selection.window_ns.map(|ns| quoted(&time(ns))))
+    lines.optional(selection::WINDOW.name, selection.window_ns.map(|ns| quoted(&time(ns))))
 }
 
 /// The scenario without the SLOs that the reader would reject, because shrinking or a swarm has removed what they select.
@@ -91,11 +100,11 @@ pub(super) fn without_dangling(scenario: &Scenario) -> Cow<'_, Scenario> {
 
 pub(super) fn alert(alert: &Alerting) -> String {
     let mut settings = Settings::default()
-        .with("objective", Setting::PerMillion(alert.objective_per_million))
-        .with("baseline_errors", Setting::PerMillion(alert.baseline_errors_per_million))
-        .with("events", Setting::Integer(alert.events_min as i64));
+        .with(alert::OBJECTIVE.name, Setting::PerMillion(alert.objective_per_million))
+        .with(alert::BASELINE_ERRORS.name, Setting::PerMillion(alert.baseline_errors_per_million))
+        .with(alert::EVENTS.name, Setting::Integer(alert.events_min as i64));
     if let Some(days) = alert.period_days {
-        settings = settings.with("period", Setting::Choice(format!("{days}d").into()));
+        settings = settings.with(alert::PERIOD.name, Setting::Choice(format!("{days}d").into()));
     }
-    section("alert", &settings)
+    section(alert::SECTION, &settings)
 }

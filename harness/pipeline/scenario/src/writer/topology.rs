@@ -7,6 +7,7 @@ use wrack_history::{Setting, SmolStr, Target};
 use super::Lines;
 use super::values::{list, quoted, setting, target};
 use crate::scope::client_number;
+use crate::sections::{capacity, region, route};
 use crate::{Route, Scenario};
 
 pub(super) fn sections(scenario: &Scenario) -> Vec<String> {
@@ -24,14 +25,21 @@ fn region(region: &Region, scenario: &Scenario) -> String {
         None => scenario.nodes.contains(name),
     };
     let names = |names: &[SmolStr]| list(names.iter().filter(exists).map(|name| quoted(name)));
-    let lines = Lines::of(&format!("[regions.{}]", quoted(&region.name)));
-    lines.key("nodes", names(&region.nodes)).key("clients", names(&region.clients)).0
+    let lines = Lines::table(&[region::SECTION.name, &quoted(&region.name)]);
+    lines
+        .key(region::NODES.name, names(&region.nodes))
+        .key(region::CLIENTS.name, names(&region.clients))
+        .0
 }
 
 fn route(route: &Route, regions: &Regions) -> String {
     let [between, and] = route.ends.each_ref().map(|one| end(one, regions));
     let latency = setting(&Setting::Delay(route.latency.clone()));
-    Lines::of("[[route]]").key("between", between).key("and", and).key("latency", latency).0
+    Lines::array_table(&[route::SECTION.name])
+        .key(route::BETWEEN.name, between)
+        .key(route::AND.name, and)
+        .key(route::LATENCY.name, latency)
+        .0
 }
 
 fn end(end: &Target, regions: &Regions) -> String {
@@ -47,12 +55,18 @@ fn end(end: &Target, regions: &Regions) -> String {
 fn capacity(nodes: &Target, capacity: &Capacity) -> String {
     let service_time = setting(&Setting::Delay(capacity.service_time.clone()));
     let peer_service_time = setting(&Setting::Delay(capacity.peer_service_time.clone()));
-    Lines::of("[[capacity]]")
-        .optional("target", (*nodes != Target::All).then(|| target(nodes)))
-        .key("service_time", &service_time)
-        .optional("peer_service_time", Some(peer_service_time).filter(|time| *time != service_time))
-        .key("workers", capacity.workers)
-        .optional("queue", capacity.queue)
-        .optional("when_full", capacity.queue.map(|_| quoted(capacity.when_full.name())))
+    Lines::array_table(&[capacity::SECTION.name])
+        .optional(capacity::TARGET.name, (*nodes != Target::All).then(|| target(nodes)))
+        .key(capacity::SERVICE_TIME.name, &service_time)
+        .optional(
+            capacity::PEER_SERVICE_TIME.name,
+            Some(peer_service_time).filter(|time| *time != service_time),
+        )
+        .key(capacity::WORKERS.name, capacity.workers)
+        .optional(capacity::QUEUE.name, capacity.queue)
+        .optional(
+            capacity::WHEN_FULL.name,
+            capacity.queue.map(|_| quoted(capacity.when_full.name())),
+        )
         .0
 }

@@ -5,16 +5,19 @@ use wrack_history::duration::format as time;
 use wrack_history::setting::{Delay, Setting};
 use wrack_history::{Target, Value};
 
+use crate::{delay, target};
+
 pub fn setting(setting: &Setting) -> String {
     match setting {
         Setting::Integer(integer) => integer.to_string(),
         Setting::Flag(flag) => flag.to_string(),
-        Setting::Delay(Delay::Exponential { min_ns, mean_ns }) => {
-            format!("{{ exponential = \"{}\", min = \"{}\" }}", time(*mean_ns), time(*min_ns))
-        }
+        Setting::Delay(Delay::Exponential { min_ns, mean_ns }) => inline(&[
+            (delay::EXPONENTIAL.name, duration(*mean_ns)),
+            (delay::MIN.name, duration(*min_ns)),
+        ]),
         Setting::Delay(Delay::LogNormal { median_ns, sigma_milli }) => {
             let sigma = decimal(u64::from(*sigma_milli));
-            format!("{{ lognormal = \"{}\", sigma = {sigma} }}", time(*median_ns))
+            inline(&[(delay::LOGNORMAL.name, duration(*median_ns)), (delay::SIGMA.name, sigma)])
         }
         Setting::Target(one) => target(one),
         Setting::Value(one) => value(one),
@@ -36,23 +39,33 @@ pub fn value(one: &Value) -> String {
 }
 
 pub fn target(target: &Target) -> String {
-    let some = |group: &str| format!("{{ some = \"{group}\" }}");
+    let some = |group: &str| inline(&[(target::SOME.name, quoted(group))]);
     match target {
         Target::Node(name) => quoted(name),
         Target::Nodes(names) => list(names.iter().map(|name| quoted(name))),
-        Target::Role(role) => format!("{{ role = {} }}", quoted(role)),
-        Target::Random(role) => format!("{{ random = {} }}", quoted(role)),
-        Target::Count(count) => format!("{{ count = {count} }}"),
+        Target::Role(role) => inline(&[(target::ROLE.name, quoted(role))]),
+        Target::Random(role) => inline(&[(target::RANDOM.name, quoted(role))]),
+        Target::Count(count) => inline(&[(target::COUNT.name, count.to_string())]),
         Target::Minority => some("minority"),
         Target::Majority => some("majority"),
         Target::All => some("all"),
         Target::Clients => some("clients"),
-        Target::Source => "{ source = true }".into(),
+        Target::Source => inline(&[(target::SOURCE.name, true.to_string())]),
     }
 }
 
 pub fn list(items: impl Iterator<Item = String>) -> String {
     format!("[{}]", items.collect::<Vec<_>>().join(", "))
+}
+
+/// A table on one line. The values are TOML already.
+pub fn inline(entries: &[(&str, String)]) -> String {
+    let entries = Vec::from_iter(entries.iter().map(|(key, value)| format!("{key} = {value}")));
+    format!("{{ {} }}", entries.join(", "))
+}
+
+pub fn duration(ns: u64) -> String {
+    quoted(&time(ns))
 }
 
 pub fn quoted(text: &str) -> String {

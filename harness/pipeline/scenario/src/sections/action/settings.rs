@@ -9,16 +9,41 @@ use wrack_history::{Fault, Setting, Settings};
 use crate::checks::limit::limits;
 use crate::checks::tolerance::BEYOND_MODEL_HELP;
 use crate::fields::Fields;
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parameters::{self, Given};
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
-use crate::sections::client;
+use crate::sections::{action, capacity, client, design, environment, rate};
 use crate::suggestion::position;
 use crate::value;
 
 /// The keys of `[client]` that a running client can change.
-pub(crate) const OF_CLIENTS: [&str; 6] =
-    ["attempts", "backoff", "backoff_max", "budget", "jitter", "timeout"];
+pub(crate) const OF_CLIENTS: &[ParameterInfo] = &[
+    client::TIMEOUT,
+    client::ATTEMPTS,
+    client::BACKOFF,
+    client::BACKOFF_MAX,
+    client::JITTER,
+    client::BUDGET,
+];
+
+const NEW_RATE: Key =
+    Key::optional(rate::RATE.name, form::RATE, "The new rate of all clients together.");
+const CLIENT: Key = Key::optional(
+    "client",
+    Form::Table(&Table::of_parameters(OF_CLIENTS)),
+    "New settings of the clients.",
+);
+const DESIGN: Key = Key::optional("design", Form::Map(&Form::Any), "New parameters of the design.");
+const WORKLOAD: Key = Key::optional(
+    "workload",
+    Form::Table(&Table::of(&[NEW_RATE])),
+    "New settings of the workload.",
+);
+const NEW_VARIANT: Key =
+    Key::optional(VARIANT, Form::Text, "The variant to restart the nodes with.");
+pub(crate) const TABLE: Table = Table::of(&[CLIENT, DESIGN, WORKLOAD, NEW_VARIANT]);
 
 /// The settings of a file before any action.
 pub(crate) struct Baseline<'a> {
@@ -46,10 +71,10 @@ pub fn is_settable(design: &DesignInfo, parameter: &ParameterInfo) -> bool {
 /// Adds the changes of a `set` action to its parameters, under their dotted keys.
 pub(super) fn read(fields: &mut Fields, own: &mut Given, baseline: &Baseline<'_>, scope: &Scope) {
     let before = fields.findings.count();
-    let client = of_clients_section(fields.section("client"), scope);
-    let design = of_design(fields.section("design"), baseline, scope);
+    let client = of_clients_section(fields.section(CLIENT.name), scope);
+    let design = of_design(fields.section(DESIGN.name), baseline, scope);
     let mut changes = Settings::default();
-    for (section, settings) in [("client", &client), ("design", &design)] {
+    for (section, settings) in [(CLIENT.name, &client), (DESIGN.name, &design)] {
         changes.0.extend(
             settings
                 .0
@@ -57,12 +82,12 @@ pub(super) fn read(fields: &mut Fields, own: &mut Given, baseline: &Baseline<'_>
                 .map(|(key, setting)| (format!("{section}.{key}").into(), setting.clone())),
         );
     }
-    changes.0.extend(rate(fields.section("workload"), baseline).map(|rate| (RATE.into(), rate)));
+    changes.0.extend(rate(fields.section(WORKLOAD.name), baseline).map(|rate| (RATE.into(), rate)));
     changes.0.extend(variant(fields, scope).map(|variant| (VARIANT.into(), variant)));
     for (key, why) in [
-        ("capacity", "cannot be set while nodes run: use the action `add-capacity`"),
-        ("network", "cannot be set by an operator: use the fault `latency`"),
-        ("disk", "cannot be set by an operator: use the fault `slow-disk`"),
+        (capacity::SECTION.name, "cannot be set while nodes run: use the action `add-capacity`"),
+        (environment::NETWORK.name, "cannot be set by an operator: use the fault `latency`"),
+        (environment::DISK.name, "cannot be set by an operator: use the fault `slow-disk`"),
     ] {
         fields.refuse(key, why);
     }
@@ -87,11 +112,10 @@ pub(super) fn read(fields: &mut Fields, own: &mut Given, baseline: &Baseline<'_>
 }
 
 fn of_clients_section(mut fields: Fields, scope: &Scope) -> Settings {
-    let (settable, fixed): (Vec<ParameterInfo>, Vec<_>) =
-        client::KEYS.iter().partition(|info| OF_CLIENTS.contains(&info.name));
-    let given = parameters::read_given(&mut fields, &settable, scope);
-    given.positive(&fields, &["timeout"]);
-    for info in fixed {
+    let given = parameters::read_given(&mut fields, OF_CLIENTS, scope);
+    given.positive(&fields, &[client::TIMEOUT.name]);
+    let is_fixed = |info: &&ParameterInfo| OF_CLIENTS.iter().all(|other| other.name != info.name);
+    for info in client::KEYS.iter().filter(is_fixed) {
         fields.refuse(
             info.name,
             "cannot change during a run, because clients choose it when they start",
@@ -106,7 +130,7 @@ fn of_design(mut fields: Fields, baseline: &Baseline<'_>, scope: &Scope) -> Sett
         return Settings::default();
     };
     fields.refuse(
-        "name",
+        design::NAME.name,
         "cannot change during a run: to compare designs, use `[alternatives.NAME]`",
     );
     let given = parameters::read_given(&mut fields, design.parameters, scope);
@@ -145,11 +169,11 @@ fn of_design(mut fields: Fields, baseline: &Baseline<'_>, scope: &Scope) -> Sett
 }
 
 fn rate(mut fields: Fields, baseline: &Baseline<'_>) -> Option<Setting> {
-    let rate = fields.read("rate", value::rate);
+    let rate = fields.parse(NEW_RATE, value::rate);
     if let Some(why) = baseline.fixed_rate {
-        fields.refuse("rate", &format!("cannot be set by an action, because {why}"));
+        fields.refuse(NEW_RATE.name, &format!("cannot be set by an action, because {why}"));
     }
-    for (key, span, _) in fields.entries().into_iter().filter(|(key, ..)| *key != "rate") {
+    for (key, span, _) in fields.entries().into_iter().filter(|(key, ..)| *key != NEW_RATE.name) {
         let title = format!("`workload.{key}` cannot change during a run");
         fields.report(
             ParseError::new(span, title, "fixed at the start")
@@ -160,7 +184,7 @@ fn rate(mut fields: Fields, baseline: &Baseline<'_>) -> Option<Setting> {
 }
 
 fn variant(fields: &mut Fields, scope: &Scope) -> Option<Setting> {
-    let name = fields.read(VARIANT, value::name)?;
+    let name = fields.parse(NEW_VARIANT, value::name)?;
     let design = scope.design?;
     let known = Vec::from_iter(design.variants.iter().map(|variant| variant.name));
     let what = format!("variant of `{}`", design.name);
@@ -190,7 +214,8 @@ fn check_limits(
     after.client.0.extend(client.0.clone());
     if limits(design).any(|limit| after.are_beyond(&limit) && !before.are_beyond(&limit)) {
         let title = format!("`{}` does not tolerate these settings", design.name);
-        let mistake = ParseError::new(fields.place_of("kind"), title, "beyond its failure model");
+        let mistake =
+            ParseError::new(fields.place_of(action::KIND.name), title, "beyond its failure model");
         let explain = wrack_history::shell::named(&format!(
             "`wrack explain {}` lists its limits",
             design.name

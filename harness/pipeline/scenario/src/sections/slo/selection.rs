@@ -1,14 +1,41 @@
 //! The keys of `[[slo]]` that select clients and time.
 
+use serde_json::json;
 use wrack_history::{ScheduledFault, SmolStr, duration};
 
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
+use crate::sections::slo;
 use crate::slo::DRAIN_TIME;
 use crate::slo::selection::{Faults, KEYS, Selection, TimeSpan, keys_of, measures_requests};
 use crate::suggestion::{quoted, suggest, unknown};
 use crate::value;
+
+pub(crate) const FUNCTION: Key =
+    Key::optional("function", Form::Text, "Measures only the requests of this function.");
+pub(crate) const REGION: Key =
+    Key::optional("region", Form::Text, "Measures only the clients or nodes of this region.");
+pub(crate) const CLIENTS: Key = Key::optional(
+    "clients",
+    Form::NonEmptyList(&Form::Text),
+    "Measures only the requests of these clients.",
+);
+pub(crate) const DURING: Key = Key::optional(
+    "during",
+    Form::Custom(|_| json!({ "type": "string", "examples": ["faults", "10s..20s"] })),
+    "Measures only during these faults or time ranges.",
+);
+pub(crate) const AFTER: Key = Key::optional(
+    "after",
+    Form::Custom(|_| json!({ "type": "string", "examples": ["faults", "partition"] })),
+    "Measures only after these faults, or after this time.",
+);
+pub(crate) const WINDOW: Key =
+    Key::optional("window", form::DURATION, "The SLO must be met in every window of this length.");
+pub(crate) const TABLE: Table = Table::of(&[FUNCTION, REGION, CLIENTS, DURING, AFTER, WINDOW]);
 
 /// The faults that an SLO can refer to.
 pub(crate) struct Schedule<'a> {
@@ -26,13 +53,13 @@ pub(super) fn read(
     if !check_keys(fields, metric) {
         return Selection::default();
     }
-    let during = fields.read("during", |item| {
+    let during = fields.parse(DURING, |item| {
         let expected = "expected a kind of fault, \"faults\", or a range such as \"10s..20s\"";
         let span = TimeSpan::during(value::text(item)?);
         let span = span.map_err(|why| ParseError::new(item.span(), why, expected))?;
         check_span(span, item, scope, schedule)
     });
-    let after = fields.read("after", |item| {
+    let after = fields.parse(AFTER, |item| {
         let expected = "expected a value such as \"partition\", \"partition + 5s\" or \"30s\"";
         let span = TimeSpan::after(value::text(item)?);
         let span = span.map_err(|why| ParseError::new(item.span(), why, expected))?;
@@ -43,10 +70,10 @@ pub(super) fn read(
         check_span(span, item, scope, schedule)
     });
     Selection {
-        region: fields.read("region", |item| region(item, metric, scope)),
-        clients: fields.read("clients", |item| clients(item, scope)).unwrap_or_default(),
+        region: fields.parse(REGION, |item| region(item, metric, scope)),
+        clients: fields.parse(CLIENTS, |item| clients(item, scope)).unwrap_or_default(),
         span: during.or(after),
-        window_ns: fields.read("window", |item| window(item, scope)),
+        window_ns: fields.parse(WINDOW, |item| window(item, scope)),
     }
 }
 
@@ -65,11 +92,11 @@ fn check_keys(fields: &mut Fields, metric: &str) -> bool {
         fields.report(ParseError::new(item.span(), title, "remove it").help(help));
     }
     let exclusive = [
-        ("region", "clients"),
-        ("during", "after"),
-        ("slice", "during"),
-        ("slice", "after"),
-        ("slice", "window"),
+        (REGION.name, CLIENTS.name),
+        (DURING.name, AFTER.name),
+        (slo::SLICE.name, DURING.name),
+        (slo::SLICE.name, AFTER.name),
+        (slo::SLICE.name, WINDOW.name),
     ];
     for (first, second) in exclusive {
         if fields.get(first).is_some() {

@@ -2,13 +2,70 @@
 
 use super::{exclude, filled, texts_of};
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::system::{Build, Container, ImageSource, Mount, Mounted, STOP_SIGNALS};
 use crate::value;
 
-/// The keys that name an image, and then those that need one.
-pub(super) const KEYS: [&str; 7] =
-    ["image", "build", "entrypoint", "user", "stop_signal", "volumes", "tmpfs"];
+const CONTEXT: Key = Key::optional(
+    "context",
+    form::PLAIN_WORDS,
+    "The folder with the files that the builder may copy; {here} if absent.",
+);
+const DOCKERFILE: Key =
+    Key::optional("dockerfile", form::PLAIN_WORDS, "The path of the Dockerfile from that folder.");
+const TARGET: Key = Key::optional("target", form::PLAIN_WORDS, "The stage to build.");
+const ARGS: Key = Key::optional("args", Form::Map(&Form::Text), "The values of `ARG`.");
+const BUILD_FORM: Form = Form::Named {
+    name: "build",
+    doc: "How an image is built.",
+    form: &Form::AnyOf(&[
+        form::PLAIN_WORDS,
+        Form::Table(&Table::of(&[CONTEXT, DOCKERFILE, TARGET, ARGS])),
+    ]),
+};
+
+const ENTRYPOINT: Key = Key::optional(
+    "entrypoint",
+    Form::Text,
+    "The words before the command; those of the image if absent.",
+);
+const USER: Key = Key::optional(
+    "user",
+    form::PLAIN_WORDS,
+    "`USER` or `USER:GROUP` in the image; that of the image if absent.",
+);
+const STOP_SIGNAL: Key = Key::optional(
+    "stop_signal",
+    Form::Choice(STOP_SIGNALS),
+    "The signal that asks a member to end, such as `SIGINT`; that of the image if absent.",
+);
+const VOLUMES: Key = Key::optional(
+    "volumes",
+    Form::List(&form::PLAIN_WORDS),
+    "`PATH` or `NAME:PATH` for a volume, `./FOLDER:PATH` for files of this machine, each with an \
+     optional `:ro`.",
+);
+const TMPFS: Key = Key::optional(
+    "tmpfs",
+    Form::List(&form::PLAIN_WORDS),
+    "Folders of the container that are empty at each start.",
+);
+const NEEDS_IMAGE: Table = Table::of(&[ENTRYPOINT, USER, STOP_SIGNAL, VOLUMES, TMPFS]);
+
+pub(crate) const IMAGE: Key = Key::optional(
+    "image",
+    form::PLAIN_WORDS,
+    "The image with its programs: a name such as `postgres:15`, `oci:FOLDER`, `oci-archive:FILE` \
+     or `docker-archive:FILE`.",
+);
+pub(crate) const BUILD: Key = Key::optional(
+    "build",
+    BUILD_FORM,
+    "In the place of `image`: the folder from which Docker, Podman or Buildah builds it.",
+);
+pub(crate) const TABLE: Table = Table::of(&[IMAGE, BUILD]).including(&[NEEDS_IMAGE]);
 
 /// Reads the keys over those of a service. `None` if the kind has no image.
 pub(super) fn read(
@@ -16,15 +73,15 @@ pub(super) fn read(
     service: Option<&Container>,
     names: &[&str],
 ) -> Option<Container> {
-    let source = match (fields.get("image"), fields.get("build")) {
+    let source = match (fields.get(IMAGE.name), fields.get(BUILD.name)) {
         (Some(item), _) => {
-            exclude(fields, &["build"], item, ("and `image` exclude each other", "the image"));
-            ImageSource::Named(fields.keep("image", value::words(item)).unwrap_or_default())
+            exclude(fields, &[BUILD.name], item, ("and `image` exclude each other", "the image"));
+            ImageSource::Named(fields.keep(IMAGE.name, value::words(item)).unwrap_or_default())
         }
         (None, Some(item)) => ImageSource::Built(build(fields, item)),
         (None, None) if let Some(service) = service => service.source.clone(),
         (None, None) => {
-            for key in &KEYS[2..] {
+            for key in NEEDS_IMAGE.names() {
                 if let Some(item) = fields.get(key) {
                     let title = format!("`{key}` needs an image");
                     fields.report(ParseError::new(item.span(), title, "add `image` or `build`"));
@@ -40,17 +97,16 @@ pub(super) fn read(
     let memory = |text: &str| {
         Mount::place(text).map(|at| Mount { at, of: Mounted::Memory, is_read_only: false })
     };
-    let volumes = fields.read("volumes", |item| mounts(item, Mount::parse));
-    let in_memory = fields.read("tmpfs", |item| mounts(item, memory));
+    let volumes = fields.parse(VOLUMES, |item| mounts(item, Mount::parse));
+    let in_memory = fields.parse(TMPFS, |item| mounts(item, memory));
     let own = Vec::from_iter(volumes.into_iter().chain(in_memory).flatten());
     let mut base = service.cloned().unwrap_or_else(|| Container::of(source.clone()));
     base.mounts.retain(|mount| !own.iter().any(|other| other.at == mount.at));
-    let signal = |item: &Item| Ok(value::choice(item, STOP_SIGNALS)?.into());
     Some(Container {
         source,
-        entrypoint: fields.read("entrypoint", entrypoint).or(base.entrypoint),
-        user: fields.read("user", value::words).or(base.user),
-        stop_signal: fields.read("stop_signal", signal).or(base.stop_signal),
+        entrypoint: fields.parse(ENTRYPOINT, entrypoint).or(base.entrypoint),
+        user: fields.parse(USER, value::words).or(base.user),
+        stop_signal: fields.choice(STOP_SIGNAL).map(Into::into).or(base.stop_signal),
         mounts: [base.mounts, own].concat(),
         ..base
     })
@@ -59,15 +115,15 @@ pub(super) fn read(
 /// A folder, or a table.
 fn build<'a>(outer: &Fields<'a>, item: &'a Item<'a>) -> Build {
     if item.get_ref().is_str() {
-        let context = outer.keep("build", value::words(item)).unwrap_or_default();
+        let context = outer.keep(BUILD.name, value::words(item)).unwrap_or_default();
         return Build { context, ..Build::default() };
     }
-    let mut fields = Fields::of(item, outer.path_of("build"), outer.findings);
+    let mut fields = Fields::of(item, outer.path_of(BUILD.name), outer.findings);
     let build = Build {
-        context: fields.read("context", value::words).unwrap_or(".".into()),
-        dockerfile: fields.read("dockerfile", value::words),
-        target: fields.read("target", value::words),
-        args: texts_of(fields.section("args"), &[]),
+        context: fields.parse(CONTEXT, value::words).unwrap_or(".".into()),
+        dockerfile: fields.parse(DOCKERFILE, value::words),
+        target: fields.parse(TARGET, value::words),
+        args: texts_of(fields.section(ARGS.name), &[]),
     };
     fields.finish();
     build

@@ -2,18 +2,144 @@
 
 use std::sync::LazyLock;
 
+use serde_json::json;
 use wrack_history::SmolStr;
 use wrack_history::event::ExitPolicy;
 
-use super::{KIND_KEYS, NODES, container, exclude, filled, operator, provider, ready, texts_of};
+use super::{
+    DEFAULT_NODES, KIND_KEYS, container, exclude, filled, keys, operator, provider, ready, texts_of,
+};
 use crate::diagnostic::Span;
 use crate::fault_support::Searched;
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::scope::client_number;
 use crate::suggestion::{nearest, position, quoted};
 use crate::system::{Kind, NODES_MAX, Service, Start, UPGRADE, ordered};
 use crate::value;
+
+const EXIT_POLICY_FORM: Form = Form::Named {
+    name: "exit_policy",
+    doc: "What it means if a member exits by itself.",
+    form: &Form::Choice(&["reported", "accepted", "forbidden"]),
+};
+
+static DISK_FAULTS: LazyLock<Vec<&str>> =
+    LazyLock::new(|| Searched::IfTolerated.faults().collect());
+const DISK_FAULT_FORM: Form = Form::Named {
+    name: "disk_fault",
+    doc: "A fault that a search draws only on request.",
+    form: &Form::Custom(|_| json!({ "enum": *DISK_FAULTS })),
+};
+
+/// The value of a variable or the content of a file, which can be empty.
+const CONTENT: Form = Form::AnyOf(&[Form::Text, form::WORDS]);
+const VARIABLES_FORM: Form = Form::Named {
+    name: "variables",
+    doc: "Environment variables, the path of a file with them, or a list of both.",
+    form: &Form::AnyOf(&[
+        Form::Map(&CONTENT),
+        Form::Text,
+        Form::List(&Form::Recursive(variables_form)),
+    ]),
+};
+
+fn variables_form() -> Form {
+    VARIABLES_FORM
+}
+
+pub(crate) const NODES: Key =
+    Key::optional("nodes", Form::Whole(1, NODES_MAX), "The number of members; 3 if absent.");
+pub(crate) const COMMAND: Key = Key::optional(
+    "command",
+    form::PLAIN_WORDS,
+    "The command that starts a member in the foreground. {host}, {address}, {data}, {peers}, \
+     {here} and {each:TEMPLATE:SEPARATOR} are replaced.",
+);
+pub(crate) const RESTART: Key = Key::optional(
+    "restart",
+    form::PLAIN_WORDS,
+    "The command that restarts a member after a crash or an exit; `command` if absent. With `no`, \
+     a member that exits by itself stays down.",
+);
+pub(crate) const EXITS: Key = Key::optional(
+    "exits",
+    EXIT_POLICY_FORM,
+    "What it means if a member exits by itself after a fault: a finding (the default), a part of \
+     its design, or an anomaly.",
+);
+pub(crate) const TOLERATES: Key = Key::optional(
+    "tolerates",
+    Form::List(&DISK_FAULT_FORM),
+    "The faults of disks that a search may draw for these members.",
+);
+pub(crate) const UPGRADE_KEY: Key = Key::optional(
+    UPGRADE,
+    form::PLAIN_WORDS,
+    "The command of another version. The fault `upgrade` restarts members with it, one after the \
+     other.",
+);
+pub(crate) const PORTS: Key = Key::optional(
+    "ports",
+    Form::List(&Form::Whole(1, 65_535)),
+    "The TCP ports of a member. With `--no-isolation`, proxies listen there, so that links can \
+     fail.",
+);
+pub(crate) const ENVIRONMENT: Key = Key::optional(
+    "environment",
+    VARIABLES_FORM,
+    "Environment variables of the members. Those of `[system]` are for all services.",
+);
+pub(crate) const FOLDER: Key = Key::optional(
+    "folder",
+    form::PLAIN_WORDS,
+    "The working folder, from {here}; {data} if absent. That of `[system]` is for all services.",
+);
+pub(crate) const FILES: Key = Key::optional(
+    "files",
+    Form::Map(&CONTENT),
+    "Files that are written before a member starts, by their paths.",
+);
+pub(crate) const TABLE: Table = Table::of(&[
+    NODES,
+    COMMAND,
+    RESTART,
+    EXITS,
+    TOLERATES,
+    UPGRADE_KEY,
+    PORTS,
+    ENVIRONMENT,
+    FOLDER,
+    FILES,
+    ready::READY,
+])
+.including(&[operator::TABLE, container::TABLE]);
+
+pub(crate) const AFTER: Key = Key::optional(
+    "after",
+    form::TEXTS,
+    "The services that must be ready, and the jobs that must have succeeded, before this one \
+     starts.",
+);
+pub(crate) const SETUP: Key = Key::optional(
+    "setup",
+    Form::Text,
+    "In the place of `command`: a job, which runs once during the start. If it is empty, the job \
+     has the command of its image.",
+);
+const NAMED_KIND_FORM: Form = Form::Named {
+    name: "named_kind",
+    doc: "A service among others, or a job.",
+    form: &Form::Table(&Table::of(&[AFTER, SETUP]).including(&[TABLE, provider::TABLE])),
+};
+
+pub(crate) const SECTION: Key = Key::optional(
+    "kinds",
+    Form::Map(&NAMED_KIND_FORM),
+    "Services and jobs, by their names. One with the name of a compose service adds to it.",
+);
 
 /// The kinds of members, and the jobs.
 #[derive(Default)]
@@ -31,7 +157,7 @@ pub(super) fn read(
 ) -> Kinds {
     let shared =
         if given > 0 { Kind::default() } else { surroundings(fields, &Kind::default(), names) };
-    let Some(item) = fields.get("kinds").or(fields.get("compose")) else {
+    let Some(item) = fields.get(SECTION.name).or(fields.get(keys::COMPOSE.name)) else {
         let kind = match given {
             0 => members(fields, shared, names),
             _ => {
@@ -41,8 +167,8 @@ pub(super) fn read(
         return Kinds { of_members: Vec::from_iter(kind), jobs: Vec::new() };
     };
     let why = ("belongs in a service of `[system.kinds]`", "describes all members");
-    exclude(fields, &[&KIND_KEYS[..], &container::KEYS].concat(), item, why);
-    let (mut section, before) = (fields.section("kinds"), fields.findings.count());
+    exclude(fields, &[&KIND_KEYS[..], &container::TABLE.names()].concat(), item, why);
+    let (mut section, before) = (fields.section(SECTION.name), fields.findings.count());
     let mut kinds = named(&mut section, services, &shared, names);
     kinds.find_hosts_of_jobs();
     if section.findings.count() == before {
@@ -73,7 +199,7 @@ fn named(section: &mut Fields, services: &[Service], shared: &Kind, names: &[&st
         let service = services.get(position);
         let base = service.map_or_else(|| shared.clone(), |service| over(service, shared));
         let mut kind = Kind { name: (*name).into(), ..surroundings(&mut fields, &base, names) };
-        let after = fields.read("after", |item| after(item, &known));
+        let after = fields.parse(AFTER, |item| after(item, &known));
         kind.start.after.extend(after.into_iter().flatten());
         kind.start.wait_only_for(&known);
         kinds.add(&mut fields, kind, service.is_some_and(|service| service.is_job), names);
@@ -91,7 +217,15 @@ fn over(Service { kind, .. }: &Service, shared: &Kind) -> Kind {
 /// Errors: a kind beside these services is none of them, and has no program either.
 fn judge_own(name: &str, span: &Span, item: &Item, services: &[&str]) -> Result<(), ParseError> {
     let has = |key: &&str| item.get_ref().get(*key).is_some();
-    let has_program = ["command", "setup", "image", "build", "provides"].iter().any(has);
+    let has_program = [
+        COMMAND.name,
+        SETUP.name,
+        container::IMAGE.name,
+        container::BUILD.name,
+        provider::PROVIDES.name,
+    ]
+    .iter()
+    .any(has);
     if has_program || services.is_empty() || services.contains(&name) {
         return Ok(());
     }
@@ -105,7 +239,7 @@ fn judge_own(name: &str, span: &Span, item: &Item, services: &[&str]) -> Result<
 impl Kinds {
     /// Reads the rest of a kind. One with `setup` in the place of `command` is a job.
     fn add(&mut self, fields: &mut Fields, kind: Kind, is_job: bool, names: &[&str]) {
-        let (provides, setup) = (fields.get("provides"), fields.get("setup"));
+        let (provides, setup) = (fields.get(provider::PROVIDES.name), fields.get(SETUP.name));
         if provides.is_none() && (is_job || setup.is_some()) {
             self.jobs.extend(job(fields, kind, names));
             return;
@@ -165,7 +299,7 @@ impl Kinds {
 
 /// Reads a kind with `setup`, or a service that is a job. An empty command is that of its service or its image.
 fn job(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
-    let setup = fields.get("setup");
+    let setup = fields.get(SETUP.name);
     if let Some(item) = setup {
         let why = (
             "is for members",
@@ -178,7 +312,7 @@ fn job(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
     let container = container::read(fields, kind.container.as_ref(), names);
     let is_own = |item: &&Item| container.is_none() || !matches!(value::text(item), Ok(""));
     let command = match setup.filter(is_own) {
-        Some(item) => fields.keep("setup", filled(item, names))?,
+        Some(item) => fields.keep(SETUP.name, filled(item, names))?,
         None => kind.command,
     };
     Some(Kind { command, container, ..kind })
@@ -187,12 +321,12 @@ fn job(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
 /// Reads `environment` and `folder`, over those of the table around them.
 fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) -> Kind {
     let mut kind = outer.clone();
-    kind.start.folder = fields.read("folder", |item| filled(item, names)).or(kind.start.folder);
-    for item in fields.get("environment").into_iter().flat_map(one_or_more) {
+    kind.start.folder = fields.parse(FOLDER, |item| filled(item, names)).or(kind.start.folder);
+    for item in fields.get(ENVIRONMENT.name).into_iter().flat_map(one_or_more) {
         if item.get_ref().is_str() {
-            kind.start.variables.extend(fields.keep("environment", filled(item, &["here"])));
+            kind.start.variables.extend(fields.keep(ENVIRONMENT.name, filled(item, &["here"])));
         } else {
-            let table = Fields::of(item, fields.path_of("environment"), fields.findings);
+            let table = Fields::of(item, fields.path_of(ENVIRONMENT.name), fields.findings);
             kind.environment.extend(texts_of(table, names));
         }
     }
@@ -203,25 +337,26 @@ fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) -> Kind {
 fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
     let of_member = |item: &Item| filled(item, names);
     let ready = ready::read(fields, Some(&kind), names);
-    let count = fields.read("nodes", |item| value::whole(item, 1, NODES_MAX));
-    let count =
-        count.unwrap_or(if kind.members.is_empty() { NODES } else { kind.members.len() as i64 });
+    let count = fields.whole(NODES);
+    let count = count.unwrap_or(if kind.members.is_empty() {
+        DEFAULT_NODES
+    } else {
+        kind.members.len() as i64
+    });
     let kind = operator::membership(fields, Kind { members: 0..count as usize, ..kind }, names);
     let container = container::read(fields, kind.container.as_ref(), names);
     let command = match container {
-        Some(_) => fields.read("command", of_member).or(Some(kind.command)),
-        None => fields.read_required("command", of_member),
+        Some(_) => fields.parse(COMMAND, of_member).or(Some(kind.command)),
+        None => fields.read_required(COMMAND.name, of_member),
     };
-    let restart = fields.read("restart", |item| restart(item, names));
-    let tolerates = fields.read("tolerates", |item| {
-        static FAULTS: LazyLock<Vec<&str>> =
-            LazyLock::new(|| Searched::IfTolerated.faults().collect());
-        value::list(item, "a list of faults", |item| value::choice(item, &FAULTS))
+    let restart = fields.parse(RESTART, |item| restart(item, names));
+    let tolerates = fields.parse(TOLERATES, |item| {
+        value::list(item, "a list of faults", |item| value::choice(item, &DISK_FAULTS))
     });
-    let exits = fields.read("exits", exit_policy).unwrap_or_default();
-    let upgrade = fields.read(UPGRADE, of_member);
-    let ports = fields.read("ports", ports).unwrap_or_default();
-    let files = kind.files.into_iter().chain(texts_of(fields.section("files"), names)).collect();
+    let exits = fields.parse(EXITS, exit_policy).unwrap_or_default();
+    let upgrade = fields.parse(UPGRADE_KEY, of_member);
+    let ports = fields.parse(PORTS, ports).unwrap_or_default();
+    let files = kind.files.into_iter().chain(texts_of(fields.section(FILES.name), names)).collect();
     Some(Kind {
         command: command?,
         restart: restart.or(kind.restart),
@@ -264,7 +399,7 @@ fn restart(item: &Item, names: &[&str]) -> Result<String, ParseError> {
 }
 
 fn exit_policy(item: &Item) -> Result<ExitPolicy, ParseError> {
-    Ok(match value::choice(item, &["reported", "accepted", "forbidden"])?.as_str() {
+    Ok(match EXITS.choice(item)?.as_str() {
         "accepted" => ExitPolicy::Accepted,
         "forbidden" => ExitPolicy::Forbidden,
         _ => ExitPolicy::Reported,
@@ -272,7 +407,7 @@ fn exit_policy(item: &Item) -> Result<ExitPolicy, ParseError> {
 }
 
 fn ports(item: &Item) -> Result<Vec<u16>, ParseError> {
-    value::list(item, "a list of ports", |item| Ok(value::whole(item, 1, 65_535)? as u16))
+    value::list(item, "a list of ports", |item| Ok(PORTS.whole(item)? as u16))
 }
 
 /// The names of the members of a kind: `n1`, `redis` or `redis-1`.

@@ -6,6 +6,8 @@ use wrack_history::catalogue::{
 
 use super::filled;
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::system::{
     BACKGROUND, JOIN, Join, Kind, LEAVE, NODES_MAX, OPERATION, PEER, ROLLBACK, System, UPGRADE,
@@ -13,14 +15,50 @@ use crate::system::{
 };
 use crate::value;
 
+const SPARES: Key = Key::optional(
+    "spares",
+    Form::Whole(0, NODES_MAX - 1),
+    "The number of further members that do not run until they join; 1 if absent.",
+);
+const BEFORE: Key = Key::optional(
+    "before",
+    form::PLAIN_WORDS,
+    "An idempotent command that announces the member, before it starts with an empty data folder.",
+);
+const COMMAND: Key = Key::optional(
+    "command",
+    form::PLAIN_WORDS,
+    "The command that starts the member; that of its service if absent.",
+);
+const AFTER: Key = Key::optional(
+    "after",
+    form::PLAIN_WORDS,
+    "An idempotent command that completes the join, once the member is ready.",
+);
+const JOIN_FORM: Form = Form::Named {
+    name: "join",
+    doc: "How a member joins the running system. In its commands, {peer} is another member.",
+    form: &Form::Table(&Table::of(&[SPARES, BEFORE, COMMAND, AFTER])),
+};
+
+pub(crate) const JOIN_KEY: Key =
+    Key::optional(JOIN, JOIN_FORM, "How a member joins the running system.");
+pub(crate) const LEAVE_KEY: Key = Key::optional(
+    LEAVE,
+    form::PLAIN_WORDS,
+    "An idempotent command that removes a member from the running system. {peer} is another \
+     member.",
+);
+pub(crate) const TABLE: Table = Table::of(&[JOIN_KEY, LEAVE_KEY]);
+
 /// Adds both keys and the spares to a kind.
 pub(super) fn membership(fields: &mut Fields, kind: Kind, names: &[&str]) -> Kind {
     let names = &[names, &[PEER]].concat();
-    let leave = fields.read(LEAVE, |item| filled(item, names));
-    let Some(item) = fields.get(JOIN) else { return Kind { leave, ..kind } };
-    let join = join(fields.section(JOIN), names);
+    let leave = fields.parse(LEAVE_KEY, |item| filled(item, names));
+    let Some(item) = fields.get(JOIN_KEY.name) else { return Kind { leave, ..kind } };
+    let join = join(fields.section(JOIN_KEY.name), names);
     let count = kind.members.len() + join.spares;
-    if join.spares == 0 && fields.get(LEAVE).is_none() {
+    if join.spares == 0 && fields.get(LEAVE_KEY.name).is_none() {
         let mistake = ParseError::new(item.span(), "no member can ever join", "has no spares");
         fields.report(mistake.help("raise `spares`, or add `leave`"));
     } else if count > NODES_MAX as usize {
@@ -31,8 +69,9 @@ pub(super) fn membership(fields: &mut Fields, kind: Kind, names: &[&str]) -> Kin
 }
 
 fn join(mut fields: Fields, names: &[&str]) -> Join {
-    let spares = fields.read("spares", |item| value::whole(item, 0, NODES_MAX)).unwrap_or(1);
-    let [before, command, after] = ["before", "command", "after"]
+    // One spare too many is reported by the caller, which can name the total.
+    let spares = fields.read(SPARES.name, |item| value::whole(item, 0, NODES_MAX)).unwrap_or(1);
+    let [before, command, after] = [BEFORE.name, COMMAND.name, AFTER.name]
         .map(|key| fields.read(key, |item: &Item| filled(item, names)));
     fields.finish();
     Join { spares: spares as usize, before, command, after }

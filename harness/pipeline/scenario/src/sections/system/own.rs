@@ -3,6 +3,8 @@
 use super::judge_new_name;
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
+use crate::form::Form;
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::suggestion::{nearest, unknown};
 use crate::system::own::{Draw, OwnOperation};
@@ -12,9 +14,22 @@ use crate::value;
 /// Clients treat the functions with these names in ways of their own.
 const RESERVED: [&str; 9] =
     [ACKNOWLEDGE, LEADER, LOGIN, PREPARE, TRANSACTION, "cas", "poll", "read", "receive"];
-const WEIGHT_MAX: i64 = 1_000;
 /// The limit of the values of explicit operations, which a kept run has.
 const VALUE_MAX: i64 = 1_000_000_000_000;
+
+const WEIGHT: Key = Key::optional(
+    "weight",
+    Form::Whole(0, 1_000),
+    "How often an operation of your own is called, compared with an average function of the \
+     workload; 1 if absent.",
+);
+const DRAW: Key = Key::optional(
+    "draw",
+    Form::Map(&Form::Any),
+    "The placeholders of such an operation, each with a range such as `1..5` or a list to draw \
+     from.",
+);
+pub(crate) const TABLE: Table = Table::of(&[WEIGHT, DRAW]);
 
 /// A function that a description names.
 pub(super) struct Named<'a> {
@@ -53,14 +68,14 @@ fn is_slip(one: &str, other: &str) -> bool {
 }
 
 pub(super) fn is_marked(item: &Item) -> bool {
-    ["weight", "draw"].iter().any(|key| item.get_ref().get(key).is_some())
+    [WEIGHT.name, DRAW.name].iter().any(|key| item.get_ref().get(key).is_some())
 }
 
 /// Reads `weight` and `draw`, and adds what is drawn to the placeholders.
 pub(super) fn read<'a>(fields: &mut Fields<'a>, names: &mut Vec<&'a str>) -> OwnOperation {
-    let weight = fields.read("weight", |item| value::whole(item, 0, WEIGHT_MAX));
+    let weight = fields.whole(WEIGHT);
     let mut own = OwnOperation { weight: weight.unwrap_or(1) as u32, draws: Default::default() };
-    let mut section = fields.section("draw");
+    let mut section = fields.section(DRAW.name);
     for (name, span, item) in section.entries() {
         section.keep(name, judge_new_name(name, span, names));
         own.draws.extend(section.keep(name, draw(item)).map(|draw| (name.to_owned(), draw)));

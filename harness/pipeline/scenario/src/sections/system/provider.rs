@@ -1,19 +1,42 @@
 //! Reads a kind that stands in for an outside API: `provides`, `idempotency_key` and `answers`.
 
-use super::{KIND_KEYS, exclude, judge_names};
+use super::{KIND_KEYS, exclude, judge_names, kinds};
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::system::{KeyPlace, Kind, Provider, Start};
 use crate::value;
 
+pub(crate) const PROVIDES: Key = Key::optional(
+    "provides",
+    form::PLAIN_WORDS,
+    "In the place of `command`: the URL of an outside API, such as `https://api.example.com`, \
+     which Wrack mocks.",
+);
+const IDEMPOTENCY_KEY: Key = Key::optional(
+    "idempotency_key",
+    form::PLAIN_WORDS,
+    "Where its calls have their idempotency key: `header.NAME`, `query.NAME` or `body.PATH`; the \
+     usual header fields if absent.",
+);
+const ANSWERS: Key = Key::optional(
+    "answers",
+    Form::Map(&Form::Text),
+    "The bodies of its answers, by requests such as `POST /v1/charges`. {id} is the identifier of \
+     the call.",
+);
+pub(crate) const TABLE: Table = Table::of(&[PROVIDES, IDEMPOTENCY_KEY, ANSWERS]);
+
 /// `item` is the value of `provides`.
 pub(super) fn read(fields: &mut Fields, item: &Item, kind: Kind) -> Option<Kind> {
     let why = ("is for members that run a program", "Wrack itself serves this");
-    exclude(fields, &[&KIND_KEYS[..], &["setup"]].concat(), item, why);
-    let idempotency_key = fields.read("idempotency_key", key_place);
-    let mut provider =
-        fields.keep("provides", server(item)).map(|server| Provider { idempotency_key, ..server });
-    let mut section = fields.section("answers");
+    exclude(fields, &[&KIND_KEYS[..], &[kinds::SETUP.name]].concat(), item, why);
+    let idempotency_key = fields.parse(IDEMPOTENCY_KEY, key_place);
+    let mut provider = fields
+        .keep(PROVIDES.name, server(item))
+        .map(|server| Provider { idempotency_key, ..server });
+    let mut section = fields.section(ANSWERS.name);
     for (pattern, span, item) in section.entries() {
         let is_word = |word: &str| word.starts_with(['/', '*']) || word == word.to_uppercase();
         if !pattern.split_whitespace().all(is_word) || pattern.contains('?') {

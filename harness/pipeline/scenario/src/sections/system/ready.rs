@@ -2,13 +2,18 @@
 
 use super::filled;
 use crate::fields::{Fields, Item};
+use crate::form;
+use crate::key::Key;
 use crate::parse_error::ParseError;
 use crate::suggestion::position;
 use crate::system::{Kind, PROTOCOLS, UrlParts};
 
+pub(crate) const READY: Key =
+    Key::optional("ready", form::PLAIN_WORDS, "A URL that a member serves as soon as it is ready.");
+
 /// `kind` is absent for members that already run.
 pub(super) fn read(fields: &mut Fields, kind: Option<&Kind>, names: &[&str]) -> Option<String> {
-    fields.read("ready", |item: &Item| {
+    fields.parse(READY, |item: &Item| {
         let url = filled(item, names)?;
         let wrong = |label| {
             let help =

@@ -7,8 +7,10 @@ use wrack_history::catalogue::Catalogue;
 
 use super::kinds::one_or_more;
 use super::own::{self, Named};
-use super::{call, filled, watch};
+use super::{call, filled, test_suite, watch};
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::suggestion::{position, unknown};
 use crate::system::own::OwnOperation;
@@ -21,22 +23,121 @@ use crate::value;
 
 /// Placeholders that every operation has.
 pub(super) const OF_OPERATIONS: [&str; 3] = ["key", "value", "id"];
-/// Keys of `[system.client]` that are not functions.
+/// Keys of `[system.client]` that are not functions, in the order in which messages list them.
 const CLIENT_KEYS: &[&str] = &[
-    "url",
-    "command",
-    "functions",
-    "timeout",
-    "refused",
-    "to",
-    "headers",
-    "certificates",
-    "ok",
-    "idempotent",
-    "isolation",
-    "largest_value",
+    call::URL.name,
+    COMMAND.name,
+    FUNCTIONS.name,
+    TIMEOUT.name,
+    REFUSED.name,
+    TO.name,
+    call::HEADERS.name,
+    call::CERTIFICATES.name,
+    call::OK.name,
+    IDEMPOTENT.name,
+    ISOLATION.name,
+    LARGEST_VALUE.name,
 ];
-const MICRO_OPERATIONS: [&str; 3] = ["append", "read", "write"];
+const MICRO_OPERATIONS: [&str; 3] = [APPEND.name, READ.name, WRITE.name];
+
+const ISOLATION_FORM: Form = Form::Named {
+    name: "isolation",
+    doc: "An isolation level of SQL.",
+    form: &Form::Choice(&ISOLATIONS),
+};
+
+const IDEMPOTENT: Key = Key::optional(
+    "idempotent",
+    Form::Flag,
+    "Whether the system executes an operation once, however often its request arrives. Only then \
+     are changes repeated.",
+);
+const ISOLATION: Key = Key::optional(
+    "isolation",
+    ISOLATION_FORM,
+    "The isolation level of SQL. With `none`, each step commits by itself.",
+);
+/// How operations are sent. A function inherits these keys from the client.
+const MANNER: Table = Table::of(&[IDEMPOTENT, ISOLATION]);
+
+const STEPS: Key =
+    Key::optional("steps", Form::List(&call::STEP_FORM), "Several requests, in their order.");
+const READ: Key =
+    Key::optional("read", Form::Recursive(call_form), "Only in `txn`: the requests of a read.");
+const WRITE: Key =
+    Key::optional("write", Form::Recursive(call_form), "Only in `txn`: the requests of a write.");
+const APPEND: Key = Key::optional(
+    "append",
+    Form::Recursive(call_form),
+    "Only in `txn`: the requests of an append.",
+);
+const CALL_FORM: Form = Form::Named {
+    name: "call",
+    doc: "The request of a function, or its steps.",
+    form: &Form::Table(&Table::of(&[STEPS, READ, WRITE, APPEND]).including(&[
+        call::STEP,
+        MANNER,
+        own::TABLE,
+    ])),
+};
+
+fn call_form() -> Form {
+    CALL_FORM
+}
+
+const WATCH_OR_CALL_FORM: Form = Form::Named {
+    name: "watch_or_call",
+    doc: "A stream, or an operation of your own with this name.",
+    form: &Form::AnyOf(&[watch::WATCH_FORM, CALL_FORM]),
+};
+
+const TO: Key = Key::optional(
+    "to",
+    form::TEXTS,
+    "The services to which clients send requests; all members if absent.",
+);
+const COMMAND: Key = Key::optional(
+    "command",
+    form::PLAIN_WORDS,
+    "A program that reads operations and writes results, each as a line of JSON.",
+);
+const FUNCTIONS: Key = Key::optional(
+    "functions",
+    Form::List(&form::PLAIN_WORDS),
+    "The functions that this program supports; read, write and cas if absent.",
+);
+const TIMEOUT: Key = Key::optional(
+    "timeout",
+    form::DURATION,
+    "The timeout of an operation; the scenario's timeout if absent.",
+);
+const REFUSED: Key = Key::optional(
+    "refused",
+    Form::List(&call::CODE_FORM),
+    "Statuses and error codes that guarantee that a request had no effect and will have none.",
+);
+const LARGEST_VALUE: Key = Key::optional(
+    "largest_value",
+    form::PLAIN_WORDS,
+    "Values are texts of up to this size, such as `1MB`; small numbers if absent.",
+);
+const WATCH_KEY: Key = Key::optional(WATCH, WATCH_OR_CALL_FORM, "A stream that reports changes.");
+const TABLE: Table =
+    Table::of(&[TO, COMMAND, FUNCTIONS, TIMEOUT, REFUSED, LARGEST_VALUE, WATCH_KEY])
+        .including(&[call::SERVER, MANNER])
+        .with_others(&CALL_FORM);
+const SYSTEM_CLIENT_FORM: Form = Form::Named {
+    name: "system_client",
+    doc: "How clients send operations: `url` with a request for each function, or `command`.",
+    form: &Form::Table(&TABLE),
+};
+
+pub(crate) const SECTION: Key = Key::optional(
+    "client",
+    SYSTEM_CLIENT_FORM,
+    "How clients send operations; systems with `tests`, and programs that speak Maelstrom's \
+     protocol, can omit it.",
+);
 
 /// Reads `[system.client]`. Also returns what queries without a URL of their own inherit from it.
 pub(super) fn client(
@@ -47,29 +148,29 @@ pub(super) fn client(
 ) -> Option<(Access, Call)> {
     let programs = kinds.iter().filter(|kind| kind.provider.is_none());
     let all = Vec::from_iter(programs.flat_map(|kind| kind.members.clone()));
-    if fields.get("client").is_none() && fields.get("tests").is_some() {
+    if fields.get(SECTION.name).is_none() && fields.get(test_suite::SECTION.name).is_some() {
         let by = Carrier::Requests { procedures: BTreeMap::new(), refused: Vec::new() };
         let to = if all.is_empty() { vec![0] } else { all };
         return Some((Access { to, by, ..Access::default() }, Call::default()));
     }
-    let mut client = fields.required_section("client");
-    let timeout_ns = client.read("timeout", value::duration);
-    let to = client.read("to", |item| members(item, kinds));
+    let mut client = fields.required_section(SECTION.name);
+    let timeout_ns = client.parse(TIMEOUT, value::duration);
+    let to = client.parse(TO, |item| members(item, kinds));
     let to = to.or((!all.is_empty()).then_some(all));
-    let is_idempotent = client.read("idempotent", value::flag).unwrap_or(false);
-    let largest_value = client.read("largest_value", value::value_size);
+    let is_idempotent = client.parse(IDEMPOTENT, value::flag).unwrap_or(false);
+    let largest_value = client.parse(LARGEST_VALUE, value::value_size);
     let mut reader = Reader::default();
-    let by = match client.get("command") {
+    let by = match client.get(COMMAND.name) {
         Some(item) => {
-            client.one_of(&["url", "command"])?;
-            let command = client.keep("command", filled(item, names))?;
+            client.one_of(&[call::URL.name, COMMAND.name])?;
+            let command = client.keep(COMMAND.name, filled(item, names))?;
             Carrier::Command { command, functions: reader.of_program(&mut client, catalogue) }
         }
         None => {
-            let refused = client.read("refused", call::codes).unwrap_or_default();
+            let refused = client.parse(REFUSED, call::codes).unwrap_or_default();
             reader.read(&mut client, names, catalogue);
             if reader.procedures.is_empty() {
-                client.one_of(&["url", "command"])?;
+                client.one_of(&[call::URL.name, COMMAND.name])?;
             }
             Carrier::Requests { procedures: reader.procedures, refused }
         }
@@ -127,7 +228,7 @@ impl Reader {
     /// Reads the functions of a client program. An own operation can have a table with `weight` and `draw`.
     fn of_program(&mut self, client: &mut Fields, catalogue: &Catalogue) -> Vec<SmolStr> {
         let known = [&known_functions(catalogue)[..], &[ACKNOWLEDGE, LEADER, PREPARE]].concat();
-        let mut functions = client.read("functions", |item| {
+        let mut functions = client.parse(FUNCTIONS, |item| {
             value::list(item, "a list of functions", |item| Ok((value::name(item)?, item.span())))
         });
         let usual = || ["cas", "read", "write"].map(|name| (name.into(), 0..0)).into();
@@ -154,7 +255,7 @@ impl Reader {
         let of_receive = client.get("receive").map(kept_in).unwrap_or_default();
         let common = [names, &OF_OPERATIONS, &of_login].concat();
         self.base = call::inherited(client, &Call::default(), &common);
-        self.isolation = client.read("isolation", |item| value::choice(item, &ISOLATIONS));
+        self.isolation = client.choice(ISOLATION);
         let known =
             [CLIENT_KEYS, &known_functions(catalogue), &[ACKNOWLEDGE, LOGIN, PREPARE]].concat();
         let entries = client.entries();
@@ -197,15 +298,19 @@ impl Reader {
     }
 
     fn function(&mut self, name: &str, fields: &mut Fields, outer: &Call, names: &[&str]) {
-        let is_idempotent = fields.read("idempotent", value::flag);
+        let is_idempotent = fields.parse(IDEMPOTENT, value::flag);
         self.idempotent.extend(is_idempotent.map(|is_idempotent| (name.into(), is_idempotent)));
-        let isolation = fields.read("isolation", |item| value::choice(item, &ISOLATIONS));
+        let isolation = fields.choice(ISOLATION);
         let isolation = isolation.or_else(|| self.isolation.clone());
         let mut add = |name: &str, fields: &mut Fields, outer: &Call| {
             let parts = if self.own.contains_key(name) { &[] } else { parts(name) };
             let steps = steps(fields, outer, &[names, parts].concat());
             if name != "read" && steps.iter().any(|call| call.next_page.is_some()) {
-                let key = if fields.get("steps").is_some() { "steps" } else { "next_page" };
+                let key = if fields.get(STEPS.name).is_some() {
+                    STEPS.name
+                } else {
+                    call::NEXT_PAGE.name
+                };
                 let place = fields.place_of(key);
                 let mistake =
                     ParseError::new(place, "only `read` can have `next_page`", "remove it");
@@ -232,7 +337,7 @@ impl Reader {
 fn steps(fields: &mut Fields, outer: &Call, names: &[&str]) -> Vec<Call> {
     let mut names = names.to_vec();
     let base = call::inherited(fields, outer, &names);
-    let Some(item) = fields.get("steps") else {
+    let Some(item) = fields.get(STEPS.name) else {
         return call::step(fields, base, &names).into_iter().collect();
     };
     let tables = item.get_ref().as_array().map_or(&[][..], |tables| tables);
@@ -244,7 +349,7 @@ fn steps(fields: &mut Fields, outer: &Call, names: &[&str]) -> Vec<Call> {
         ));
     }
     let mut calls = Vec::new();
-    for (mut step, table) in fields.list("steps").into_iter().zip(tables) {
+    for (mut step, table) in fields.list(STEPS.name).into_iter().zip(tables) {
         let base = call::inherited(&mut step, &base, &names);
         calls.extend(call::step(&mut step, base, &names));
         names.extend(kept_in(table));
@@ -256,8 +361,8 @@ fn steps(fields: &mut Fields, outer: &Call, names: &[&str]) -> Vec<Call> {
 /// The placeholders that a request, or its steps, keep.
 fn kept_in<'a>(item: &'a Item<'a>) -> Vec<&'a str> {
     let of = |key: &str| item.get_ref().get(key).map(|item| item.get_ref());
-    let own = of("keep").and_then(|keep| keep.as_table()).into_iter().flatten();
-    let steps = of("steps").and_then(|steps| steps.as_array()).into_iter().flatten();
+    let own = of(call::KEEP.name).and_then(|keep| keep.as_table()).into_iter().flatten();
+    let steps = of(STEPS.name).and_then(|steps| steps.as_array()).into_iter().flatten();
     own.map(|(name, _)| name.get_ref().as_ref()).chain(steps.flat_map(kept_in)).collect()
 }
 

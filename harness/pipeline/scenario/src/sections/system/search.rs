@@ -5,10 +5,42 @@ use wrack_history::catalogue::{Catalogue, Lasting, ParameterKind};
 
 use crate::fault_support::Searched;
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::suggestion::{position, unknown};
 use crate::system::{SearchLimits, System};
 use crate::value;
+
+const FAULTS: Key = Key::optional(
+    "faults",
+    Form::List(&form::PLAIN_WORDS),
+    "The kinds of faults that it draws; all if absent.",
+);
+const WITHOUT: Key = Key::optional(
+    "without",
+    Form::List(&form::PLAIN_WORDS),
+    "The kinds of faults that it leaves out.",
+);
+const SPARE: Key = Key::optional(
+    "spare",
+    Form::List(&form::PLAIN_WORDS),
+    "Members, or services, at which it aims no fault.",
+);
+const BOUNDS: Key = Key::optional(
+    "bounds",
+    Form::Map(&form::DURATION),
+    "By kind of fault, its longest duration or its largest size. By guarantee, the bound that it \
+     must keep.",
+);
+const SEARCH_FORM: Form = Form::Named {
+    name: "search",
+    doc: "Narrows what a search draws.",
+    form: &Form::Table(&Table::of(&[FAULTS, WITHOUT, SPARE, BOUNDS])),
+};
+
+pub(crate) const SECTION: Key =
+    Key::optional("search", SEARCH_FORM, "Narrows what a search draws.");
 
 pub(super) fn read(mut fields: Fields, system: &System, catalogue: &Catalogue) -> SearchLimits {
     let own = system.own_faults();
@@ -18,17 +50,17 @@ pub(super) fn read(mut fields: Fields, system: &System, catalogue: &Catalogue) -
         let name = value::name(item)?;
         position("fault", &name, item.span(), &known).map(|_| name)
     };
-    let without = fields.read("without", |item| value::list(item, "a list of faults", kind));
+    let without = fields.parse(WITHOUT, |item| value::list(item, "a list of faults", kind));
     let without = without.unwrap_or_default();
     let drawn_kind = |item: &Item| kind(item).and_then(|name| drawn(name, item, system, &without));
     let mut limits = SearchLimits {
-        faults: fields.read("faults", |item| value::list(item, "a list of faults", drawn_kind)),
+        faults: fields.parse(FAULTS, |item| value::list(item, "a list of faults", drawn_kind)),
         without,
-        spared: fields.read("spare", |item| members(item, system)).into_iter().flatten().collect(),
+        spared: fields.parse(SPARE, |item| members(item, system)).into_iter().flatten().collect(),
         ..SearchLimits::default()
     };
     known.retain(|name| catalogue.fault(name).is_none_or(|info| info.lasts == Lasting::For));
-    bounds(fields.section("bounds"), &known, catalogue, &mut limits);
+    bounds(fields.section(BOUNDS.name), &known, catalogue, &mut limits);
     fields.finish();
     limits
 }

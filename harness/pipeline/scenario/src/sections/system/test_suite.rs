@@ -5,26 +5,62 @@ use wrack_history::run::TEST_RUNNER;
 
 use super::{filled, texts_of};
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::system::{DuringFaults, JUNIT, TestSuite};
 use crate::value;
 
+const DURING_FAULTS_FORM: Form = Form::Named {
+    name: "during_faults",
+    doc: "What the tests do while faults are active.",
+    form: &Form::Choice(DuringFaults::NAMES),
+};
+
+const COMMAND: Key = Key::required(
+    "command",
+    form::PLAIN_WORDS,
+    "Runs all tests once. `{junit}` is the file from which Wrack reads a JUnit report.",
+);
+const ENVIRONMENT: Key =
+    Key::optional("environment", Form::Map(&Form::Text), "Its environment variables.");
+const FOLDER: Key =
+    Key::optional("folder", form::PLAIN_WORDS, "Its working folder; `{here}` if absent.");
+const DURING_FAULTS: Key = Key::optional(
+    "during_faults",
+    DURING_FAULTS_FORM,
+    "What the tests do while faults are active; `auto` if absent. They must always pass after the \
+     faults.",
+);
+const TIMEOUT: Key =
+    Key::optional("timeout", form::DURATION, "The time limit of one run of the command.");
+const TESTS_FORM: Form = Form::Named {
+    name: "tests",
+    doc: "A test or load command. It runs on a host of its own, which no fault affects.",
+    form: &Form::Table(&Table::of(&[COMMAND, ENVIRONMENT, FOLDER, DURING_FAULTS, TIMEOUT])),
+};
+
+pub(crate) const SECTION: Key = Key::optional(
+    "tests",
+    TESTS_FORM,
+    "An existing test suite, which provides the load and must pass.",
+);
+
 pub(super) fn read(fields: &mut Fields, members: &[SmolStr], names: &[&str]) -> Option<TestSuite> {
-    let item = fields.get("tests")?;
+    let item = fields.get(SECTION.name)?;
     if members.iter().any(|name| name == TEST_RUNNER) {
         let title = format!("the host of the tests is named `{TEST_RUNNER}`, and so is a member");
         fields.report(ParseError::new(item.span(), title, "rename that service"));
     }
-    let mut tests = Fields::of(item, fields.path_of("tests"), fields.findings);
+    let mut tests = Fields::of(item, fields.path_of(SECTION.name), fields.findings);
     let names = &[names, &[JUNIT]].concat();
-    let command = tests.read_required("command", |item| command(item, names));
-    let environment = texts_of(tests.section("environment"), names);
-    let folder = tests.read("folder", |item| filled(item, names));
-    let during_faults =
-        tests.read("during_faults", |item| value::choice(item, DuringFaults::NAMES));
-    let timeout_ns = tests.read("timeout", value::duration);
+    let command = tests.parse(COMMAND, |item| command(item, names));
+    let environment = texts_of(tests.section(ENVIRONMENT.name), names);
+    let folder = tests.parse(FOLDER, |item| filled(item, names));
+    let during_faults = tests.choice(DURING_FAULTS);
+    let timeout_ns = tests.parse(TIMEOUT, value::duration);
     if timeout_ns == Some(0) {
-        tests.refuse("timeout", "must be above zero");
+        tests.refuse(TIMEOUT.name, "must be above zero");
     }
     tests.finish();
     let during_faults = during_faults.as_deref().map(DuringFaults::from_name).unwrap_or_default();

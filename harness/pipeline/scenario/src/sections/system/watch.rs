@@ -7,24 +7,75 @@ use wrack_history::{SmolStr, Value};
 
 use super::call;
 use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
+use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::system::watch::{NEXT_POSITION, POSITION, Pattern, RESUME, WATCH, Watch};
 use crate::system::{Access, Call, Procedure, protocol};
 use crate::value;
 
-/// The keys that no own operation has.
-const KEYS: [&str; 9] =
-    ["delivery", "order", "events", "key", "deleted", "ready", "position", "resume", "compacted"];
+const DELIVERY: Key = Key::required(
+    "delivery",
+    Form::Choice(&["exactly-once", "at-least-once", "at-most-once", "latest"]),
+    "How often each change arrives.",
+);
+const ORDER: Key = Key::optional(
+    "order",
+    Form::Choice(&["key", "client", "none"]),
+    "Which changes of a key arrive in their order; `key` if absent.",
+);
+const EVENTS: Key = Key::optional(
+    "events",
+    form::PLAIN_WORDS,
+    "The path of the list of events in a message; the message is one event if absent.",
+);
+const KEY: Key = Key::optional("key", form::PLAIN_WORDS, "The path of the key in an event.");
+const POSITION_KEY: Key = Key::optional(
+    "position",
+    form::PLAIN_WORDS,
+    "The path of the revision, offset or token of an event.",
+);
+const RESUME_KEY: Key = Key::optional(
+    "resume",
+    Form::Any,
+    "The `request`, `command`, `headers` or `body` that continues after `{position}`; `true` for \
+     a client program.",
+);
+const DELETED: Key = Key::optional(
+    "deleted",
+    Form::Any,
+    "The pattern of an event that reports a delete; `false` if there are none.",
+);
+const READY: Key = Key::optional(
+    "ready",
+    Form::Any,
+    "The pattern of a message after which the stream reports every change.",
+);
+const COMPACTED: Key = Key::optional(
+    "compacted",
+    Form::Any,
+    "The status or the pattern for a position that is no longer available.",
+);
+const TABLE: Table =
+    Table::of(&[DELIVERY, ORDER, EVENTS, KEY, POSITION_KEY, RESUME_KEY, DELETED, READY, COMPACTED])
+        .including(&[call::QUERY]);
 
-/// Whether a table with the name `watch` describes a stream.
+pub(crate) const WATCH_FORM: Form = Form::Named {
+    name: "watch",
+    doc: "A stream that reports changes. A pattern is a path that must have a value, or a table of \
+     paths with their values.",
+    form: &Form::Table(&TABLE),
+};
+
+/// Whether a table with the name `watch` describes a stream. No own operation has these keys.
 pub(super) fn is_stream(item: &Item) -> bool {
-    KEYS.iter().any(|key| item.get_ref().get(key).is_some())
+    TABLE.keys.iter().any(|key| item.get_ref().get(key.name).is_some())
 }
 
 /// Reads the table of a client program, whose messages have a fixed form.
 pub(super) fn of_program(mut fields: Fields) -> Option<Watch> {
-    let has_deletes = fields.read("deleted", value::flag).unwrap_or(true);
-    let resumes = fields.read("resume", value::flag).unwrap_or(false);
+    let has_deletes = fields.parse(DELETED, value::flag).unwrap_or(true);
+    let resumes = fields.parse(RESUME_KEY, value::flag).unwrap_or(false);
     let promise = promise(&mut fields, has_deletes);
     fields.finish();
     let [deleted, ready, compacted] =
@@ -50,18 +101,19 @@ pub(super) fn of_requests(
 ) -> Option<Watch> {
     let base = call::inherited(&mut fields, outer, names);
     let open = call::query(&mut fields, base, names);
-    let resume = fields.get("resume").and_then(|_| resume(&mut fields, open.as_ref()?, names));
+    let resume =
+        fields.get(RESUME_KEY.name).and_then(|_| resume(&mut fields, open.as_ref()?, names));
     let [events, key, position] =
-        ["events", "key", "position"].map(|key| fields.read(key, value::words));
-    match (&position, fields.get("resume")) {
-        (Some(_), None) => fields.report_missing("resume"),
-        (None, Some(_)) => fields.report_missing("position"),
+        [EVENTS.name, KEY.name, POSITION_KEY.name].map(|key| fields.read(key, value::words));
+    match (&position, fields.get(RESUME_KEY.name)) {
+        (Some(_), None) => fields.report_missing(RESUME_KEY.name),
+        (None, Some(_)) => fields.report_missing(POSITION_KEY.name),
         _ => {}
     }
-    let deleted = fields.get("deleted").filter(|item| item.get_ref().as_bool() != Some(false));
-    let deleted = deleted.and_then(|item| fields.keep("deleted", pattern(item)));
-    let ready = fields.read("ready", pattern);
-    let compacted = fields.read("compacted", |item| match item.get_ref().is_integer() {
+    let deleted = fields.get(DELETED.name).filter(|item| item.get_ref().as_bool() != Some(false));
+    let deleted = deleted.and_then(|item| fields.keep(DELETED.name, pattern(item)));
+    let ready = fields.parse(READY, pattern);
+    let compacted = fields.parse(COMPACTED, |item| match item.get_ref().is_integer() {
         true => Ok(Pattern::Status(value::whole(item, 100, 599)?.to_string().into())),
         false => pattern(item),
     });
@@ -79,13 +131,13 @@ pub(super) fn of_requests(
 
 fn judge_request(fields: &Fields, call: &Call) {
     if !call.is_program && !protocol(&call.url).starts_with("http") {
-        let place = fields.place_of("request");
+        let place = fields.place_of(call::REQUEST.name);
         let mistake =
             ParseError::new(place, "the request of a watch needs HTTP", "another protocol");
         fields.report(mistake.help("write a `command` that prints a line for each event"));
     }
     if call.value.len() > 1 {
-        let place = fields.place_of("value");
+        let place = fields.place_of(call::VALUE.name);
         fields.report(ParseError::new(place, "expected one path", "an event has one value"));
     }
 }
@@ -93,12 +145,12 @@ fn judge_request(fields: &Fields, call: &Call) {
 /// The request that continues a stream: the first one, with the keys of `resume` in the place of its own.
 fn resume(watch: &mut Fields, open: &Call, names: &[&str]) -> Option<Call> {
     let (mut fields, names) =
-        (watch.section("resume"), &[names, &[POSITION, NEXT_POSITION]].concat());
+        (watch.section(RESUME_KEY.name), &[names, &[POSITION, NEXT_POSITION]].concat());
     let base = call::inherited(&mut fields, open, names);
-    let call = match fields.get("request").or(fields.get("command")) {
+    let call = match fields.get(call::REQUEST.name).or(fields.get(call::COMMAND.name)) {
         Some(_) => call::query(&mut fields, base, names),
         None => {
-            let body = fields.read("body", |item| call::sent(item, names));
+            let body = fields.parse(call::BODY, |item| call::sent(item, names));
             Some(Call { request: open.request.clone(), is_program: open.is_program, body, ..base })
         }
     };
@@ -106,27 +158,25 @@ fn resume(watch: &mut Fields, open: &Call, names: &[&str]) -> Option<Call> {
     if fields.is_sound() && call.as_ref().is_some_and(lacks_position) {
         let (title, label) =
             ("`resume` names no position", "use `{position}` or `{next_position}`");
-        fields.report(ParseError::new(watch.place_of("resume"), title, label));
+        fields.report(ParseError::new(watch.place_of(RESUME_KEY.name), title, label));
     }
     fields.finish();
     call.map(|call| Call { body: call.body.clone().or_else(|| open.body.clone()), ..call })
 }
 
 fn promise(fields: &mut Fields, has_deletes: bool) -> Option<WatchPromise> {
-    const DELIVERIES: [&str; 4] = ["exactly-once", "at-least-once", "at-most-once", "latest"];
-    let order = fields.read("order", |item| value::choice(item, &["key", "client", "none"]));
+    let order = fields.choice(ORDER);
     let order = match order.as_deref() {
         Some("client") => DeliveryOrder::Client,
         Some("none") => DeliveryOrder::None,
         _ => DeliveryOrder::Key,
     };
-    let delivery =
-        match &*fields.read_required("delivery", |item| value::choice(item, &DELIVERIES))? {
-            "exactly-once" => Delivery::ExactlyOnce,
-            "at-least-once" => Delivery::AtLeastOnce,
-            "at-most-once" => Delivery::AtMostOnce,
-            _ => Delivery::Latest,
-        };
+    let delivery = match &*fields.choice(DELIVERY)? {
+        "exactly-once" => Delivery::ExactlyOnce,
+        "at-least-once" => Delivery::AtLeastOnce,
+        "at-most-once" => Delivery::AtMostOnce,
+        _ => Delivery::Latest,
+    };
     Some(WatchPromise { delivery, order, has_deletes })
 }
 
@@ -152,7 +202,7 @@ fn pattern(item: &Item) -> Result<Pattern, ParseError> {
 pub(super) fn judge_fit(client: &mut Fields, access: &Access) {
     let Some(watch) = &access.watch else { return };
     let names_deletes = access.is_program()
-        || client.get(WATCH).is_some_and(|item| item.get_ref().get("deleted").is_some());
+        || client.get(WATCH).is_some_and(|item| item.get_ref().get(DELETED.name).is_some());
     let (title, label) = match access.watched() {
         None => ("the watch has nothing to report", "needs `write`, `add`, `append` or `publish`"),
         Some((change, _)) if watch.promise.delivery == Delivery::Latest && change != "write" => {
