@@ -11,6 +11,8 @@ use super::query::says;
 /// The longer ones come first.
 const OPERATORS: &[&str] =
     &["=~", "!~", "!=", "<>", "==", "=", ":", "not in", "not like", "in", "like"];
+/// These select requests only after a status code. Elsewhere, they compare a measurement with its threshold.
+const ORDERINGS: &[&str] = &["<=", "<", ">=", ">"];
 const QUOTES: [char; 3] = ['"', '\'', '`'];
 /// The keys under which a source lists labels with their values, instead of writing them into a query.
 const LABEL_LISTS: &[&str] = &["dimensions", "filters", "labels", "tags"];
@@ -110,7 +112,8 @@ fn in_text(text: &str) -> Vec<Selector> {
             continue;
         };
         let label = word.trim_start_matches('!').trim_matches(QUOTES);
-        let comparison = Comparison::at(after).filter(|one| is_in_braces || !one.joins_name(label));
+        let comparison =
+            Comparison::at(label, after).filter(|one| is_in_braces || !one.joins_name(label));
         let end = comparison.as_ref().map_or(after, |comparison| comparison.rest);
         let subject = match comparison {
             Some(comparison) => Some(comparison.subject(label, word.starts_with('!'))),
@@ -175,9 +178,10 @@ struct Comparison<'a> {
 }
 
 impl<'a> Comparison<'a> {
-    fn at(text: &'a str) -> Option<Self> {
+    fn at(label: &str, text: &'a str) -> Option<Self> {
+        let orderings = if says_any(label, "code status") { ORDERINGS } else { &[] };
         let text = text.trim_start();
-        let (operator, after) = OPERATORS.iter().find_map(|operator| {
+        let (operator, after) = OPERATORS.iter().chain(orderings).find_map(|operator| {
             let (start, after) = text.split_at_checked(operator.len())?;
             let is_whole =
                 !operator.ends_with(char::is_alphabetic) || after.starts_with([' ', '(']);
@@ -206,6 +210,9 @@ impl<'a> Comparison<'a> {
             is_inverted || matches!(self.operator, "!~" | "!=" | "<>" | "not in" | "not like");
         match subject_of(label) {
             _ if self.admits_all(is_negative) => Subject::Service,
+            Subject::Outcome(_) if ORDERINGS.contains(&self.operator) => {
+                Subject::Outcome(Outcomes::of_status_range(self.operator, self.value))
+            }
             Subject::Outcome(_) => Subject::Outcome(Outcomes::of(label, self.value, is_negative)),
             subject => subject,
         }

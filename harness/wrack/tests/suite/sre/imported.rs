@@ -40,9 +40,14 @@ fn failed_requests_count_unless_the_latency_query_excludes_them() {
     {
         judge(selector, json!({})).exits(1);
     }
-    for selector in
-        ["code='200'", "code=~'2..|3..'", "code!~'[45]..'", "grpc_code='OK'", "error='false'"]
-    {
+    for selector in [
+        "code='200'",
+        "code=~'2..|3..'",
+        "code!~'[45]..'",
+        "grpc_code='OK'",
+        "error='false'",
+        "status < 500",
+    ] {
         judge(selector, json!({})).exits(0).says("only successful requests");
     }
 }
@@ -54,6 +59,7 @@ fn an_slo_on_one_instance_or_on_some_errors_is_unknown_until_its_label_is_ignore
         ("pod", "=~'canary-.*'"),
         ("code", "=~'5..'"),
         ("code", "!='503'"),
+        ("status", " >= 500"),
         ("success", "='false'"),
     ] {
         let selector = format!("{label}{condition}");
