@@ -13,7 +13,7 @@ use crate::problem::Problem;
 
 const FORMAT: u32 = 1;
 /// The revision of the engine with which the definition of a metric last changed.
-const DEFINITIONS: u32 = 24;
+const DEFINITIONS: u32 = 25;
 
 /// Findings and metrics of all groups at the time of writing. A group is a scenario with one variant.
 ///
