@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the pictures of the manual again. Needs Chromium and Python.
+# Regenerates the manual's pictures and the sample report. Needs Chromium and Python.
 #
 # usage: tools/pictures.sh WRACK
 set -euo pipefail
@@ -9,11 +9,12 @@ pictures=$tools/../docs/pictures
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 
-WRACK_PROGRAM=wrack "$wrack" run raft/leader-isolated --variant stale_local_read --out "$folder" >/dev/null
-page=$folder/raft/leader-isolated/stale_local_read/0/report.html
+cd "$folder"
+WRACK_PROGRAM=wrack "$wrack" run raft/leader-isolated --variant stale_local_read >/dev/null
+page=wrack-out/raft/leader-isolated/stale_local_read/0/report.html
+cp "$page" "$tools/../docs/sample-report.html"
 python3 "$tools/browser.py" --pictures chromium "$page" "$pictures"/{report,timeline}.png
 
-cd "$folder"
 cp "$tools/../docs/start/failover.toml" .
 WRACK_PROGRAM=wrack "$wrack" run failover.toml --out . >/dev/null || [ $? = 1 ]
 python3 "$tools/browser.py" --pictures chromium failover/reference/0/report.html "$pictures/missed.png"

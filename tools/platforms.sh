@@ -33,6 +33,6 @@ code=0
 for triple; do
     # What `cargo install --features clients` builds, and what `cargo wrack` builds.
     check "$triple" --features clients || code=1
-    check "$triple" --no-default-features --features cli || code=1
+    check "$triple" --no-default-features --features play || code=1
 done
 exit $code
