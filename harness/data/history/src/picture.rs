@@ -58,6 +58,29 @@ pub struct Cause {
     /// The sequence diagram of the first of these anomalies.
     #[serde(default)]
     pub diagram: Diagram,
+    /// What reruns have shown about the faults.
+    #[serde(default)]
+    pub necessity: Necessity,
+    /// Whether a named fault also hit nodes on which the anomaly does not depend.
+    #[serde(default)]
+    pub has_spared_nodes: bool,
+}
+
+/// Whether an anomaly needs the faults that its [`Cause`] names.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Necessity {
+    /// No rerun has decided it.
+    #[default]
+    Unknown,
+    /// The guarantee is also violated without any faults.
+    ViolatedWithoutFaults,
+    /// The anomaly needs faults, but no single one.
+    NoSingleFault,
+    /// This anomaly disappears without any one of the faults, but others may remain.
+    NeededForAnomaly,
+    /// The guarantee holds in the whole run without any one of the faults.
+    NeededForViolation,
 }
 
 /// A cause in words.

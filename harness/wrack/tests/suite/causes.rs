@@ -7,6 +7,7 @@ use wrack::Catalogue;
 use wrack_explain::picture;
 use wrack_explain::resolve;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::picture::Necessity;
 use wrack_history::{Run, SmolStr};
 use wrack_plain_text::{cause, summary};
 use wrack_runner::{Case, parallel, swarm};
@@ -132,24 +133,14 @@ fn with_only(case: Case<'_>, run: &Run, stays: impl Fn(&ResolvedFault) -> bool) 
     Case { scenario: &scenario, ..case }.run(run.seed)
 }
 
-// A cause stores its claims only as text, so `check_faults` recognises them by these phrases.
-// Rewording a phrase changes the golden file, and then the next test fails.
-const ONLY_WITH: &str = "only with";
-const SPARED_NODES: &str = "also hit";
-const NO_SINGLE_FAULT: &str = "No single fault";
-const HAPPENS_ANYWAY: &str = "also happens without faults";
-const VIOLATED_ANYWAY: &str = "also violated without faults";
 /// The backtick ends the name of a failpoint.
 const STOP_VERBS: [&str; 4] = ["crashed", "paused", "cut off", "`"];
 
 #[test]
-fn the_golden_causes_use_each_phrase_that_selects_a_check() {
+fn the_golden_causes_use_each_phrase_whose_time_is_checked() {
     let page = include_str!("../golden/causes.md");
     // The first column describes the variant, and is not part of the cause.
     let causes = String::from_iter(page.lines().filter_map(|row| row.split(" | ").nth(1)));
-    for claim in [ONLY_WITH, SPARED_NODES, NO_SINGLE_FAULT, HAPPENS_ANYWAY, VIOLATED_ANYWAY] {
-        assert!(causes.contains(claim), "no cause says {claim:?}");
-    }
     for verb in STOP_VERBS {
         assert!(causes.contains(&format!("{verb} at ")), "no cause says {verb:?}");
     }
@@ -178,23 +169,23 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
     let named = Vec::from_iter(why.faults.iter().map(|number| &run.faults[*number as usize - 1]));
     for fault in &named {
         assert!(
-            text.contains(&wrack_plain_text::fault::in_time(fault)) || text.contains(SPARED_NODES),
+            text.contains(&wrack_plain_text::fault::in_time(fault)) || why.has_spared_nodes,
             "{said}"
         );
-        if text.contains(ONLY_WITH) && !text.contains(SPARED_NODES) {
+        if why.necessity == Necessity::NeededForViolation && !why.has_spared_nodes {
             let without = with_only(case, run, |other| other != *fault);
             assert!(without.anomalies().all(|one| one.code != first.code), "{said}");
         }
         let earlier = with_only(case, run, |other| other.injected_ns < fault.injected_ns);
         assert!(!has_it(&earlier), "the harm was done before {fault:?}: {said}");
-        if !text.contains(NO_SINGLE_FAULT) {
+        if why.necessity != Necessity::NoSingleFault {
             assert!(
                 !has_it(&with_only(case, run, |other| other != *fault)),
                 "it does not need {fault:?}: {said}"
             );
         }
     }
-    if text.contains(HAPPENS_ANYWAY) || text.contains(VIOLATED_ANYWAY) {
+    if why.necessity == Necessity::ViolatedWithoutFaults {
         let calm = with_only(case, run, |_| false);
         assert!(calm.anomalies().any(|one| one.code == first.code), "{said}");
     }

@@ -159,8 +159,8 @@ fn causes(
         let holding = comparisons.iter().filter(|one| one.reference_keeps(code));
         let nearest = holding.min_by_key(|one| Reverse(one.first_ns()));
         let departure = nearest.map(|one| one.tell(&context)).unwrap_or_default();
-        let (account, faults) = account::tell(&context, explanation, departure, &blame);
-        let mut cause = Cause { anomalies: vec![place], account, faults, ..Cause::default() };
+        let mut cause = account::tell(&context, explanation, departure, &blame);
+        cause.anomalies.push(place);
         cause.diagram = super::diagram::draw(timeline, anomaly, &cause);
         causes.push((key, cause));
     }

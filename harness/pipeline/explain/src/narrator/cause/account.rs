@@ -1,6 +1,6 @@
 //! Puts a cause together: its summary, its steps in order of time, and what reruns have shown.
 
-use wrack_history::picture::{CauseAccount, CauseStep};
+use wrack_history::picture::{Cause, CauseAccount, CauseStep};
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::cause::NOT_FOUND;
 use wrack_plain_text::text::moment;
@@ -12,13 +12,13 @@ use super::rules::Explanation;
 use super::wording::Wording;
 use super::{blame, trigger};
 
-/// The account of what a rule and the comparison with the reference have found, and the numbers of the faults that it names.
+/// The cause that a rule and the comparison with the reference have found, without its anomalies and its diagram.
 pub(super) fn tell(
     context: &AnomalyContext<'_>,
     mut rule: Explanation,
     departure: Departure,
     blame: &Blame,
-) -> (CauseAccount, Vec<u32>) {
+) -> Cause {
     rule.sentences
         .extend(failpoint(context, &rule.sentences).filter(|_| blame.needed().len() == 1));
     let (remarks, faults) = blame::remarks(context, blame, &context.mentioned(&rule.sentences));
@@ -39,7 +39,13 @@ pub(super) fn tell(
         trigger: trigger.map(|words| words + "."),
         comparison: departure.comparison.map(|words| words + "."),
     };
-    (account, faults.into_iter().map(|at| at as u32 + 1).collect())
+    Cause {
+        account,
+        necessity: blame::necessity(context, blame),
+        has_spared_nodes: context.confirmed.spared.iter().any(|(at, _)| faults.contains(at)),
+        faults: faults.into_iter().map(|at| at as u32 + 1).collect(),
+        ..Cause::default()
+    }
 }
 
 /// What is known about an anomaly that nothing explains, and where to look.

@@ -3,6 +3,7 @@
 use wrack_history::FaultKind;
 use wrack_history::duration::SECOND;
 use wrack_history::fault::failpoints::NEW_PLACE;
+use wrack_history::picture::Necessity;
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::cause::ONLY_TIMING;
 use wrack_plain_text::{cause, fault, text};
@@ -76,7 +77,7 @@ Blame::Tried(shown) => return (tried(context, shown), shown.needed.clone()),
                     text::counted(count as u64, "other faults")
                 ),
             };
-            let mut all = necessity(context, &(list + &others), *breaks_anyway);
+            let mut all = necessity_remarks(context, &(list + &others), *breaks_anyway);
             all.extend(members(context, &named));
             return (all, named);
         }
@@ -100,6 +101,24 @@ Blame::Tried(shown) => return (tried(context, shown), shown.needed.clone()),
     (vec![words], named)
 }
 
+/// What the remarks and the trigger claim, as data.
+pub(super) fn necessity(context: &AnomalyContext<'_>, blame: &Blame) -> Necessity {
+    match blame {
+        Blame::None { .. }
+        | Blame::Each { breaks_anyway: true, .. }
+        | Blame::Tried(Shown { breaks_anyway: true, .. }) => Necessity::ViolatedWithoutFaults,
+        Blame::Several { .. } => Necessity::NoSingleFault,
+        Blame::Each { .. } | Blame::Tried(Shown { doubt: None, .. }) => {
+            match context.confirmed.without {
+                Some(Seen::Nothing) => Necessity::NeededForViolation,
+                Some(Seen::Same) => Necessity::Unknown,
+                _ => Necessity::NeededForAnomaly,
+            }
+        }
+        _ => Necessity::Unknown,
+    }
+}
+
 fn list(context: &AnomalyContext<'_>, faults: &[usize]) -> String {
     let words = |at: &usize| {
         let spared = &context.confirmed.spared;
@@ -119,7 +138,11 @@ fn triggered(context: &AnomalyContext<'_>, at: usize) -> Option<String> {
 }
 
 /// It says "only with" if the guarantee holds in the whole run without each one of the faults.
-fn necessity(context: &AnomalyContext<'_>, faults: &str, breaks_anyway: bool) -> Vec<String> {
+fn necessity_remarks(
+    context: &AnomalyContext<'_>,
+    faults: &str,
+    breaks_anyway: bool,
+) -> Vec<String> {
     let them = if context.needed().count() == 1 { "that fault" } else { "one of these faults" };
     let mut remarks = vec![format!("This instance needs {faults}")];
     match context.confirmed.without {
@@ -163,7 +186,7 @@ fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> Vec<String> {
     let faults = list(context, &shown.needed);
     let mut remarks = match (shown.doubt, context.confirmed.without) {
         (Some(_), Some(Seen::Nothing)) => vec![format!("It disappears without {faults}")],
-        _ => necessity(context, &faults, shown.breaks_anyway),
+        _ => necessity_remarks(context, &faults, shown.breaks_anyway),
     };
     let is_reset = |at: &usize| context.timeline.run.faults[*at].kind == FaultKind::ConnectionReset;
     let doubt = |doubt| match doubt {
