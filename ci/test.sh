@@ -81,8 +81,13 @@ build_quick() {
     cargo test "${quick_build[@]}" --no-run --lib --test exhaustive --test suite
 }
 
-quick_unit_tests() {
-    cargo test "${quick_build[@]}" --no-fail-fast --lib --test exhaustive -- --skip=tier_all_ --skip=tier_ci_
+quick_test() {
+    WRACK_CASES=quarter cargo test "${quick_build[@]}" --no-fail-fast "$@" --skip=tier_all_ --skip=tier_ci_
+}
+
+# The tests of the online checkers take as long as all the others together.
+quick_checkers() {
+    quick_test --lib --test exhaustive -- --skip=online::
 }
 
 quick_commands() {
@@ -90,11 +95,12 @@ quick_commands() {
     while read -r filter; do
         [[ $filter != [a-z]* ]] || filters+=("$filter")
     done <ci/quick-tests.txt
-    WRACK_CASES=${WRACK_CASES:-quarter} cargo test "${quick_build[@]}" --test suite -- --skip=tier_all_ --skip=tier_ci_ "${filters[@]}"
+    quick_test --test suite -- "${filters[@]}"
 }
 
-not_in_quick="These were the quick tests. They left out lints, most crates' unit tests, most command-line cases, the trace hashes of all
-but the four central designs, real databases, the browser, and the compatibility checks.
+not_in_quick="These were the quick tests, with a quarter of the generated cases. They left out lints, most crates' unit tests,
+the online checkers, most command-line cases, trace hashes beyond the four central designs, real databases, the browser,
+and the compatibility checks.
 To run those too: bash ci/test.sh --ci (it has its own build, takes up to an hour, and may download 1.2 GB)"
 
 # The other tiers always select all packages, because other features would rebuild the dependencies.
@@ -205,7 +211,7 @@ real_bugs() {
 each_step() {
     local visit=$1
     "$visit" quick-build quick source "build of the program and the quick tests" build_quick
-    "$visit" quick-checkers quick source "checkers against their brute-force twins" quick_unit_tests
+    "$visit" quick-checkers quick source "checkers against their brute-force twins" quick_checkers
     "$visit" quick-commands quick source "trace hashes, laws, commands, reports and a real program" quick_commands
 
     "$visit" format ci source "formatting" lint formatting

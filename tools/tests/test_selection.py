@@ -70,7 +70,7 @@ class Selection(unittest.TestCase):
     def test_the_quick_tier_installs_nothing_and_says_what_it_left_out(self) -> None:
         (self.folder / "ci/install.sh").write_text("exit 1")
         output = self.run_script("")
-        self.assertIn("--test suite -- --skip=tier_all_ --skip=tier_ci_ laws:: gate::one\n", output)
+        self.assertIn("--test suite -- laws:: gate::one --skip=tier_all_ --skip=tier_ci_\n", output)
         self.assertIn("bash ci/test.sh --ci", output.splitlines()[-3])
 
     def test_the_quick_tier_has_the_build_of_the_aliases(self) -> None:

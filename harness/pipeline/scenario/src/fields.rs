@@ -364,7 +364,7 @@ mod tests {
             said.contains("missing key `offset`") && said.contains("did you mean `offset`"),
             "{said}"
         );
-        assert!(!said.contains("misspelling"), "{said}");
+        assert!(!said.contains(&super::misspelling("ofset", "offset")), "{said}");
     }
 
     #[test]

@@ -4,11 +4,15 @@ mod draw;
 
 use std::path::Path;
 
+use serde::Deserialize;
 use serde_json::Value;
+use wrack_history::gate::Level;
 
 use self::draw::Case;
 use super::check_law;
-use crate::program::{Ran, run_in, write};
+use crate::program::{Ran, read_json, run_in, write, write_scenario};
+
+const IMPROVEMENT: &str = "improvement";
 
 fn wrack(folder: &Path, line: &str) -> Ran {
     run_in(folder, &Vec::from_iter(line.split(' ').chain(["--jobs", "1"])))
@@ -82,15 +86,41 @@ fn the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
             if ![1, 3].contains(&gate.code) && !names_in_the_gate(metric).iter().any(is_named) {
                 return Err(format!("the gate does not name {metric}:\n{}", gate.out));
             }
-            if gate.out.contains("improvement") {
+            if gate.out.contains(IMPROVEMENT) {
                 return Err(format!("{metric} is worse, but the gate praises:\n{}", gate.out));
             }
         }
-        if gate.out.matches(" regressed: ").count() > 1 {
+        let report = read_json(folder.join("wrack-gate/gate.json"));
+        let findings = report["cases"][0]["findings"].as_array().unwrap().iter();
+        let levels = findings.map(|finding| Level::deserialize(&finding["level"]).unwrap());
+        if levels.filter(|level| *level == Level::Regression).count() > 1 {
             return Err(format!("one change gives several findings:\n{}", gate.out));
         }
         Ok(())
     });
+}
+
+/// The law above looks for this word, so this test fails if the gate stops using it.
+#[test]
+fn a_shorter_delay_is_called_an_improvement() {
+    let folder = tempfile::tempdir().unwrap();
+    let gate = |delay: &str, option: &str| {
+        let network = format!("network.client_latency = '{delay}'");
+        let rest = "design.name = 'audit'
+workload.name = 'register'
+phases = { faults = '3s', quiet = '1s' }";
+        write_scenario(
+            &folder,
+            "case.toml",
+            &format!(
+                "{network}
+{rest}"
+            ),
+        );
+        wrack(folder.path(), &format!("gate case.toml --seeds 0..5 {option} baseline.json"))
+    };
+    gate("60ms", "--write-baseline").exits(0);
+    gate("30ms", "--baseline").exits(0).prints(IMPROVEMENT);
 }
 
 /// An unchanged scenario on other seeds does not fail against its baseline. That may happen by chance to 5 of 100 gates,

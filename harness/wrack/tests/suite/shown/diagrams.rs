@@ -9,13 +9,13 @@ use wrack_history::diagram::{Row, Shape, Tone};
 use wrack_plain_text::{diagram, summary};
 use wrack_runner::Case;
 
-use crate::manual::scenarios;
-use crate::program::{check_text, inside};
+use crate::program::{check_text, inside, root};
 
 fn explained(scenario: &str, variant: &str) -> Run {
     let catalogue = Catalogue::builtin();
-    let all = scenarios(&catalogue.names());
-    let scenario = all.iter().find(|other| other.name == scenario).unwrap();
+    let path = format!("scenarios/{scenario}.toml");
+    let text = std::fs::read_to_string(root().join(&path)).unwrap();
+    let scenario = &wrack_scenario::read(&path, &text, &catalogue.names()).unwrap();
     let variant = scenario.variants.iter().find(|other| other.variant == variant).unwrap();
     let case = Case { scenario, design: catalogue.of(scenario), variant };
     let mut run = case.run(0);

@@ -256,11 +256,15 @@ fn a_verdict_that_rests_on_the_meaning_of_a_failed_cas_names_the_option() {
     };
     write(&folder, "guessed.log", log(1));
     write(&folder, "broken.log", log(2));
+    let guess = "Wrack's guess";
     for command in ["check guessed.log", "check guessed.log --follow"] {
-        wrack(folder.path(), command).exits(1).prints("valid with --failed-cas ignored");
+        wrack(folder.path(), command)
+            .exits(1)
+            .prints(guess)
+            .prints("valid with --failed-cas ignored");
     }
     for command in ["check broken.log", "check guessed.log --failed-cas observed"] {
         let ran = wrack(folder.path(), command);
-        assert!(!ran.exits(1).out.contains("Wrack's guess"), "{ran}");
+        assert!(!ran.exits(1).out.contains(guess), "{ran}");
     }
 }
