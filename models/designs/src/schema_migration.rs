@@ -22,6 +22,7 @@ use std::sync::Arc;
 
 use wrack_design_kit::database::{self, Commit, Read, Row, Scan, Transaction};
 use wrack_design_kit::{DONE, MILLISECOND, Node, calls, crash_recovery, design, is_read, join};
+use wrack_history::action::NEW_VERSION_ROLE;
 use wrack_history::catalogue::{NamedDoc, ParameterKind};
 use wrack_history::fact::Incident;
 use wrack_history::{SmolStr, Value};
@@ -43,7 +44,7 @@ design! {
               The guarantees: clients see a single register for each key, and no write is lost. They \
               hold through deploys and rollbacks at any time, failed steps, crashes, pauses and any \
               network fault.",
-        roles: &["version-1", "version-2"],
+        roles: &["version-1", NEW_VERSION_ROLE],
         failpoints: &[database::COMMITTED, NamedDoc::new("migrator.copied", "a batch is copied; others are not")],
         controls: &NamedDoc::all([
             ("deploy", "an instance runs version 2"),
@@ -180,7 +181,7 @@ async fn app(node: &Node, rules: Rules) {
         let refuses_rollback = !stage.value.is_nil() && rules.variant != Variant::EarlyContract;
         let is_new = !is_rolled_back && node.fault("deploy").is_some() || refuses_rollback;
         if was_new.replace(Some(is_new)) != Some(is_new) {
-            node.role(if is_new { "version-2" } else { "version-1" }, 0);
+            node.role(if is_new { NEW_VERSION_ROLE } else { "version-1" }, 0);
             if refuses_rollback && node.control("deploy").is_none() {
                 node.log(|| "WARN refusing to start version 1, because the migration has begun; running version 2".into());
             }

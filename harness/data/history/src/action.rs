@@ -31,6 +31,8 @@ pub const RATE: &str = "workload.rate";
 /// The control by which a design supports `fail-over`. All servers get it, and its setting `node` is the index of the node
 /// to promote.
 pub const PROMOTE: &str = "promote";
+/// The role of a node that runs the deployed version. A node that comes back from a rollback with it has refused the rollback.
+pub const NEW_VERSION_ROLE: &str = "version-2";
 /// A design declares a control with this prefix for each whole number, flag or choice that a restart can change.
 pub const SETTABLE: &str = "set.";
 

@@ -5,7 +5,7 @@ mod programs;
 use std::collections::BTreeMap;
 
 use wrack_history::action::outcome::{ActionOutcome, ActionReason, ActionStatus};
-use wrack_history::action::{ActionKind, RollingPace, is_action_id};
+use wrack_history::action::{ActionKind, NEW_VERSION_ROLE, RollingPace, is_action_id};
 use wrack_history::duration::SECOND;
 use wrack_history::fact::is_exclusive;
 use wrack_history::fault::ResolvedFault;
@@ -136,7 +136,8 @@ impl Evidence<'_> {
             | ActionKind::ShedLoad => Ending::done(began_ns),
             ActionKind::FailOver => self.failover(began_ns),
             ActionKind::Restart => self.restart(began_ns, ended_ns),
-            ActionKind::RollBack | ActionKind::Set => self.rolling_restart(began_ns, ended_ns),
+            ActionKind::RollBack => self.rollback(began_ns, ended_ns),
+            ActionKind::Set => self.rolling_restart(began_ns, ended_ns),
             ActionKind::ShiftLoad => self.drain(began_ns),
             ActionKind::Stop => self.stop(began_ns),
         }
@@ -224,6 +225,34 @@ impl Evidence<'_> {
             return Ending::failed(ended_ns, ActionReason::StillDown { nodes: down });
         }
         Ending::done(done_ns)
+    }
+
+    fn rollback(&self, began_ns: u64, ended_ns: u64) -> Ending {
+        let pace = RollingPace::from_settings(&self.action.settings);
+        let ending = self.rolling_restart(began_ns, ended_ns);
+        let mut nodes = Vec::new();
+        for (position, node) in self.action.nodes.iter().enumerate() {
+            let stop_ns = began_ns.saturating_add(pace.stop_ns(position));
+            if self.role_after_boot(node, stop_ns) == Some(NEW_VERSION_ROLE) {
+                nodes.push(node.clone());
+            }
+        }
+        if nodes.is_empty() || ending.status != ActionStatus::Done {
+            return ending;
+        }
+        Ending::failed(ending.at_ns, ActionReason::RollbackRefused { nodes })
+    }
+
+    /// The first role that a node reports between its next boot and its next crash.
+    fn role_after_boot(&self, node: &SmolStr, from_ns: u64) -> Option<&str> {
+        self.facts_from(from_ns)
+            .filter(|record| self.name(record) == node)
+            .skip_while(|record| !matches!(record.fact, Fact::Booted { .. }))
+            .take_while(|record| !matches!(record.fact, Fact::Crashed))
+            .find_map(|record| match &record.fact {
+                Fact::Role { role, .. } => Some(role.as_str()),
+                _ => None,
+            })
     }
 
     fn drain(&self, began_ns: u64) -> Ending {

@@ -20,11 +20,12 @@ struct Downtime {
     /// An upper bound, if the service was seen to return.
     proven_ns: Option<u64>,
     is_interrupted: bool,
+    follows_action: bool,
 }
 
 /// The time from the end of each fault until the service is back for good, at a quantile.
 pub(super) fn recovery(run: &Run, objective: &Objective) -> Observed {
-    of_faults(run, &recoveries(run, objective), objective).unwrap_or(Observed::Nothing(
+    of_faults(&recoveries(run, objective), objective).unwrap_or(Observed::Nothing(
         "no fault was healed before the last request; add a fault that ends during the load",
     ))
 }
@@ -46,7 +47,7 @@ pub(super) fn failover(run: &Run, objective: &Objective) -> Observed {
             "does not apply, because no node reported a role such as leader, primary or owner; use `recovery` or `availability`",
         );
     }
-    of_faults(run, &failovers(run, objective), objective).unwrap_or(Observed::Nothing(
+    of_faults(&failovers(run, objective), objective).unwrap_or(Observed::Nothing(
         "no fault was injected before the last write; add a fault that begins during a load with writes",
     ))
 }
@@ -85,6 +86,7 @@ fn recoveries(run: &Run, objective: &Objective) -> Vec<Downtime> {
         took_ns: one.took_ns,
         proven_ns: one.proven_ns,
         is_interrupted: one.ending == Ending::Interrupted,
+        follows_action: one.follows_action,
     }))
 }
 
@@ -95,6 +97,7 @@ fn failovers(run: &Run, objective: &Objective) -> Vec<Downtime> {
         took_ns: one.took_ns,
         proven_ns: one.proven_ns,
         is_interrupted: false,
+        follows_action: one.follows_action,
     }))
 }
 
@@ -111,16 +114,25 @@ pub(super) fn counted_faults(run: &Run, count: u64) -> String {
 }
 
 /// The quantile over all faults; `None` without faults. It meets a limit only if the upper bounds do.
-fn of_faults(run: &Run, all: &[Downtime], objective: &Objective) -> Option<Observed> {
-    let quantile = |value: fn(&Downtime) -> u64| {
-        let mut values = Vec::from_iter(all.iter().map(value));
+///
+/// An action must not lower the quantile by adding a short sample. Faults, actions with an outage, and harmless actions
+/// therefore each have their own quantile, and the worst one counts.
+fn of_faults(all: &[Downtime], objective: &Objective) -> Option<Observed> {
+    let (actions, faults): (Vec<_>, Vec<_>) = all.iter().partition(|one| one.follows_action);
+    let (harmless, harmful) = actions.into_iter().partition(|action| action.took_ns == 0);
+    // The last group wins a tie.
+    let groups = [harmless, harmful, faults];
+    let quantile = |group: &[&Downtime], value: fn(&Downtime) -> u64| {
+        let mut values = Vec::from_iter(group.iter().copied().map(value));
         values.sort_unstable();
         at_quantile(&values, objective.quantile_per_million)
     };
-    let ns = quantile(|one| one.took_ns)?;
-    let proven_ns = quantile(|one| one.proven_ns.unwrap_or(u64::MAX))?;
-    let events = all.len() as u64;
-    let faults = counted_faults(run, events);
+    let worst = groups.iter().max_by_key(|group| quantile(group, |one| one.took_ns))?;
+    let ns = quantile(worst, |one| one.took_ns)?;
+    let upper_bound = |one: &Downtime| one.proven_ns.unwrap_or(u64::MAX);
+    let proven_ns = groups.iter().filter_map(|group| quantile(group, upper_bound)).max()?;
+    let events = worst.len() as u64;
+    let faults = counted(events, if worst[0].follows_action { "actions" } else { "faults" });
     let is_undecided =
         matches!(objective.bound, Bound::AtMost(limit_ns) if (ns..proven_ns).contains(&limit_ns));
     let why = if proven_ns == u64::MAX {

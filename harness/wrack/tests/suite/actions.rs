@@ -232,3 +232,49 @@ fn a_recovery_names_the_fault_or_the_action_that_it_follows() {
         assert!(!ran.out.contains(&format!("{other} ended")), "{ran}");
     }
 }
+
+#[test]
+fn an_action_after_the_recovery_never_improves_an_outage_metric() {
+    let crash = "fault = [{ kind = 'crash', target = 'owner-1', at = '1s', for = '2s' }]";
+    let restart = "{ kind = 'restart', target = 'owner-1', at = '1s' },";
+    let shed =
+        |at| format!("{{ kind = 'shed-load', share = '10%', at = '{at}s', for = '500ms' }},");
+    for (seed, quantile) in (0..).zip(["p10", "p50", "p99"]) {
+        for (fault, action) in [(crash, ""), ("", restart)] {
+            let values = |later: &str| {
+                let sections = format!(
+                    "design = {{ name = 'single-writer', lease = '4s', first_leader = 'owner-1' }}
+workload = {{ name = 'register' }}
+phases = {{ faults = '12s', quiet = '2s' }}
+{fault}
+action = [{action}{later}]
+slo = [
+    {{ metric = 'failover-time', quantile = '{quantile}', at_most = '100ms' }},
+    {{ metric = 'recovery', quantile = '{quantile}', at_most = '100ms' }},
+]"
+                );
+                Vec::from_iter(execute(&sections, seed).slos.iter().map(|slo| slo.met))
+            };
+            let alone = values("");
+            assert_eq!(alone[0], Some(false));
+            assert_eq!(values(&(shed(8) + &shed(10))), alone, "{quantile} {fault}{action}");
+        }
+    }
+}
+
+#[test]
+fn a_rollback_is_done_only_if_the_old_version_runs_again() {
+    for (bake, status) in [("60s", ActionStatus::Done), ("1s", ActionStatus::Failed)] {
+        let sections = format!(
+            "design = {{ name = 'schema-migration', bake = '{bake}' }}
+workload = {{ name = 'register' }}
+fault = [{{ kind = 'deploy', target = ['app-1', 'app-2', 'app-3'], at = '1s' }}]
+action = [{{ kind = 'roll-back', at = '12s' }}]
+phases = {{ faults = '18s', quiet = '2s' }}"
+        );
+        let outcome = &execute(&sections, 0).actions[0];
+        assert_eq!(outcome.status, status, "{outcome:?}");
+        let is_refused = matches!(outcome.reason, Some(ActionReason::RollbackRefused { .. }));
+        assert_eq!(is_refused, status == ActionStatus::Failed);
+    }
+}

@@ -114,6 +114,9 @@ pub fn explanation(action: &ResolvedFault, outcome: &ActionOutcome) -> Option<St
             format!("nobody was promoted within {}", text::short_duration(*within_ns))
         }
         ActionReason::StillDown { nodes } => format!("{} did not come back up", names(nodes)),
+        ActionReason::RollbackRefused { nodes } => {
+            format!("{} refused to run the old version", names(nodes))
+        }
         ActionReason::NotRestarted { nodes } => {
             format!("the fault phase ended before the restart of {}", names(nodes))
         }

@@ -49,6 +49,8 @@ pub enum ActionReason {
     StillDown { nodes: Vec<SmolStr> },
     /// A rolling restart had not reached these nodes.
     NotRestarted { nodes: Vec<SmolStr> },
+    /// These nodes restarted for a rollback, but refused to run the old version.
+    RollbackRefused { nodes: Vec<SmolStr> },
     /// A drained node is still in charge, so the others redirect requests to it.
     StillInCharge { node: SmolStr, role: SmolStr },
     /// A command of the system file failed on this node.

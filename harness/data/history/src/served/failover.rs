@@ -19,7 +19,7 @@ const RECOVERY_REQUESTS_MIN: usize = 10;
 const RECOVERY_NS_MIN: u64 = SECOND / 2;
 
 /// The longest outage that followed the start of a fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Failover {
     /// When the fault began.
     pub injected_ns: u64,
@@ -27,6 +27,8 @@ pub struct Failover {
     pub took_ns: u64,
     /// The time after which a request proved that the service was back; `None` if none did.
     pub proven_ns: Option<u64>,
+    /// Whether the disturbance was an operator's action.
+    pub follows_action: bool,
 }
 
 impl Failover {
@@ -42,7 +44,7 @@ impl Service<'_> {
         self.faults.iter().filter_map(|fault| self.failover(*fault)).collect()
     }
 
-    fn failover(&self, Fault { injected_ns, healed_ns, .. }: Fault) -> Option<Failover> {
+    fn failover(&self, Fault { injected_ns, healed_ns, is_action }: Fault) -> Option<Failover> {
         // Harm can come late, when a lease expires or a node returns. It belongs to the most recent fault.
         let next_ns = self.next_fault_ns(healed_ns.max(injected_ns + 1)).unwrap_or(u64::MAX);
         let earlier = sent_in(&self.requests, 0..injected_ns);
@@ -54,7 +56,12 @@ impl Service<'_> {
         let interval_ns = self.end_ns.saturating_sub(injected_ns).checked_div(later.len() as u64)?;
         // Until the first request, the service may have been down without anybody noticing.
         let unobserved_ns = later[0].sent_ns.saturating_sub(injected_ns);
-        let mut failover = Failover { injected_ns, took_ns: 0, proven_ns: Some(unobserved_ns) };
+        let mut failover = Failover {
+            injected_ns,
+            took_ns: 0,
+            proven_ns: Some(unobserved_ns),
+            follows_action: is_action,
+        };
         let mut end = 0;
         for streak in later.chunk_by(|one, next| one.grade.min(next.grade) != Grade::Prompt) {
             let is_first = end == 0;
@@ -116,7 +123,7 @@ impl Service<'_> {
     ) -> Failover {
         let first_ns =
             sent_in(&self.requests, injected_ns..u64::MAX).first().map(|one| one.sent_ns);
-        let mut longest = Failover { injected_ns, took_ns: 0, proven_ns: Some(0) };
+        let mut longest = Failover { injected_ns, proven_ns: Some(0), ..Failover::default() };
         let mut success_ns = first_success_ns(later);
         let mut waited_ns = 0;
         for request in streak.iter().rev() {

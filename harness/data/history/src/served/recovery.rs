@@ -88,8 +88,7 @@ impl fmt::Display for Recovery {
             Ending::NotNeeded => write!(f, "0 s: the service was up when {fault}"),
             Ending::Recovered => write!(f, "{took} after {fault}"),
             Ending::Interrupted => {
-                let next = if self.follows_action { "action or fault" } else { "fault" };
-                write!(f, "at least {took} after {fault}; then the next {next} began")
+                write!(f, "at least {took} after {fault}; then the next fault or action began")
             }
             Ending::NotRecovered => {
                 write!(
