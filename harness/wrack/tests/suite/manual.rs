@@ -59,16 +59,11 @@ fn gallery(title: &str, sections: impl Iterator<Item = (impl ToString, String)>)
 }
 
 fn with_parameters(doc: &str, parameters: &[ParameterInfo]) -> String {
-    let rows: String =
-        parameters.iter().map(|one| format!("| `{}` | {} |\n", one.name, cell(one.doc))).collect();
-    match rows.is_empty() {
-        true => prose(doc),
-        false => format!("{}| parameter | meaning |\n|---|---|\n{rows}\n", prose(doc)),
-    }
+    prose(doc) + &parameter_table(parameters)
 }
 
-/// The table of a design's parameters, or nothing if the design has none.
-fn design_parameters(parameters: &[ParameterInfo]) -> String {
+/// A table of parameters, or nothing if there are none.
+fn parameter_table(parameters: &[ParameterInfo]) -> String {
     if parameters.is_empty() {
         return String::new();
     }
@@ -92,7 +87,9 @@ fn design_parameters(parameters: &[ParameterInfo]) -> String {
 
 fn design(info: &DesignInfo, scenarios: &[Scenario]) -> String {
     let mut text = format!("**{}**\n\n{}", info.title, prose(info.doc));
-    text += &design_parameters(info.parameters);
+    let nodes = (info.nodes)(&wrack_history::catalogue::defaults(info.parameters));
+    writeln!(text, "Default nodes: `{}`\n", nodes.join("`, `")).unwrap();
+    text += &parameter_table(info.parameters);
     text += "| variant | change | incident that shows it |\n|---|---|---|\n";
     for variant in info.variants {
         let of_design =
@@ -160,7 +157,7 @@ const METRICS: &str = "\
 # Metrics
 
 An [`[[slo]]`](../slos.md) sets a limit on one of these metrics. [Measurements](../measurements.md) explains how
-operations and faults are counted. The gate also compares [a few more](../gate.md#policy).
+operations are counted, and [Recovery](../../concepts/recovery.md) how faults are. The gate also compares [a few more](../gate.md#policy).
 
 | metric | limit | definition |
 |---|---|---|
