@@ -11,7 +11,7 @@ trap 'rm -rf "$folder"' EXIT
 
 cd "$folder"
 WRACK_PROGRAM=wrack "$wrack" run raft/leader-isolated --variant stale_local_read >/dev/null
-page=wrack-out/raft/leader-isolated/stale_local_read/0/report.html
+page='wrack-out/raft/leader-isolated/stale_local_read/0/report.html'
 cp "$page" "$tools/../docs/sample-report.html"
 python3 "$tools/browser.py" --pictures chromium "$page" "$pictures"/{report,timeline}.png
 
