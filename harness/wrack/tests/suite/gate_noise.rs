@@ -51,8 +51,10 @@ fn groups(all: &[Runs], seeds: &[usize], percent: u64) -> Vec<Observed> {
                 figure.number = figure.number * percent / 100;
             }
         }
-        let (scenario, traces, metrics) =
-            (index.to_string(), format!("{seeds:?}"), by_seed[0].clone());
+        let scenario = index.to_string();
+        let traces = format!("{seeds:?}");
+        // As in a real gate, a group has every metric that any of its seeds has.
+        let metrics = by_seed.iter().rev().flat_map(BTreeMap::clone).collect();
         Observed {
             scenario,
             seeds: seeds.len() as u64,
