@@ -146,6 +146,14 @@ impl Node {
     /// Takes the oldest call of this kind. Every handler asks after every event, mostly in vain.
     #[inline]
     fn next_call(&self, kind: &str) -> Option<(NodeId, Message)> {
+        let is_call = |(_, message): &(NodeId, Message)| !message.is_answer();
+        if self.calls.borrow().is_empty() && !self.latest.borrow().as_ref().is_some_and(is_call) {
+            return None;
+        }
+        self.take_call(kind)
+    }
+
+    fn take_call(&self, kind: &str) -> Option<(NodeId, Message)> {
         if let Some(earlier) = self.calls.borrow_mut().get_mut(kind)
             && !earlier.is_empty()
         {
@@ -183,7 +191,7 @@ impl Node {
     /// A request without an idempotency key gets one, so that the design can recognise its own duplicates of it.
     pub async fn serve(&self, handle: impl AsyncFn(Arc<Request>) -> Option<Reply>) {
         let handle = &handle;
-        self.spawning(&mut || {
+        self.spawning(|| {
             let request = self.requests.borrow_mut().pop_front()?;
             let request = keyed(request, || own_key(self.random(|stream| stream.word()), 0));
             Some(Box::pin(async move {
@@ -199,7 +207,7 @@ impl Node {
     /// the caller gets no answer. The network may deliver a call twice. This also takes what another node [tells](Self::tell).
     pub async fn on<C: Call>(&self, handle: impl AsyncFn(C, NodeId) -> Option<C::Answer>) {
         let handle = &handle;
-        self.spawning(&mut || {
+        self.spawning(|| {
             let (from, call) = self.next_call(C::KIND)?;
             Some(Box::pin(async move {
                 if let (Some(answer), Purpose::Call(number)) =
@@ -218,7 +226,7 @@ impl Node {
     /// Does something whenever the control of this name begins, for ever.
     pub async fn on_control(&self, name: &'static str, handle: impl AsyncFn(Settings)) {
         let mut was_active = false;
-        self.spawning(&mut || {
+        self.spawning(|| {
             let settings = self.control(name);
             let is_new = !std::mem::replace(&mut was_active, settings.is_some());
             Some(Box::pin(handle(settings.filter(|_| is_new)?)))
@@ -314,18 +322,24 @@ impl Node {
     }
 
     /// Runs the tasks that `next` returns, side by side and for ever.
-    async fn spawning<'a>(&self, next: &mut dyn FnMut() -> Option<Task<'a>>) {
+    ///
+    /// Every event polls every handler, and most are idle. This is generic so that their check is inlined.
+    fn spawning<'a>(&self, mut next: impl FnMut() -> Option<Task<'a>>) -> impl Future<Output = ()> {
         let mut tasks = Tasks::default();
-        poll_fn(|context| {
+        poll_fn(move |context| {
             poll_again(context.waker());
-            std::iter::from_fn(&mut *next).for_each(|task| tasks.push(task));
+            while let Some(task) = next() {
+                tasks.push(task);
+            }
+            if tasks.is_empty() {
+                return Poll::Pending;
+            }
             tasks.poll(context);
             if tasks.has_backlog() {
                 self.has_waiters.set(true);
             }
             Poll::Pending
         })
-        .await
     }
 }
 

@@ -77,7 +77,7 @@ impl Cell {
             Self::Empty => Value::Nil,
             Self::Register(value) => value.clone(),
             Self::Counter(sum) => Value::Integer(*sum),
-            Self::Set(elements) => Value::list(elements.iter().cloned()),
+            Self::Set(elements) => list_of(elements),
         }
     }
 
@@ -141,6 +141,14 @@ impl Cell {
         *self = Self::Counter(sum);
         Applied::changed(Value::Integer(sum), Value::Integer(sum))
     }
+}
+
+/// Copies the elements of a set. Most sets hold only integers, which a loop without a general clone copies much faster.
+fn list_of(elements: &[Value]) -> Value {
+    if elements.iter().any(|element| element.as_integer().is_none()) {
+        return Value::list(elements.iter().cloned());
+    }
+    Value::list(elements.iter().map(|element| Value::Integer(element.as_integer().unwrap_or(0))))
 }
 
 /// The whole state machine: all keys with their values.

@@ -55,12 +55,17 @@ impl<'a> Tasks<'a> {
         }
     }
 
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.oldest.is_empty() && !self.has_backlog()
+    }
+
+    #[inline]
     pub fn has_backlog(&self) -> bool {
         self.backlog.is_some()
     }
 
     /// Polls each task that may be able to go on, once.
-    #[inline]
     pub fn poll(&mut self, context: &mut Context<'_>) {
         if !self.oldest.is_empty() {
             self.oldest.retain_mut(|task| task.as_mut().poll(context).is_pending());

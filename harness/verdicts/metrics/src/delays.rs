@@ -38,7 +38,8 @@ impl Delay {
 pub(crate) fn waiting(delays: &[Delay]) -> Vec<(u64, u64)> {
     let ends = delays.iter().filter_map(|delay| Some((delay.to_ns?, -1)));
     let mut changes = Vec::from_iter(delays.iter().map(|delay| (delay.from_ns, 1)).chain(ends));
-    changes.sort_unstable();
+    // Both halves are nearly in order, which the stable sort exploits.
+    changes.sort();
     let mut count = 0;
     let after = |instant: &[(u64, i64)]| {
         count += instant.iter().map(|(_, change)| change).sum::<i64>();
