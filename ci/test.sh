@@ -75,7 +75,8 @@ export CARGO_TERM_COLOR=never
 export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(getconf _NPROCESSORS_ONLN) + 1))}
 
 # The quick tests have the profile and the features of `cargo wrack-systems`, so Cargo reuses that build.
-quick_build=(--locked --package wrack --package wrack-checkers --no-default-features --features 'play,redis')
+quick_packages=(--package={wrack,wrack-checkers,wrack-gate,wrack-metrics})
+quick_build=(--locked "${quick_packages[@]}" --no-default-features --features 'play,redis')
 
 build_quick() {
     cargo test "${quick_build[@]}" --no-run --lib --test exhaustive --test suite
@@ -85,8 +86,8 @@ quick_test() {
     WRACK_CASES=quarter cargo test "${quick_build[@]}" --no-fail-fast "$@" --skip=tier_all_ --skip=tier_ci_
 }
 
-# The tests of the online checkers take as long as all the others together.
-quick_checkers() {
+# The tests of the online checkers would add more than half to the time of this step.
+quick_units() {
     quick_test --lib --test exhaustive -- --skip=online::
 }
 
@@ -98,7 +99,7 @@ quick_commands() {
     quick_test --test suite -- "${filters[@]}"
 }
 
-not_in_quick="These were the quick tests, with a quarter of the generated cases. They left out lints, most crates' unit tests,
+not_in_quick="These were the quick tests, with a quarter of the laws' cases. They left out lints, most crates' unit tests,
 the online checkers, most command-line cases, trace hashes beyond the four central designs, real databases, the browser,
 and the compatibility checks.
 To run those too: bash ci/test.sh --ci (it has its own build, takes up to an hour, and may download 1.2 GB)"
@@ -211,7 +212,7 @@ real_bugs() {
 each_step() {
     local visit=$1
     "$visit" quick-build quick source "build of the program and the quick tests" build_quick
-    "$visit" quick-checkers quick source "checkers against their brute-force twins" quick_checkers
+    "$visit" quick-units quick source "checkers against their brute-force twins, metrics and the gate" quick_units
     "$visit" quick-commands quick source "trace hashes, laws, commands, reports and a real program" quick_commands
 
     "$visit" format ci source "formatting" lint formatting

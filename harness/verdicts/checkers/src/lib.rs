@@ -284,19 +284,13 @@ pub fn judge_together(
 }
 
 /// The number of proptest cases: a tenth of `all`, which takes seconds, or all of them if the
-/// environment contains `WRACK_ALL_CASES`. The quick tests run a quarter of that tenth.
+/// environment contains `WRACK_ALL_CASES`.
 #[cfg(test)]
 fn cases(all: u32) -> proptest::prelude::ProptestConfig {
     use proptest::prelude::ProptestConfig;
-    let share = if std::env::var_os("WRACK_ALL_CASES").is_some() {
-        1
-    } else if std::env::var_os("WRACK_CASES").is_some_and(|cases| cases == "quarter") {
-        40
-    } else {
-        10
-    };
+    let share = if std::env::var_os("WRACK_ALL_CASES").is_some() { 1 } else { 10 };
     // Some tests discard half of their cases.
-    let usual = ProptestConfig::with_cases(all.div_ceil(share));
+    let usual = ProptestConfig::with_cases(all / share);
     ProptestConfig { failure_persistence: None, max_global_rejects: 1_024 + 10 * all, ..usual }
 }
 

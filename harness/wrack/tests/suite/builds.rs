@@ -29,7 +29,10 @@ fn the_commands_of_the_readme_share_one_build() {
     let advice = "align the features in harness/wrack/Cargo.toml";
     let designs = packages_of("wrack", &["--edges=no-dev"]);
     let systems = packages_of("wrack-systems", &["--edges=no-dev"]);
-    let tests = packages_of("wrack-tests", &["--package=wrack", "--package=wrack-checkers"]);
+    let tests = packages_of(
+        "wrack-tests",
+        &["-pwrack", "-pwrack-checkers", "-pwrack-gate", "-pwrack-metrics"],
+    );
     assert_eq!(rebuilt(&designs, &systems), ["wrack"], "{advice}");
     assert_eq!(rebuilt(&systems, &tests), Vec::<&str>::new(), "{advice}");
 }

@@ -8,3 +8,4 @@ mod diagrams;
 mod findings;
 mod impact;
 mod terminal;
+mod values;
