@@ -227,8 +227,13 @@ def pipes():
         show("no reader", lambda: os.open("fifo", os.O_WRONLY | os.O_NONBLOCK))
         for own, other in [(os.O_RDONLY, os.O_WRONLY), (os.O_WRONLY, os.O_RDONLY | os.O_NONBLOCK)]:
             visitor = threading.Timer(SHORT, lambda other=other: os.close(os.open("fifo", other)))
-            visitor.start()
-            waits("visited", lambda own=own: os.close(os.open("fifo", own)))
+
+            # The timer must start after the clock is read, or a busy machine shortens the wait.
+            def meet(own=own, visitor=visitor):
+                visitor.start()
+                os.close(os.open("fifo", own))
+
+            waits("visited", meet)
             visitor.join()
         for script in ["echo a >fifo & sleep .05; cat fifo", "cat fifo & sleep .05; echo b >fifo"]:
             show("shell", lambda script=script: subprocess.check_output(script, shell=True))
