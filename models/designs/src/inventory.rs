@@ -105,7 +105,7 @@ design! {
         UnsafeExpiry = "unsafe_expiry",
     }
     parameters {
-        /// pieces of each item; the same as that of the workload
+        /// pieces of each item; must match the workload's value
         stock: i64 = integer((0, 1_000_000), 10),
         /// time after which an unpaid reservation ends
         hold: u64 = duration(SECOND).drawn_from(100 * MILLISECOND as i64, SECOND as i64),

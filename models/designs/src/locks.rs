@@ -111,7 +111,7 @@ design! {
         workers: usize = integer((1, 100), 3).drawn_from(1, 5),
         /// time after which the locks of a silent job end
         ttl: u64 = duration(2 * SECOND).drawn_from(500 * MILLISECOND as i64, 2 * SECOND as i64),
-        /// initial balance of every account; the same as that of the workload
+        /// initial balance of every account; must match the workload's value
         balance: i64 = integer((0, 1_000_000), 100),
     }
     nodes {

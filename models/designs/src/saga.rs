@@ -98,7 +98,7 @@ design! {
         NonCommutative = "non_commutative",
     }
     parameters {
-        /// seats and rooms for each trip; the same as that of the workload
+        /// seats and rooms for each trip; must match the workload's value
         stock: i64 = integer((0, 1_000_000), 10),
         /// cars for each trip; if there are fewer than seats, trips fail at the last step
         cars: i64 = integer((0, 1_000_000), 5),

@@ -124,7 +124,7 @@ design! {
     parameters {
         /// number of shards; account n is on the shard n modulo this
         shards: usize = integer((2, 20), 3).drawn_from(2, 7),
-        /// initial balance of every account; the same as that of the workload
+        /// initial balance of every account; must match the workload's value
         balance: i64 = integer((0, 1_000_000), 100),
         /// time in doubt after which the variant `heuristic_abort` drops a part
         give_up: u64 = duration(SECOND),

@@ -74,7 +74,7 @@ After healing, all further messages arrive.",
             "mode",
             &["drop", "hold", REFUSE],
             "drop",
-            "Whether messages are lost (`drop`), held until the heal (`hold`) or refused (`refuse`).",
+            "Whether messages are lost (`drop`), held until the partition ends (`hold`) or refused (`refuse`).",
         ),
         ParameterInfo::optional(
             "flap",

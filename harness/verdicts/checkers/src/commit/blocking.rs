@@ -43,7 +43,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[ParameterInfo::duration(
             "within",
             3 * duration::SECOND,
-            "Longest time that a node may stay in doubt after the heal.",
+            "Longest time that a node may stay in doubt after the faults end.",
         )],
     },
     judge: Judge::Evidence(judge),

@@ -46,7 +46,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[ParameterInfo::duration(
             "within",
             3 * SECOND,
-            "Longest time that an operation may be half done after the heal.",
+            "Longest time that an operation may be half done after the faults end.",
         )],
     },
     judge: Judge::Evidence(judge),

@@ -41,7 +41,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
         parameters: &[ParameterInfo::duration(
             "within",
             15 * SECOND,
-            "Time for which a member may keep exiting after the heal, and for which it must then stay up. Unless it \
+            "Time for which a member may keep exiting after the faults end, and for which it must then stay up. Unless it \
              is stated, the member may keep exiting for as long as Wrack waits for a recovery.",
         )],
     },

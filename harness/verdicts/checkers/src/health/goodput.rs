@@ -42,7 +42,7 @@ pub const GUARANTEE: Guarantee = Guarantee {
             ParameterInfo::duration(
                 "within",
                 5 * duration::SECOND,
-                "Time that the service has to recover after the heal.",
+                "Time that the service has to recover after the faults end.",
             ),
             ParameterInfo::share(
                 "share",
