@@ -8,4 +8,5 @@ pub mod difference;
 pub mod likelihood;
 pub mod narrator;
 pub mod picture;
+mod rerun;
 pub mod resolve;

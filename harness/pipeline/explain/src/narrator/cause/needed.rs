@@ -5,18 +5,15 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::fault::ResolvedFault;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Run, ScheduledFault};
 use wrack_runner::Case;
-use wrack_scenario::Scenario;
 
 use super::identity::{Identity, Trail};
 use super::rerun::{Judged, Reruns, Seen, Trial};
-use super::targets;
 use super::trials::Shown;
 use crate::narrator::{Timeline, time_of};
-use crate::resolve;
+use crate::rerun::{occurrences, rerun};
 
 /// Bounds of the number of repetitions. Between them, all repetitions together send about `MESSAGES_MAX` messages.
 const REPEATS_MIN: u64 = 16;
@@ -66,23 +63,9 @@ impl Blame {
     }
 }
 
-/// Each occurrence of the faults of a case, with its place in the run if it was injected.
-pub(crate) fn occurrences(
-    case: Case<'_>,
-    run: &Run,
-) -> impl Iterator<Item = (Option<usize>, ScheduledFault)> {
-    case.scenario.faults.iter().flat_map(resolve::split).map(|one| {
-        let is_it = |fault: &ResolvedFault| {
-            (fault.id, fault.occurrence) == (one.id, one.occurrence) && fault.injected_ns.is_some()
-        };
-        (run.faults.iter().position(is_it), one)
-    })
-}
-
 pub(super) struct Needed<'a> {
     case: Case<'a>,
     run: &'a Run,
-    timeline: &'a Timeline<'a>,
     /// Each occurrence that was injected, in order of time, with its place in the run.
     injected: Vec<(usize, ScheduledFault)>,
     shown: BTreeMap<Trial, Judged>,
@@ -109,7 +92,7 @@ impl<'a> Needed<'a> {
         let shown = BTreeMap::from([(Trial::whole(run), Judged::from_run(run))]);
         let repeats_max =
             (MESSAGES_MAX / run.messages.max(1)).clamp(REPEATS_MIN, REPEATS_MAX) as usize;
-        Self { case, run, timeline, injected, shown, repeats_max }
+        Self { case, run, injected, shown, repeats_max }
     }
 
     fn tested(&mut self, this: &Identity<'_>, at_ns: u64) -> Option<Blame> {
@@ -189,11 +172,7 @@ impl<'a> Needed<'a> {
 
     fn judged(&mut self, trial: &Trial) -> Option<&Judged> {
         if !self.shown.contains_key(trial) && self.shown.len() <= self.repeats_max {
-            let kept = self.injected.iter().filter(|(at, _)| trial.faults.contains(at)).cloned();
-            let faults = kept.map(|one| targets::sparing(self.timeline, one, &trial.spared));
-            let scenario = Scenario { faults: faults.collect(), ..self.case.scenario.clone() };
-            let run = Case { scenario: &scenario, ..self.case }.run(self.run.seed);
-            self.shown.insert(trial.clone(), Judged::from_run(&run));
+            self.shown.insert(trial.clone(), Judged::from_run(&rerun(self.case, self.run, trial)));
         }
         self.shown.get(trial)
     }

@@ -1,25 +1,11 @@
 //! A run of the same seed with less in it, and what it shows of an anomaly.
 
-use wrack_history::{Anomaly, NodeIndex, Run, SmolStr, Verdict};
+use wrack_history::{Anomaly, Run, SmolStr, Verdict};
 
 use super::context::AnomalyContext;
 use super::identity::{Identity, Trail};
 use super::needed::Blame;
-
-/// A run with the same seed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Trial {
-    /// The places of its faults, in ascending order.
-    pub faults: Vec<usize>,
-    /// The places of faults, each with a member that it does not hit.
-    pub spared: Vec<(usize, NodeIndex)>,
-    /// Whether it has crashes in the place of power failures.
-    pub keeps_data: bool,
-    /// From when on it has other random draws.
-    pub retimed_ns: Option<u64>,
-    /// From when on no thread stalls.
-    pub stalls_until_ns: Option<u64>,
-}
+pub(super) use crate::rerun::Trial;
 
 /// What a trial shows of an anomaly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,19 +45,6 @@ pub(super) struct Judged {
     pub anomalies: Vec<Trail>,
     /// The codes of the guarantees that are unknown; `None` if the run was not judged.
     unknown: Option<Vec<SmolStr>>,
-}
-
-impl Trial {
-    pub fn with(faults: impl IntoIterator<Item = usize>) -> Self {
-        let mut faults = Vec::from_iter(faults);
-        faults.sort_unstable();
-        Self { faults, ..Self::default() }
-    }
-
-    /// The run as it was.
-    pub fn whole(run: &Run) -> Self {
-        Self::with((0..run.faults.len()).filter(|at| run.faults[*at].injected_ns.is_some()))
-    }
 }
 
 impl Judged {

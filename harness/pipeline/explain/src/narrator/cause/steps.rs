@@ -233,7 +233,7 @@ impl<'a> Reader<'_, 'a> {
                 act.operations.extend(self.requests.get(&(event.peer, *number)));
                 act.kind = kind.clone();
             }
-            MessageContent::Data(_) | MessageContent::Text(_) => {}
+            _ => {}
         }
         Some(act)
     }

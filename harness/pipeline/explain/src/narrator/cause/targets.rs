@@ -31,7 +31,7 @@ pub(super) fn members(timeline: &Timeline<'_>, at: usize) -> Vec<NodeIndex> {
 
 /// The entry of a fault without the members that it spares. A failpoint cannot spare the member that reaches it, and
 /// then becomes a plain fault at that time.
-pub(super) fn sparing(
+pub(crate) fn sparing(
     timeline: &Timeline<'_>,
     (at, mut entry): (usize, ScheduledFault),
     spared: &[(usize, NodeIndex)],
@@ -55,7 +55,7 @@ pub(super) fn sparing(
 }
 
 /// The entry, with a crash in the place of a power failure.
-pub(super) fn keeping_data(mut entry: ScheduledFault) -> ScheduledFault {
+pub(crate) fn keeping_data(mut entry: ScheduledFault) -> ScheduledFault {
     let Fault { kind, settings } = &mut entry.fault;
     if *kind == FaultKind::PowerFailure {
         *kind = FaultKind::Crash.into();

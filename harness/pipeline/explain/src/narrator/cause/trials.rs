@@ -5,19 +5,16 @@
 mod search;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
-use std::sync::Arc;
 
-use wrack_history::{Anomaly, Branch, Run, ScheduledFault, SmolStr, When};
+use wrack_history::{Anomaly, SmolStr};
 use wrack_runner::Case;
-use wrack_scenario::Scenario;
 
 use super::identity::Identity;
-use super::needed::{Blame, occurrences};
+use super::needed::Blame;
 use super::rerun::{Judged, Reruns, Seen, Trial};
-use super::{suspects, targets};
+use super::suspects;
 use crate::narrator::Timeline;
-use crate::resolve;
+use crate::rerun::rerun;
 pub(super) use search::{Doubt, Shown};
 
 /// The number of runs that all anomalies of a run share to find their faults, and with those that test members and stalls.
@@ -76,43 +73,11 @@ impl<'a> Trials<'a> {
         let has_runs_left = self.may_run && self.shown.len() < self.earlier + runs_max;
         // A budget counts the reruns that it grants, so it is asked last.
         if has_runs_left && !self.shown.contains_key(trial) && !(self.is_over)() {
-            self.shown.insert(trial.clone(), Judged::from_run(&self.run(trial)));
+            self.shown.insert(
+                trial.clone(),
+                Judged::from_run(&rerun(self.case, self.timeline.run, trial)),
+            );
         }
         self.shown.get(trial)
-    }
-
-    /// The kinds of faults of a scenario decide how its members are set up. So those that are left out or replaced stay, and
-    /// are never due: the run is then the same until the first of them would have acted.
-    fn faults(&self, trial: &Trial) -> Vec<ScheduledFault> {
-        let (run, mut faults) = (self.timeline.run, Vec::new());
-        let free_id = self.case.scenario.faults.iter().map(|one| one.id + 1).max().unwrap_or(0);
-        for (at, one) in occurrences(self.case, run) {
-            let when = When::At(run.phases.heal_ns);
-            let never = ScheduledFault { when, jitter_ns: 0, ..one.clone() };
-            let kept = at.filter(|at| trial.faults.contains(at)).map(|at| {
-                targets::sparing(self.timeline, (at, resolve::at_place(one, run)), &trial.spared)
-            });
-            match if trial.keeps_data { kept.map(targets::keeping_data) } else { kept } {
-                Some(one) if one.fault.kind == never.fault.kind => faults.push(one),
-                Some(one) => faults.extend([never, ScheduledFault { id: free_id + one.id, ..one }]),
-                None => faults.push(never),
-            }
-        }
-        faults
-    }
-
-    fn run(&self, trial: &Trial) -> Run {
-        let (case, run) = (self.case, self.timeline.run);
-        let mut scenario = Scenario { faults: self.faults(trial), ..case.scenario.clone() };
-        if let Some(at_ns) = trial.retimed_ns {
-            scenario.branches.retain(|branch| branch.at_ns < at_ns);
-            scenario.branches.push(Branch { at_ns, seed: !run.seed });
-        }
-        if let Some(subject) = scenario.subject.as_mut().map(Arc::make_mut) {
-            // Its logs would replace those of the run.
-            subject.folder = PathBuf::new();
-            subject.stalls_until_ns = trial.stalls_until_ns;
-        }
-        Case { scenario: &scenario, ..case }.tried(run.seed)
     }
 }

@@ -1,0 +1,106 @@
+//! Repeats a run with fewer faults. Causes of anomalies and of missed SLOs both test their claims this way.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use wrack_history::fault::ResolvedFault;
+use wrack_history::{Branch, NodeIndex, Run, ScheduledFault, When};
+use wrack_runner::Case;
+use wrack_scenario::Scenario;
+
+use crate::narrator::Timeline;
+use crate::narrator::cause::targets;
+use crate::resolve;
+
+/// What a rerun keeps of the original run. It has the same seed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Trial {
+    /// The indices of its faults in [`Run::faults`], in ascending order.
+    pub faults: Vec<usize>,
+    /// The indices of faults, each with a member that it does not hit.
+    pub spared: Vec<(usize, NodeIndex)>,
+    /// Whether it has crashes instead of power failures.
+    pub keeps_data: bool,
+    /// From when on it has other random numbers.
+    pub retimed_ns: Option<u64>,
+    /// From when on no thread stalls.
+    pub stalls_until_ns: Option<u64>,
+}
+
+impl Trial {
+    /// The run with only the faults that have these indices.
+    pub fn with(faults: impl IntoIterator<Item = usize>) -> Self {
+        let mut faults = Vec::from_iter(faults);
+        faults.sort_unstable();
+        Self { faults, ..Self::default() }
+    }
+
+    /// The run as it was.
+    pub fn whole(run: &Run) -> Self {
+        Self::with((0..run.faults.len()).filter(|at| run.faults[*at].injected_ns.is_some()))
+    }
+}
+
+/// Runs a trial. The scenario of the case contains what its swarm drew.
+pub(crate) fn rerun(case: Case<'_>, run: &Run, trial: &Trial) -> Run {
+    let case = Case { scenario: &scenario(case, run, trial), ..case };
+    if case.design.abilities.is_costly { case.tried(run.seed) } else { case.run(run.seed) }
+}
+
+/// The scenario of a trial, for a caller that needs more than the result.
+pub(crate) fn scenario(case: Case<'_>, run: &Run, trial: &Trial) -> Scenario {
+    let mut scenario = Scenario { faults: faults(case, run, trial), ..case.scenario.clone() };
+    if let Some(at_ns) = trial.retimed_ns {
+        scenario.branches.retain(|branch| branch.at_ns < at_ns);
+        scenario.branches.push(Branch { at_ns, seed: !run.seed });
+    }
+    if let Some(subject) = scenario.subject.as_mut().map(Arc::make_mut) {
+        // Its logs would replace those of the run.
+        subject.folder = PathBuf::new();
+        subject.stalls_until_ns = trial.stalls_until_ns;
+    }
+    scenario
+}
+
+/// The kinds of faults in a scenario decide how real programs are set up. So for those, a fault that is left out or replaced
+/// stays in the scenario and is never due. The rerun is then the same as the run until the first such fault would have acted.
+fn faults(case: Case<'_>, run: &Run, trial: &Trial) -> Vec<ScheduledFault> {
+    let timeline = (!trial.spared.is_empty()).then(|| Timeline::from_run(run));
+    let free_id = case.scenario.faults.iter().map(|one| one.id + 1).max().unwrap_or(0);
+    let is_real = case.design.abilities.is_costly;
+    let mut faults = Vec::new();
+    for (index, entry) in occurrences(case, run) {
+        let when = When::At(run.phases.heal_ns);
+        let never = ScheduledFault { when, jitter_ns: 0, ..entry.clone() };
+        let Some(index) = index.filter(|index| trial.faults.contains(index)) else {
+            faults.extend(is_real.then_some(never));
+            continue;
+        };
+        let mut kept = if is_real { resolve::at_place(entry, run) } else { entry };
+        if let Some(timeline) = &timeline {
+            kept = targets::sparing(timeline, (index, kept), &trial.spared);
+        }
+        if trial.keeps_data {
+            kept = targets::keeping_data(kept);
+        }
+        if kept.fault.kind == never.fault.kind {
+            faults.push(kept);
+        } else {
+            faults.extend([never, ScheduledFault { id: free_id + kept.id, ..kept }]);
+        }
+    }
+    faults
+}
+
+/// Each occurrence of the faults of a case, with its index in the run if it was injected.
+pub(crate) fn occurrences(
+    case: Case<'_>,
+    run: &Run,
+) -> impl Iterator<Item = (Option<usize>, ScheduledFault)> {
+    case.scenario.faults.iter().flat_map(resolve::split).map(|one| {
+        let is_it = |fault: &ResolvedFault| {
+            (fault.id, fault.occurrence) == (one.id, one.occurrence) && fault.injected_ns.is_some()
+        };
+        (run.faults.iter().position(is_it), one)
+    })
+}
