@@ -123,12 +123,18 @@ impl Message {
         let mut traced = MessageContent::Text(self.kind.clone());
         let Some(inspect) = self.inspect else { return traced };
         inspect(&self.bytes, &mut |content| traced = content.traced());
-        if !self.is_answer() {
-            return traced;
+        match (self.purpose, traced) {
+            (Purpose::Answer(number), traced) => {
+                // Only a value without content, such as `()`, is encoded as no bytes.
+                let result = (!self.bytes.is_empty()).then(|| traced.term());
+                let term = Term::answer(self.kind.clone(), result).pack();
+                MessageContent::Call { number, is_answer: true, term }
+            }
+            (Purpose::Call(number), traced) => {
+                MessageContent::Call { number, is_answer: false, term: traced.term().pack() }
+            }
+            (Purpose::Notice, traced) => traced,
         }
-        // Only a value without content, such as `()`, is encoded as no bytes.
-        let result = (!self.bytes.is_empty()).then(|| traced.term());
-        MessageContent::Data(Term::answer(self.kind.clone(), result).pack())
     }
 }
 

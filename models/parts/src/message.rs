@@ -147,14 +147,17 @@ impl Peer {
         match self {
             Self::Call(call) => call.request.content(),
             Self::Events { .. } => MessageContent::from_value(self),
-            Self::Design { first_node, message } => match message.content() {
-                MessageContent::Data(packed) => {
+            Self::Design { first_node, message } => {
+                let mut content = message.content();
+                if let MessageContent::Data(packed) | MessageContent::Call { term: packed, .. } =
+                    &mut content
+                {
                     let mut term = packed.unpack();
                     shift_nodes(&mut term, *first_node);
-                    MessageContent::Data(term.pack())
+                    *packed = term.pack();
                 }
-                other => other,
-            },
+                content
+            }
         }
     }
 }

@@ -251,6 +251,7 @@ impl Rewrite for EventContent {
             Self::Message(message) => match Arc::make_mut(message) {
                 MessageContent::Request { term, .. }
                 | MessageContent::Response { reply: term, .. }
+                | MessageContent::Call { term, .. }
                 | MessageContent::Data(term) => {
                     let mut unpacked = term.unpack();
                     unpacked.rewrite(change);

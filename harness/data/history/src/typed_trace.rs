@@ -37,6 +37,32 @@ pub struct TypedTrace {
     /// In virtual time: the TCP connections on which the client had the last word, in order of time.
     #[serde(default)]
     pub unanswered_calls: Vec<UnansweredCall>,
+    /// In the simulator, with contents: what happened beside the events. Each has the number of the events before it.
+    #[serde(skip)]
+    pub asides: Vec<(usize, Aside)>,
+}
+
+/// What a node or a fault did that is no event of the released trace. It connects the steps of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Aside {
+    /// The node of the current step wrote to its disk.
+    Wrote,
+    /// That node began the sync with this tag.
+    BeganSync(u64),
+    /// That node armed this timer.
+    Armed(u64),
+    /// The fault with this handle affected that node's step: its clock, its disk or its controls.
+    StepTouched {
+        /// The handle.
+        fault: usize,
+    },
+    /// The fault with this handle lost, delayed or duplicated a message.
+    MessageTouched {
+        /// The handle.
+        fault: usize,
+        /// The number of the message.
+        message: u64,
+    },
 }
 
 /// Data that a server received and never replied to on that connection. Some protocols expect no reply.
@@ -136,6 +162,15 @@ pub enum MessageContent {
         /// The reply.
         reply: PackedTerm,
     },
+    /// A call between two nodes, or its answer.
+    Call {
+        /// The same for the call and its answer.
+        number: u64,
+        /// Whether it is the answer.
+        is_answer: bool,
+        /// All of it but the number.
+        term: PackedTerm,
+    },
     /// Any other message.
     Data(PackedTerm),
     /// What a real program sent, or the `Debug` text of a type whose serialised form hides its content.
@@ -199,7 +234,9 @@ impl MessageContent {
     /// The message as a tree.
     pub fn term(&self) -> Term {
         match self {
-            Self::Request { term, .. } | Self::Data(term) => term.unpack(),
+            Self::Request { term, .. } | Self::Call { term, .. } | Self::Data(term) => {
+                term.unpack()
+            }
             Self::Response { number, reply, .. } => {
                 let fields = vec![
                     Field { label: "number".into(), value: Term::Integer((*number).into()) },
@@ -218,6 +255,7 @@ impl MessageContent {
             + match self {
                 Self::Request { term, .. }
                 | Self::Response { reply: term, .. }
+                | Self::Call { term, .. }
                 | Self::Data(term) => term.size(),
                 Self::Text(text) => text.len(),
             }

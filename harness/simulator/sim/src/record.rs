@@ -7,7 +7,7 @@ use std::sync::Arc;
 use wrack_history::capacity::NodeUsage;
 use wrack_history::history::NemesisEvent;
 use wrack_history::monitoring::Monitoring;
-use wrack_history::typed_trace::{EventContent, Invocation, MessageContent};
+use wrack_history::typed_trace::{Aside, EventContent, Invocation, MessageContent};
 use wrack_history::{
     Fact, FactRecord, History, Moment, Operation, SmolStr, Trace, TraceEvent, TraceKind,
     TracedMessage, TypedTrace,
@@ -354,6 +354,31 @@ impl Recorder {
         self.touch_span(fault, count, (ns, ns));
     }
 
+    /// Counts effects of a fault on the running callback.
+    pub(crate) fn touch_step(&mut self, fault: FaultHandle, count: u64, ns: u64) {
+        self.touch(fault, count, ns);
+        if count > 0 {
+            self.aside(Aside::StepTouched { fault }, ns);
+        }
+    }
+
+    /// Counts the effect of a fault on the message with this number.
+    pub(crate) fn touch_message(&mut self, fault: FaultHandle, message: u64, ns: u64) {
+        self.touch(fault, 1, ns);
+        self.aside(Aside::MessageTouched { fault, message }, ns);
+    }
+
+    /// Keeps an aside wherever the contents of events are kept.
+    #[inline]
+    pub(crate) fn aside(&mut self, aside: Aside, ns: u64) {
+        if self.level == TraceLevel::Texts {
+            cold_path();
+            if self.is_within_windows(ns) {
+                self.trace.asides.push((self.trace.events.len(), aside));
+            }
+        }
+    }
+
     /// Counts effects of a fault between two times.
     pub fn touch_span(&mut self, fault: FaultHandle, count: u64, (from, to): (u64, u64)) {
         if count == 0 {
@@ -445,9 +470,12 @@ impl Recorder {
         is_kept
     }
 
+    fn is_within_windows(&self, ns: u64) -> bool {
+        self.windows.is_empty() || self.windows.iter().any(|(from, to)| (*from..=*to).contains(&ns))
+    }
+
     fn keep_event(&mut self, event: TraceEvent) -> bool {
-        let within = |(from, to): &(u64, u64)| (*from..=*to).contains(&event.ns);
-        let is_kept = self.windows.is_empty() || self.windows.iter().any(within);
+        let is_kept = self.is_within_windows(event.ns);
         if is_kept {
             self.trace.events.push(event);
         }

@@ -5,6 +5,7 @@ use std::hint::cold_path;
 use wrack_history::TraceKind;
 use wrack_history::catalogue::SENT_UNSYNCED;
 use wrack_history::monitoring::SyncTime;
+use wrack_history::typed_trace::Aside;
 
 use super::NodeId;
 use super::state::{Flight, State, Sync, Timed, timer_due};
@@ -76,7 +77,7 @@ impl State {
                 ClockUse::Wall => wall_reads,
                 ClockUse::Any => wall_reads + now_reads + timers,
             };
-            self.record.touch(*fault, count, self.now);
+            self.record.touch_step(*fault, count, self.now);
         }
     }
 
@@ -125,10 +126,12 @@ impl State {
             Effect::Disarm { timer } => member.timers.disarm(timer),
             Effect::Append(range) => {
                 self.record.write();
+                self.record.aside(Aside::Wrote, self.now);
                 member.disk.append(bytes(range));
             }
             Effect::Put(cell, range) => {
                 self.record.write();
+                self.record.aside(Aside::Wrote, self.now);
                 member.disk.put(cell, bytes(range));
             }
             Effect::Truncate(records) => member.disk.truncate(*records),
@@ -148,13 +151,13 @@ impl State {
                     .iter()
                     .filter(|(_, control)| [SHED, DRAIN].contains(&control.name));
                 if let Some((fault, _)) = routing.nth(*position as usize) {
-                    self.record.touch(*fault, 1, self.now);
+                    self.record.touch_step(*fault, 1, self.now);
                 }
             }
             Effect::Touch(name, count) => {
                 let asked = member.controls.iter().filter(|(_, control)| control.name == *name);
                 for (fault, _) in asked {
-                    self.record.touch(*fault, *count, self.now);
+                    self.record.touch_step(*fault, *count, self.now);
                 }
             }
             Effect::Complete(place) => {
@@ -192,11 +195,11 @@ impl State {
         let class = effects.messages.class(place);
         let Routed { deliveries, held_by, backlog_ns, touched } =
             self.network.route_with_rules(self.now, from, to, class);
+        let number = self.flights[place as usize].number;
         for fault in touched {
-            self.record.touch(fault, 1, self.now);
+            self.record.touch_message(fault, number, self.now);
         }
         if backlog_ns > 0 {
-            let number = self.flights[place as usize].number;
             self.backlog.add(number, from, self.now, self.now + backlog_ns);
         }
         if let Some(rule) = held_by {
@@ -218,6 +221,7 @@ impl State {
 
     #[inline(always)]
     fn arm(&mut self, id: NodeId, timer: u64, after_ns: u64) {
+        self.record.aside(Aside::Armed(timer), self.now);
         let sequence = self.next_sequence();
         let member = &mut self.members[id.index()];
         let deadline_ns = member.clock.monotonic(self.now).saturating_add(after_ns);
@@ -237,6 +241,7 @@ impl State {
     }
 
     fn sync(&mut self, id: NodeId, tag: u64) {
+        self.record.aside(Aside::BeganSync(tag), self.now);
         let point = self.members[id.index()].disk.sync_point();
         let plan = self.plan_sync(id, point.overflowed);
         self.record.monitor(|monitor| {
@@ -283,7 +288,7 @@ impl State {
                     true
                 }
             };
-            self.record.touch(*fault, u64::from(touches), self.now);
+            self.record.touch_step(*fault, u64::from(touches), self.now);
         }
         member.sync_done_ns = (self.now + took).max(member.sync_done_ns);
         SyncPlan { done_ns: member.sync_done_ns, result, lying }

@@ -53,11 +53,11 @@ impl AnyDriver<'_> {
     /// Refuses an arriving request if the port of its receiver is closed. Returns whether it did.
     #[cold]
     pub fn refuse_at_closed_port(&mut self, place: Place) -> bool {
-        let server = self.state.flights[place as usize].to;
+        let Flight { to: server, number, .. } = self.state.flights[place as usize];
         let Some(fault) = self.port_closed_by(server) else { return false };
         let is_refused = self.answer_request(place, Reply::Fail(REFUSED.into()));
         if is_refused {
-            self.state.record.touch(fault, 1, self.state.now);
+            self.state.record.touch_message(fault, number, self.state.now);
         }
         is_refused
     }

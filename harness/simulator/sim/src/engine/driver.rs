@@ -156,7 +156,7 @@ impl AnyDriver<'_> {
                 state.held_messages.push((rule, place));
             }
             if is_held || !self.arrive_at_cut(place) {
-                return self.state.record.touch(fault, 1, self.state.now);
+                return self.state.record.touch_message(fault, flight.number, self.state.now);
             }
         }
         if !self.state.closed_ports.is_empty() && self.refuse_at_closed_port(place) {
@@ -167,7 +167,7 @@ impl AnyDriver<'_> {
         if !member.is_up {
             cold_path();
             if let Some(fault) = member.down.first().and_then(Hold::counts_for) {
-                state.record.touch(fault, 1, state.now);
+                state.record.touch_message(fault, flight.number, state.now);
             }
             state.drop_message(place, self.nodes.effects());
             return;
