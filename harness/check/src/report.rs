@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug, Display};
 
 use wrack_checkers::blind_writes::has_only_blind_writes;
-use wrack_checkers::{Evidence, by_code, clients, explanation, phrase};
+use wrack_checkers::{Evidence, by_code, clients, conflicts, explanation, phrase};
 use wrack_history::{
-    Anomaly, History, Judgement, Moment, Operation, Outcome, Settings, Value, Verdict,
+    Anomaly, Conflicts, History, Judgement, Moment, Operation, Outcome, Settings, Value, Verdict,
 };
 use wrack_sequential::{ALL, OwnModel, Specification};
 
@@ -20,6 +20,7 @@ const STEP_COLUMNS: usize = 2;
 pub struct Report {
     history: History,
     judgement: Judgement,
+    conflicts: Conflicts,
     has_clock: bool,
 }
 
@@ -33,13 +34,15 @@ impl Report {
     ) -> Self {
         let linearizability = by_code("LIN").expect("every build has this checker");
         let mut judgement = Judgement::new(linearizability.info.code);
+        let mut conflicts = Conflicts::default();
         if own_models.is_empty() && !wrack_checkers::knows_model(model) {
             let known = Vec::from_iter(ALL.iter().map(|info| info.name)).join(", ");
             judgement.doubt(format!("there is no model \"{model}\"; the models are {known}"));
         } else {
             let evidence =
                 Evidence { own_models, initial, ..Evidence::of_history(&history, model) };
-            judgement = linearizability.judge(&evidence, &Settings::default());
+            (judgement, conflicts) =
+                conflicts::collect(|| linearizability.judge(&evidence, &Settings::default()));
         }
         let specification = Specification { model, initial, own: own_models };
         if judgement.verdict == Verdict::Valid
@@ -53,7 +56,7 @@ impl Report {
             history.operations.iter().map(|operation| (operation.process, client(operation)));
         let names = BTreeMap::from_iter(names);
         clients::rename(&mut judgement, &|process| names.get(&process).map(String::as_str));
-        Self { history, judgement, has_clock }
+        Self { history, conflicts, judgement, has_clock }
     }
 
     /// Whether the history is linearizable. It is unknown if the check could not decide, or had nothing to check.
@@ -87,6 +90,7 @@ impl Report {
             counts: self.history.counts(),
             phases: wrack_history::run::Phases { end_ns, ..Default::default() },
             judgements: vec![self.judgement.clone()],
+            conflicts: self.conflicts.clone(),
             history: self.history.clone(),
             ..Default::default()
         };

@@ -104,6 +104,7 @@ impl From<released::Run> for Run {
             as_expected: released.as_expected,
             foreign: released.foreign,
             judgements: released.judgements,
+            conflicts: Default::default(),
             slos: released.slos,
             alerts: released.alerts,
             counts: released.counts,

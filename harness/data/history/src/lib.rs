@@ -17,6 +17,7 @@ pub mod cluster;
 pub mod codec;
 pub mod comparison;
 pub mod condition;
+pub mod conflict;
 pub mod derived_timer;
 pub mod diagram;
 pub mod digest;
@@ -65,6 +66,7 @@ pub mod value;
 pub mod verdict;
 
 pub use catalogue::Catalogue;
+pub use conflict::{Conflict, Conflicts, Exhibit};
 pub use fact::{Fact, FactRecord};
 pub use fault::{Fault, ScheduledFault, Target, When};
 pub use fault_kind::FaultKind;

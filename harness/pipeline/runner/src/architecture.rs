@@ -4,6 +4,7 @@
 //! `read` and `write`, so each promise is judged on a [`View`]: the requests that concern one part, in the terms of that part.
 
 pub(crate) mod clients;
+mod endpoint_names;
 mod invariants;
 pub(crate) mod measures;
 mod orphans;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use wrack_checkers::{Invariant, Judge};
-use wrack_history::{Fact, FactRecord, History, Judgement, Settings, SmolStr};
+use wrack_checkers::{Invariant, Judge, conflicts};
+use wrack_history::{Conflicts, Fact, FactRecord, History, Judgement, Settings, SmolStr};
 use wrack_sim::Observer;
 
 use crate::Unconfirmed;
@@ -66,14 +66,20 @@ impl Watch {
         }
     }
 
-    /// The judgements of the guarantees, and the samples.
-    pub fn finish(self, names: &[SmolStr], history: &History) -> (Vec<Judgement>, Samples) {
+    /// The judgements of the guarantees, their conflicts, and the samples.
+    pub fn finish(
+        self,
+        names: &[SmolStr],
+        history: &History,
+    ) -> (Vec<Judgement>, Conflicts, Samples) {
         let judge = |(mut invariant, settings): (Box<dyn Invariant>, Settings)| {
             invariant.configure(&settings);
             invariant.judgement_with_history(names, history)
         };
         let states = self.states.map(|states| states.moments).unwrap_or_default();
-        (self.invariants.into_iter().map(judge).collect(), Samples { states, ..self.samples })
+        let (judgements, conflicts) =
+            conflicts::collect(|| self.invariants.into_iter().map(judge).collect());
+        (judgements, conflicts, Samples { states, ..self.samples })
     }
 }
 

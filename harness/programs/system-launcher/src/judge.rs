@@ -32,7 +32,7 @@ fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, Op
     let mut judged = judge_record(request, record);
     if !judged.record.is_void() {
         let system = &system::subject(request).system;
-        system::judge_assertions(system, &judged.record, &mut judged.judgements);
+        system::judge_assertions(system, &mut judged.record, &mut judged.judgements);
         system::withhold_convergence(request, &mut judged);
         system::excuse(system, &mut judged.record, &mut judged.judgements);
         if let Some(report) = &report {

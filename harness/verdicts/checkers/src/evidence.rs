@@ -7,9 +7,10 @@ use std::sync::{Arc, OnceLock};
 use rustc_hash::FxHashMap;
 use wrack_history::event::Event;
 use wrack_history::run::Phases;
-use wrack_history::{FactRecord, History, Moment, Operation, SmolStr, Value};
+use wrack_history::{Fact, FactRecord, History, Moment, NodeIndex, Operation, SmolStr, Value};
 use wrack_sequential::{OwnModel, Specification};
 
+use crate::support::applied::AppliedOrder;
 use crate::support::effects;
 
 /// The input of a checker.
@@ -44,6 +45,9 @@ pub struct Evidence<'a> {
 pub struct Derived<'a> {
     by_key: Arc<OnceLock<ByKey<'a>>>,
     effects: Arc<OnceLock<Vec<effects::Effect>>>,
+    applied: Arc<OnceLock<AppliedOrder>>,
+    /// All facts of a run and the nodes of its store, if the verdict must not depend on them.
+    store: Option<(&'a [FactRecord], Range<NodeIndex>)>,
     /// The sessions whose reads are final; `None` if the checkers must infer them.
     pub(crate) final_sessions: Option<Range<u32>>,
     /// The number of clients, for [`Operation::client`].
@@ -79,6 +83,13 @@ impl<'a> Derived<'a> {
     #[doc(hidden)]
     pub fn with_events(self, events: &'a [Event]) -> Self {
         Self { events, ..self }
+    }
+
+    /// The same, with the facts of a run and the nodes of the store that has the data. They decide no verdict, but show
+    /// which of two conflicting operations is the wrong one.
+    #[doc(hidden)]
+    pub fn with_store(self, facts: &'a [FactRecord], nodes: Range<NodeIndex>) -> Self {
+        Self { store: Some((facts, nodes)), ..self }
     }
 }
 
@@ -150,6 +161,20 @@ impl<'a> Evidence<'a> {
 
     pub(crate) fn effects(&self) -> &[effects::Effect] {
         self.derived.effects.get_or_init(|| effects::effects(self.facts))
+    }
+
+    /// The order in which the nodes applied changes. Only explanations need it.
+    pub(crate) fn applied(&self) -> &AppliedOrder {
+        self.derived.applied.get_or_init(|| {
+            let Some((facts, nodes)) = &self.derived.store else {
+                return AppliedOrder::of(self.effects());
+            };
+            let is_effect = |record: &&FactRecord| {
+                nodes.contains(&record.node) && matches!(record.fact, Fact::Effect { .. })
+            };
+            let facts = Vec::from_iter(facts.iter().filter(is_effect).cloned());
+            AppliedOrder::of(&effects::effects(&facts))
+        })
     }
 
     pub(crate) fn lasting_effects(&self) -> impl Iterator<Item = &effects::Effect> {

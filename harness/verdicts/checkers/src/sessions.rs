@@ -23,6 +23,7 @@
 //! A read of a value that had not been written violates all four. [`merged`] judges objects that
 //! have changes instead of versions.
 
+mod cycle;
 mod known;
 mod merged;
 pub(crate) mod monotonic_reads;
@@ -35,19 +36,19 @@ pub(crate) mod writes_follow_reads;
 use rustc_hash::FxHashSet;
 use wrack_history::catalogue::ParameterInfo;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, duration};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, Verdict, duration};
 
 use crate::Evidence;
 use crate::consistency::timing::Clocks;
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::{call, is_read};
-use crate::support::anomaly::{anomaly_of, named_key};
+use crate::support::anomaly::anomaly_of;
 use crate::support::changes::{Kind, Objects, Seen, Sight};
 use crate::support::register::is_ok_read;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::versions::versions;
-use crate::support::words::{list, of, sentence, told};
+use crate::support::words::{list, sentence, told};
 use known::Known;
 use merged::Merged;
 use some::{AnyOrder, Cycle};
@@ -172,7 +173,7 @@ pub(crate) fn judge_apart(
             })
         }
         (Err(_), None) => Timeline::unknown(evidence, clocks).map(|timeline| {
-            let open = Open { timeline: &timeline, acknowledged, initial: evidence.initial };
+            let open = Open { timeline: &timeline, acknowledged, evidence };
             all.iter_mut().for_each(|(rule, one)| open.judge(one, *rule));
             open.judge_common(&mut all);
         }),
@@ -205,7 +206,8 @@ fn judge_known(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
             origin: timeline.operation(newest.origin),
             followed: newest.read.and_then(|read| timeline.followed(read)),
         };
-        judgement.keep_first(older(access.operation, knowledge, rule));
+        let conflict = Conflict::between(access.operation, knowledge.origin);
+        judgement.keep_first(older(access.operation, knowledge, rule), conflict);
     }
     judgement.algorithm = Some("the recorded order of versions".to_owned());
     judgement.observed = Some(format!("{} {}", broken().count(), rule.broken));
@@ -216,7 +218,7 @@ fn judge_known(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
 struct Open<'t, 'a> {
     timeline: &'t Timeline<'a>,
     acknowledged: bool,
-    initial: &'a Value,
+    evidence: &'t Evidence<'a>,
 }
 
 impl Open<'_, '_> {
@@ -246,11 +248,11 @@ impl Open<'_, '_> {
         }
         for cycle in &cycles {
             self.culprits(cycle).into_iter().for_each(|operation| tally.look(operation, true));
-            self.contradict(judgement, cycle, "");
+            self.contradict(judgement, cycle, &[rule]);
         }
         for (operation, later) in &self.timeline.unplaced {
             tally.look(operation, true);
-            judgement.keep_first(unwritten(operation, *later));
+            judgement.keep_first(unwritten(operation, *later), Conflict::new(*operation, *later));
         }
         let unwritten = match self.timeline.unplaced.len() {
             0 => String::new(),
@@ -280,8 +282,9 @@ impl Open<'_, '_> {
                 continue;
             };
             let judgement = &mut all[kept[usize::from(*first)]].1;
-            let with = format!(" to satisfy {} together", list(&codes));
-            self.contradict(judgement, cycle, &with);
+            let involved =
+                Vec::from_iter(cycle.rules.iter().map(|number| rules[usize::from(*number)]));
+            self.contradict(judgement, cycle, &involved);
             judgement.observed = Some(format!("no order of versions satisfies {}", list(&codes)));
             for other in others {
                 let judgement = &mut all[kept[usize::from(*other)]].1;
@@ -295,12 +298,6 @@ impl Open<'_, '_> {
 
     fn culprits(&self, cycle: &Cycle) -> Vec<&Operation> {
         cycle.accesses.iter().map(|access| self.timeline.operation(*access)).collect()
-    }
-
-    fn contradict(&self, judgement: &mut Judgement, cycle: &Cycle, with: &str) {
-        let value = |version| self.timeline.value(version, self.initial).to_string();
-        let values = cycle.versions.map(value);
-        judgement.keep_first(contradiction(&self.culprits(cycle), values, with));
     }
 }
 
@@ -340,24 +337,6 @@ fn unplaced(operation: &Operation, why: &str) -> Anomaly {
 /// How a session made a version: `wrote`.
 pub(crate) fn made_by(write: &Operation) -> &'static str {
     if write.function == "cas" { "set by cas" } else { "wrote" }
-}
-
-fn contradiction(culprits: &[&Operation], [one, other]: [String; 2], with: &str) -> Anomaly {
-    let told: Vec<String> = culprits.iter().map(|operation| told(operation)).collect();
-    let (key, of) = (&culprits[0].key, of(culprits[0]));
-    let mut operations: Vec<u64> = culprits.iter().map(|operation| operation.id).collect();
-    operations.sort_unstable();
-    Anomaly {
-        explanation: format!(
-            "Conflicting versions: the value {one}{of} would have to be both newer and older than \
-             {other}{with}{PROOF}no order of versions explains these operations: {}",
-            list(&told)
-        ),
-        operations,
-        key: named_key(key),
-        at_ns: culprits.iter().map(|operation| operation.complete.ns).max(),
-        ..Anomaly::default()
-    }
 }
 
 fn examine(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {

@@ -9,6 +9,7 @@ mod causes;
 mod check;
 mod cli;
 mod comparisons;
+mod conflicts;
 mod conformance;
 mod drafts;
 mod embedded;

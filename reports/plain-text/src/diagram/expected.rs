@@ -7,7 +7,7 @@ use wrack_guarantees::phrase;
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Run, Value};
 
-use super::operations::{named, value};
+use super::operations::{exhibited, value};
 use crate::text;
 
 /// What a response should have been.
@@ -34,13 +34,16 @@ pub(super) fn of_response(run: &Run, anomaly: &Anomaly, wrong: &Operation) -> Ex
             && !run.functions.only_reads(change)
             && !(change.function == "cas" && change.result == false.into())
     }));
-    let mut visible = named(run, anomaly);
-    visible.retain(|earlier| must_see(run, anomaly, wrong, earlier));
+    let conflict = run.conflict(anomaly).filter(|conflict| !conflict.is_mutual);
+    let missed = conflict.and_then(|conflict| exhibited(run, conflict.contradicted.as_ref()));
+    let missed = missed.filter(|earlier| must_see(run, anomaly, wrong, earlier));
     let are_all =
         |functions: &[&str]| changes.iter().all(|change| functions.contains(&&*change.function));
     let expectation = match &wrong.result {
-        Value::List(_) => element(wrong, &visible, &changes),
-        _ if are_all(&["write", "cas"]) => version(wrong, &visible, &changes),
+        Value::List(_) => missed.and_then(|missed| element(wrong, missed, &changes)),
+        _ if are_all(&["write", "cas"]) => {
+            missed.and_then(|missed| version(wrong, missed, &changes))
+        }
         // An imported counter may start at any value.
         Value::Integer(sum)
             if are_all(&["increment"]) && run.nodes.len() > run.clients as usize =>
@@ -73,27 +76,16 @@ fn must_see(run: &Run, anomaly: &Anomaly, read: &Operation, earlier: &Operation)
     }
 }
 
-/// The value of a register: the last one that the read had to see, or a newer one.
-fn version(
-    read: &Operation,
-    visible: &[&Operation],
-    changes: &[&Operation],
-) -> Option<Expectation> {
-    let last = visible.iter().rfind(|earlier| value_after(earlier).is_some())?;
-    let wanted = value_after(last).filter(|wanted| **wanted != read.result)?;
-    let mut newer = changes
-        .iter()
-        .filter(|change| !change.precedes(last) && value_after(change) != Some(wanted));
-    // A value that may itself be newer is wrong for another reason.
-    let is_seen_before = visible
-        .iter()
-        .any(|earlier| earlier.precedes(last) && value_after(earlier) == Some(&read.result));
-    if !is_seen_before && newer.clone().any(|change| value_after(change) == Some(&read.result)) {
-        return None;
-    }
-    let or_newer = if newer.next().is_some() { " or newer" } else { "" };
+/// The value of a register: the one that the read missed, or a newer one.
+fn version(read: &Operation, missed: &Operation, changes: &[&Operation]) -> Option<Expectation> {
+    let wanted = value_after(missed).filter(|wanted| **wanted != read.result)?;
+    let may_be_newer = |change: &&Operation| {
+        !change.precedes(missed)
+            && value_after(change).is_some_and(|other| other != wanted && *other != read.result)
+    };
+    let or_newer = if changes.iter().any(may_be_newer) { " or newer" } else { "" };
     let words = format!("expected {}{or_newer}", value(wanted));
-    Some(Expectation { words, missed: Some(last.id), lacks: None })
+    Some(Expectation { words, missed: Some(missed.id), lacks: None })
 }
 
 fn value_after(operation: &Operation) -> Option<&Value> {
@@ -105,11 +97,7 @@ fn value_after(operation: &Operation) -> Option<&Value> {
 }
 
 /// An element that a collection had to contain, because nothing can have removed it.
-fn element(
-    read: &Operation,
-    visible: &[&Operation],
-    changes: &[&Operation],
-) -> Option<Expectation> {
+fn element(read: &Operation, missed: &Operation, changes: &[&Operation]) -> Option<Expectation> {
     let elements = read.result.as_list()?;
     if elements.iter().any(|element| element.as_list().is_some()) {
         return None;
@@ -120,16 +108,14 @@ fn element(
             adds(change) || change.function == "remove" && change.argument != *element
         })
     };
-    visible.iter().find_map(|earlier| {
-        let known = match earlier.result.as_list() {
-            Some(seen) if phrase::is_read(earlier) => seen,
-            _ if adds(earlier) => std::slice::from_ref(&earlier.argument),
-            _ => return None,
-        };
-        let lacks = value(known.iter().find(|known| !elements.contains(known) && stays(known))?);
-        let words = format!("expected to contain {lacks}");
-        Some(Expectation { words, missed: Some(earlier.id), lacks: Some(lacks) })
-    })
+    let known = match missed.result.as_list() {
+        Some(seen) if phrase::is_read(missed) => seen,
+        _ if adds(missed) => std::slice::from_ref(&missed.argument),
+        _ => return None,
+    };
+    let lacks = value(known.iter().find(|known| !elements.contains(known) && stays(known))?);
+    let words = format!("expected to contain {lacks}");
+    Some(Expectation { words, missed: Some(missed.id), lacks: Some(lacks) })
 }
 
 /// The range of a counter, if the sum that was read lies outside it.

@@ -5,7 +5,7 @@ use wrack_guarantees::profile::Needs;
 use wrack_history::diagram::{Lane, Row, Shape};
 use wrack_history::sort::OrderBy;
 use wrack_history::value::short;
-use wrack_history::{Anomaly, Moment, NodeIndex, Operation, Outcome, Run, Value};
+use wrack_history::{Anomaly, Exhibit, Moment, NodeIndex, Operation, Outcome, Run, Value};
 
 use super::{Draft, Priority, Stage, expected};
 use crate::{operation, text};
@@ -52,7 +52,7 @@ impl Exchange {
     }
 }
 
-pub(super) fn named<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
+fn named<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
     let operations = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
     let mut operations = Vec::from_iter(operations);
     operations.order_by(|operation| operation.invoke);
@@ -62,9 +62,23 @@ pub(super) fn named<'a>(run: &'a Run, anomaly: &Anomaly) -> Vec<&'a Operation> {
 
 /// The operation whose response violates the guarantee. `None` if the violation is inside the system, or is a cycle.
 pub fn violating<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Operation> {
+    if anomaly.counterexample.as_ref().is_some_and(|proof| !proof.cycle.is_empty()) {
+        return None;
+    }
+    let Some(conflict) = run.conflict(anomaly) else { return dated(run, anomaly) };
+    exhibited(run, conflict.offending.as_ref()).filter(|operation| operation.is_ok())
+}
+
+/// The operation that an exhibit is, if it is one.
+pub(super) fn exhibited<'a>(run: &'a Run, exhibit: Option<&Exhibit>) -> Option<&'a Operation> {
+    let Exhibit::Operation(id) = exhibit? else { return None };
+    run.history.operation(*id)
+}
+
+/// Stored results and users' checkers have no conflicts. Their anomalies are dated by the response that revealed them.
+fn dated<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Operation> {
     let profile = wrack_guarantees::profile(&anomaly.code);
-    let proof = anomaly.counterexample.as_ref();
-    if profile.is_liveness || proof.is_some_and(|proof| !proof.cycle.is_empty()) {
+    if profile.is_liveness {
         return None;
     }
     let needs_read = profile.needs == Needs::Facts || matches!(&*anomaly.code, "LOST" | "SETFULL");
@@ -72,13 +86,13 @@ pub fn violating<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Operation> {
     answered.retain(|operation| {
         operation.is_ok() && (!needs_read || run.functions.only_reads(operation))
     });
+    answered.retain(|operation| anomaly.at_ns.is_none_or(|at_ns| operation.complete.ns <= at_ns));
     answered.order_by(|operation| std::cmp::Reverse(operation.complete));
+    let proof = anomaly.counterexample.as_ref();
     let is_blocked = |id| proof.is_some_and(|proof| proof.blocked.contains(id));
     let blocked = answered.iter().find(|operation| is_blocked(&operation.id));
     let is_then = |ns| anomaly.at_ns.is_none_or(|at_ns| at_ns == ns);
-    let dated = answered.iter().find(|operation| is_then(operation.complete.ns));
-    let read = answered.iter().find(|operation| run.functions.only_reads(operation));
-    blocked.or(dated).or(read.filter(|_| anomaly.nodes.is_empty())).copied()
+    blocked.or(answered.first().filter(|last| is_then(last.complete.ns))).copied()
 }
 
 /// The operations that the diagram draws, in order of invocation.

@@ -6,7 +6,7 @@ use wrack_architecture::{Architecture, PartId};
 use wrack_checkers::Invariant;
 use wrack_history::{FactRecord, Judgement, Settings, SmolStr};
 
-use super::promises::{merge, name_the_place};
+use super::promises::{judge_part, merge};
 use super::view::inside;
 
 struct OfStores {
@@ -51,8 +51,9 @@ impl Invariant for OfStores {
     fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement {
         let judgements = self.checkers.iter_mut().map(|(id, checker)| {
             let part = self.architecture.part(*id);
-            let mut judgement = checker.judgement(&nodes[part.nodes.start.into()..]);
-            name_the_place(&mut judgement, part, &format!("`{}`", part.name));
+            let check = || checker.judgement(&nodes[part.nodes.start.into()..]);
+            let judgement =
+                judge_part(&self.architecture, part, &format!("`{}`", part.name), check);
             (part.name.to_string(), judgement)
         });
         merge(&self.code, judgements.collect())

@@ -8,10 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::Part;
-use wrack_checkers::{ANOMALIES_MAX, Evidence, ORPHANS, explanation, phrase};
+use wrack_checkers::{ANOMALIES_MAX, Evidence, ORPHANS, conflicts, explanation, phrase};
 use wrack_history::duration::seconds;
 use wrack_history::fact::{Reported, is_exclusive};
-use wrack_history::{Anomaly, Fact, FactRecord, Judgement};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement};
 
 use super::view::{View, inside};
 use crate::record::Observed;
@@ -32,7 +32,7 @@ pub(super) fn judge(
         let writes = final_effects(store, observed.facts);
         let requests =
             observed.history.operations.iter().filter(|one| one.function == endpoint.name);
-        for (request, effect_ns) in requests.filter_map(|one| Some((one, *effects.get(&one.id)?))) {
+        for (request, effect) in requests.filter_map(|one| Some((one, effects.get(&one.id)?))) {
             judgement.examine("effects", 1);
             if writes.contains_key(&request.id) {
                 continue;
@@ -49,17 +49,18 @@ pub(super) fn judge(
             );
             explanation::extend_proof(
                 &mut explanation,
-                &format!("the effect took place at {}", seconds(effect_ns)),
+                &format!("the effect took place at {}", seconds(effect.ns)),
             );
             let key = Some(request.key.clone());
             let operations = vec![request.id];
-            judgement.contradict(Anomaly {
+            let anomaly = Anomaly {
                 explanation,
                 operations,
                 key,
-                at_ns: Some(effect_ns),
+                at_ns: Some(effect.ns),
                 ..Anomaly::default()
-            });
+            };
+            conflicts::contradict(&mut judgement, anomaly, Conflict::between(effect, request));
         }
     }
     judgement.examine("operations", evidence.history.operations.len() as u64);
@@ -72,19 +73,19 @@ pub(super) fn judge(
     judgement
 }
 
-/// The operations whose effect a part has at the end of the run, each with the time of its first effect.
+/// The operations whose effect a part has at the end of the run, each with its first effect.
 ///
 /// A primary applies a write before its replicas have it, so only the last primary's log counts. The other parts record an
 /// effect when it is final.
-fn final_effects(part: &Part, facts: &[FactRecord]) -> BTreeMap<u64, u64> {
-    let mut first_ns = BTreeMap::new();
+fn final_effects(part: &Part, facts: &[FactRecord]) -> BTreeMap<u64, FactRecord> {
+    let mut first = BTreeMap::new();
     let mut logs = vec![BTreeSet::new(); part.nodes.len()];
     let mut primary = 0;
     for record in facts.iter().filter_map(|record| inside(part, record)) {
         let log = &mut logs[usize::from(record.node)];
         match &record.fact {
             Fact::Effect { operation, position, .. } => {
-                first_ns.entry(*operation).or_insert(record.ns);
+                first.entry(*operation).or_insert_with(|| record.clone());
                 log.insert((*position, *operation));
             }
             Fact::Truncated { from } => log.retain(|(position, _)| position < from),
@@ -95,7 +96,7 @@ fn final_effects(part: &Part, facts: &[FactRecord]) -> BTreeMap<u64, u64> {
     }
     if part.store().is_some_and(|store| store.can_undo_effects()) {
         let kept = BTreeSet::from_iter(logs[primary].iter().map(|(_, operation)| *operation));
-        first_ns.retain(|operation, _| kept.contains(operation));
+        first.retain(|operation, _| kept.contains(operation));
     }
-    first_ns
+    first
 }

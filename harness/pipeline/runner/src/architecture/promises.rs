@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_architecture::Part;
+use wrack_architecture::{Architecture, Part};
 use wrack_checkers::profile::End;
-use wrack_checkers::{ANOMALIES_MAX, Evidence, Judge, explanation};
-use wrack_history::{Judgement, Verdict};
+use wrack_checkers::{ANOMALIES_MAX, Evidence, Judge, conflicts, explanation};
+use wrack_history::{Exhibit, Judgement, Verdict};
 use wrack_scenario::Scenario;
 
+use super::endpoint_names::name_endpoints;
 use super::orphans;
-use super::view::{View, views};
+use super::view::{View, outside, views};
 use crate::judge::{OVERLAPPED, PENDING, undecided};
 use crate::record::{Observed, Record};
 use crate::vacuity;
@@ -23,15 +24,21 @@ pub(crate) fn judge(scenario: &Scenario, code: &str, record: &Record) -> Option<
     }
     let observed = record.observed();
     let judgements = views.iter().map(|view| {
-        let mut judgement = if view.needs_the_end() && !record.is_settled {
-            undecided(code, PENDING)
-        } else {
-            view.examine(&observed, |evidence| judge_view(scenario, view, &observed, evidence))
+        let check = || {
+            if view.needs_the_end() && !record.is_settled {
+                return undecided(code, PENDING);
+            }
+            view.examine(&observed, |evidence| {
+                let mut judgement = judge_view(scenario, view, &observed, evidence);
+                name_endpoints(&mut judgement, evidence.history, observed.history);
+                judgement
+            })
         };
         let name =
             if view.is_about_reads() { &view.endpoints[0].name } else { &view.subject().name };
         let kind = if view.is_about_reads() { "the endpoint " } else { "" };
-        name_the_place(&mut judgement, view.subject(), &format!("{kind}`{name}`"));
+        let judgement =
+            judge_part(view.architecture, view.subject(), &format!("{kind}`{name}`"), check);
         (name.to_string(), judgement)
     });
     Some(merge(code, judgements.collect()))
@@ -87,18 +94,29 @@ fn too_little(scenario: &Scenario, view: &View<'_>, evidence: &Evidence<'_>) -> 
     })
 }
 
-/// Says where the findings of a view are, and numbers their nodes as the run does.
-pub(super) fn name_the_place(judgement: &mut Judgement, part: &Part, place: &str) {
-    for anomaly in &mut judgement.anomalies {
+/// Runs a checker that sees only one part. Says where its findings are, and numbers their nodes as the run does.
+pub(super) fn judge_part(
+    architecture: &Architecture,
+    part: &Part,
+    place: &str,
+    check: impl FnOnce() -> Judgement,
+) -> Judgement {
+    let mut judgement = conflicts::translated(check, |anomaly, conflict| {
         // The explanation of an orphan names both of its parts.
         if anomaly.code != "ORPH" {
             explanation::extend_headline(&mut anomaly.explanation, &format!(", at {place}"));
         }
         anomaly.nodes.iter_mut().for_each(|node| *node += part.nodes.start);
-    }
+        for exhibit in conflict.offending.iter_mut().chain(&mut conflict.contradicted) {
+            if let Exhibit::Fact(record) = exhibit {
+                outside(architecture, part, record);
+            }
+        }
+    });
     if let Some(reason) = &mut judgement.reason {
         *reason = format!("at {place}, {reason}");
     }
+    judgement
 }
 
 /// Combines the judgements of several endpoints or parts, each with its name. The worst one provides the bound and the

@@ -146,7 +146,8 @@ impl<'a> View<'a> {
             states_max: STATES_MAX,
             derived: Derived::with_final_sessions(readers)
                 .with_clients(observed.clients)
-                .of_black_box(!has_facts),
+                .of_black_box(!has_facts)
+                .with_store(observed.facts, self.subject().nodes.clone()),
             ..Evidence::of_history(
                 &history,
                 self.subject().store().map_or("register", Store::model),
@@ -248,7 +249,8 @@ impl<'a> View<'a> {
         };
         let translate = |record: &FactRecord| match inside(self.subject(), record) {
             None if self.code == "MISS" && is_dead_letter(record) => {
-                Some(FactRecord { node: 0, ..record.clone() })
+                let node = record.node.wrapping_sub(self.subject().nodes.start);
+                Some(FactRecord { node, ..record.clone() })
             }
             inside => inside.filter(is_kept),
         };
@@ -267,4 +269,14 @@ pub(super) fn inside(part: &Part, record: &FactRecord) -> Option<FactRecord> {
         *role = own_role(role).into();
     }
     Some(record)
+}
+
+/// Turns a fact from [`inside`] a part back into the fact of the run.
+pub(super) fn outside(architecture: &Architecture, part: &Part, record: &mut FactRecord) {
+    let start = part.nodes.start;
+    record.node = record.node.wrapping_add(start);
+    shift_nodes(&mut record.fact, start);
+    if let Fact::Role { role, .. } = &mut record.fact {
+        *role = architecture.role_name(part, role);
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_checkers::{Evidence, by_code};
+use wrack_checkers::{Evidence, by_code, conflicts};
 use wrack_history::event::{Event, EventKind, TestOutcome};
 use wrack_history::{Fact, Judgement, Settings, Verdict};
 use wrack_runner::states::Moment;
@@ -13,7 +13,11 @@ use wrack_sim::chance::Digest;
 const ASSERT: &str = "ASSERT";
 
 /// Replaces the judgement that was made during the run by one of all facts. Programs that assert need not promise that.
-pub(crate) fn judge_assertions(system: &System, record: &Record, judgements: &mut Vec<Judgement>) {
+pub(crate) fn judge_assertions(
+    system: &System,
+    record: &mut Record,
+    judgements: &mut Vec<Judgement>,
+) {
     if system.programs.is_some() {
         return;
     }
@@ -39,7 +43,9 @@ pub(crate) fn judge_assertions(system: &System, record: &Record, judgements: &mu
         ..Evidence::of_history(&record.recording.history, "")
     };
     let guarantee = by_code(ASSERT).expect("it is built in");
-    let mut judgement = guarantee.judge(&evidence, &Settings::default());
+    let (mut judgement, conflicts) =
+        conflicts::collect(|| guarantee.judge(&evidence, &Settings::default()));
+    record.conflicts.update(conflicts);
     judgement.examined.clear();
     let counts = [
         ("test runs", record.events.iter().filter_map(Event::test_run).count() as u64),

@@ -11,14 +11,16 @@
 //! trail                   entry of 8
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{self, seconds};
 use wrack_history::fact::Reported;
-use wrack_history::{Anomaly, FactRecord, Judgement, Settings};
+use wrack_history::{Anomaly, Conflict, FactRecord, Judgement, Settings};
 
 use crate::phrase::request;
+use crate::support::anomaly::fact_at;
+use crate::support::effects::by_operation;
 use crate::support::tally::KeepFirst;
 use crate::support::words::times;
 use crate::{Evidence, Guarantee, Judge};
@@ -51,17 +53,19 @@ pub struct Entry {
     pub written_ns: u64,
     /// When it was deleted.
     pub purged_ns: Option<u64>,
+    /// The fact that reported it.
+    record: FactRecord,
 }
 
 /// The entries of each operation. Of repeated reports the first counts.
 pub fn entries(facts: &[FactRecord]) -> BTreeMap<u64, Vec<Entry>> {
     let mut trail = BTreeMap::new();
-    for FactRecord { ns, fact, .. } in facts {
+    for record @ FactRecord { ns, fact, .. } in facts {
         match Reported::of(fact) {
             Some(Reported::Audited { operation, entry }) => {
-                trail
-                    .entry(entry)
-                    .or_insert((operation, Entry { written_ns: *ns, purged_ns: None }));
+                trail.entry(entry).or_insert_with(|| {
+                    (operation, Entry { written_ns: *ns, purged_ns: None, record: record.clone() })
+                });
             }
             Some(Reported::Purged(last)) => {
                 trail
@@ -82,47 +86,57 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let mut judgement = Judgement::new(GUARANTEE.info.code);
     let retention_ns = settings.duration("retention").expect("it has a default");
     let entries = entries(evidence.facts);
-    let took_effect: BTreeSet<u64> = evidence.lasting_effects().map(|one| one.operation).collect();
+    let took_effect = by_operation(evidence.lasting_effects());
     let mut missing = 0;
     for operation in &evidence.history.operations {
         let found = entries.get(&operation.id).map_or(&[][..], Vec::as_slice);
-        let (kind, wrong, at_ns) = match (took_effect.contains(&operation.id), found) {
-            (true, []) => {
+        let (kind, wrong, at_ns, conflict) = match (took_effect.get(&operation.id), found) {
+            (Some(effects), []) => {
                 missing += 1;
                 (
                     "Missing audit entry",
                     "took effect, but the audit trail has no entry for it".into(),
                     operation.complete.ns,
+                    Conflict::unmet(effects[0]),
                 )
             }
-            (true, [Entry { written_ns, purged_ns: Some(ns) }])
+            (Some(_), [Entry { written_ns, purged_ns: Some(ns), record }])
                 if ns - written_ns < retention_ns =>
             {
                 missing += 1;
                 let (written, purged) = (seconds(*written_ns), seconds(*ns));
+                let purge = fact_at(evidence.facts, *ns, |record| {
+                    matches!(Reported::of(&record.fact), Some(Reported::Purged(_)))
+                });
                 (
                     "Audit entry deleted early",
                     format!("was logged at {written}, but its entry was deleted at {purged}"),
                     *ns,
+                    Conflict { offending: purge, ..Conflict::unmet(record) },
                 )
             }
-            (true, [_]) | (false, []) => continue,
-            (true, [.., last]) => (
+            (Some(_), [_]) | (None, []) => continue,
+            (Some(_), [first, .., last]) => (
                 "Duplicate audit entry",
                 format!("was logged {}", times(found.len())),
                 last.written_ns,
+                Conflict::between(&last.record, &first.record),
             ),
-            (false, [first, ..]) => {
-                ("False audit entry", "was logged but never took effect".into(), first.written_ns)
-            }
+            (None, [first, ..]) => (
+                "False audit entry",
+                "was logged but never took effect".into(),
+                first.written_ns,
+                Conflict::between(&first.record, operation),
+            ),
         };
-        judgement.keep_first(Anomaly {
+        let anomaly = Anomaly {
             explanation: format!("{kind}: {} {wrong}", request(operation)),
             operations: vec![operation.id],
             key: Some(operation.key.clone()),
             at_ns: Some(at_ns),
             ..Anomaly::default()
-        });
+        };
+        judgement.keep_first(anomaly, conflict);
     }
     judgement.examine(AUDITED[0], took_effect.len() as u64);
     if missing > 0 {

@@ -23,7 +23,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
-use wrack_history::{Judgement, Settings, Value};
+use wrack_history::{Conflict, Judgement, Settings, Value};
 
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Tally};
@@ -95,10 +95,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             };
             wrong += 1;
             let (process, at) = (read.process, done_at(read));
-            judgement.keep_first(anomaly_of(
-                read,
-                format!("{kind}: process {process} read {why}{} at {at}", within(read)),
-            ));
+            let explanation =
+                format!("{kind}: process {process} read {why}{} at {at}", within(read));
+            judgement.keep_first(anomaly_of(read, explanation), Conflict::alone(read));
         }
         totals.extend(expected.total);
     }

@@ -19,7 +19,7 @@ use wrack_history::duration::{self, seconds};
 use wrack_history::fact::Reported;
 use wrack_history::gate::Unit;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
+use wrack_history::{Anomaly, Conflict, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
 use crate::explanation::PROOF;
 use crate::support::tally::KeepFirst;
@@ -54,6 +54,8 @@ struct Resource {
     by: NodeIndex,
     created_ns: u64,
     destroyed_ns: u64,
+    /// The fact that reported its creation.
+    record: FactRecord,
 }
 
 /// A time in which a resource had no owner.
@@ -71,10 +73,16 @@ pub struct Orphan {
 /// All resources by their names, and when objects were deleted. Of repeated reports the first counts.
 fn read(facts: &[FactRecord]) -> (BTreeMap<SmolStr, Resource>, BTreeMap<SmolStr, u64>) {
     let (mut resources, mut released) = (BTreeMap::new(), BTreeMap::new());
-    for FactRecord { ns, fact, .. } in facts {
+    for record @ FactRecord { ns, fact, .. } in facts {
         match Reported::of(fact) {
             Some(Reported::Created { resource, owner, by }) => {
-                let created = Resource { owner, by, created_ns: *ns, destroyed_ns: u64::MAX };
+                let created = Resource {
+                    owner,
+                    by,
+                    created_ns: *ns,
+                    destroyed_ns: u64::MAX,
+                    record: record.clone(),
+                };
                 resources.entry(resource).or_insert(created);
             }
             Some(Reported::Destroyed(name)) => {
@@ -130,7 +138,11 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         if lasted_ns > within_ns && counted.insert(orphan.resource.clone()) {
             judgement.examine(ORPHANS, 1);
             let resource = &resources[&orphan.resource];
-            judgement.keep_first(anomaly(orphan, resource, since_ns + within_ns));
+            let conflict = match &orphan.beside {
+                Some(older) => Conflict::between(&resource.record, &resources[older].record),
+                None => Conflict::unmet(&resource.record),
+            };
+            judgement.keep_first(anomaly(orphan, resource, since_ns + within_ns), conflict);
         }
     }
     if resources.is_empty() {

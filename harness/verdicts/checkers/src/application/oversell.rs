@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::duration::seconds;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
+use wrack_history::{Anomaly, Conflict, Exhibit, Judgement, Operation, Settings, Value};
 
 use crate::extent::census;
 use crate::phrase::request;
@@ -71,6 +71,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             }
         }
         judgement.examine("confirmed orders", confirmed.len() as u64);
+        let confirmation = |ns: u64, order: &Operation| {
+            let effect =
+                effects.get(&order.id).into_iter().flatten().find(|effect| effect.ns == ns);
+            effect.map_or_else(|| order.into(), |effect| Exhibit::from(*effect))
+        };
+        let mut previous = None;
         let mut sold = 0;
         for ((ns, _), order) in confirmed {
             let before = sold;
@@ -84,8 +90,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                     "Oversold: {what} was confirmed at {at}, when {before} of the {stock} in \
                      stock had already been sold"
                 );
-                judgement.keep_first(Anomaly { at_ns: Some(ns), ..anomaly_of(order, why) });
+                let last_sale = previous.map(|(ns, order)| confirmation(ns, order));
+                let conflict = Conflict::new(confirmation(ns, order), last_sale);
+                judgement
+                    .keep_first(Anomaly { at_ns: Some(ns), ..anomaly_of(order, why) }, conflict);
             }
+            previous = Some((ns, order));
         }
         most = most.max(sold);
     }

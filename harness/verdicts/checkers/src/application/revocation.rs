@@ -15,7 +15,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration;
 use wrack_history::gate::Unit;
 use wrack_history::value::short;
-use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Settings, Value};
+use wrack_history::{Anomaly, Conflict, History, Judgement, Operation, Outcome, Settings, Value};
 
 use crate::explanation::PROOF;
 use crate::phrase::place;
@@ -116,7 +116,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     for attempt in late {
         let Some(after_ns) = attempt.allowed_after_ns() else { continue };
         judgement.examine(UNAUTHORISED, 1);
-        judgement.keep_first(anomaly(attempt, &duration::beside(after_ns, bound_ns)));
+        let conflict = Conflict::between(attempt.access, attempt.revocation);
+        judgement.keep_first(anomaly(attempt, &duration::beside(after_ns, bound_ns)), conflict);
     }
     let longest_ns = attempts.iter().filter_map(Attempt::allowed_after_ns).max().unwrap_or(0);
     judgement.bound = Some(duration::format(bound_ns));

@@ -19,12 +19,15 @@ use std::collections::BTreeMap;
 
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::duration::seconds;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
+use wrack_history::{
+    Anomaly, Conflict, Exhibit, Fact, Judgement, NodeIndex, Operation, Settings, Value,
+};
 use wrack_sequential::may_change;
 
 use crate::commit::promised::{Transaction, transactions};
 use crate::explanation::PROOF;
 use crate::phrase::request;
+use crate::support::anomaly::fact_at;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{done_at, node};
 use crate::{Evidence, Guarantee, Judge};
@@ -56,9 +59,11 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let operations: BTreeMap<u64, &Operation> =
         evidence.history.operations.iter().map(|one| (one.id, one)).collect();
     let mut broken = 0;
-    let mut tell = |judgement: &mut Judgement, anomaly: Option<Anomaly>| {
-        broken += u64::from(anomaly.is_some());
-        anomaly.into_iter().for_each(|anomaly| judgement.keep_first(anomaly));
+    let mut tell = |judgement: &mut Judgement, found: Option<(Anomaly, Conflict)>| {
+        if let Some((anomaly, conflict)) = found {
+            broken += 1;
+            judgement.keep_first(anomaly, conflict);
+        }
     };
     let mut of_operation = BTreeMap::<u64, Vec<&Transaction>>::new();
     for transaction in transactions.values() {
@@ -85,18 +90,27 @@ fn torn(
     evidence: &Evidence<'_>,
     operation: &Operation,
     transaction: &Transaction,
-) -> Option<Anomaly> {
+) -> Option<(Anomaly, Conflict)> {
     let name = |index| node(evidence.nodes, index);
     let what = request(operation);
-    let both = transaction.parts.iter().find_map(|(node, part)| Some((*node, part.contradicted?)));
-    if let Some((node, ns)) = both {
+    let settled = |node, ns, committed| outcome(evidence, operation, node, ns, committed);
+    let both = transaction
+        .parts
+        .iter()
+        .find_map(|(node, part)| Some((*node, part.settled?, part.contradicted?)));
+    if let Some((node, (first_ns, committed), ns)) = both {
         let explanation = format!(
             "Conflicting outcomes: {} both committed and aborted its part of {what}{PROOF}it \
              changed the outcome at {}",
             name(node),
             seconds(ns)
         );
-        return Some(anomaly(operation, ns, explanation));
+        let conflict = Conflict {
+            offending: settled(node, ns, !committed),
+            contradicted: settled(node, first_ns, committed),
+            is_mutual: false,
+        };
+        return Some((anomaly(operation, ns, explanation), conflict));
     }
     let (done, done_ns) = transaction.done()?;
     let (other, ns, why) =
@@ -112,11 +126,38 @@ fn torn(
         name(other),
         seconds(ns),
     );
-    Some(anomaly(operation, ns.max(done_ns), explanation))
+    let commit = settled(done, done_ns, true);
+    let restart = || {
+        fact_at(evidence.facts, ns, |record| {
+            record.node == other && matches!(record.fact, Fact::Booted { .. })
+        })
+    };
+    let conflict = match settled(other, ns, false) {
+        Some(abort) if ns < done_ns => {
+            Conflict { offending: commit, contradicted: Some(abort), is_mutual: true }
+        }
+        None => Conflict { offending: restart(), contradicted: commit, is_mutual: false },
+        abort => Conflict { offending: abort, contradicted: commit, is_mutual: true },
+    };
+    Some((anomaly(operation, ns.max(done_ns), explanation), conflict))
+}
+
+/// The fact with which a node committed or aborted its part of an operation at this time.
+fn outcome(
+    evidence: &Evidence<'_>,
+    of: &Operation,
+    node: NodeIndex,
+    ns: u64,
+    is_commit: bool,
+) -> Option<Exhibit> {
+    fact_at(evidence.facts, ns, |record| {
+        let Fact::Settled { operation, committed, .. } = record.fact else { return false };
+        record.node == node && operation == of.id && committed == is_commit
+    })
 }
 
 /// An operation that completed with ok, although no node committed it or still can.
-fn missing(operation: &Operation, transactions: &[&Transaction]) -> Option<Anomaly> {
+fn missing(operation: &Operation, transactions: &[&Transaction]) -> Option<(Anomaly, Conflict)> {
     let refused = operation.result == Value::Bool(false);
     let open = transactions.iter().any(|transaction| {
         transaction.parts.values().any(|part| match part.settled {
@@ -132,7 +173,7 @@ fn missing(operation: &Operation, transactions: &[&Transaction]) -> Option<Anoma
         request(operation),
         done_at(operation),
     );
-    Some(anomaly(operation, operation.complete.ns, explanation))
+    Some((anomaly(operation, operation.complete.ns, explanation), Conflict::unmet(operation)))
 }
 
 fn anomaly(operation: &Operation, ns: u64, explanation: String) -> Anomaly {

@@ -18,7 +18,9 @@
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
-use wrack_history::{Anomaly, Judgement, NodeIndex, Settings, duration};
+use wrack_history::{
+    Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, Settings, duration,
+};
 
 use crate::commit::promised::{Part, transactions};
 use crate::explanation::PROOF;
@@ -73,7 +75,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 continue;
             }
             let place = (*number, *node);
-            judgement.keep_first(anomaly(evidence, place, transaction.operation, (from, until)));
+            let fact = Fact::Prepared { operation: transaction.operation, transaction: *number };
+            let conflict = Conflict::unmet(FactRecord { ns: from, node: *node, fact });
+            judgement.keep_first(
+                anomaly(evidence, place, transaction.operation, (from, until)),
+                conflict,
+            );
         }
     }
     judgement.observed =

@@ -21,7 +21,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{SECOND, beside, format, seconds};
 use wrack_history::gate::Unit;
-use wrack_history::{Anomaly, Fact, Judgement, Operation, Settings, SmolStr, Value};
+use wrack_history::{
+    Anomaly, Conflict, Fact, FactRecord, Judgement, Operation, Settings, SmolStr, Value,
+};
 
 use crate::application::conservation::books::Books;
 use crate::phrase::request;
@@ -61,6 +63,8 @@ struct Steps<'a> {
     half_ns: Option<u64>,
     /// The start and the end of the longest disagreement after the heal.
     longest: (u64, u64),
+    /// The entries, in order of time.
+    entries: Vec<&'a FactRecord>,
 }
 
 impl Steps<'_> {
@@ -92,21 +96,31 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         let told = operation.is_ok().then_some(operation.result != Value::Bool(false));
         let why = if lasted_ns > within_ns {
             let end = if is_open { "the end of the run".to_owned() } else { seconds(until) };
-            Some(format!("was half done from {} to {end}", seconds(from)))
+            let start =
+                steps.entries.iter().find(|entry| entry.ns == from).unwrap_or(&steps.entries[0]);
+            Some((
+                format!("was half done from {} to {end}", seconds(from)),
+                Conflict::unmet(*start),
+            ))
         } else {
             match told {
                 Some(true) if !is_open && !is_done => {
-                    Some("was confirmed but then rolled back".to_owned())
+                    let conflict =
+                        Conflict::between(steps.entries[steps.entries.len() - 1], operation);
+                    Some(("was confirmed but then rolled back".to_owned(), conflict))
                 }
-                Some(false) if is_done => Some("was refused but never rolled back".to_owned()),
+                Some(false) if is_done => Some((
+                    "was refused but never rolled back".to_owned(),
+                    Conflict::unmet(steps.entries[0]),
+                )),
                 _ => None,
             }
         };
         if is_open && why.is_none() {
             judgement.doubt("the run ended before the time limit was up");
         }
-        if let Some(why) = why {
-            judgement.keep_first(anomaly(operation, &steps, &why));
+        if let Some((why, conflict)) = why {
+            judgement.keep_first(anomaly(operation, &steps, &why), conflict);
         }
     }
     judgement.observed = Some(format!("half done for {} at most", beside(longest_ns, within_ns)));
@@ -130,6 +144,7 @@ fn steps<'a>(evidence: &Evidence<'a>) -> BTreeMap<u64, Steps<'a>> {
         for (account, amount) in amounts {
             let Some(books) = keepers.get(account) else { continue };
             let steps = operations.entry(*operation).or_default();
+            steps.entries.push(record);
             books.iter().for_each(|book| _ = steps.amounts.entry(book).or_default());
             *steps.amounts.entry(book).or_default() += amount;
             let first = steps.amounts.values().next();

@@ -38,11 +38,11 @@ pub(crate) mod graph;
 mod patterns;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
-use wrack_history::{Anomaly, Judgement, Settings};
+use wrack_history::{Anomaly, Conflict, Judgement, Settings};
 
 use crate::explanation::PROOF;
 use crate::phrase::call;
-use crate::support::anomaly::{anomaly_among, named_key};
+use crate::support::anomaly::{anomaly_among, conflict_among, named_key};
 use crate::support::tally::{KeepFirst, Tally};
 use crate::support::unique::Unique;
 use crate::support::words::{brief_list, keyed, list, sentence, told};
@@ -101,7 +101,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         if let Some(last) = pattern.accesses.last() {
             tally.look(unique.accesses[*last as usize].operation, true);
         }
-        judgement.keep_first(anomaly(&unique, pattern));
+        let (anomaly, conflict) = anomaly(&unique, pattern);
+        judgement.keep_first(anomaly, conflict);
     }
     judgement.observed = Some(format!("{} bad patterns", patterns.len()));
     judgement.algorithm = Some("bad patterns".to_owned());
@@ -110,19 +111,23 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 }
 
 /// Describes a bad pattern with its operations.
-pub(crate) fn anomaly(unique: &Unique<'_>, pattern: &Pattern) -> Anomaly {
+pub(crate) fn anomaly(unique: &Unique<'_>, pattern: &Pattern) -> (Anomaly, Conflict) {
     let operation = |access: &u32| unique.accesses[*access as usize].operation;
     let operations: Vec<_> = pattern.accesses.iter().map(operation).collect();
     let told: Vec<String> = operations.iter().copied().map(told).collect();
+    let mut conflict = conflict_among(&operations);
     let headline = match (pattern.name, operations.as_slice()) {
         ("ThinAirRead", [read]) => {
             format!("Unwritten value: {}, but no client wrote that value", sentence(read))
         }
-        ("WriteCOInitRead" | "WriteHBInitRead" | "WriteCORead", [.., write, read]) => format!(
-            "Causality violation: {} and missed {}, which causally preceded it",
-            sentence(read),
-            call(write)
-        ),
+        ("WriteCOInitRead" | "WriteHBInitRead" | "WriteCORead", [.., write, read]) => {
+            conflict = Conflict::between(*read, *write);
+            format!(
+                "Causality violation: {} and missed {}, which causally preceded it",
+                sentence(read),
+                call(write)
+            )
+        }
         _ => {
             let nouns: Vec<String> = operations.iter().copied().map(keyed).collect();
             format!("Ordering cycle: no single order fits {}", brief_list(&nouns))
@@ -131,7 +136,7 @@ pub(crate) fn anomaly(unique: &Unique<'_>, pattern: &Pattern) -> Anomaly {
     let explanation =
         format!("{headline}{PROOF}{}: {}: {}", pattern.name, pattern.meaning(), list(&told));
     let key = operations.first().and_then(|first| named_key(&first.key));
-    Anomaly { key, ..anomaly_among(&operations, explanation) }
+    (Anomaly { key, ..anomaly_among(&operations, explanation) }, conflict)
 }
 
 #[cfg(test)]

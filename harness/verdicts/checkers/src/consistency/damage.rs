@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::duration::seconds;
-use wrack_history::{Anomaly, History, Judgement, Operation, Outcome, Value};
+use wrack_history::{Anomaly, Conflict, History, Judgement, Operation, Outcome, Value};
 
 use crate::consistency::phantom::GUARANTEE;
 use crate::explanation::PROOF;
@@ -44,7 +44,8 @@ pub fn judge_damage(history: &History, judgements: &mut Vec<Judgement>) {
             place
         });
         judgements[place].examine("damaged reads", 1);
-        judgements[place].keep_first(anomaly(read, data, last_change(history, read)));
+        let change = last_change(history, read);
+        judgements[place].keep_first(anomaly(read, data, change), Conflict::new(read, change));
     }
 }
 

@@ -14,7 +14,7 @@
 
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value, duration};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, Value, duration};
 
 use crate::phrase::call;
 use crate::support::anomaly::anomaly_of;
@@ -70,7 +70,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             let Some(value) = phantom else {
                 continue;
             };
-            judgement.keep_first(sources.anomaly(value, read));
+            let conflict = Conflict::new(read, sources.best.get(value).copied());
+            judgement.keep_first(sources.anomaly(value, read), conflict);
         }
     }
     judgement

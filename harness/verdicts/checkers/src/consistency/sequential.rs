@@ -26,17 +26,17 @@ mod search;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Verdict};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, Verdict};
 use wrack_sequential::is_ok_observation;
 
 use crate::consistency::causal::graph::{Graph, Unit};
 use crate::consistency::causal::{self, Pattern};
 use crate::consistency::linearizability;
 use crate::explanation::PROOF;
-use crate::support::anomaly::anomaly_among;
+use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::unique::Unique;
 use crate::support::words::{count, list, sentence};
-use crate::{Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge, conflicts};
 use search::{Answer, Stuck};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -78,8 +78,10 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let unit = if is_all { Unit::Session } else { Unit::Process };
     let algorithm = if is_linearizable(evidence) {
         "linearizable key by key"
-    } else if let Some(anomaly) = unique.as_ref().and_then(|unique| contradiction(unique, unit)) {
-        judgement.contradict(anomaly);
+    } else if let Some((anomaly, conflict)) =
+        unique.as_ref().and_then(|unique| contradiction(unique, unit))
+    {
+        conflicts::contradict(&mut judgement, anomaly, conflict);
         "order constraints"
     } else {
         conclude(&mut judgement, evidence, search::search(evidence, unique.as_ref(), &clients));
@@ -104,7 +106,7 @@ fn clients(operations: &[Operation]) -> FxHashSet<u32> {
 }
 
 /// Looks for a proof that there is no order.
-fn contradiction(unique: &Unique<'_>, unit: Unit) -> Option<Anomaly> {
+fn contradiction(unique: &Unique<'_>, unit: Unit) -> Option<(Anomaly, Conflict)> {
     let from_nowhere = unique.accesses.iter().position(|access| {
         access.is_read && access.source == crate::support::unique::Source::Nowhere
     });
@@ -140,11 +142,11 @@ fn conclude(judgement: &mut Judgement, evidence: &Evidence<'_>, answer: Result<A
     match answer {
         Ok(Answer::Order) => (),
         Ok(Answer::Unknown(reason)) | Err(reason) => judgement.doubt(reason),
-        Ok(Answer::Stuck(stuck)) => judgement.contradict(anomaly(evidence, &stuck)),
+        Ok(Answer::Stuck(stuck)) => contradict(judgement, evidence, &stuck),
     }
 }
 
-fn anomaly(evidence: &Evidence<'_>, stuck: &Stuck) -> Anomaly {
+fn contradict(judgement: &mut Judgement, evidence: &Evidence<'_>, stuck: &Stuck) {
     let operations = &evidence.history.operations;
     let next: Vec<&Operation> =
         stuck.next.iter().map(|place| &operations[*place as usize]).collect();
@@ -157,7 +159,7 @@ fn anomaly(evidence: &Evidence<'_>, stuck: &Stuck) -> Anomaly {
         stuck.all,
         list(&told)
     );
-    anomaly_among(&next, explanation)
+    conflicts::contradict(judgement, anomaly_among(&next, explanation), conflict_among(&next));
 }
 
 #[cfg(test)]

@@ -102,7 +102,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         judge_by(GUARANTEE.info.code, evidence, settings, &mut StalenessSeries::default());
     if settings.flag("early").unwrap_or(false) {
         let late = fills::too_late(evidence.facts, evidence.nodes).into_iter();
-        late.for_each(|anomaly| judgement.keep_first(anomaly));
+        late.for_each(|(anomaly, conflict)| judgement.keep_first(anomaly, conflict));
     }
     judgement
 }

@@ -15,7 +15,7 @@ use wrack_sequential::only_observes;
 use crate::consistency::{linearizability, staleness};
 use crate::explanation::extend_headline;
 use crate::extent::census;
-use crate::{Evidence, Guarantee, Judge, StalenessSeries};
+use crate::{Evidence, Guarantee, Judge, StalenessSeries, conflicts};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -59,14 +59,19 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         judgement.examine("reads", reads as u64);
         let bound_ns = parameter.and_then(|name| settings.duration(name));
         bounds.extend(bound_ns.map(|ns| format!("{} for {function}", duration::format(ns))));
-        let tier = judge_tier(evidence, function, bound_ns);
+        let tier = conflicts::translated(
+            || judge_tier(evidence, function, bound_ns),
+            |anomaly, _| {
+                anomaly.code = GUARANTEE.info.code.into();
+                extend_headline(&mut anomaly.explanation, &format!(", using {function}"));
+            },
+        );
         observed
             .extend(tier.margin.map(|one| {
                 format!("{} for {function}", duration::beside(one.observed, one.bound))
             }));
         tier.reason.into_iter().for_each(|reason| judgement.doubt(format!("{function}: {reason}")));
-        for mut anomaly in tier.anomalies {
-            extend_headline(&mut anomaly.explanation, &format!(", using {function}"));
+        for anomaly in tier.anomalies {
             judgement.contradict(anomaly);
         }
         for mut distribution in tier.distributions {

@@ -36,10 +36,10 @@ use wrack_history::{Anomaly, History, Judgement, Operation, Settings, Verdict, d
 
 use crate::explanation::{PROOF, extend_headline, extend_proof};
 use crate::isolation::is_level;
-use crate::support::anomaly::anomaly_among;
+use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::changes::Kind;
 use crate::support::words::{list, told};
-use crate::{Evidence, Guarantee, Levels, levels_beside, profile, sessions};
+use crate::{Evidence, Guarantee, Levels, conflicts, levels_beside, profile, sessions};
 use events::{Clock, Events};
 use search::{Answer, Certain};
 
@@ -337,7 +337,11 @@ impl Rough<'_, '_> {
              client's own order{PROOF}it fails where {}",
             list(&told)
         );
-        judgement.contradict(anomaly_among(&operations, explanation));
+        conflicts::contradict(
+            judgement,
+            anomaly_among(&operations, explanation),
+            conflict_among(&operations),
+        );
     }
 
     /// Why neither verdict is proven.

@@ -14,7 +14,7 @@
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
-use wrack_history::{Anomaly, Judgement, Operation, Settings};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings};
 
 use crate::explanation::PROOF;
 use crate::extent::census;
@@ -68,7 +68,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         }
         let behind = missed.into_iter().filter(|(missed, ..)| *missed >= bound as usize);
         if let Some((_, read, version)) = behind.min_by_key(|(_, read, _)| read.complete.index) {
-            judgement.keep_first(anomaly(key, read, version));
+            let (anomaly, conflict) = anomaly(key, read, version);
+            judgement.keep_first(anomaly, conflict);
         }
     }
     judgement.observed = Some(format!("{} would hold", count(sizes.max() as usize + 1, "version")));
@@ -133,7 +134,7 @@ impl Sums {
     }
 }
 
-fn anomaly(key: &Versioned<'_>, read: &Operation, version: Version) -> Anomaly {
+fn anomaly(key: &Versioned<'_>, read: &Operation, version: Version) -> (Anomaly, Conflict) {
     let newer: Vec<&Operation> = key
         .writes()
         .filter(|(write, other)| *other > version && write.precedes(read))
@@ -149,7 +150,7 @@ fn anomaly(key: &Versioned<'_>, read: &Operation, version: Version) -> Anomaly {
         done_at(read),
         list(&nouns),
     );
-    Anomaly { operations, ..anomaly_of(read, explanation) }
+    (Anomaly { operations, ..anomaly_of(read, explanation) }, Conflict::between(read, newer[0]))
 }
 
 #[cfg(test)]

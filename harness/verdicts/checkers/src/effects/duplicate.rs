@@ -14,7 +14,7 @@
 
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::duration::seconds;
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::may_change;
 
 use crate::explanation::PROOF;
@@ -61,7 +61,11 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         let surplus = (effects.len() as u64).saturating_sub(allowed);
         extra += surplus;
         if surplus > 0 {
-            judgement.keep_first(anomaly(operation, effects));
+            let conflict = match effects[..] {
+                [first, second, ..] if allowed > 0 => Conflict::between(second, first),
+                _ => Conflict::between(effects[0], operation),
+            };
+            judgement.keep_first(anomaly(operation, effects), conflict);
         }
     }
     judgement.observed = Some(format!("{extra} duplicate effects in {lasting}"));

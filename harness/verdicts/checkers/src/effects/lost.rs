@@ -43,7 +43,7 @@ use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 use wrack_sequential::is_acknowledged_change;
 
 use crate::effects::lost_update::Sum;
@@ -205,23 +205,23 @@ fn judge_final_reads<'a>(
         let acknowledged = operations.iter().filter(|operation| is_acknowledged_change(operation));
         judgement.examine("final reads", reads.len() as u64);
         judgement.examine("acknowledged writes", acknowledged.count() as u64);
-        let anomalies = reads.iter().filter_map(|read| {
+        let anomalies = reads.iter().filter_map(|&read| {
             if evidence.model == "counter" {
                 let sum = Sum::of(operations, read, evidence.initial);
                 let anomaly = sum.too_small()?;
                 losses.add_unnamed(key, sum.missing_adds(operations));
-                return Some(anomaly);
+                return Some((anomaly, sum.shortfall(evidence, operations)));
             }
             let found = match has_elements {
                 true => lost_elements(operations, read)?,
                 false => lost_writes(operations, read, evidence.initial)?,
             };
             losses.add(&found.writes);
-            Some(found.anomaly())
+            Some((found.anomaly(), found.conflict()))
         });
         // Every read counts for the losses, and the first one is described.
-        if let Some(anomaly) = anomalies.min_by_key(|anomaly| anomaly.at_ns) {
-            judgement.keep_first(anomaly);
+        if let Some((anomaly, conflict)) = anomalies.min_by_key(|(anomaly, _)| anomaly.at_ns) {
+            judgement.keep_first(anomaly, conflict);
         }
     }
 }
@@ -332,6 +332,10 @@ fn lost_elements<'a>(operations: &[&'a Operation], read: &'a Operation) -> Optio
 }
 
 impl Lost<'_> {
+    fn conflict(&self) -> Conflict {
+        Conflict::between(self.read, self.writes[0])
+    }
+
     fn anomaly(&self) -> Anomaly {
         let Self { writes, read, instead, causally } = self;
         let first = writes[0];

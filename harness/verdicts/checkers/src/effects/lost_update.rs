@@ -21,7 +21,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Value};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 use wrack_sequential::counter::is_increment;
 
 use crate::explanation::PROOF;
@@ -62,18 +62,21 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         let updates = operations.iter().filter(|operation| is_ok_update(operation)).count();
         judgement.examine("updates", updates as u64);
         judgement.examine("keys", 1);
-        let mut anomalies: Vec<Anomaly> =
-            same_base(operations, evidence.initial).into_iter().collect();
+        if let Some((anomaly, conflict)) = same_base(operations, evidence.initial) {
+            judgement.keep_first(anomaly, conflict);
+        }
         for read in final_reads.get(key).into_iter().flatten() {
             judgement.examine("final reads", 1);
             if evidence.model == "counter" {
                 let sum = Sum::of(operations, read, evidence.initial);
                 let is_doubled = sum.retried || doubled.contains(&read.key);
-                anomalies
-                    .extend(sum.too_small().or_else(|| sum.too_large().filter(|_| !is_doubled)));
+                if let Some(anomaly) = sum.too_small() {
+                    judgement.keep_first(anomaly, sum.shortfall(evidence, operations));
+                } else if let Some(anomaly) = sum.too_large().filter(|_| !is_doubled) {
+                    judgement.keep_first(anomaly, Conflict::alone(*read));
+                }
             }
         }
-        anomalies.into_iter().for_each(|anomaly| judgement.keep_first(anomaly));
     }
     doubt_misfits(&mut judgement, evidence);
     if judgement.examined.get("updates").is_none_or(|updates| *updates == 0) {
@@ -93,7 +96,7 @@ fn delta(operation: &Operation) -> Option<i64> {
 }
 
 /// Two ok updates of one key that started from one version.
-fn same_base(operations: &[&Operation], initial: &Value) -> Option<Anomaly> {
+fn same_base(operations: &[&Operation], initial: &Value) -> Option<(Anomaly, Conflict)> {
     let mut bases = BTreeMap::<Value, &Operation>::new();
     let one_way = is_one_way(operations);
     let mut times = times_left(operations);
@@ -112,7 +115,7 @@ fn same_base(operations: &[&Operation], initial: &Value) -> Option<Anomaly> {
             continue;
         };
         if let Some(other) = bases.insert(base.clone(), update) {
-            return Some(Anomaly {
+            let anomaly = Anomaly {
                 explanation: format!(
                     "Lost update: {} and {} both started from {}, so one overwrote the \
                      other{PROOF}{}, and {}",
@@ -126,7 +129,8 @@ fn same_base(operations: &[&Operation], initial: &Value) -> Option<Anomaly> {
                 key: named_key(&update.key),
                 at_ns: Some(other.complete.ns.max(update.complete.ns)),
                 ..Anomaly::default()
-            });
+            };
+            return Some((anomaly, Conflict::of_rivals(other, update)));
         }
     }
     None
@@ -198,6 +202,12 @@ impl<'a> Sum<'a> {
     pub fn too_small(&self) -> Option<Anomaly> {
         (self.value? < self.least)
             .then(|| self.anomaly("Counter too low", &format!("at least {}", self.least)))
+    }
+
+    /// The conflict of a sum that is too small.
+    pub fn shortfall(&self, evidence: &Evidence<'_>, operations: &[&Operation]) -> Conflict {
+        let sum = self.read.result.as_integer().unwrap_or(0);
+        Conflict::new(self.read, evidence.applied().missed_increment(operations, self.read, sum))
     }
 
     /// The fewest acknowledged adds whose loss explains a sum that is too small.

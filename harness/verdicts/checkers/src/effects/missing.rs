@@ -11,10 +11,12 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::fact::Reported;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
+use wrack_history::{
+    Anomaly, Conflict, Exhibit, FactRecord, Judgement, Operation, Settings, SmolStr, Value,
+};
 use wrack_sequential::is_acknowledged_change;
 
 use crate::phrase::request;
@@ -53,7 +55,10 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             continue;
         }
         missing += 1;
-        judgement.keep_first(anomaly(operation, dead_letters.contains(&operation.id)));
+        let dead_letter = dead_letters.get(&operation.id).copied();
+        let conflict =
+            Conflict { offending: dead_letter.map(Exhibit::from), ..Conflict::unmet(operation) };
+        judgement.keep_first(anomaly(operation, dead_letter.is_some()), conflict);
     }
     judgement.examine("effects", effects.len() as u64);
     judgement.examine("operations", expected);
@@ -93,10 +98,10 @@ fn added_by_several(operations: &[Operation]) -> BTreeSet<(&SmolStr, &Value)> {
     adds.map(element).filter(|element| !once.insert(*element)).collect()
 }
 
-/// The operations whose events became dead letters.
-fn dead_letters(evidence: &Evidence<'_>) -> FxHashSet<u64> {
+/// The operations whose events became dead letters, each with the fact that says so.
+fn dead_letters<'a>(evidence: &Evidence<'a>) -> FxHashMap<u64, &'a FactRecord> {
     let operations = evidence.facts.iter().filter_map(|record| match Reported::of(&record.fact)? {
-        Reported::DeadLettered(operation) => Some(operation),
+        Reported::DeadLettered(operation) => Some((operation, record)),
         _ => None,
     });
     operations.collect()

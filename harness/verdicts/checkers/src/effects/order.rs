@@ -21,14 +21,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{
-    Anomaly, Fact, FactRecord, History, Judgement, NodeIndex, SmolStr, Value, duration,
+    Anomaly, Conflict, Fact, FactRecord, History, Judgement, NodeIndex, SmolStr, Value, duration,
 };
 
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::place;
 use crate::support::words::{node, request_of};
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -51,12 +51,12 @@ pub const GUARANTEE: Guarantee = Guarantee {
 };
 
 /// A change that took effect at a consumer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone)]
 struct Step {
     /// Its position in the order of the source, from 1.
     place: u64,
     operation: u64,
-    ns: u64,
+    record: FactRecord,
 }
 
 /// A change that took effect after one that follows it at the source.
@@ -108,7 +108,7 @@ impl Invariant for Order {
             Fact::Effect { operation, key, value, position } => {
                 match self.source.queued.get(operation).copied() {
                     Some((source, place)) if source != record.node => {
-                        let step = Step { place, operation: *operation, ns: record.ns };
+                        let step = Step { place, operation: *operation, record: record.clone() };
                         self.step(record.node, key, step);
                     }
                     _ => self.source.change(key, value, (*position, *operation)),
@@ -117,7 +117,7 @@ impl Invariant for Order {
             Fact::Derived { key, value, .. } => {
                 match self.source.changes.get(&(key.clone(), value.clone())).copied() {
                     Some(Some((place, operation))) => {
-                        let step = Step { place, operation, ns: record.ns };
+                        let step = Step { place, operation, record: record.clone() };
                         self.step(record.node, key, step);
                     }
                     Some(None) => self.ambiguous += 1,
@@ -145,7 +145,8 @@ impl Invariant for Order {
         let (broken, all) = (self.violations.len(), self.furthest.len());
         judgement.observed = Some(format!("{broken} of {all} keys of consumers out of order"));
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
-            judgement.contradict(violation.anomaly(nodes, history));
+            let conflict = Conflict::between(&violation.after.record, &violation.before.record);
+            conflicts::contradict(&mut judgement, violation.anomaly(nodes, history), conflict);
         }
         judgement
     }
@@ -158,14 +159,15 @@ impl Order {
             return;
         }
         self.steps += 1;
-        let (furthest, broken) = self.furthest.entry((node, key.clone())).or_insert((after, false));
+        let (furthest, broken) =
+            self.furthest.entry((node, key.clone())).or_insert_with(|| (after.clone(), false));
         if furthest.place <= after.place {
             *furthest = after;
             return;
         }
-        census::note_at(after.ns);
+        census::note_at(after.record.ns);
         if !std::mem::replace(broken, true) {
-            let (key, before) = (key.clone(), *furthest);
+            let (key, before) = (key.clone(), furthest.clone());
             self.violations.push(Violation { node, key, before, after });
         }
     }
@@ -182,12 +184,12 @@ impl Violation {
                  committed first{PROOF}they took effect at {} and {}",
                 node(nodes, self.node),
                 place("on", key),
-                duration::seconds(before.ns),
-                duration::seconds(after.ns),
+                duration::seconds(before.record.ns),
+                duration::seconds(after.record.ns),
             ),
             operations: vec![after.operation, before.operation],
             key: Some(key.clone()),
-            at_ns: Some(after.ns),
+            at_ns: Some(after.record.ns),
             nodes: vec![self.node],
             ..Anomaly::default()
         }

@@ -11,12 +11,12 @@ use std::collections::BTreeSet;
 
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::run::TEST_RUNNER;
-use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::explanation::{ASSERTION_EXCESS, EXCESS_PREFIX};
 use crate::extent::census;
 use crate::support::words::node;
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -78,12 +78,13 @@ impl Invariant for Assertions {
                     format!("{kind}: \"{name}\" was false on {node} at {at}: {message}")
                 }
             };
-            judgement.contradict(Anomaly {
+            let anomaly = Anomaly {
                 explanation,
                 at_ns: Some(record.ns),
                 nodes: vec![record.node],
                 ..Anomaly::default()
-            });
+            };
+            conflicts::contradict(&mut judgement, anomaly, Conflict::alone(record));
         }
         judgement
     }

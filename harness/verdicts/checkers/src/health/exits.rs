@@ -17,8 +17,9 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{SECOND, seconds};
 use wrack_history::event::{Exit, ExitPolicy, MemberEvent, is_damaged, refusing};
-use wrack_history::{Anomaly, Judgement, NemesisEvent, NodeIndex, Settings};
+use wrack_history::{Anomaly, Conflict, Fact, Judgement, NemesisEvent, NodeIndex, Settings};
 
+use crate::support::anomaly::fact_at;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{count, node};
 use crate::{EXIT, Evidence, Guarantee, Judge, doubted};
@@ -97,14 +98,18 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             "" => "it logged no fatal error".to_owned(),
             line => format!("it logged: {line}"),
         };
-        judgement.keep_first(Anomaly {
+        let anomaly = Anomaly {
             explanation: format!(
                 "Unexpected exit: {name} exited with {status} at {at}, {why}; {log}"
             ),
             at_ns: Some(ns),
             nodes: vec![*member],
             ..Anomaly::default()
+        };
+        let offending = fact_at(evidence.facts, ns, |record| {
+            record.node == *member && record.fact == Fact::Crashed
         });
+        judgement.keep_first(anomaly, Conflict { offending, ..Conflict::default() });
     }
     judgement
 }

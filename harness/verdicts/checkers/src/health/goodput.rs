@@ -19,11 +19,11 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
 use wrack_history::setting::percent;
 use wrack_history::setting::percent_beside;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, answer, duration};
+use wrack_history::{Anomaly, Conflict, Exhibit, Judgement, Operation, Settings, answer, duration};
 
 use crate::explanation::PROOF;
 use crate::support::words::count;
-use crate::{Evidence, Guarantee, Judge, doubted};
+use crate::{Evidence, Guarantee, Judge, conflicts, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -92,7 +92,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement.observed = Some(percent_beside(served.into(), share.into()));
     judgement.compare(share.into(), served.into(), Unit::PerMillion);
     if served < share {
-        judgement.contradict(Anomaly {
+        let conflict = Conflict::unmet(Exhibit::Operation(failed[0]));
+        let anomaly = Anomaly {
             explanation: format!(
                 "No recovery: {} after the faults ended, only {} of requests were succeeding \
                  (expected at least {}){PROOF}{ok} of the {} sent from {} on succeeded",
@@ -105,7 +106,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             operations: failed.into_iter().take(5).collect(),
             at_ns: Some(from_ns),
             ..Anomaly::default()
-        });
+        };
+        conflicts::contradict(&mut judgement, anomaly, conflict);
     }
     judgement
 }

@@ -49,13 +49,15 @@ use wrack_history::event::late_recovery_ns;
 use wrack_history::gate::Unit;
 use wrack_history::served::{Recovery, Service};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, SmolStr, Verdict, duration};
+use wrack_history::{
+    Anomaly, Conflict, Judgement, Operation, Outcome, Settings, SmolStr, Verdict, duration,
+};
 
 use crate::explanation::PROOF;
 use crate::phrase::place;
 use crate::support::tally::KeepFirst;
 use crate::support::words::count;
-use crate::{Evidence, Guarantee, Judge, doubted};
+use crate::{Evidence, Guarantee, Judge, conflicts, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -367,7 +369,7 @@ fn contradict(judgement: &mut Judgement, check: &ResponseCheck, asked: &[&Operat
     } else {
         String::new()
     };
-    judgement.keep_first(Anomaly {
+    let anomaly = Anomaly {
         explanation: format!(
             "No progress: no request{whose} sent from {} on {missing} within {}{after}{}{PROOF}{} \
              sent",
@@ -379,7 +381,8 @@ fn contradict(judgement: &mut Judgement, check: &ResponseCheck, asked: &[&Operat
         operations: asked.iter().take(5).map(|one| one.id).collect(),
         at_ns: Some(begins + check.within_ns),
         ..Anomaly::default()
-    });
+    };
+    judgement.keep_first(anomaly, Conflict::unmet(asked[0]));
 }
 
 /// Why clients gave up, the most frequent reasons first: `: timeout (18), no server accepts it (2)`.
@@ -420,7 +423,7 @@ fn judge_last(
     if !stalled {
         return;
     }
-    judgement.contradict(Anomaly {
+    let anomaly = Anomaly {
         explanation: format!(
             "No progress: no request succeeded from {} on, although no fault was active{PROOF}{} \
              sent in the last quarter of the quiet phase",
@@ -430,7 +433,8 @@ fn judge_last(
         operations: last.iter().take(5).map(|one| one.id).collect(),
         at_ns: Some(quiet.end),
         ..Anomaly::default()
-    });
+    };
+    conflicts::contradict(judgement, anomaly, Conflict::unmet(last[0]));
 }
 
 #[cfg(test)]

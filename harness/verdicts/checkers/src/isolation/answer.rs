@@ -7,7 +7,7 @@ use wrack_history::sort::OrderBy;
 use wrack_history::{Judgement, SmolStr, Verdict, certificate};
 
 use super::decide::{Decision, Order, cycle, decide};
-use super::describe::{anomaly, describe};
+use super::describe::{anomaly, conflict, describe};
 use super::finding::Finding;
 use super::level::Level;
 use super::observed::Observed;
@@ -186,7 +186,8 @@ impl Answer {
                         .collect();
                     let new = breaking.iter().filter(|place| !reported.contains(place));
                     for place in new {
-                        judgement.keep_first(anomaly(history, &self.findings[*place]));
+                        let finding = &self.findings[*place];
+                        judgement.keep_first(anomaly(history, finding), conflict(history, finding));
                     }
                     if judgement.verdict != Verdict::Invalid {
                         judgement.verdict = Verdict::Invalid;

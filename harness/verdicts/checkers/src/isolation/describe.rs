@@ -1,7 +1,7 @@
 //! Converts violations to findings and anomalies with an explanation.
 
 use wrack_history::verdict::{Counterexample, Link, Step as Shown};
-use wrack_history::{Anomaly, SmolStr};
+use wrack_history::{Anomaly, Conflict, SmolStr};
 
 use super::anomalies::title;
 use super::decide::Broken;
@@ -197,6 +197,31 @@ pub fn anomaly(history: &Transactions<'_>, finding: &Finding) -> Anomaly {
         counterexample: (!finding.operations.is_empty()).then_some(counterexample),
         ..Anomaly::default()
     }
+}
+
+/// The transaction that read wrongly, and the transaction whose write it missed or should not have seen.
+///
+/// A cycle can have several such reads, as in a write skew. The transaction that completed last then counts as offending.
+pub fn conflict(history: &Transactions<'_>, finding: &Finding) -> Conflict {
+    let pair = |step: &Step| match (step.kind, step.reader) {
+        (graph::Kind::ReadWrite, _) => {
+            (2, history.operation(step.from), history.operation(step.to))
+        }
+        (_, Some(reader)) => (1, history.operation(reader), history.operation(step.from)),
+        _ => (0, history.operation(step.to), history.operation(step.from)),
+    };
+    let pairs = finding.steps.iter().map(pair);
+    let best =
+        pairs.clone().max_by_key(|(rank, reader, _)| (*rank, reader.is_ok(), reader.complete));
+    if let Some((rank, reader, writer)) = best {
+        let is_mutual = pairs.filter(|(other, ..)| *other == rank).count() > 1;
+        return Conflict { is_mutual, ..Conflict::between(reader, writer) };
+    }
+    let operation = |place: &u32| &history.operations[*place as usize];
+    let Some((reader, others)) = finding.operations.split_last() else {
+        return Conflict::default();
+    };
+    Conflict::new(operation(reader), others.iter().find(|other| *other != reader).map(operation))
 }
 
 /// The name of a step in a counterexample.

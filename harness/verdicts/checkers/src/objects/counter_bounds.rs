@@ -17,7 +17,7 @@
 //! like `g-counter` and `pn-counter` of Maelstrom.
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::counter::adds;
 
 use crate::explanation::wrong_counter;
@@ -25,7 +25,7 @@ use crate::support::anomaly::anomaly_of;
 use crate::support::final_reads::settled_reads;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
 use crate::support::words::{noun, told};
-use crate::{Evidence, Guarantee, Judge};
+use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -76,7 +76,21 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             sizes.record(read, u64::try_from(distance).unwrap_or(u64::MAX));
             wrong += u64::from(distance > 0);
             if distance > 0 {
-                judgement.keep_first(anomaly(Bounds { read, least, most }, found));
+                // The search takes linear time, so it is left out once the list of anomalies is full of earlier ones.
+                let is_listed = judgement
+                    .anomalies
+                    .get(ANOMALIES_MAX - 1)
+                    .is_none_or(|last| last.at_ns > Some(read.complete.ns));
+                let sum = read.result.as_integer().unwrap_or(0);
+                let missed = if is_listed && found < least {
+                    evidence.applied().missed_increment(operations, read, sum)
+                } else {
+                    None
+                };
+                judgement.keep_first(
+                    anomaly(Bounds { read, least, most }, found),
+                    Conflict::new(read, missed),
+                );
             }
         }
     }

@@ -44,16 +44,16 @@ mod terms;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Outcome, Settings, Value};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, Value};
 
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::call;
-use crate::support::anomaly::{anomaly_among, last_completion, named_key};
+use crate::support::anomaly::{anomaly_among, conflict_among, last_completion, named_key};
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::Tally;
 use crate::support::words::{done_at, short};
-use crate::{Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge, conflicts};
 use polls::{Entry, Followed, Handed, entries};
 use terms::Terms;
 
@@ -113,7 +113,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         let count = counts.entry(finding.kind).or_default();
         *count += 1;
         if *count <= ANOMALIES_OF_KIND_MAX && judgement.anomalies.len() < ANOMALIES_MAX {
-            judgement.contradict(finding.anomaly());
+            let conflict = finding.conflict();
+            conflicts::contradict(&mut judgement, finding.anomaly(), conflict);
         }
     }
     doubt_misfits(&mut judgement, evidence);
@@ -137,6 +138,13 @@ pub(super) struct Finding<'a> {
 }
 
 impl Finding<'_> {
+    fn conflict(&self) -> Conflict {
+        match (self.kind, &self.operations[..]) {
+            ("lost", &[append, read]) => Conflict::between(read, append),
+            _ => conflict_among(&self.operations),
+        }
+    }
+
     fn anomaly(self) -> Anomaly {
         Anomaly {
             key: named_key(&self.key.into()),

@@ -102,7 +102,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         ];
         for finding in found.into_iter().flatten() {
             match finding {
-                Finding::Anomaly(anomaly) => judgement.keep_first(*anomaly),
+                Finding::Anomaly(anomaly, conflict) => judgement.keep_first(*anomaly, *conflict),
                 Finding::Doubt(reason) => judgement.doubt(reason),
             }
         }

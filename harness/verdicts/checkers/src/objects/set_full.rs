@@ -19,10 +19,14 @@
 //!
 //! Source: Jepsen's `set-full`, with reads in order of invocation.
 
+use std::cell::LazyCell;
+
 use rustc_hash::FxHashMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Judgement, Moment, Operation, Outcome, Settings, Value, duration};
+use wrack_history::{
+    Anomaly, Conflict, Judgement, Moment, Operation, Outcome, Settings, Value, duration,
+};
 
 use crate::explanation::PROOF;
 use crate::support::anomaly::anomaly_of;
@@ -71,15 +75,24 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             judgement.examine("reads", 1);
             tally.look(read, false);
         }
+        let adds = LazyCell::new(|| {
+            FxHashMap::from_iter(
+                set.elements.iter().map(|element| (&element.add.argument, element.add)),
+            )
+        });
         for (read, value, why) in &set.impossible {
             tally.look(read, true);
-            judgement.keep_first(impossible(read, value, why));
+            let add = adds.get(value).copied();
+            judgement.keep_first(impossible(read, value, why), Conflict::new(*read, add));
         }
         for read in set.reads.iter().take(if immediate { usize::MAX } else { 1 }) {
             if let Some(delete) = undone(operations, read).first() {
                 let why = format!("although its delete was acknowledged at {}", done_at(delete));
                 let anomaly = impossible(read, &delete.argument, &why);
-                judgement.keep_first(Anomaly { operations: some_ids([*delete, *read]), ..anomaly });
+                judgement.keep_first(
+                    Anomaly { operations: some_ids([*delete, *read]), ..anomaly },
+                    Conflict::between(*read, *delete),
+                );
             }
         }
         for element in &set.elements {
@@ -100,7 +113,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             };
             tally.look(element.add, stale);
             if stale {
-                judgement.keep_first(element.anomaly(&status));
+                judgement.keep_first(element.anomaly(&status), element.conflict());
             }
         }
     }
@@ -186,6 +199,13 @@ impl Element<'_> {
             return false;
         };
         known < missed.invoke
+    }
+
+    /// The read that omits the element, and its add. If the add was not acknowledged by then, a read that returned it.
+    fn conflict(&self) -> Conflict {
+        let read = self.last_missed.expect("a read omitted it");
+        let seen = self.last_found.filter(|found| !self.add.precedes(read) && found.precedes(read));
+        Conflict::between(read, seen.unwrap_or(self.add))
     }
 
     fn anomaly(&self, status: &ElementStatus) -> Anomaly {

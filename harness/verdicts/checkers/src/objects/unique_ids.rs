@@ -11,7 +11,7 @@
 
 use rustc_hash::FxHashMap;
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, SmolStr, Value};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, SmolStr, Value};
 
 use crate::explanation::PROOF;
 use crate::extent::census;
@@ -56,7 +56,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     doubled.sort_unstable_by_key(|operations| operations[0].invoke.index);
     for operations in &doubled {
         operations[1..].iter().copied().for_each(census::note_operation);
-        judgement.keep_first(anomaly(operations));
+        judgement
+            .keep_first(anomaly(operations), Conflict::of_rivals(operations[0], operations[1]));
     }
     judgement.observed = Some(format!("{} returned more than once", doubled.len()));
     tally.tell(&mut judgement);

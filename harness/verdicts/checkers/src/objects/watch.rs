@@ -58,7 +58,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         let is_ordered = feed.subscription.promise.order == DeliveryOrder::Key;
         let mut others = feeds[..nth].iter().filter(|one| is_ordered && one.key == feed.key);
         if let Some(flaw) = feed.flaw().or_else(|| others.find_map(|one| feed.disagreement(one))) {
-            judgement.keep_first(flaw.anomaly(feed, evidence.nodes));
+            judgement.keep_first(flaw.anomaly(feed, evidence.nodes), flaw.conflict());
         }
     }
     let events = feeds.iter().map(|feed| feed.arrivals.len()).sum::<usize>();

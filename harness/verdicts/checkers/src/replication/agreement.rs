@@ -18,11 +18,11 @@
 use std::collections::BTreeMap;
 
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Fact, FactRecord, History, Judgement, NodeIndex, SmolStr, duration};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, History, Judgement, SmolStr, duration};
 
 use crate::extent::census;
 use crate::support::words::{node, request_of};
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -41,11 +41,10 @@ pub const GUARANTEE: Guarantee = Guarantee {
 };
 
 /// A change that a node knows to be chosen.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 struct Learned {
     operation: u64,
-    node: NodeIndex,
-    ns: u64,
+    record: FactRecord,
 }
 
 /// Two changes for one place.
@@ -70,13 +69,13 @@ impl Invariant for Agreement {
             return;
         };
         self.learned += 1;
-        let other = Learned { operation: *operation, node: record.node, ns: record.ns };
+        let learned = || Learned { operation: *operation, record: record.clone() };
         let of_key = self.chosen.entry(key.clone()).or_default();
-        let (first, broken) = of_key.entry(*position).or_insert((other, false));
-        if first.operation != other.operation && !std::mem::replace(broken, true) {
+        let (first, broken) = of_key.entry(*position).or_insert_with(|| (learned(), false));
+        if first.operation != *operation && !std::mem::replace(broken, true) {
             census::note_at(record.ns);
-            let (key, first) = (key.clone(), *first);
-            self.violations.push(Violation { key, place: *position, first, other });
+            let (key, first) = (key.clone(), first.clone());
+            self.violations.push(Violation { key, place: *position, first, other: learned() });
         }
     }
 
@@ -93,7 +92,8 @@ impl Invariant for Agreement {
             judgement.doubt("no node recorded a chosen change");
         }
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
-            judgement.contradict(violation.anomaly(nodes, history));
+            let conflict = Conflict::between(&violation.other.record, &violation.first.record);
+            conflicts::contradict(&mut judgement, violation.anomaly(nodes, history), conflict);
         }
         judgement
     }
@@ -103,7 +103,8 @@ impl Violation {
     fn anomaly(&self, nodes: &[SmolStr], history: &History) -> Anomaly {
         let Self { key, place, first, other } = self;
         let describe = |learned: &Learned| {
-            let (node, at) = (node(nodes, learned.node), duration::seconds(learned.ns));
+            let (node, at) =
+                (node(nodes, learned.record.node), duration::seconds(learned.record.ns));
             format!("{node} learned {} at {at}", request_of(history, learned.operation))
         };
         Anomaly {
@@ -114,8 +115,8 @@ impl Violation {
             ),
             operations: vec![first.operation, other.operation],
             key: Some(key.clone()),
-            at_ns: Some(other.ns),
-            nodes: vec![first.node, other.node],
+            at_ns: Some(other.record.ns),
+            nodes: vec![first.record.node, other.record.node],
             ..Anomaly::default()
         }
     }

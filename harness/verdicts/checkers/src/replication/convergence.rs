@@ -26,12 +26,14 @@ use std::cell::LazyCell;
 use rustc_hash::FxHashSet;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::event::EventKind;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, Value, Verdict, duration};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, Value, Verdict, duration};
+use wrack_sequential::is_removal;
 
 use self::in_flight::{InFlight, first_applied};
 use crate::explanation::PROOF;
 use crate::phrase::binding;
 use crate::support::anomaly::named_key;
+use crate::support::applied::only_writer;
 use crate::support::contrast::contrast;
 use crate::support::final_reads::{changes_over, settled_reads};
 use crate::support::register::is_ok_read;
@@ -100,7 +102,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         reads.iter().for_each(|read| tally.look(read, violation.is_some()));
         if let Some(pair) = violation {
             diverged += 1;
-            judgement.keep_first(anomaly(pair, is_stuck(pair)));
+            judgement
+                .keep_first(anomaly(pair, is_stuck(pair)), conflict(evidence, operations, pair));
         } else {
             let key = of(first);
             judgement.doubt(format!(
@@ -198,6 +201,48 @@ fn took(
     let last = operations.iter().rev().find(other);
     let end_ns = last.map(|read| read.complete.ns).max(awaited_until_ns);
     end_ns.map_or(0, |ns| ns.saturating_sub(begin))
+}
+
+/// The read that is behind, and a change that only the other read has. If neither is known to be behind, just the two reads.
+fn conflict(
+    evidence: &Evidence<'_>,
+    operations: &[&Operation],
+    [one, other]: [&Operation; 2],
+) -> Conflict {
+    let behind =
+        |(read, ahead)| Some(Conflict::between(read, missed(evidence, operations, read, ahead)?));
+    [(one, other), (other, one)]
+        .into_iter()
+        .find_map(behind)
+        .unwrap_or_else(|| Conflict::of_rivals(one, other))
+}
+
+/// A change that `ahead` reflects, and that `read` should reflect as well.
+fn missed<'a>(
+    evidence: &Evidence<'_>,
+    operations: &[&'a Operation],
+    read: &Operation,
+    ahead: &Operation,
+) -> Option<&'a Operation> {
+    if let Some(newer) = only_writer(operations, &ahead.result) {
+        let older = only_writer(operations, &read.result);
+        let is_behind = older.map_or(read.result == *evidence.initial, |older| {
+            evidence.applied().is_before(older, newer)
+        });
+        return is_behind.then_some(newer);
+    }
+    let found = ahead.result.as_list()?;
+    let own = read.result.as_list().unwrap_or_default();
+    let is_removed = |element: &Value| {
+        operations.iter().any(|remove| is_removal(remove) && remove.argument == *element)
+    };
+    operations.iter().copied().find(|add| {
+        matches!(add.function.as_str(), "add" | "append")
+            && add.is_ok()
+            && found.contains(&add.argument)
+            && !own.contains(&add.argument)
+            && !is_removed(&add.argument)
+    })
 }
 
 fn anomaly([one, other]: [&Operation; 2], is_stuck: bool) -> Anomaly {

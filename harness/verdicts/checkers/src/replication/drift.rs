@@ -22,14 +22,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::sort::OrderBy;
 use wrack_history::{
-    Anomaly, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr, Value, duration,
+    Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr, Value, duration,
 };
 
 use crate::explanation::PROOF;
 use crate::support::effects::{Effect, by_key};
 use crate::support::tally::Sizes;
 use crate::support::words::{node, short};
-use crate::{Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge, conflicts};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -63,7 +63,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 let copy = copies.entry(record.node).or_default();
                 copy.derive(&base, (*offset, key, value), record.ns);
                 if let Some(drift) = copy.drift(&base, record) {
-                    judgement.contradict(drift.anomaly(evidence.nodes));
+                    let conflict = Conflict::new(record, drift.right.as_ref());
+                    conflicts::contradict(&mut judgement, drift.anomaly(evidence.nodes), conflict);
                 }
             }
             Fact::Booted { .. } => {

@@ -16,12 +16,12 @@ use std::collections::BTreeMap;
 
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::fact::place;
-use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::support::words::node;
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -45,6 +45,8 @@ pub const GUARANTEE: Guarantee = Guarantee {
 struct Accepted {
     epoch: u64,
     writer: NodeIndex,
+    /// The node that accepted it.
+    node: NodeIndex,
     ns: u64,
 }
 
@@ -74,7 +76,7 @@ impl Invariant for Fencing {
         let Fact::Accepted { resource, epoch, writer } = &record.fact else {
             return;
         };
-        let later = Accepted { epoch: *epoch, writer: *writer, ns: record.ns };
+        let later = Accepted { epoch: *epoch, writer: *writer, node: record.node, ns: record.ns };
         let known = self.resources.entry(resource.clone()).or_default();
         known.accepted += 1;
         let newest = known.writers.last_key_value().map(|(_, accepted)| *accepted);
@@ -99,13 +101,22 @@ impl Invariant for Fencing {
             judgement.doubt("no fenced resource accepted a write");
         }
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
-            judgement.contradict(violation.anomaly(nodes));
+            conflicts::contradict(&mut judgement, violation.anomaly(nodes), violation.conflict());
         }
         judgement
     }
 }
 
 impl Violation {
+    fn conflict(&self) -> Conflict {
+        let record = |Accepted { epoch, writer, node, ns }| FactRecord {
+            ns,
+            node,
+            fact: Fact::Accepted { resource: self.resource.clone(), epoch, writer },
+        };
+        Conflict::between(record(self.later), record(self.earlier))
+    }
+
     fn anomaly(&self, nodes: &[SmolStr]) -> Anomaly {
         let Self { resource, earlier, later } = self;
         let describe = |accepted: &Accepted| {

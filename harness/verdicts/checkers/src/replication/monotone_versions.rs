@@ -13,11 +13,11 @@
 use std::collections::BTreeMap;
 
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::extent::census;
 use crate::support::words::node;
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -90,13 +90,22 @@ impl Invariant for Monotone {
             self.known.len()
         ));
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
-            judgement.contradict(violation.anomaly(nodes));
+            conflicts::contradict(&mut judgement, violation.anomaly(nodes), violation.conflict());
         }
         judgement
     }
 }
 
 impl Violation {
+    fn conflict(&self) -> Conflict {
+        let record = |Durable { version, ns }| FactRecord {
+            ns,
+            node: self.node,
+            fact: Fact::Durable { resource: self.resource.clone(), version },
+        };
+        Conflict::between(record(self.after), record(self.before))
+    }
+
     fn anomaly(&self, nodes: &[SmolStr]) -> Anomaly {
         let Self { resource, before, after, .. } = self;
         Anomaly {

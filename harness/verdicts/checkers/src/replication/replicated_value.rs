@@ -29,8 +29,8 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Judgement, Operation, Settings, Value};
-use wrack_sequential::is_acknowledged_change;
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, Value};
+use wrack_sequential::{is_acknowledged_change, is_removal};
 
 use crate::explanation::PROOF;
 use crate::phrase::{binding, request};
@@ -98,7 +98,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             _ => read.result != expected,
         });
         if let Some(read) = wrong {
-            judgement.keep_first(wrong_value(read, &expected));
+            let missed = missed_update(&evidence.by_key()[key], &read.result, &expected);
+            judgement.keep_first(wrong_value(read, &expected), Conflict::new(*read, missed));
         }
     }
     if judgement.examined.get("final reads").is_none_or(|reads| *reads == 0) {
@@ -130,7 +131,37 @@ fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgemen
             list(&nouns)
         );
         let operations = missing.iter().take(20).map(|one| one.id).collect();
-        judgement.keep_first(Anomaly { operations, ..anomaly_of(first, explanation) });
+        judgement.keep_first(
+            Anomaly { operations, ..anomaly_of(first, explanation) },
+            Conflict::unmet(*first),
+        );
+    }
+}
+
+/// The last change of an element that only one of the two values has. A wrong sum shows no particular update.
+fn missed_update<'a>(
+    operations: &[&'a Operation],
+    found: &Value,
+    expected: &Value,
+) -> Option<&'a Operation> {
+    let is_missed = |change: &&Operation| {
+        let is_expected = shown_elements(expected).contains(&change.argument);
+        let is_found = shown_elements(found).contains(&change.argument);
+        let adds = matches!(change.function.as_str(), "add" | "write");
+        is_expected != is_found && if is_expected { adds } else { is_removal(change) }
+    };
+    operations
+        .iter()
+        .copied()
+        .filter(is_missed)
+        .max_by_key(|change| (change.is_ok(), change.invoke))
+}
+
+/// The elements of a set or a cart, or the concurrent values of a register.
+fn shown_elements(value: &Value) -> &[Value] {
+    match value.as_pair() {
+        Some((Value::Integer(_), Value::List(elements))) => elements,
+        _ => value.as_list().unwrap_or_default(),
     }
 }
 

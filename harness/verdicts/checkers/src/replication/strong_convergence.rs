@@ -14,7 +14,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Anomaly, Fact, FactRecord, Judgement, Settings, SmolStr, duration};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, Settings, SmolStr, duration};
 
 use crate::explanation::PROOF;
 use crate::phrase::{binding, place};
@@ -23,7 +23,7 @@ use crate::replication::replica_value::value_behind;
 use crate::support::anomaly::named_key;
 use crate::support::contrast::contrast;
 use crate::support::words::{count, node, short};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, conflicts};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -63,7 +63,12 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         compared += 1;
         let differs = digest(earlier) != digest(record);
         if differs && broken.insert(key) && judgement.anomalies.len() < ANOMALIES_MAX {
-            judgement.contradict(anomaly(evidence, has.count() as usize, [earlier, record]));
+            let anomaly = anomaly(evidence, has.count() as usize, [earlier, record]);
+            conflicts::contradict(
+                &mut judgement,
+                anomaly,
+                Conflict::between(record, *earlier).mutual(),
+            );
         }
     }
     judgement.examine("equal sets compared", compared);

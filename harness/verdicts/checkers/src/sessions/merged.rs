@@ -7,7 +7,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Judgement, Operation};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation};
 
 use super::{Knows, OwedBy, Rule, unplaced};
 use crate::consistency::staleness::told;
@@ -110,9 +110,9 @@ impl<'o, 'a> Merged<'o, 'a> {
             Walk::new(self, rule, record).judge(&mut found);
         }
         let Findings { judgement, tally, broken, count } = found;
-        let mut broken: Vec<Anomaly> = broken.into_values().collect();
-        broken.sort_by(|one, other| one.operations.cmp(&other.operations));
-        broken.into_iter().for_each(|anomaly| judgement.keep_first(anomaly));
+        let mut broken = Vec::from_iter(broken.into_values());
+        broken.sort_by(|(one, _), (other, _)| one.operations.cmp(&other.operations));
+        broken.into_iter().for_each(|(anomaly, conflict)| judgement.keep_first(anomaly, conflict));
         judgement.observed = Some(format!("{count} reads that lack a change"));
         tally.tell(judgement);
     }
@@ -123,25 +123,30 @@ struct Findings<'j, 'a> {
     judgement: &'j mut Judgement,
     tally: Tally<'a>,
     /// The first anomaly of each key.
-    broken: FxHashMap<&'a str, Anomaly>,
+    broken: FxHashMap<&'a str, (Anomaly, Conflict)>,
     count: usize,
 }
 
 impl<'a> Findings<'_, 'a> {
     fn unplaced(&mut self, read: &'a Operation, why: &Unplaced) {
         match why {
-            Unplaced::Impossible(why) => self.contradict(read, || unplaced(read, why)),
+            Unplaced::Impossible(why) => self.contradict(read, None, || unplaced(read, why)),
             Unplaced::Undecided(why) => self.judgement.doubt(told(read, why)),
         }
     }
 
-    fn contradict(&mut self, read: &'a Operation, anomaly: impl Fn() -> Anomaly) {
+    fn contradict(
+        &mut self,
+        read: &'a Operation,
+        missed: Option<&Operation>,
+        anomaly: impl Fn() -> Anomaly,
+    ) {
         census::note_operation(read);
         self.count += 1;
         self.tally.look(read, true);
         let first = self.broken.get(read.key.as_str());
-        if first.is_none_or(|first| first.at_ns > Some(read.complete.ns)) {
-            self.broken.insert(&read.key, anomaly());
+        if first.is_none_or(|(first, _)| first.at_ns > Some(read.complete.ns)) {
+            self.broken.insert(&read.key, (anomaly(), Conflict::new(read, missed)));
         }
     }
 }
@@ -197,7 +202,9 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
             found.tally.look(read.operation, false);
             match self.lacked(*object, read) {
                 Ok(Some(debt)) => {
-                    found.contradict(read.operation, || self.anomaly(read.operation, debt))
+                    found.contradict(read.operation, Some(debt.lesson.origin), || {
+                        self.anomaly(read.operation, debt)
+                    });
                 }
                 Ok(None) => self.follow_on(*object, read, found),
                 Err(Unplaced::Impossible(_)) => (),
@@ -276,7 +283,7 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
             return;
         }
         match (account.session.goes_back(read), account.last_read) {
-            (true, Some(last)) => found.contradict(operation, || {
+            (true, Some(last)) => found.contradict(operation, Some(last), || {
                 let (what, at) = (short(&last.result), done_at(last));
                 let explanation = format!(
                     "Read went backwards: {} after it had already read {what}{PROOF}the earlier \

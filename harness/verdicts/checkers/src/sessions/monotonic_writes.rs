@@ -98,8 +98,9 @@ mod tests {
              process 2 read a = nil at 0.070 s",
         );
         GUARANTEE.on("register", &history).rejects(
-            "Conflicting versions: the value nil of a would have to be both newer and older than \
-             1. Proof: no order of versions explains these operations: process 1 wrote a = 1 at \
+            "Writes out of order: process 2 read a = nil although it had seen b = 2, which \
+             process 1 wrote after write(1) on a. \
+             Proof: no order of versions explains these operations: process 1 wrote a = 1 at \
              0.020 s, process 2 read b = 2 at 0.060 s and process 2 read a = nil at 0.070 s",
         );
     }

@@ -79,6 +79,20 @@ mod tests {
     }
 
     #[test]
+    fn without_an_order_of_the_writes_neither_read_is_blamed() {
+        let history = "p1 write k 1 10..20
+                       p2 write k 2 12..22
+                       p1 read  k - 30..40 2
+                       p2 read  k - 31..41 1";
+        GUARANTEE.on("register", history).rejects(
+            "Own write not seen: process 1 read k = 2 after its own write(1) and process 2 read k = 1 \
+             after its own write(2), but no order of the writes to k allows both. Proof: no order of \
+             versions explains these operations: process 1 wrote k = 1 at 0.020 s, process 2 wrote \
+             k = 2 at 0.022 s, process 1 read k = 2 at 0.040 s and process 2 read k = 1 at 0.041 s",
+);
+    }
+
+    #[test]
     fn a_read_that_overlaps_the_write_may_miss_it() {
         let history = "p1@1 write k 1 10..20
                        p2@2 write k 2 15..35

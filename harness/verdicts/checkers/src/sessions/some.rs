@@ -56,10 +56,41 @@ pub(super) struct Floor {
 
 /// Two versions that would each have to be newer than the other, and the accesses that imply this.
 pub(super) struct Cycle {
-    pub versions: [u32; 2],
     pub accesses: Vec<u32>,
+    /// The obligations among them, which cannot all be met.
+    pub obligations: Vec<Obligation>,
     /// The numbers of the guarantees whose obligations are involved.
     pub rules: Vec<u8>,
+}
+
+/// An access that must not be older than the version of `origin`.
+#[derive(Clone, Copy)]
+pub(super) struct Obligation {
+    pub access: u32,
+    pub origin: u32,
+    /// The read through which the session learned that version from another session, if it did.
+    pub read: Option<u32>,
+}
+
+/// The obligations on a path, whose edges are listed from its end. One obligation can span several edges.
+fn obligations(path: &[Because]) -> Vec<Obligation> {
+    let mut obligations = Vec::new();
+    let mut access = NONE;
+    let mut read = None;
+    for edge in path.iter().filter(|edge| edge.rule != PROVEN) {
+        let [obliged, origin, through] = edge.accesses;
+        if obliged != NONE {
+            access = obliged;
+            read = None;
+        }
+        if through != NONE {
+            read = Some(through);
+        }
+        if origin != NONE {
+            obligations.push(Obligation { access, origin, read });
+        }
+    }
+    obligations
 }
 
 impl<'t, 'a> AnyOrder<'t, 'a> {
@@ -189,7 +220,7 @@ impl<'t, 'a> AnyOrder<'t, 'a> {
         rules.retain(|rule| *rule != PROVEN);
         rules.sort_unstable();
         rules.dedup();
-        Cycle { versions, accesses, rules }
+        Cycle { accesses, obligations: obligations(&path), rules }
     }
 
     /// The reasons for the edges of a shortest path.

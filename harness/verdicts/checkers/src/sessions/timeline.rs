@@ -33,8 +33,8 @@ pub(super) struct Access<'a> {
 pub(super) struct Timeline<'a> {
     pub keys: usize,
     pub accesses: Vec<Access<'a>>,
-    /// The values of the versions after the initial ones; empty if the order is recorded.
-    values: Vec<&'a Value>,
+    /// The number of versions after the initial ones; 0 if the order is recorded.
+    written: usize,
     pub clocks: Clocks,
     /// The operations that found a value that had not been written, each with its later write.
     pub unplaced: Vec<(&'a Operation, Option<&'a Operation>)>,
@@ -94,8 +94,13 @@ impl<'a> Timeline<'a> {
                 accesses.push((maker, access));
             }
         }
-        let (values, clocks, unplaced) = Default::default();
-        Self { keys: keys.len(), accesses: linked(accesses), values, clocks, unplaced }
+        Self {
+            keys: keys.len(),
+            accesses: linked(accesses),
+            written: 0,
+            clocks: Clocks::default(),
+            unplaced: Vec::new(),
+        }
     }
 
     /// The timeline of a history that identifies versions only by their values.
@@ -105,7 +110,8 @@ impl<'a> Timeline<'a> {
         let by_key = evidence.by_key();
         let keys = by_key.len();
         let mut accesses = Vec::new();
-        let (mut values, mut unplaced) = (Vec::new(), Vec::new());
+        let mut written = 0;
+        let mut unplaced = Vec::new();
         let mut makers = FxHashMap::<(u32, &Value), (Version, &Operation)>::default();
         for (key, (name, operations)) in (0u32..).zip(by_key) {
             for operation in operations.iter().copied().filter(|one| one.outcome != Outcome::Fail) {
@@ -118,12 +124,12 @@ impl<'a> Timeline<'a> {
                 let Some(value) = left(operation) else {
                     continue;
                 };
-                let version = (keys + values.len()) as Version;
+                let version = (keys + written) as Version;
                 let mut is_known = || makers.insert((key, value), (version, operation)).is_some();
                 if !is_delete(operation) && (is_known() || value == evidence.initial) {
                     return Err(twice(name, value));
                 }
-                values.push(value);
+                written += 1;
                 let access = Access::of(operation, key, false);
                 accesses.push((None, Access { learned: version, owing: version, ..access }));
             }
@@ -135,8 +141,8 @@ impl<'a> Timeline<'a> {
                     _ if value.is_nil()
                         && delete.is_some_and(|it| !clocks.precedes(operation, it)) =>
                     {
-                        values.push(value);
-                        ((keys + values.len() - 1) as Version, None)
+                        written += 1;
+                        ((keys + written - 1) as Version, None)
                     }
                     None if value == evidence.initial => (Version::from(key), None),
                     Some((version, maker)) if !clocks.precedes(operation, maker) => {
@@ -158,7 +164,7 @@ impl<'a> Timeline<'a> {
             let made = made.filter(|(_, maker)| !clocks.precedes(access.operation, maker));
             access.replaced = made.map(|(version, _)| *version as u32);
         }
-        Ok(Self { keys, accesses: linked(accesses), values, clocks, unplaced })
+        Ok(Self { keys, accesses: linked(accesses), written, clocks, unplaced })
     }
 
     pub fn operation(&self, access: u32) -> &'a Operation {
@@ -171,6 +177,21 @@ impl<'a> Timeline<'a> {
         Some((self.operation(read), self.operation(maker)))
     }
 
+    /// The write that created the version of an access, if the history contains it.
+    pub fn writer(&self, access: u32) -> Option<&'a Operation> {
+        let access = &self.accesses[access as usize];
+        if access.is_read {
+            access.maker.map(|maker| self.operation(maker))
+        } else {
+            Some(access.operation)
+        }
+    }
+
+    /// Whether an access found the initial value, if the order is not recorded.
+    pub fn is_initial(&self, access: u32) -> bool {
+        self.accesses[access as usize].learned < self.keys as Version
+    }
+
     /// The operations that the guarantees judge, in order of their invocation.
     pub fn judged(&self) -> impl Iterator<Item = &Access<'a>> {
         self.accesses.iter()
@@ -178,16 +199,7 @@ impl<'a> Timeline<'a> {
 
     /// The number of versions, if the order is not recorded.
     pub fn versions(&self) -> usize {
-        self.keys + self.values.len()
-    }
-
-    /// The value of a version, if the order is not recorded.
-    pub fn value<'v>(&self, version: u32, initial: &'v Value) -> &'v Value
-    where
-        'a: 'v,
-    {
-        let write = (version as usize).checked_sub(self.keys);
-        write.map_or(initial, |write| self.values[write])
+        self.keys + self.written
     }
 
     /// Finds all obligations.

@@ -100,8 +100,9 @@ mod tests {
              process 3 read a = nil at 0.070 s",
         );
         GUARANTEE.on("register", &history).rejects(
-            "Conflicting versions: the value nil of a would have to be both newer and older than \
-             1. Proof: no order of versions explains these operations: process 2 read a = 1 at \
+            "Causality violation: process 3 read a = nil although it had seen b = 2, which \
+             process 2 wrote after reading a = 1. \
+             Proof: no order of versions explains these operations: process 2 read a = 1 at \
              0.022 s, process 3 read b = 2 at 0.060 s and process 3 read a = nil at 0.070 s",
         );
     }

@@ -1,8 +1,8 @@
-//! The parts of an anomaly that come from its operations.
+//! The parts of an anomaly and its conflict that come from its operations and facts.
 
 use std::collections::BTreeSet;
 
-use wrack_history::{Anomaly, Operation, SmolStr};
+use wrack_history::{Anomaly, Conflict, Exhibit, FactRecord, Operation, SmolStr};
 
 /// The ids of the first 20 operations: an anomaly does not list more.
 pub(crate) fn some_ids<'a>(operations: impl IntoIterator<Item = &'a Operation>) -> Vec<u64> {
@@ -26,6 +26,35 @@ pub(crate) fn anomaly_of(operation: &Operation, explanation: String) -> Anomaly 
 pub(crate) fn anomaly_among(operations: &[&Operation], explanation: String) -> Anomaly {
     let (at_ns, operations) = (last_completion(operations), some_ids(operations.iter().copied()));
     Anomaly { explanation, operations, at_ns, ..Anomaly::default() }
+}
+
+/// The conflict of operations that no order explains. The last result completes the contradiction, so it counts as offending.
+pub(crate) fn conflict_among(operations: &[&Operation]) -> Conflict {
+    let Some(&last) =
+        operations.iter().max_by_key(|operation| (operation.is_ok(), operation.complete))
+    else {
+        return Conflict::default();
+    };
+    let mut others = operations.iter().copied().filter(|other| other.id != last.id);
+    match (others.next(), others.next()) {
+        (None, _) => Conflict::alone(last),
+        (Some(only), None) => Conflict::between(last, only).mutual(),
+        _ => Conflict::alone(last).mutual(),
+    }
+}
+
+/// The first matching fact with this time.
+pub(crate) fn fact_at(
+    facts: &[FactRecord],
+    ns: u64,
+    is_wanted: impl Fn(&FactRecord) -> bool,
+) -> Option<Exhibit> {
+    let later = &facts[facts.partition_point(|record| record.ns < ns)..];
+    later
+        .iter()
+        .take_while(|record| record.ns == ns)
+        .find(|record| is_wanted(record))
+        .map(Exhibit::from)
 }
 
 /// The time of the last completion; `None` if none of the operations completed.

@@ -17,7 +17,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use smallvec::SmallVec;
 use wrack_history::fact::Reported;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr, Value};
+use wrack_history::{Exhibit, Fact, FactRecord, NodeIndex, SmolStr, Value};
 
 /// One effect, regardless of the number of nodes that recorded it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,8 +28,17 @@ pub(crate) struct Effect {
     pub position: u64,
     /// The time of its first record.
     pub ns: u64,
+    /// The node of its first record.
+    pub node: NodeIndex,
     /// Whether all logs that contained it were truncated before it.
     pub undone: bool,
+}
+
+impl From<&Effect> for Exhibit {
+    fn from(effect: &Effect) -> Self {
+        let Effect { operation, key, value, position, ns, node, .. } = effect.clone();
+        Self::Fact(FactRecord { ns, node, fact: Fact::Effect { operation, key, value, position } })
+    }
 }
 
 /// All distinct effects, in the order of their first records.
@@ -49,7 +58,15 @@ pub(crate) fn effects(facts: &[FactRecord]) -> Vec<Effect> {
                 if place == effects.len() {
                     let (operation, position, ns) = (*operation, *position, record.ns);
                     let (key, value) = (key.clone(), value.clone());
-                    effects.push(Effect { operation, key, value, position, ns, undone: false });
+                    effects.push(Effect {
+                        operation,
+                        key,
+                        value,
+                        position,
+                        ns,
+                        node: record.node,
+                        undone: false,
+                    });
                 }
             }
             Fact::Booted { .. } => logs.entry(record.node).or_default().boots = true,

@@ -1,6 +1,7 @@
 //! What checkers of several folders derive from the evidence, and how they describe anomalies.
 
 pub(crate) mod anomaly;
+pub(crate) mod applied;
 #[cfg(feature = "all")]
 pub(crate) mod changes;
 #[cfg(feature = "all")]

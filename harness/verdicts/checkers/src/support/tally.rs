@@ -4,24 +4,24 @@ use std::collections::BTreeMap;
 
 use hdrhistogram::Histogram;
 use rustc_hash::FxHashMap;
-use wrack_history::{Anomaly, Distribution, Judgement, Operation, Share, SmolStr};
+use wrack_history::{Anomaly, Conflict, Distribution, Judgement, Operation, Share, SmolStr};
 
 use crate::explanation::is_excess;
 use crate::extent::census;
 pub(crate) use crate::support::anomaly::some_ids;
 use crate::support::words::list;
-use crate::{ANOMALIES_MAX, UNLISTED_ANOMALIES};
+use crate::{ANOMALIES_MAX, UNLISTED_ANOMALIES, conflicts};
 
 pub(crate) trait KeepFirst {
     /// Adds an anomaly, and keeps the first [`ANOMALIES_MAX`] in time, in whatever order they are found.
     /// The only [excess](is_excess) is always kept, and so is the only anomaly that is not one.
-    fn keep_first(&mut self, anomaly: Anomaly);
+    fn keep_first(&mut self, anomaly: Anomaly, conflict: Conflict);
 }
 
 impl KeepFirst for Judgement {
-    fn keep_first(&mut self, anomaly: Anomaly) {
+    fn keep_first(&mut self, anomaly: Anomaly, conflict: Conflict) {
         census::note_anomaly(&anomaly);
-        self.contradict(anomaly);
+        conflicts::contradict(self, anomaly, conflict);
         if self.anomalies.len() > ANOMALIES_MAX {
             self.examine(UNLISTED_ANOMALIES, 1);
         }

@@ -5,10 +5,11 @@
 //! ledger    charge 7    settlement +7   sales −7        the two settlements agree
 //! ```
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use rustc_hash::FxHashMap;
-use wrack_history::{Anomaly, Fact, FactRecord, Judgement, Operation, SmolStr};
+use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, Operation, SmolStr};
 
 use crate::Evidence;
 use crate::phrase::request;
@@ -82,6 +83,7 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
         evidence.history.operations.iter().map(|one| (one.id, one)).collect();
     judgement.examine("entries", books.0.len() as u64);
     judgement.bound = Some("each entry adds up to 0, and all books agree".to_owned());
+    let postings = LazyCell::new(|| postings(evidence.facts));
     let mut wrong = 0;
     for ((book, entry), (operation, amounts)) in &books.0 {
         let sum: i128 = amounts.iter().map(|(_, amount)| i128::from(*amount)).sum();
@@ -91,7 +93,12 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
                 "Unbalanced entry: entry {entry} of the {book} for {} adds up to {sum}, not 0",
                 name(&operations, *operation),
             );
-            contradict(judgement, *operation, why);
+            let record = postings[operation]
+                .iter()
+                .find(|posting| (posting.book, posting.entry) == (*book, *entry));
+            let conflict =
+                record.map(|posting| Conflict::alone(posting.record)).unwrap_or_default();
+            contradict(judgement, *operation, why, conflict);
         }
     }
     for (account, by_book) in books.shared() {
@@ -107,7 +114,12 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
                     name(&operations, operation),
                     list(&amounts),
                 );
-                contradict(judgement, operation, why);
+                contradict(
+                    judgement,
+                    operation,
+                    why,
+                    disagreement(&postings[&operation], account, by_book.len()),
+                );
             }
         }
     }
@@ -118,6 +130,53 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
     judgement.observed = Some(format!("{wrong} wrong entries in the books of {}", list(&names)));
 }
 
+/// An entry of a book, with the fact that first reported it.
+struct Posting<'a> {
+    book: &'a SmolStr,
+    entry: u64,
+    amounts: Amounts<'a>,
+    record: &'a FactRecord,
+}
+
+/// The entries of each operation, in order of time.
+fn postings(facts: &[FactRecord]) -> FxHashMap<u64, Vec<Posting<'_>>> {
+    let mut seen = FxHashSet::default();
+    let mut postings = FxHashMap::<u64, Vec<Posting<'_>>>::default();
+    for record in facts {
+        if let Fact::Posted { book, entry, operation, amounts } = &record.fact
+            && seen.insert((book, entry, operation, amounts))
+        {
+            postings.entry(*operation).or_default().push(Posting {
+                book,
+                entry: *entry,
+                amounts,
+                record,
+            });
+        }
+    }
+    postings
+}
+
+/// The conflict among an operation's entries for an account, which `book_count` books should agree on.
+fn disagreement(postings: &[Posting<'_>], account: &SmolStr, book_count: usize) -> Conflict {
+    let has_account =
+        |posting: &&Posting<'_>| posting.amounts.iter().any(|(other, _)| other == account);
+    let postings = Vec::from_iter(postings.iter().filter(has_account));
+    let last = postings[postings.len() - 1];
+    let mut books = FxHashMap::default();
+    for posting in &postings {
+        let first: &Posting<'_> = books.entry(posting.book).or_insert(*posting);
+        if first.entry != posting.entry && first.amounts == posting.amounts {
+            return Conflict::between(posting.record, first.record);
+        }
+    }
+    if books.len() < book_count {
+        return Conflict::unmet(postings[0].record);
+    }
+    let other = postings.iter().rfind(|posting| posting.book != last.book);
+    Conflict::new(last.record, other.map(|posting| posting.record)).mutual()
+}
+
 fn name(operations: &FxHashMap<u64, &Operation>, operation: u64) -> String {
     match operations.get(&operation) {
         Some(operation) => request(operation),
@@ -125,9 +184,9 @@ fn name(operations: &FxHashMap<u64, &Operation>, operation: u64) -> String {
     }
 }
 
-fn contradict(judgement: &mut Judgement, operation: u64, explanation: String) {
+fn contradict(judgement: &mut Judgement, operation: u64, explanation: String, conflict: Conflict) {
     let operations = vec![operation];
-    judgement.keep_first(Anomaly { explanation, operations, ..Anomaly::default() });
+    judgement.keep_first(Anomaly { explanation, operations, ..Anomaly::default() }, conflict);
 }
 
 #[cfg(test)]

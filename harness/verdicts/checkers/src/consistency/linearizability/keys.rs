@@ -18,7 +18,8 @@ pub(super) fn map<T: Sync, R: Send>(
 ) -> Vec<R> {
     #[cfg(feature = "all")]
     if items.len() > 1 && operations >= PARALLEL_MIN {
-        return items.par_iter().map(work).collect();
+        // While it waits, this thread may work on another run, whose conflicts must stay apart.
+        return crate::conflicts::collect(|| items.par_iter().map(work).collect()).0;
     }
     let _ = operations;
     items.iter().map(work).collect()

@@ -114,7 +114,7 @@ use wrack_sequential::queue::Queue;
 use wrack_sequential::stack::Stack;
 use wrack_sequential::{Model, ModelError, Specification, is_ok_observation};
 
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, conflicts};
 use call::{Answer, Decision, Task, calls};
 use recorded::Recorded;
 use search::by_search;
@@ -177,11 +177,14 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         });
         first.order_by(|((index, _), _)| *index);
         first.truncate(ANOMALIES_MAX);
+        let applied = evidence.applied();
         let anomalies = keys::map(&first, sum, |((_, core), operations)| {
             let small = shrink::shrink(specification, operations, core);
-            explain::explain(operations, &small)
+            explain::explain(operations, &small, applied)
         });
-        anomalies.into_iter().for_each(|anomaly| judgement.contradict(anomaly));
+        for (anomaly, conflict) in anomalies {
+            conflicts::contradict(&mut judgement, anomaly, conflict);
+        }
     }
     judgement.algorithm = describe(&algorithms);
     judgement

@@ -48,7 +48,7 @@ fn a_cas_that_found_a_newer_value_shows_that_a_read_is_stale() {
                    p3 read  k -     51..60";
     GUARANTEE.on("cas-register", history).rejects(
         "Stale read: process 3 read k = nil after it had been set to 35. Proof: process 3 read k \
-         = nil at 0.060 s, but cas(23, 35) by process 2 had already found the newer value 23 at \
+         = nil at 0.060 s, but cas(23, 35) by process 2 had already replaced 23 at \
          0.040 s",
     );
 }
@@ -73,6 +73,31 @@ fn a_counterexample_shows_operations_as_their_clients_invoked_them() {
                   p2 read k - 70..80 [1,3]";
     let read = "process 2 read k = [1, 3] (0.070 s to 0.080 s), of which only [] matters here";
     assert_eq!(steps("g-set", missed)[1], read);
+}
+
+#[test]
+fn only_recorded_effects_show_which_of_two_reads_is_stale() {
+    let history = "p1 write k 1  10..20
+                   p2 write k 2  12..22
+                   p3 read  k -  30..35 1
+                   p3 read  k -  40..45 2";
+    let case = || GUARANTEE.on("register", history);
+    case().rejects(
+        "Conflicting reads: process 3 read k = 1 and then process 3 read k = 2, although write(2) had \
+         completed before both. Proof: they ended at 0.035 s and 0.045 s; one of them found a stale \
+         value, but the history does not show whether 1 or 2 was written last",
+);
+    let first_is_stale = case().facts(crate::support::story::effects("k", &[(0, 1, 1), (1, 2, 2)]));
+    first_is_stale.rejects(
+        "Stale read: process 3 read k = 1 after it had been overwritten with 2. Proof: process 3 read \
+         k = 1 at 0.035 s, but the nodes had applied write(2) by process 2 after the write of 1, and \
+         it had completed at 0.022 s",
+);
+    assert_eq!(first_is_stale.judge().anomalies[0].at_ns, Some(35_000_000));
+    case().facts(crate::support::story::effects("k", &[(1, 2, 1), (0, 1, 2)])).rejects(
+        "Stale read: process 3 read k = 2 after process 3 had already seen the newer value 1. Proof: \
+         process 3 read k = 2 at 0.045 s, but the newer value was returned at 0.035 s",
+);
 }
 
 #[test]

@@ -6,7 +6,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, Operation, duration};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, NodeIndex, Operation, duration};
 use wrack_sequential::is_acknowledged_change;
 
 use super::measure::{Measure, VISIBILITY};
@@ -41,7 +41,7 @@ pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'
         }
         if ns > measure.bound && late.insert(&change.key) {
             let anomaly = anomaly(evidence, consumer, (change, arrived_ns), measure.bound);
-            measure.judgement.keep_first(anomaly);
+            measure.judgement.keep_first(anomaly, Conflict::unmet(change));
         }
         if arrived_ns.is_none() {
             measure.never_arrives(change, ns, true);

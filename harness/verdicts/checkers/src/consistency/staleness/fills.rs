@@ -1,7 +1,7 @@
 //! Caches that accept an older version than before: the sign of a row that arrived too late.
 
 use rustc_hash::FxHashMap;
-use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, SmolStr, Value, duration};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, NodeIndex, SmolStr, Value, duration};
 
 use crate::explanation::PROOF;
 use crate::support::words::node;
@@ -11,10 +11,10 @@ use crate::support::words::node;
 const CACHED: &str = "cached";
 
 /// Each key of which a cache accepted an older version than before, in order of time.
-pub(super) fn too_late(facts: &[FactRecord], nodes: &[SmolStr]) -> Vec<Anomaly> {
-    let mut newest = FxHashMap::<(NodeIndex, &SmolStr), (i64, u64)>::default();
+pub(super) fn too_late(facts: &[FactRecord], nodes: &[SmolStr]) -> Vec<(Anomaly, Conflict)> {
+    let mut newest = FxHashMap::<(NodeIndex, &SmolStr), (i64, &FactRecord)>::default();
     let mut found = Vec::new();
-    for FactRecord { node: cache, ns, fact } in facts {
+    for record @ FactRecord { node: cache, ns, fact } in facts {
         let value = match fact {
             Fact::Booted { .. } => {
                 newest.retain(|(other, _), _| other != cache);
@@ -24,25 +24,26 @@ pub(super) fn too_late(facts: &[FactRecord], nodes: &[SmolStr]) -> Vec<Anomaly> 
             _ => continue,
         };
         let [Value::Text(key), Value::Integer(version)] = &value[..] else { continue };
-        let (known, known_ns) = *newest.entry((*cache, key)).or_insert((*version, *ns));
+        let (known, earlier) = *newest.entry((*cache, key)).or_insert((*version, record));
         if *version >= known {
-            newest.insert((*cache, key), (*version, *ns));
+            newest.insert((*cache, key), (*version, record));
             continue;
         }
-        found.push(Anomaly {
+        let anomaly = Anomaly {
             explanation: format!(
                 "Stale cache fill: {} cached version {version} of {key} after it had already \
                  cached version {known}{PROOF}the older version was cached at {}, and the newer \
                  one at {}",
                 node(nodes, *cache),
                 duration::seconds(*ns),
-                duration::seconds(known_ns),
+                duration::seconds(earlier.ns),
             ),
             key: Some(key.clone()),
             at_ns: Some(*ns),
             nodes: vec![*cache],
             ..Anomaly::default()
-        });
+        };
+        found.push((anomaly, Conflict::between(record, earlier)));
     }
     found
 }

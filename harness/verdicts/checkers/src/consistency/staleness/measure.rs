@@ -4,7 +4,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::duration::{self, MILLISECOND};
 use wrack_history::gate::Unit;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Judgement, Operation, SmolStr};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, SmolStr};
 
 use super::unordered::{anomaly, exact};
 use super::{StalenessSeries, consumer};
@@ -88,7 +88,9 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
         }
         let broken = lags.iter().enumerate().filter(|(_, lag)| lag.breaks(self.bound));
         if let Some((position, lag)) = broken.min_by_key(|(_, lag)| lag.read.complete) {
-            self.judgement.keep_first(self.anomaly(lag, || why(position)));
+            let missed = lag.missed.filter(|(_, ns)| *ns > self.bound).map(|(change, _)| change);
+            self.judgement
+                .keep_first(self.anomaly(lag, || why(position)), Conflict::new(lag.read, missed));
         }
     }
 

@@ -12,7 +12,8 @@ use std::cell::LazyCell;
 
 use wrack_history::duration;
 use wrack_history::gate::Unit;
-use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Verdict};
+use wrack_history::sort::OrderBy;
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, SmolStr, Verdict};
 use wrack_sequential::is_acknowledged_change;
 
 use super::StalenessSeries;
@@ -23,7 +24,7 @@ use super::measure::{VISIBILITY, see_in_time};
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::call;
-use crate::support::anomaly::named_key;
+use crate::support::anomaly::{conflict_among, named_key};
 use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::support::words::{Moments, list, noun, of, sentence};
 use crate::{Evidence, doubted};
@@ -88,9 +89,10 @@ pub(crate) fn judge(
             see_in_time(into, reads, changes, evidence.phases.end_ns);
         }
         if limits.lower > bound {
-            let (explanation, shown) = found.explain(&key, bound);
+            let Explained { explanation, shown, conflict } =
+                found.explain(evidence, operations, &key, bound);
             tally.look(shown.last().expect("an anomaly has an operation"), true);
-            judgement.keep_first(anomaly(name, explanation, &shown));
+            judgement.keep_first(anomaly(name, explanation, &shown), conflict);
         } else if limits.upper > bound {
             judgement.doubt(format!(
                 "the search{} reached its limit of {} configurations: {}",
@@ -112,6 +114,13 @@ pub(crate) fn judge(
     visibility.tell(&mut judgement);
     tally.tell(&mut judgement);
     judgement
+}
+
+/// Why a key does not keep the bound, and the operations that show it first.
+struct Explained<'a> {
+    explanation: String,
+    shown: Vec<&'a Operation>,
+    conflict: Conflict,
 }
 
 /// What is known about one key.
@@ -146,8 +155,13 @@ impl Found {
         Self { limits: narrowing.limits, behind, blamed: narrowing.blamed, has_searched }
     }
 
-    /// Why the key does not keep the bound, and the operations that show it first.
-    fn explain<'a>(&self, key: &Key<'a>, bound: u64) -> (String, Vec<&'a Operation>) {
+    fn explain<'a>(
+        &self,
+        evidence: &Evidence<'_>,
+        operations: &[&'a Operation],
+        key: &Key<'a>,
+        bound: u64,
+    ) -> Explained<'a> {
         let reads = key.reads.iter().zip(&self.behind);
         let broken = reads.filter(|(_, behind)| behind.ns().is_none_or(|ns| ns > bound));
         match broken.min_by_key(|(read, _)| read.complete) {
@@ -158,11 +172,12 @@ impl Found {
             Some((read, &Behind::By { ns, newer })) => {
                 replaced([key.changes[newer].operation, read.operation], ns, bound)
             }
-            _ => self.no_order(key, bound),
+            _ => stale_by_effects(evidence, operations, key, bound)
+                .unwrap_or_else(|| self.no_order(key, bound)),
         }
     }
 
-    fn no_order<'a>(&self, key: &Key<'a>, bound: u64) -> (String, Vec<&'a Operation>) {
+    fn no_order<'a>(&self, key: &Key<'a>, bound: u64) -> Explained<'a> {
         let mut shown: Vec<&Operation> =
             self.blamed.iter().map(|read| key.reads[*read].operation).collect();
         if shown.is_empty() {
@@ -174,7 +189,7 @@ impl Found {
                 of(shown[0]),
                 duration::format(bound)
             );
-            return (words, shown);
+            return Explained { explanation: words, conflict: conflict_among(&shown), shown };
         }
         let moments = Moments::of(shown.iter().copied());
         let reads = shown.iter().map(|read| format!("{} {}", noun(read), moments.span(read)));
@@ -185,11 +200,31 @@ impl Found {
             duration::format(bound),
             list(&reads.collect::<Vec<_>>())
         );
-        (words, shown)
+        Explained { explanation: words, conflict: conflict_among(&shown), shown }
     }
 }
 
-fn replaced(shown: [&Operation; 2], ns: u64, bound: u64) -> (String, Vec<&Operation>) {
+/// The first read that is too far behind in the order in which the nodes applied the writes.
+fn stale_by_effects<'a>(
+    evidence: &Evidence<'_>,
+    operations: &[&'a Operation],
+    key: &Key<'a>,
+    bound: u64,
+) -> Option<Explained<'a>> {
+    let applied = evidence.applied();
+    if applied.is_empty() {
+        return None;
+    }
+    let mut reads = Vec::from_iter(key.reads.iter().map(|read| read.operation));
+    reads.order_by(|read| read.complete);
+    reads.into_iter().find_map(|read| {
+        let newer = applied.missed_write(operations, read)?;
+        let ns = read.invoke.ns.saturating_sub(newer.complete.ns);
+        (ns > bound).then(|| replaced([newer, read], ns, bound))
+    })
+}
+
+fn replaced(shown: [&Operation; 2], ns: u64, bound: u64) -> Explained<'_> {
     let ([newer, read], moments) = (shown, Moments::of(shown));
     let words = format!(
         "{}{PROOF}{} in a read that began at {}, but {} had replaced that value by {}",
@@ -199,20 +234,22 @@ fn replaced(shown: [&Operation; 2], ns: u64, bound: u64) -> (String, Vec<&Operat
         noun(newer),
         moments.at(read.invoke.ns - ns),
     );
-    (words, shown.to_vec())
+    Explained {
+        explanation: words,
+        shown: shown.to_vec(),
+        conflict: Conflict::between(read, newer),
+    }
 }
 
-fn unwritten<'a>(
-    read: &'a Operation,
-    later: Option<&'a Operation>,
-) -> (String, Vec<&'a Operation>) {
+fn unwritten<'a>(read: &'a Operation, later: Option<&'a Operation>) -> Explained<'a> {
     let shown: Vec<&Operation> = later.into_iter().chain([read]).collect();
     let moments = Moments::of(shown.iter().copied());
     let why = later.map_or("no write of that value took effect".to_owned(), |write| {
         format!("{} did not begin until {}", call(write), moments.at(write.invoke.ns))
     });
     let at = moments.at(read.complete.ns);
-    (format!("Unwritten value: {} at {at}, but {why}", sentence(read)), shown)
+    let explanation = format!("Unwritten value: {} at {at}, but {why}", sentence(read));
+    Explained { explanation, shown, conflict: Conflict::new(read, later) }
 }
 
 pub(super) fn anomaly(key: &SmolStr, explanation: String, shown: &[&Operation]) -> Anomaly {

@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use wrack_history::{Anomaly, Judgement, Operation, SmolStr, Value};
+use wrack_history::{Anomaly, Conflict, Judgement, Operation, SmolStr, Value};
 
 use super::{LOST_WRITES, count_of};
 use crate::Evidence;
@@ -76,7 +76,9 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
             lost += 1;
             census::note_operation(append.by);
             transactions.insert(append.by.id);
-            judgement.keep_first(list.anomaly(key, append, later));
+            let (read, _) = list.last.expect("a missing append implies a read");
+            judgement
+                .keep_first(list.anomaly(key, append, later), Conflict::between(read, append.by));
         }
     }
     if lost > 0 {

@@ -37,7 +37,7 @@ pub(super) fn judge<'a>(
         let causally = worst.as_ref().map_or(0, |found| found.writes.len());
         judgement.examine("silent drops", dropped.saturating_sub(causally) as u64);
         if let Some(found) = worst {
-            judgement.keep_first(found.anomaly());
+            judgement.keep_first(found.anomaly(), found.conflict());
         }
     }
     if deliveries.0.is_empty() {

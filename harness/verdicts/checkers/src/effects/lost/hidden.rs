@@ -5,12 +5,13 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Fact, Judgement, Operation, Outcome, Value};
+use wrack_history::{Anomaly, Conflict, Fact, Judgement, Operation, Outcome, Value};
 use wrack_sequential::{is_acknowledged_change, is_declined_delete, is_removal, may_change};
 
 use super::lineage::{self, Fate};
 use super::{Losses, UNVERIFIED_WRITES, adds};
 use crate::Evidence;
+use crate::conflicts;
 use crate::explanation::PROOF;
 use crate::phrase::request;
 use crate::support::anomaly::named_key;
@@ -56,7 +57,7 @@ pub(super) fn judge<'a>(
     }
     if !lost.is_empty() && judgement.anomalies.is_empty() {
         lost.order_by(|write| write.complete);
-        judgement.contradict(anomaly(&lost));
+        conflicts::contradict(judgement, anomaly(&lost), Conflict::unmet(lost[0]));
     }
 }
 

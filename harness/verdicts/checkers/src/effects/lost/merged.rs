@@ -1,7 +1,7 @@
 //! LOST for carts and for registers with concurrent values: a final read lacks an acknowledged
 //! change, and the rules of the type do not explain that.
 
-use wrack_history::{Anomaly, Judgement};
+use wrack_history::{Anomaly, Conflict, Judgement};
 
 use super::Losses;
 use crate::Evidence;
@@ -63,7 +63,8 @@ fn lost(object: &Object<'_>, judgement: &mut Judgement) -> Vec<u64> {
                 reading(read)
             );
             let operations = some_ids([change.operation, read]);
-            judgement.keep_first(Anomaly { operations, ..anomaly_of(read, why) });
+            let conflict = Conflict::between(read, change.operation);
+            judgement.keep_first(Anomaly { operations, ..anomaly_of(read, why) }, conflict);
         }
         lost.push(change.operation.id);
         known_ns[position] = None;

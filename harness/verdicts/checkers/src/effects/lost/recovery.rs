@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{
-    Anomaly, Fact, FactRecord, Judgement, NodeIndex, Operation, Outcome, SmolStr, duration,
+    Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, Operation, Outcome, SmolStr,
+    duration,
 };
 use wrack_sequential::may_change;
 
@@ -48,6 +49,7 @@ pub(super) fn judge<'a>(
                     continue;
                 }
                 let mut anomaly = anomaly(evidence, record, &missing);
+                let conflict = Conflict::between(record, missing[0]);
                 missing.retain(|write| !saved.contains_key(&write.id));
                 if missing.is_empty() {
                     extend_headline(
@@ -55,7 +57,7 @@ pub(super) fn judge<'a>(
                         "; the data survived only because it reached another node after the acknowledgement",
                     );
                 }
-                judgement.keep_first(anomaly);
+                judgement.keep_first(anomaly, conflict);
                 losses.add(&missing);
             }
             _ => (),

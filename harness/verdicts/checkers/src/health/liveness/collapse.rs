@@ -6,10 +6,11 @@ use wrack_history::answer::is_given_up;
 use wrack_history::duration::{SECOND, format, seconds, short};
 use wrack_history::event::late_recovery_ns;
 use wrack_history::served::{Collapse, Service};
-use wrack_history::{Anomaly, Judgement};
+use wrack_history::{Anomaly, Conflict, Judgement};
 
 use super::reasons;
 use crate::Evidence;
+use crate::conflicts;
 use crate::explanation::extend_headline;
 
 /// A shorter collapse at the end of the load may be an ordinary election.
@@ -31,7 +32,9 @@ pub(super) fn judge(
     for collapse in service.collapses(period.clone()) {
         let lasted_ns = collapse.to_ns - collapse.from_ns;
         if lasted_ns >= within_ns {
-            judgement.contradict(anomaly(&collapse, period, within_ns));
+            let conflict =
+                collapse.failed.first().map(|first| Conflict::unmet(*first)).unwrap_or_default();
+            conflicts::contradict(judgement, anomaly(&collapse, period, within_ns), conflict);
             return;
         }
         let outlasts_load = !collapse.is_over && period.end >= evidence.phases.quiet_end_ns;

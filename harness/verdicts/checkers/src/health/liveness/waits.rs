@@ -3,11 +3,11 @@
 
 use wrack_history::duration::{SECOND, format, seconds};
 use wrack_history::event::{Event, EventKind, Outage, UnansweredAttempt};
-use wrack_history::{Anomaly, Judgement, Operation};
+use wrack_history::{Anomaly, Conflict, Exhibit, Judgement, Operation};
 
 use crate::support::anomaly::named_key;
 use crate::support::words::{count, node};
-use crate::{Evidence, phrase};
+use crate::{Evidence, conflicts, phrase};
 
 /// Whether the system has served an operation that Wrack repeated.
 pub(super) fn has_recovered(evidence: &Evidence<'_>) -> bool {
@@ -32,7 +32,11 @@ pub(super) fn judge(judgement: &mut Judgement, evidence: &Evidence<'_>, within_n
         if !judgement.anomalies.is_empty() {
             break;
         } else if is_long {
-            judgement.contradict(of_outage(outage, operation));
+            conflicts::contradict(
+                judgement,
+                of_outage(outage, operation),
+                Conflict::unmet(operation),
+            );
         } else if !outage.is_over {
             judgement.doubt(format!(
                 "{} still failed when the run ended: {}",
@@ -49,7 +53,8 @@ pub(super) fn judge(judgement: &mut Judgement, evidence: &Evidence<'_>, within_n
             _ => None,
         }));
     if let Some(anomaly) = of_hangs(&hangs, evidence).filter(|_| judgement.anomalies.is_empty()) {
-        judgement.contradict(anomaly);
+        let conflict = Conflict::unmet(Exhibit::Operation(anomaly.operations[0]));
+        conflicts::contradict(judgement, anomaly, conflict);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Finds a message that a later one has overtaken.
 
-use wrack_history::Operation;
 use wrack_history::sort::OrderBy;
+use wrack_history::{Conflict, Operation};
 
 use super::messages::Queue;
 use super::violations::Finding;
@@ -30,7 +30,11 @@ impl<'a> Queue<'a> {
             done_at(receive),
             done_at(earlier)
         );
-        Some(Finding::anomaly(explanation, &[receive, earlier, publish, later]))
+        Some(Finding::anomaly(
+            explanation,
+            &[receive, earlier, publish, later],
+            Conflict::between(earlier, publish),
+        ))
     }
 
     /// Each message that was overtaken, with the later message that was received first.

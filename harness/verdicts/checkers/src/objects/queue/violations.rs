@@ -1,7 +1,7 @@
 //! Finds messages that a queue invented, lost or duplicated.
 
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Operation, Value};
+use wrack_history::{Anomaly, Conflict, Operation, Value};
 
 use super::messages::{DeliveryOutcome, Message, Queue, Receipt};
 use crate::explanation::PROOF;
@@ -12,17 +12,17 @@ use crate::support::words::{count, done_at, short, within};
 
 /// Why a queue is not valid.
 pub(super) enum Finding {
-    Anomaly(Box<Anomaly>),
+    Anomaly(Box<Anomaly>, Box<Conflict>),
     /// The history fits a correct queue and a broken one.
     Doubt(String),
 }
 
 impl Finding {
     /// An anomaly at the end of the first operation.
-    pub fn anomaly(explanation: String, operations: &[&Operation]) -> Self {
+    pub fn anomaly(explanation: String, operations: &[&Operation], conflict: Conflict) -> Self {
         let first = anomaly_of(operations[0], explanation);
         let operations = some_ids(operations.iter().copied());
-        Self::Anomaly(Box::new(Anomaly { operations, ..first }))
+        Self::Anomaly(Box::new(Anomaly { operations, ..first }), Box::new(conflict))
     }
 
     fn repeated(value: &Value, publish: &Operation) -> Self {
@@ -60,7 +60,7 @@ impl<'a> Queue<'a> {
         let explanation = format!(
             "Phantom message: {message}{key} was received at {at}, but no client had published it"
         );
-        Some(Finding::anomaly(explanation, &[receive]))
+        Some(Finding::anomaly(explanation, &[receive], Conflict::alone(receive)))
     }
 
     /// `redelivery_ns` is the longest time for which a consumer holds a message, if that is known.
@@ -120,7 +120,7 @@ impl<'a> Queue<'a> {
         let explanation = format!(
             "Duplicated message: {message}{key} was received at {first} and again at {again}"
         );
-        Some(Finding::anomaly(explanation, &both))
+        Some(Finding::anomaly(explanation, &both, Conflict::between(both[0], both[1])))
     }
 }
 
@@ -170,5 +170,6 @@ fn loss(missing: &[(&Operation, &Message<'_>)], takers: usize, drain: &Operation
              acknowledged at {at}, and the queue was empty at {empty}; {all}"
         ),
         &[first, drain].into_iter().chain(others).collect::<Vec<_>>(),
+        Conflict::between(drain, first),
     )
 }

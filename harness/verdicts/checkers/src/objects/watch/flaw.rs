@@ -2,7 +2,7 @@
 
 use wrack_history::duration::seconds;
 use wrack_history::event::{Notice, Reported};
-use wrack_history::{Anomaly, Operation, SmolStr};
+use wrack_history::{Anomaly, Conflict, Operation, SmolStr};
 
 use super::feed::{Arrival, Feed};
 use crate::explanation::PROOF;
@@ -70,6 +70,16 @@ impl<'a> Flaw<'a> {
             at_ns: Some(ns),
             ..Anomaly::default()
         }
+    }
+
+    /// A watcher's events are neither operations nor facts, so this names only the change that the watcher got wrong.
+    pub fn conflict(self) -> Conflict {
+        let change = match self {
+            Self::Reordered { late, .. } | Self::Disputed { late, .. } => Some(late.change),
+            Self::EndsWith { read, .. } => Some(read),
+            _ => self.evidence().1.first().copied(),
+        };
+        change.map(Conflict::unmet).unwrap_or_default()
     }
 
     fn kind(self) -> &'static str {

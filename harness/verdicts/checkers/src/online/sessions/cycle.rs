@@ -50,7 +50,7 @@ pub(super) fn back(
 ) -> Anomaly {
     let found = order.version(due.version).map_or(String::new(), |one| short(&one.value));
     let mut why = format!(
-        "Conflicting versions: {} at {}, but other operations put its new value before \
+        "Impossible order: {} at {}, but other operations put its new value before \
          {found}{PROOF}the cas makes {found} the older version",
         sentence(cas),
         done_at(cas),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
-use wrack_history::NodeIndex;
+use wrack_history::{Fact, FactRecord, NodeIndex};
 
 use super::violation::Property;
 
@@ -13,12 +13,14 @@ pub(super) struct Leader {
     pub node: NodeIndex,
     pub last_index: u64,
     pub last_term: u64,
+    pub ns: u64,
 }
 
 /// The votes, the leaders of all terms, and the commits of each term.
 #[derive(Debug, Default)]
 pub(super) struct Elections {
-    votes: FxHashMap<(NodeIndex, u64), NodeIndex>,
+    /// By voter and term: the candidate and the time of the first vote.
+    votes: FxHashMap<(NodeIndex, u64), (NodeIndex, u64)>,
     leaders: BTreeMap<u64, Leader>,
     /// Each term with a known commit, and the highest index committed in it.
     committed: Vec<(u64, u64)>,
@@ -31,8 +33,14 @@ impl Elections {
     }
 
     /// Records a vote. Returns a violation if it is the node's second one in a term.
-    pub fn vote(&mut self, node: NodeIndex, term: u64, candidate: NodeIndex) -> Option<Property> {
-        let first = *self.votes.entry((node, term)).or_insert(candidate);
+    pub fn vote(
+        &mut self,
+        node: NodeIndex,
+        term: u64,
+        candidate: NodeIndex,
+        ns: u64,
+    ) -> Option<Property> {
+        let (first, _) = *self.votes.entry((node, term)).or_insert((candidate, ns));
         (first != candidate).then_some(Property::TwoVotes {
             node,
             term,
@@ -40,18 +48,24 @@ impl Elections {
         })
     }
 
-    /// Records the election of a leader whose log ends at this index and term. Returns a violation
-    /// if another node was elected in the same term.
-    pub fn elect(
-        &mut self,
-        node: NodeIndex,
-        term: u64,
-        (index, of): (u64, u64),
-    ) -> Option<Property> {
-        let leader = Leader { node, last_index: index, last_term: of };
+    /// Records the election of a leader. Returns a violation if another node was elected in the same term.
+    pub fn elect(&mut self, term: u64, leader: Leader) -> Option<Property> {
+        let node = leader.node;
         let first = *self.leaders.entry(term).or_insert(leader);
         (first.node != node)
             .then_some(Property::ElectionSafety { leaders: [first.node, node], term })
+    }
+
+    /// The fact of a node's first vote in a term.
+    pub fn first_vote(&self, node: NodeIndex, term: u64) -> Option<FactRecord> {
+        let (candidate, ns) = *self.votes.get(&(node, term))?;
+        Some(FactRecord { ns, node, fact: Fact::Voted { term, candidate } })
+    }
+
+    /// The fact of the first election in a term.
+    pub fn election(&self, term: u64) -> Option<FactRecord> {
+        let Leader { node, ns, .. } = *self.leaders.get(&term)?;
+        Some(FactRecord { ns, node, fact: Fact::Role { role: "leader".into(), epoch: term } })
     }
 
     /// Records that all entries up to `index` are committed in `term`. Returns whether this is new.

@@ -14,6 +14,7 @@ pub(super) struct Known {
     /// The term of the entry before it.
     pub previous_term: u64,
     pub node: NodeIndex,
+    pub ns: u64,
 }
 
 /// All entries without duplicates. Most indices have entries of only one term, and arrive in order.

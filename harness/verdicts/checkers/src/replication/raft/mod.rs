@@ -40,9 +40,10 @@
 //! One step per fact, O(1) amortised. The checker compares prefixes of logs by a chained digest at
 //! one index, because equal chains mean equal prefixes (two different prefixes have the same chain
 //! with probability 2^-64). Memory does not grow with the number of facts, but with the entries
-//! after the oldest of the last snapshots of all nodes: 16 bytes per entry and node, and 80 bytes
+//! after the oldest of the last snapshots of all nodes: 16 bytes per entry and node, and about 110 bytes
 //! per entry.
 
+mod conflict;
 mod elections;
 mod entries;
 mod log;
@@ -56,10 +57,10 @@ mod tests;
 use std::collections::BTreeMap;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
-use wrack_history::{Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
+use wrack_history::{Conflict, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
-use crate::{Guarantee, Invariant, Judge};
-use elections::Elections;
+use crate::{Guarantee, Invariant, Judge, conflicts};
+use elections::{Elections, Leader};
 use entries::{Entries, Known};
 use log::{Chain, Entry, Log};
 use members::Candidate;
@@ -110,8 +111,8 @@ struct Raft {
     committed: Window<Committed>,
     /// The first entry that any node applied at each index.
     applied: Window<Option<Digested>>,
-    /// The first snapshot of each index.
-    snapshots: BTreeMap<u64, Digested>,
+    /// The digest and the fact of the first snapshot of each index.
+    snapshots: BTreeMap<u64, (u64, FactRecord)>,
     /// The highest index that any node recorded as committed.
     highest_commit: u64,
     /// Violations of the current instant that the same step can still refute.
@@ -137,6 +138,8 @@ struct Member {
     has_log: bool,
     /// The members of the cluster that it knows, if it recorded them.
     members: Option<Vec<NodeIndex>>,
+    /// The fact that listed them.
+    membership: Option<FactRecord>,
 }
 
 /// A committed entry, and the first node that knew of the commit.
@@ -146,6 +149,9 @@ struct Committed {
     node: NodeIndex,
     /// The term of that node.
     term: u64,
+    /// The index up to which that node committed, and when.
+    up_to: u64,
+    ns: u64,
 }
 
 /// A digest on which all nodes must agree, and the first node that recorded it.
@@ -153,6 +159,7 @@ struct Committed {
 struct Digested {
     digest: u64,
     node: NodeIndex,
+    ns: u64,
 }
 
 #[derive(Default)]
@@ -166,8 +173,8 @@ struct Counts {
 
 impl Invariant for Raft {
     fn observe(&mut self, record: &FactRecord) {
-        let (node, ns) = (record.node, record.ns);
-        if self.tentative.first().is_some_and(|violation| violation.ns < ns) {
+        let node = record.node;
+        if self.tentative.first().is_some_and(|violation| violation.record.ns < record.ns) {
             self.confirm();
         }
         match &record.fact {
@@ -178,30 +185,31 @@ impl Invariant for Raft {
                 member.recovered = None;
             }
             Fact::Crashed => self.member(node).leads = None,
-            Fact::Role { role, epoch } => self.role(node, ns, role == "leader", *epoch),
+            Fact::Role { role, epoch } => self.role(node, record, role == "leader", *epoch),
             Fact::Voted { term, candidate } => {
                 self.counts.votes += 1;
-                let violation = self.elections.vote(node, *term, *candidate);
-                self.report(violation, ns);
+                let violation = self.elections.vote(node, *term, *candidate, record.ns);
+                self.report(violation, record);
             }
             Fact::Appended { index, term, digest } => {
-                self.append(node, ns, *index, (*term, *digest))
+                self.append(node, record, *index, (*term, *digest))
             }
-            Fact::Truncated { from } => self.truncate(node, ns, *from),
-            Fact::Compacted { index, digest, .. } => self.compact(node, ns, *index, *digest),
+            Fact::Truncated { from } => self.truncate(node, record, *from),
+            Fact::Compacted { index, digest, .. } => self.compact(node, record, *index, *digest),
             Fact::Installed { index, term, digest } => {
-                self.install(node, ns, (*index, *term), *digest)
+                self.install(node, record, (*index, *term), *digest)
             }
-            Fact::Committed { index, term } => self.commit(node, ns, *index, *term),
-            Fact::Applied { index, digest } => self.apply(node, ns, *index, *digest),
+            Fact::Committed { index, term } => self.commit(node, record, *index, *term),
+            Fact::Applied { index, digest } => self.apply(node, record, *index, *digest),
             Fact::Custom { name, value } if name == "members" => {
                 self.member(node).members = members::read(value);
+                self.member(node).membership = Some(record.clone());
                 let rival = self.rival(node);
-                self.report(rival, ns);
+                self.report(rival, record);
             }
             Fact::Custom { name, .. } if name == "leased" => {
                 let outlived = self.outlived(node);
-                self.report(outlived, ns);
+                self.report(outlived, record);
             }
             _ => (),
         }
@@ -225,7 +233,8 @@ impl Invariant for Raft {
         }
         let counts = |one: &&Violation| self.early || !one.property.can_be_harmless();
         for violation in self.violations.iter().filter(counts) {
-            judgement.contradict(violation.anomaly(nodes));
+            let conflict = Conflict::new(&violation.record, violation.contradicted.as_ref());
+            conflicts::contradict(&mut judgement, violation.anomaly(nodes), conflict);
         }
         judgement
     }
@@ -241,47 +250,47 @@ impl Raft {
     }
 
     #[inline]
-    fn report(&mut self, found: Option<Property>, ns: u64) {
+    fn report(&mut self, found: Option<Property>, record: &FactRecord) {
         if let Some(property) = found {
-            self.violate(property, ns);
+            self.violate(self.violation(property, record));
         }
     }
 
     #[cold]
-    fn violate(&mut self, property: Property, ns: u64) {
-        let same = |known: &&Violation| known.property.section() == property.section();
+    fn violate(&mut self, violation: Violation) {
+        let same = |known: &&Violation| known.property.section() == violation.property.section();
         if self.violations.iter().filter(same).count() < ANOMALIES_OF_PROPERTY_MAX {
-            self.violations.push(Violation { property, ns });
+            self.violations.push(violation);
         }
     }
 
     /// Reports the tentative violations that still hold.
     #[cold]
     fn confirm(&mut self) {
-        for Violation { property, ns } in std::mem::take(&mut self.tentative) {
-            let refuted = match property {
+        for violation in std::mem::take(&mut self.tentative) {
+            let refuted = match violation.property {
                 Property::CommittedRemoved { node, index, .. } => self.has(node, index),
                 _ => false,
             };
             if !refuted {
-                self.violate(property, ns);
+                self.violate(violation);
             }
         }
     }
 
     /// Notes that a node is about to remove the entries from `from` on.
-    fn remove(&mut self, node: NodeIndex, ns: u64, from: u64) {
+    fn remove(&mut self, node: NodeIndex, record: &FactRecord, from: u64) {
         let member = &self.nodes[usize::from(node)];
         let removed = member.log.entry(from).and_then(|entry| entry.chain);
         let Some((chain, committed)) = removed.zip(self.committed.get(from)) else { return };
         if chain == committed.chain && member.term >= committed.term {
             let committer = committed.node;
             let property = Property::CommittedRemoved { node, index: from, committer };
-            self.tentative.push(Violation { property, ns });
+            self.tentative.push(self.violation(property, record));
         }
     }
 
-    fn role(&mut self, node: NodeIndex, ns: u64, leads: bool, term: u64) {
+    fn role(&mut self, node: NodeIndex, record: &FactRecord, leads: bool, term: u64) {
         let member = self.member(node);
         member.term = member.term.max(term);
         let led = std::mem::replace(&mut member.leads, leads.then_some(term));
@@ -290,8 +299,9 @@ impl Raft {
         }
         let log = &member.log;
         let (last_index, last_term) = (log.len(), log.entry(log.len()).map_or(0, |last| last.term));
-        let rival = self.elections.elect(node, term, (last_index, last_term));
-        self.report(rival, ns);
+        let rival =
+            self.elections.elect(term, Leader { node, last_index, last_term, ns: record.ns });
+        self.report(rival, record);
         let needed = self.elections.committed_before(term);
         let incomplete = needed.and_then(|(committed_in, index)| {
             let committed = self.committed.get(index)?;
@@ -303,7 +313,7 @@ impl Raft {
                 committer: committed.node,
             })
         });
-        self.report(incomplete, ns);
+        self.report(incomplete, record);
     }
 
     /// Another node that could be elected at the same time as this one.
@@ -349,16 +359,22 @@ impl Raft {
         })
     }
 
-    fn append(&mut self, node: NodeIndex, ns: u64, index: u64, (term, digest): (u64, u64)) {
+    fn append(
+        &mut self,
+        node: NodeIndex,
+        record: &FactRecord,
+        index: u64,
+        (term, digest): (u64, u64),
+    ) {
         self.counts.appended += 1;
         let member = self.member(node);
         let overwritten = member.log.entry(index).is_some();
         if overwritten {
             let led = member.leads;
-            self.remove(node, ns, index);
+            self.remove(node, record, index);
             self.member(node).log.truncate(index);
             let property = led.map(|term| Property::LeaderAppendOnly { node, term, index });
-            self.report(property, ns);
+            self.report(property, record);
         }
         let member = &mut self.nodes[usize::from(node)];
         member.term = member.term.max(term);
@@ -370,7 +386,7 @@ impl Raft {
         log.push(index, Entry { term, chain });
         match known {
             None => {
-                let known = Known { digest, chain, previous_term, node };
+                let known = Known { digest, chain, previous_term, node, ns: record.ns };
                 self.entries.insert(index, term, known);
             }
             Some(known) => {
@@ -382,12 +398,12 @@ impl Raft {
                     term,
                     entry_itself: known.digest != digest,
                 };
-                self.report(differs.then_some(property), ns);
+                self.report(differs.then_some(property), record);
             }
         }
     }
 
-    fn truncate(&mut self, node: NodeIndex, ns: u64, from: u64) {
+    fn truncate(&mut self, node: NodeIndex, record: &FactRecord, from: u64) {
         let member = self.member(node);
         member.has_log = true;
         if std::mem::take(&mut member.boots) {
@@ -396,13 +412,13 @@ impl Raft {
         }
         let cuts = member.log.entry(from).is_some();
         let led = member.leads.filter(|_| cuts);
-        self.remove(node, ns, from);
+        self.remove(node, record, from);
         self.member(node).log.truncate(from);
         let property = led.map(|term| Property::LeaderAppendOnly { node, term, index: from });
-        self.report(property, ns);
+        self.report(property, record);
     }
 
-    fn commit(&mut self, node: NodeIndex, ns: u64, index: u64, term: u64) {
+    fn commit(&mut self, node: NodeIndex, record: &FactRecord, index: u64, term: u64) {
         self.counts.committed += 1;
         let leads = self.member(node).leads == Some(term);
         let highest = self.highest_commit;
@@ -415,7 +431,7 @@ impl Raft {
             Some(entry) if index > highest => {
                 let property =
                     Property::OldTermCommitted { leader: node, term, index, of_term: entry.term };
-                self.tentative.push(Violation { property, ns });
+                self.tentative.push(self.violation(property, record));
             }
             _ => (),
         }
@@ -423,7 +439,7 @@ impl Raft {
             let Some(chain) = log.entry(self.committed.next()).and_then(|entry| entry.chain) else {
                 break;
             };
-            self.committed.push(Committed { chain, node, term });
+            self.committed.push(Committed { chain, node, term, up_to: index, ns: record.ns });
         }
         let known = self.committed.get(index).copied();
         let other = known.filter(|known| {
@@ -432,22 +448,28 @@ impl Raft {
         });
         let property =
             other.map(|known| Property::CommittedTwice { nodes: [known.node, node], index });
-        self.report(property, ns);
+        self.report(property, record);
         if known.is_some() && self.elections.commit(term, index) {
-            self.check_later_leaders(ns, index, term);
+            self.check_later_leaders(record, index, term);
         }
     }
 
     /// A node replaces the beginning of its log by its own snapshot.
-    fn compact(&mut self, node: NodeIndex, ns: u64, index: u64, digest: u64) {
+    fn compact(&mut self, node: NodeIndex, record: &FactRecord, index: u64, digest: u64) {
         self.member(node).log.compact(index);
-        self.snapshot(node, ns, index, digest);
+        self.snapshot(node, record, index, digest);
         self.forget();
     }
 
     /// A node replaces its whole log by the snapshot of another node, or finds a snapshot on its
     /// disk after a restart.
-    fn install(&mut self, node: NodeIndex, ns: u64, (index, term): (u64, u64), digest: u64) {
+    fn install(
+        &mut self,
+        node: NodeIndex,
+        record: &FactRecord,
+        (index, term): (u64, u64),
+        digest: u64,
+    ) {
         let chain = self.entries.get(index, term).and_then(|known| known.chain);
         let entry = Entry { term, chain };
         let member = self.member(node);
@@ -458,20 +480,22 @@ impl Raft {
             let led = member.leads;
             // The node may have replaced the entries after `index` by a later snapshot of its own.
             let from = member.log.base().max(index + 1);
-            self.remove(node, ns, from);
+            self.remove(node, record, from);
             self.member(node).log.install(index, entry);
             let property = led.map(|term| Property::LeaderAppendOnly { node, term, index });
-            self.report(property, ns);
+            self.report(property, record);
         }
-        self.snapshot(node, ns, index, digest);
+        self.snapshot(node, record, index, digest);
     }
 
-    fn snapshot(&mut self, node: NodeIndex, ns: u64, index: u64, digest: u64) {
+    fn snapshot(&mut self, node: NodeIndex, record: &FactRecord, index: u64, digest: u64) {
         self.counts.snapshots += 1;
-        let first = *self.snapshots.entry(index).or_insert(Digested { digest, node });
+        let (first_digest, first) =
+            self.snapshots.entry(index).or_insert_with(|| (digest, record.clone()));
+        let differs = *first_digest != digest;
         let nodes = [first.node, node];
         let property = Property::StateMachineSafety { nodes, index, states: true };
-        self.report((first.digest != digest).then_some(property), ns);
+        self.report(differs.then_some(property), record);
     }
 
     /// Removes the data that the snapshots of all nodes include, because no node needs them again.
@@ -485,7 +509,7 @@ impl Raft {
     }
 
     /// Checks a commit that is recorded late: later leaders must have had the entry when elected.
-    fn check_later_leaders(&mut self, ns: u64, index: u64, term: u64) {
+    fn check_later_leaders(&mut self, record: &FactRecord, index: u64, term: u64) {
         let Some(committed) = self.committed.get(index).copied() else { return };
         let incomplete = self.elections.leaders_after(term).find_map(|(later, leader)| {
             let had = leader.last_index >= index
@@ -500,7 +524,7 @@ impl Raft {
                 committer: committed.node,
             })
         });
-        self.report(incomplete, ns);
+        self.report(incomplete, record);
     }
 
     /// The chain at `index` of the log that ends with this entry, if it is known.
@@ -512,9 +536,9 @@ impl Raft {
         self.entries.get(at, term)?.chain
     }
 
-    fn apply(&mut self, node: NodeIndex, ns: u64, index: u64, digest: u64) {
+    fn apply(&mut self, node: NodeIndex, record: &FactRecord, index: u64, digest: u64) {
         self.counts.applied += 1;
-        let seen = Digested { digest, node };
+        let seen = Digested { digest, node, ns: record.ns };
         while self.applied.next() <= index {
             self.applied.push(None);
         }
@@ -522,6 +546,6 @@ impl Raft {
         let first = *first.get_or_insert(seen);
         let nodes = [first.node, node];
         let property = Property::StateMachineSafety { nodes, index, states: false };
-        self.report((first.digest != digest).then_some(property), ns);
+        self.report((first.digest != digest).then_some(property), record);
     }
 }

@@ -1,7 +1,7 @@
 //! Violations of the properties of Raft, and their explanations.
 
 use wrack_history::duration::seconds;
-use wrack_history::{Anomaly, NodeIndex, SmolStr};
+use wrack_history::{Anomaly, FactRecord, NodeIndex, SmolStr};
 
 use crate::explanation::PROOF;
 use crate::support::words::node;
@@ -70,11 +70,12 @@ pub(super) enum Property {
     },
 }
 
-/// A violation, and the time at which it was detected.
+/// A violation, the fact that revealed it, and the earlier fact that it contradicts.
 #[derive(Clone, Debug)]
 pub(super) struct Violation {
     pub property: Property,
-    pub ns: u64,
+    pub record: FactRecord,
+    pub contradicted: Option<FactRecord>,
 }
 
 impl Property {
@@ -208,9 +209,9 @@ impl Violation {
         Anomaly {
             explanation: format!(
                 "{words}{PROOF}at {}, this broke a rule of Raft: {section}",
-                seconds(self.ns)
+                seconds(self.record.ns)
             ),
-            at_ns: Some(self.ns),
+            at_ns: Some(self.record.ns),
             nodes,
             ..Anomaly::default()
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_history::{Operation, Value};
+use wrack_history::{Conflict, Operation, Value};
 use wrack_sequential::bank::as_pairs;
 
 use super::{Explainer, Explanation, explanation};
@@ -48,6 +48,7 @@ impl<'a> Explainer<'a> {
             let wrong: Vec<String> = self.impossible(&found).take(BALANCES_MAX).collect();
             if let Some(first) = wrong.first() {
                 told.text = format!("Wrong balance: {} {first}", self.the_read(read));
+                told.conflict = Conflict::alone(read);
             }
             for balance in wrong.iter().skip(1) {
                 told.proof += &format!("; it also {balance}");
@@ -99,7 +100,7 @@ impl<'a> Explainer<'a> {
                  overdraw an account",
                 self.the_read(read),
             );
-            explanation(text, [read])
+            explanation(text, Conflict::alone(read), [read])
         })
     }
 
@@ -122,7 +123,7 @@ impl<'a> Explainer<'a> {
                 wrong_total(sum, total),
                 self.the_read(read),
             );
-            explanation(text, [read])
+            explanation(text, Conflict::alone(read), [read])
         })
     }
 

@@ -1,7 +1,7 @@
 //! Contradictions that are possible in every container.
 
 use wrack_history::duration::seconds;
-use wrack_history::{Operation, Outcome, Value};
+use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 use crate::consistency::linearizability::containers::{is_insertion, is_removal};
@@ -83,7 +83,11 @@ impl<'a> Explainer<'a> {
                     Some(one) => self.failed_or_late(one),
                 };
                 let text = format!("Unexpected element: {}, but {why}", self.sentence(removal));
-                explanation(text, [removal].into_iter().chain(insertion))
+                explanation(
+                    text,
+                    Conflict::new(removal, insertion),
+                    [removal].into_iter().chain(insertion),
+                )
             },
         )
     }
@@ -111,7 +115,11 @@ impl<'a> Explainer<'a> {
             one.process,
             other.process,
         );
-        explanation(text, insertions.into_iter().chain([one, other]))
+        explanation(
+            text,
+            Conflict::of_rivals(one, other),
+            insertions.into_iter().chain([one, other]),
+        )
     }
 
     fn never_empty(&self) -> Option<Explanation<'a>> {
@@ -150,7 +158,7 @@ impl<'a> Explainer<'a> {
             }
         };
         let operations = cover.iter().flat_map(Stay::operations);
-        explanation(text, operations.chain([during]))
+        explanation(text, Conflict::new(during, cover[0].insertion), operations.chain([during]))
     }
 
     fn was_put_in_before(&self, stay: &Stay<'_>) -> String {

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use wrack_history::sort::OrderBy;
-use wrack_history::{Operation, Outcome};
+use wrack_history::{Conflict, Operation, Outcome};
 use wrack_sequential::counter::is_increment;
 
 use super::{Explainer, Explanation, explanation};
@@ -70,7 +70,11 @@ impl<'a> Explainer<'a> {
                 self.sentence(b.operation),
                 a.base,
             );
-            explanation(text, [a.operation, b.operation])
+            explanation(
+                text,
+                Conflict::of_rivals(a.operation, b.operation),
+                [a.operation, b.operation],
+            )
         })
     }
 
@@ -96,7 +100,7 @@ impl<'a> Explainer<'a> {
                 first.saturating_add(sum).saturating_add(learned.sum - learned.base),
                 count(adds, "increment"),
             );
-            explanation(text, [own])
+            explanation(text, self.wrong_sum(learned, added < sum), [own])
         })
     }
 
@@ -126,8 +130,19 @@ impl<'a> Explainer<'a> {
                 self.sentence(own),
                 learned.base,
             );
-            explanation(text, [own])
+            explanation(text, self.wrong_sum(learned, learned.base < least), [own])
         })
+    }
+
+    fn wrong_sum(
+        &self,
+        Learned { operation, base, .. }: Learned<'_>,
+        is_too_low: bool,
+    ) -> Conflict {
+        if !is_too_low {
+            return Conflict::alone(operation);
+        }
+        Conflict::new(operation, self.applied.missed_increment(self.whole, operation, base))
     }
 
     /// The sum and the number of the selected adds, including indeterminate ones.
@@ -155,7 +170,11 @@ impl<'a> Explainer<'a> {
                 earlier.sum,
                 done_at(full),
             );
-            explanation(text, [earlier.operation, later.operation])
+            explanation(
+                text,
+                Conflict::between(later.operation, earlier.operation),
+                [earlier.operation, later.operation],
+            )
         })
     }
 

@@ -3,13 +3,17 @@
 use wrack_sequential::etcd::broken_watch;
 
 use super::{Explainer, Explanation, explanation};
+use crate::support::anomaly::conflict_among;
 
 impl<'a> Explainer<'a> {
     pub(super) fn etcd(&self) -> Option<Explanation<'a>> {
         let broken = broken_watch(self.whole)?;
+        let operations =
+            Vec::from_iter(broken.operations.into_iter().map(|position| self.whole[position]));
         explanation(
             format!("Broken watch: {}", broken.words),
-            broken.operations.into_iter().map(|position| self.whole[position]),
+            conflict_among(&operations),
+            operations,
         )
     }
 }

@@ -1,6 +1,6 @@
 //! Contradictions in a text that operations append to.
 
-use wrack_history::{Operation, Outcome, Value};
+use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 use crate::explanation::PROOF;
@@ -61,7 +61,11 @@ impl<'a> Explainer<'a> {
             None => "which no combination of writes and appends produces".to_owned(),
         };
         let text = format!("Unwritten value: {}, {why}", self.sentence(read));
-        explanation(text, [read].into_iter().chain(failed.copied()))
+        explanation(
+            text,
+            Conflict::new(read, failed.copied()),
+            [read].into_iter().chain(failed.copied()),
+        )
     }
 
     fn text_from_the_future(&self) -> Option<Explanation<'a>> {
@@ -79,7 +83,7 @@ impl<'a> Explainer<'a> {
                 self.sentence(read),
                 self.failed_or_late(change)
             );
-            explanation(text, [read, change])
+            explanation(text, Conflict::between(read, change), [read, change])
         })
     }
 
@@ -100,6 +104,7 @@ impl<'a> Explainer<'a> {
             );
             explanation(
                 text,
+                Conflict::of_rivals(one, other),
                 [one, other].into_iter().chain(self.changes().map(|(change, _)| change)),
             )
         })
@@ -120,7 +125,7 @@ impl<'a> Explainer<'a> {
             let (change, text) = self.changes().find(unseen)?;
             let text = self.missed(read, format!("\"{text}\""), change);
             let writes = self.small.iter().filter(|one| one.function == "write");
-            explanation(text, writes.chain([change, read]))
+            explanation(text, Conflict::between(read, change), writes.chain([change, read]))
         })
     }
 
@@ -134,6 +139,7 @@ impl<'a> Explainer<'a> {
             let text = self.lost(later, format!("\"{lost}\""), earlier);
             explanation(
                 text,
+                Conflict::between(later, earlier),
                 [earlier, later].into_iter().chain(self.changes().map(|(change, _)| change)),
             )
         })
@@ -157,7 +163,7 @@ impl<'a> Explainer<'a> {
                 first.argument,
                 self.completed_before(first, second),
             );
-            explanation(text, [first, second, read])
+            explanation(text, Conflict::between(read, first), [first, second, read])
         })
     }
 }

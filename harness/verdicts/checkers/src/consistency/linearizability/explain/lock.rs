@@ -1,7 +1,7 @@
 //! Contradictions in a lock.
 
-use wrack_history::Operation;
 use wrack_history::duration::{format, seconds};
+use wrack_history::{Conflict, Operation};
 use wrack_sequential::lock::{Lock, token};
 use wrack_sequential::{Model, is_refused};
 
@@ -55,7 +55,7 @@ impl<'a> Explainer<'a> {
                 a.process
             )
         };
-        explanation(text, [a, b])
+        explanation(text, Conflict::of_rivals(a, b), [a, b])
     }
 
     /// An acquire follows the acquire and the renewals of another session, and nothing else is
@@ -95,6 +95,6 @@ impl<'a> Explainer<'a> {
             if last.function == "extend" { "extended" } else { "acquired" },
             done_at(last),
         );
-        explanation(text, certain)
+        explanation(text, Conflict::between(*second, last), certain)
     }
 }

@@ -1,6 +1,6 @@
 //! Contradictions in a list or a log.
 
-use wrack_history::{Operation, Outcome, Value};
+use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 
@@ -41,7 +41,7 @@ impl<'a> Explainer<'a> {
         let (a, b) =
             self.pairs().find(|(a, b)| told_one(a) && told_one(b) && a.result == b.result)?;
         let text = format!("Offset assigned twice: {}, and {}", self.sentence(a), self.sentence(b));
-        explanation(text, [a, b])
+        explanation(text, Conflict::of_rivals(a, b), [a, b])
     }
 
     fn never_appended(&self) -> Option<Explanation<'a>> {
@@ -55,7 +55,7 @@ impl<'a> Explainer<'a> {
                 None => "but no client appended it".to_owned(),
             };
             let text = format!("Unwritten value: {} found {entry}, {why}", self.the_read(read));
-            explanation(text, [read].into_iter().chain(failed))
+            explanation(text, Conflict::new(read, failed), [read].into_iter().chain(failed))
         })
     }
 
@@ -72,7 +72,7 @@ impl<'a> Explainer<'a> {
             let (entry, why) = (&append.argument, self.failed_or_late(append));
             let text =
                 format!("Read from the future: {} found {entry}, but {why}", self.the_read(read));
-            explanation(text, [read, append])
+            explanation(text, Conflict::between(read, append), [read, append])
         })
     }
 
@@ -89,7 +89,7 @@ impl<'a> Explainer<'a> {
                 self.the_read(one),
                 other.process
             );
-            explanation(text, [one, other])
+            explanation(text, Conflict::of_rivals(one, other), [one, other])
         })
     }
 
@@ -98,7 +98,11 @@ impl<'a> Explainer<'a> {
             let missed =
                 |append: &&Operation| append.precedes(read) && !found.contains(&append.argument);
             let append = self.appends().find(missed)?;
-            explanation(self.missed(read, &append.argument, append), [append, read])
+            explanation(
+                self.missed(read, &append.argument, append),
+                Conflict::between(read, append),
+                [append, read],
+            )
         })
     }
 
@@ -111,7 +115,11 @@ impl<'a> Explainer<'a> {
             let lost = &before[found.len()];
             let text = self.lost(later, lost, earlier);
             let append = self.appends().find(|append| append.argument == *lost);
-            explanation(text, [earlier, later].into_iter().chain(append))
+            explanation(
+                text,
+                Conflict::between(later, earlier),
+                [earlier, later].into_iter().chain(append),
+            )
         })
     }
 
@@ -135,7 +143,7 @@ impl<'a> Explainer<'a> {
                 first.argument,
                 self.completed_before(first, second),
             );
-            explanation(text, [first, second, read])
+            explanation(text, Conflict::between(read, first), [first, second, read])
         })
     }
 }

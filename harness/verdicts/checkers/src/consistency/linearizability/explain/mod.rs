@@ -23,13 +23,14 @@ mod unique_ids;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use wrack_history::{Anomaly, Operation, Outcome, Value};
+use wrack_history::{Anomaly, Conflict, Operation, Outcome, Value};
 
 use super::counterexample::counterexample;
 use super::shrink::Small;
 use crate::explanation::PROOF;
 use crate::phrase::call;
-use crate::support::anomaly::named_key;
+use crate::support::anomaly::{conflict_among, named_key};
+use crate::support::applied::AppliedOrder;
 use crate::support::words::{Moments, of, sentence, span};
 
 const OPERATIONS_MAX: usize = 20;
@@ -41,8 +42,10 @@ const COMPARED_MAX: usize = 200;
 pub(super) fn explain(
     whole: &[&Operation],
     Small { specification, since, operations: small }: &Small<'_>,
-) -> Anomaly {
-    let explainer = Explainer { initial: specification.initial, since: *since, whole, small };
+    applied: &AppliedOrder,
+) -> (Anomaly, Conflict) {
+    let explainer =
+        Explainer { initial: specification.initial, since: *since, whole, small, applied };
     let told = match specification.model {
         "bank" => explainer.bank(),
         "counter" => explainer.counter(),
@@ -64,16 +67,18 @@ pub(super) fn explain(
         "unordered-queue" => explainer.container(),
         _ => None,
     };
-    let Explanation { text, proof, operations } = told.unwrap_or_else(|| explainer.list());
+    let Explanation { text, proof, operations, conflict, at_ns } =
+        told.unwrap_or_else(|| explainer.list());
     let at = operations.iter().filter(|operation| operation.is_ok());
-    Anomaly {
+    let anomaly = Anomaly {
         explanation: if proof.is_empty() { text } else { format!("{text}{PROOF}{proof}") },
-        at_ns: at.map(|operation| operation.complete.ns).max(),
+        at_ns: at_ns.or(at.map(|operation| operation.complete.ns).max()),
         key: named_key(&whole[0].key),
         operations: ids(&operations),
         counterexample: counterexample(*specification, small, whole),
         ..Anomaly::default()
-    }
+    };
+    (anomaly, conflict)
 }
 
 fn ids(operations: &[&Operation]) -> Vec<u64> {
@@ -88,14 +93,18 @@ struct Explanation<'a> {
     /// Empty if the headline and the counterexample say it all.
     proof: String,
     operations: Vec<&'a Operation>,
+    conflict: Conflict,
+    /// The time of the wrong result, if later operations are needed to prove it.
+    at_ns: Option<u64>,
 }
 
 fn explanation<'a>(
     text: String,
+    conflict: Conflict,
     operations: impl IntoIterator<Item = &'a Operation>,
 ) -> Option<Explanation<'a>> {
     let operations = operations.into_iter().collect();
-    Some(Explanation { text, proof: String::new(), operations })
+    Some(Explanation { text, proof: String::new(), operations, conflict, at_ns: None })
 }
 
 struct Explainer<'a> {
@@ -106,6 +115,7 @@ struct Explainer<'a> {
     whole: &'a [&'a Operation],
     /// The operations that contradict each other.
     small: &'a [Operation],
+    applied: &'a AppliedOrder,
 }
 
 impl<'a> Explainer<'a> {
@@ -206,7 +216,9 @@ impl<'a> Explainer<'a> {
         Explanation {
             text,
             proof: format!("no order of {these} is legal: {}{more}", lines.join("; ")),
+            conflict: conflict_among(&full),
             operations: full,
+            at_ns: None,
         }
     }
 }

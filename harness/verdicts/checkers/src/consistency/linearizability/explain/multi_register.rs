@@ -1,6 +1,6 @@
 //! Contradictions in several registers.
 
-use wrack_history::{Operation, Outcome, Value};
+use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 use crate::support::words::{done_at, within};
@@ -18,7 +18,7 @@ impl<'a> Explainer<'a> {
                 within(full),
                 done_at(full),
             );
-            explanation(text, [read])
+            explanation(text, Conflict::alone(read), [read])
         })
     }
 

@@ -1,7 +1,7 @@
 //! Contradictions in a mutex.
 
-use wrack_history::Outcome;
 use wrack_history::duration::seconds;
+use wrack_history::{Conflict, Outcome};
 use wrack_sequential::is_refused;
 
 use super::{Explainer, Explanation, explanation};
@@ -36,6 +36,8 @@ impl<'a> Explainer<'a> {
         if done <= possible + usize::from(held == (kind == "release")) {
             return None;
         }
+        let previous =
+            certain().filter(|other| other.id != last.id).max_by_key(|other| other.complete);
         let text = format!(
             "{title}: one {kind}{} succeeded while {state}{PROOF}from {} on, when the mutex{} was \
              {}, {} had completed by {}, but only {} had been invoked",
@@ -47,6 +49,6 @@ impl<'a> Explainer<'a> {
             seconds(end.ns),
             count(possible, other),
         );
-        explanation(text, certain())
+        explanation(text, Conflict::new(last, previous).mutual(), certain())
     }
 }

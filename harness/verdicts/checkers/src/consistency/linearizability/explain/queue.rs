@@ -1,5 +1,7 @@
 //! Contradictions in a queue.
 
+use wrack_history::Conflict;
+
 use super::containers::Stay;
 use super::{Explainer, Explanation, explanation};
 use crate::explanation::PROOF;
@@ -33,7 +35,11 @@ impl<'a> Explainer<'a> {
             first.value,
             last.value
         );
-        explanation(text, first.operations().chain(last.operations()))
+        explanation(
+            text,
+            Conflict::new(removal, first.insertion),
+            first.operations().chain(last.operations()),
+        )
     }
 }
 

@@ -1,12 +1,12 @@
 //! Contradictions in a register.
 
-use wrack_history::{Operation, Outcome, Value};
+use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 use crate::explanation::PROOF;
 use crate::phrase::{call, is_read};
-use crate::support::register::{found, is_refused, left};
-use crate::support::words::{done_at, noun, on, short, stale_kind, told};
+use crate::support::register::{found, is_ok_read, is_refused, left};
+use crate::support::words::{done_at, noun, on, sentence, short, stale_kind, told};
 
 impl<'a> Explainer<'a> {
     pub(super) fn register(&self) -> Option<Explanation<'a>> {
@@ -15,6 +15,8 @@ impl<'a> Explainer<'a> {
             .or_else(|| self.twice_from_one_value())
             .or_else(|| self.overwritten())
             .or_else(|| self.went_back())
+            .or_else(|| self.overwritten_by_effects())
+            .or_else(|| self.came_back())
             .or_else(|| self.refused_for_nothing())
     }
 
@@ -60,6 +62,7 @@ impl<'a> Explainer<'a> {
         let shown = [Some(finder), failed.or(declined).copied()];
         explanation(
             format!("Unwritten value: {}, {why}", self.sentence(finder)),
+            Conflict::new(finder, failed.or(declined).copied()),
             shown.into_iter().flatten(),
         )
     }
@@ -74,7 +77,10 @@ impl<'a> Explainer<'a> {
             } else {
                 format!("{}{others}", told(self.full(finder)))
             };
-            Some(Explanation { text, proof, operations: vec![finder, writer] })
+            Some(Explanation {
+                proof,
+                ..explanation(text, Conflict::between(finder, writer), [finder, writer])?
+            })
         })
     }
 
@@ -100,7 +106,7 @@ impl<'a> Explainer<'a> {
             self.noun(b),
             on(a),
         );
-        explanation(text, [a, b].into_iter().chain(writer))
+        explanation(text, Conflict::of_rivals(a, b), [a, b].into_iter().chain(writer))
     }
 
     fn overwritten(&self) -> Option<Explanation<'a>> {
@@ -112,9 +118,9 @@ impl<'a> Explainer<'a> {
                     && writer.is_none_or(|writer| writer.precedes(change))
             };
             let change = self.small.iter().find(overwrites)?;
-            // A cas that found another value came after the one that replaced this value.
+            // A cas that found another value did not replace this one itself.
             let what = match found(self.full(change)).filter(|other| *other != value) {
-                Some(newer) => format!("had already found the newer value {}", short(newer)),
+                Some(other) => format!("had already replaced {}", short(other)),
                 None => format!("had overwritten {}", short(value)),
             };
             let changed = match left(change)? {
@@ -133,7 +139,11 @@ impl<'a> Explainer<'a> {
                 done_at(self.full(change)),
                 self.others(writer, value),
             );
-            explanation(text, [finder, change].into_iter().chain(writer))
+            explanation(
+                text,
+                Conflict::between(finder, change),
+                [finder, change].into_iter().chain(writer),
+            )
         })
     }
 
@@ -159,8 +169,11 @@ impl<'a> Explainer<'a> {
             let writer = self.writer(value)?;
             let newer = |(other, newer): &(&Operation, &Value)| {
                 let older = |writer: &Operation| {
-                    let newer = self.writer(newer).flatten();
-                    writer.precedes(other) || newer.is_some_and(|newer| writer.precedes(newer))
+                    self.writer(newer).flatten().is_some_and(|newer| {
+                        writer.precedes(newer)
+                            || found(self.full(newer)) == Some(value)
+                            || writer.precedes(other) && self.applied.is_before(writer, newer)
+                    })
                 };
                 *newer != value && other.precedes(finder) && writer.is_none_or(older)
             };
@@ -177,8 +190,58 @@ impl<'a> Explainer<'a> {
                 self.others(writer, value),
             );
             let newer = self.writer(newer).flatten();
-            explanation(text, [finder, other].into_iter().chain(writer).chain(newer))
+            explanation(
+                text,
+                Conflict::between(finder, other),
+                [finder, other].into_iter().chain(writer).chain(newer),
+            )
         })
+    }
+
+    /// Two writes overlap, but the nodes recorded their order, and an operation found the older value after both.
+    fn overwritten_by_effects(&self) -> Option<Explanation<'a>> {
+        let reads = self.small.iter().map(|read| self.full(read)).filter(|read| is_ok_read(read));
+        let stale =
+            reads.filter_map(|read| Some((read, self.applied.missed_write(self.whole, read)?)));
+        let (read, change) = stale.min_by_key(|(read, _)| read.complete)?;
+        let text = format!(
+            "Stale read: {} after it had been overwritten with {}",
+            sentence(read),
+            short(left(change)?),
+        );
+        let proof = format!(
+            "{}, but the nodes had applied {} after the write of {}, and it had completed at {}",
+            told(read),
+            noun(change),
+            short(&read.result),
+            done_at(change),
+        );
+        let told =
+            explanation(text, Conflict::between(read, change), self.small.iter().chain([change]))?;
+        Some(Explanation { proof, at_ns: Some(read.complete.ns), ..told })
+    }
+
+    /// A written value was found again after another one. Nothing shows which value is newer, so either result may be the stale one.
+    fn came_back(&self) -> Option<Explanation<'a>> {
+        self.finders().find_map(|(finder, value)| {
+let writer = self.writer(value)??;
+let is_between = |(other, found): &(&Operation, &Value)| *found != value && writer.precedes(other) && other.precedes(finder);
+let (other, found) = self.finders().find(is_between)?;
+let text = format!(
+"Conflicting reads: {} and then {}, although {} had completed before both{PROOF}they ended at {} and \
+                 {}; one of them found a stale value, but the history does not show whether {} or {} was written last{}",
+self.sentence(other),
+self.sentence(finder),
+self.noun(writer),
+done_at(self.full(other)),
+done_at(self.full(finder)),
+short(found),
+short(value),
+self.others(Some(writer), value),
+);
+let operations = [finder, other, writer].into_iter().chain(self.writer(found).flatten());
+explanation(text, Conflict::of_rivals(other, finder), operations)
+})
     }
 
     /// A cas was refused although the register had the expected value all the time.
@@ -202,6 +265,6 @@ impl<'a> Explainer<'a> {
             noun(writer),
             done_at(writer),
         );
-        explanation(text, [refused, writer])
+        explanation(text, Conflict::between(refused, writer), [refused, writer])
     }
 }

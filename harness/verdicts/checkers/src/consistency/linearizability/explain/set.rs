@@ -1,6 +1,6 @@
 //! Contradictions in a set.
 
-use wrack_history::{Operation, Outcome, Value};
+use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 use crate::consistency::linearizability::set::{expects, leaves};
@@ -61,7 +61,11 @@ impl<'a> Explainer<'a> {
                     Some(_) => self.completed(known),
                     None => format!("{} before that", self.sentence(known)),
                 };
-                return explanation(text(because), [known, finder]);
+                return explanation(
+                    text(because),
+                    Conflict::between(finder, known),
+                    [known, finder],
+                );
             }
             let at_first = self.initial.as_list().unwrap_or_default().contains(element);
             let mut all = self.whole.iter().filter(|one| turns(one));
@@ -69,7 +73,11 @@ impl<'a> Explainer<'a> {
                 return None;
             }
             let there = if at_first { "was" } else { "was not" };
-            explanation(text(format!("{element} {there} there initially")), [finder])
+            explanation(
+                text(format!("{element} {there} there initially")),
+                Conflict::alone(finder),
+                [finder],
+            )
         })
     }
 
@@ -80,7 +88,12 @@ impl<'a> Explainer<'a> {
             let twice = sorted.windows(2).find(|pair| pair[0] == pair[1])?;
             let text =
                 format!("Duplicate element: {} found {} twice", self.the_read(read), twice[0]);
-            explanation(text, [read])
+            let add = self
+                .whole
+                .iter()
+                .copied()
+                .find(|add| add.function == "add" && add.argument == *twice[0]);
+            explanation(text, Conflict::new(read, add), [read])
         })
     }
 
@@ -101,7 +114,11 @@ impl<'a> Explainer<'a> {
             };
             let text =
                 format!("Unwritten value: {} found {element}, but {why}", self.the_read(read));
-            explanation(text, [read].into_iter().chain(adds(element).next()))
+            explanation(
+                text,
+                Conflict::new(read, adds(element).next()),
+                [read].into_iter().chain(adds(element).next()),
+            )
         })
     }
 
@@ -111,7 +128,7 @@ impl<'a> Explainer<'a> {
                 add.precedes(read) && !found.contains(element)
             };
             let (add, element) = self.adds().find(missing)?;
-            explanation(self.missed(read, element, add), [add, read])
+            explanation(self.missed(read, element, add), Conflict::between(read, add), [add, read])
         })
     }
 
@@ -123,7 +140,11 @@ impl<'a> Explainer<'a> {
             })?;
             let text = self.lost(later, element, earlier);
             let add = self.adds().find(|(_, added)| *added == element);
-            explanation(text, [earlier, later].into_iter().chain(add.map(|(add, _)| add)))
+            explanation(
+                text,
+                Conflict::between(later, earlier),
+                [earlier, later].into_iter().chain(add.map(|(add, _)| add)),
+            )
         })
     }
 
@@ -145,7 +166,7 @@ impl<'a> Explainer<'a> {
                     early.argument,
                     self.completed_before(early, late),
                 );
-                explanation(text, [early, late, read])
+                explanation(text, Conflict::between(read, early), [early, late, read])
             })
             .or_else(|| self.crossed())
     }
@@ -163,7 +184,11 @@ impl<'a> Explainer<'a> {
                 );
                 let both = |(_, element): &(&Operation, &Value)| [mine, theirs].contains(element);
                 let adds = self.adds().filter(both).map(|(add, _)| add);
-                explanation(text, [one, other].into_iter().chain(adds))
+                explanation(
+                    text,
+                    Conflict::of_rivals(one, other),
+                    [one, other].into_iter().chain(adds),
+                )
             })
         })
     }

@@ -1,10 +1,11 @@
 //! Contradictions in a stack.
 
-use wrack_history::Operation;
+use wrack_history::{Conflict, Operation};
 
 use super::containers::{Stay, cover};
 use super::{Explainer, Explanation, explanation};
 use crate::explanation::PROOF;
+use crate::support::anomaly::conflict_among;
 use crate::support::words::list;
 
 impl<'a> Explainer<'a> {
@@ -33,7 +34,11 @@ impl<'a> Explainer<'a> {
             self.completed(pushed),
             self.was_not_removed_before(above),
         );
-        explanation(text, below.operations().chain(above.operations()))
+        explanation(
+            text,
+            Conflict::between(popped, pushed),
+            below.operations().chain(above.operations()),
+        )
     }
 
     /// Values that were inside without a gap, none of which can have been below the others.
@@ -56,7 +61,8 @@ impl<'a> Explainer<'a> {
              popped after all others, so none of them can have been at the bottom",
             list(&spans),
         );
-        explanation(text, stays.iter().flat_map(Stay::operations))
+        let operations = Vec::from_iter(stays.iter().flat_map(Stay::operations));
+        explanation(text, conflict_among(&operations), operations)
     }
 }
 

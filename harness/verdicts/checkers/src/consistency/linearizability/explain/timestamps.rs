@@ -1,6 +1,6 @@
 //! Contradictions in a source of timestamps.
 
-use wrack_history::Operation;
+use wrack_history::{Conflict, Operation};
 
 use super::{Explainer, Explanation, explanation};
 
@@ -26,6 +26,6 @@ impl<'a> Explainer<'a> {
                 b.process, b.result, a.process, a.result
             )
         };
-        explanation(text, [a, b])
+        explanation(text, Conflict::of_rivals(a, b), [a, b])
     }
 }

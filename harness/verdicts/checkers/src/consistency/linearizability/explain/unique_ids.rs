@@ -1,5 +1,7 @@
 //! Contradictions in a source of identifiers.
 
+use wrack_history::Conflict;
+
 use super::{Explainer, Explanation, explanation};
 
 impl<'a> Explainer<'a> {
@@ -9,6 +11,6 @@ impl<'a> Explainer<'a> {
             "Duplicate ID: process {} and process {} both received {}",
             a.process, b.process, a.result,
         );
-        explanation(text, [a, b])
+        explanation(text, Conflict::of_rivals(a, b), [a, b])
     }
 }

@@ -1,0 +1,186 @@
+//! Checkers hand over the events that conflict in each anomaly, and those events agree with the run.
+
+use std::collections::BTreeSet;
+
+use wrack::Catalogue;
+use wrack_checkers::{Evidence, by_code};
+use wrack_history::{
+    Anomaly, Conflict, Exhibit, Fact, History, Operation, Run, Settings, SmolStr, Value, Verdict,
+};
+use wrack_runner::{Case, parallel};
+use wrack_scenario::Scenario;
+use wrack_sim::TraceLevel;
+
+use crate::laws::cases;
+use crate::manual::scenarios;
+
+/// The guarantees whose conflicts can span several keys.
+const ACROSS_KEYS: [&str; 3] = ["CAUS", "MW", "WFR"];
+/// The guarantees whose headlines say that a register's value was older than another one.
+const ABOUT_VERSIONS: [&str; 6] = ["KST", "LIN", "MR", "RYW", "STALE", "TIER"];
+
+fn require(holds: bool, otherwise: &str) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(otherwise.to_owned()) }
+}
+
+fn operation<'a>(run: &'a Run, exhibit: Option<&Exhibit>) -> Option<&'a Operation> {
+    let Exhibit::Operation(id) = exhibit? else { return None };
+    run.history.operation(*id)
+}
+
+fn exhibits_exist(run: &Run, conflict: &Conflict) -> Result<(), String> {
+    require(conflict.offending != conflict.contradicted, "it needs distinct exhibits")?;
+    conflict.exhibits().try_for_each(|exhibit| match exhibit {
+        Exhibit::Operation(id) => {
+            require(run.history.operation(*id).is_some(), "no such operation")
+        }
+        Exhibit::Fact(record) => require(run.facts.contains(record), "no such fact"),
+    })
+}
+
+fn agrees_with(run: &Run, anomaly: &Anomaly, conflict: &Conflict) -> Result<(), String> {
+    for exhibit in conflict.exhibits() {
+        let Some(operation) = operation(run, Some(exhibit)) else { continue };
+        let has_own_key = !operation.key.is_empty() && !ACROSS_KEYS.contains(&&*anomaly.code);
+        let is_other_key = anomaly.key.as_ref().is_some_and(|key| *key != operation.key);
+        require(!(has_own_key && is_other_key), "an operation has another key")?;
+    }
+    let ns = match &conflict.offending {
+        Some(Exhibit::Operation(id)) => {
+            require(anomaly.operations.contains(id), "the anomaly does not list the operation")?;
+            run.history.operation(*id).filter(|one| one.is_ok()).map(|one| one.complete.ns)
+        }
+        // A dead letter follows the acknowledgement by which its anomaly is dated, and so does a rollback.
+        Some(Exhibit::Fact(_)) if matches!(&*anomaly.code, "MISS" | "SAGA") => None,
+        Some(Exhibit::Fact(record)) => Some(record.ns),
+        None => None,
+    };
+    require(
+        anomaly.at_ns.is_none() || ns <= anomaly.at_ns,
+        "the offending event is after the anomaly",
+    )
+}
+
+/// The only operation that wrote this value of a key.
+fn writer<'a>(run: &'a Run, key: &SmolStr, value: &Value) -> Option<&'a Operation> {
+    let writes = |one: &&Operation| {
+        let written = one.argument.as_pair().map_or(&one.argument, |(_, new)| new);
+        one.key == *key && !value.is_nil() && written == value
+    };
+    let mut writers = run.history.operations.iter().filter(writes);
+    writers.next().filter(|_| writers.next().is_none())
+}
+
+/// A value that counts as newer was written after the other one had completed, or applied after it.
+fn newer_is_later(run: &Run, anomaly: &Anomaly, conflict: &Conflict) -> Result<(), String> {
+    let read = operation(run, conflict.offending.as_ref()).filter(|one| one.argument.is_nil());
+    let missed = operation(run, conflict.contradicted.as_ref());
+    let Some((read, missed)) = read.zip(missed) else { return Ok(()) };
+    let is_counter = run.history.operations.iter().any(|one| one.function == "increment");
+    if conflict.is_mutual || is_counter || !ABOUT_VERSIONS.contains(&&*anomaly.code) {
+        return Ok(());
+    }
+    let newer = if missed.argument.is_nil() {
+        writer(run, &read.key, &missed.result)
+    } else {
+        Some(missed)
+    };
+    let Some((older, newer)) = writer(run, &read.key, &read.result).zip(newer) else {
+        return Ok(());
+    };
+    // The read returned the value of a write that failed or began too late.
+    if older.id == newer.id {
+        return Ok(());
+    }
+    let position = |write: &Operation| {
+        run.facts.iter().find_map(|record| match record.fact {
+            Fact::Effect { operation, position, .. } if operation == write.id => Some(position),
+            _ => None,
+        })
+    };
+    let is_applied_later = position(older).zip(position(newer)).is_some_and(|(old, new)| old < new);
+    let has_replaced = newer.argument.as_pair().is_some_and(|(found, _)| *found == read.result);
+    require(
+        older.precedes(newer) || is_applied_later || has_replaced,
+        "the newer value is not newer",
+    )
+}
+
+/// The key of a conflict is not linearizable by itself.
+fn key_still_fails(case: Case<'_>, run: &Run, conflict: &Conflict) -> Result<(), String> {
+    let offending = operation(run, conflict.offending.as_ref()).ok_or("no operation offends")?;
+    let operations = run.history.operations.iter().filter(|one| one.key == offending.key);
+    let history = History { operations: operations.cloned().collect(), nemesis: Vec::new() };
+    let workload = case.design.own.workload(&case.scenario.workload.name).unwrap();
+    let initial = (workload.initial)(&case.scenario.workload.settings);
+    let evidence =
+        Evidence { initial: &initial, ..Evidence::of_history(&history, workload.info.model) };
+    let judgement = by_code("LIN").unwrap().judge(&evidence, &Settings::default());
+    require(judgement.verdict == Verdict::Invalid, "its key is linearizable")
+}
+
+fn check(case: Case<'_>, run: &Run, anomaly: &Anomaly) -> Result<(), String> {
+    let conflict = run.conflict(anomaly).ok_or("it has no conflict")?;
+    let laws = || {
+        exhibits_exist(run, conflict)?;
+        agrees_with(run, anomaly, conflict)?;
+        newer_is_later(run, anomaly, conflict)?;
+        if anomaly.code == "LIN"
+            && case.scenario.architecture.is_none()
+            && case.scenario.swarm.is_none()
+        {
+            key_still_fails(case, run, conflict)?;
+        }
+        Ok(())
+    };
+    laws().map_err(|why: String| format!("{why}: {conflict:?}"))
+}
+
+/// Checks all anomalies of each variant that expects one, and returns their codes.
+fn check_all(
+    catalogue: &Catalogue,
+    scenarios: &[Scenario],
+    seeds: std::ops::Range<u64>,
+) -> BTreeSet<SmolStr> {
+    let mut runs = Vec::new();
+    for scenario in scenarios {
+        for variant in scenario.variants.iter().filter(|variant| variant.anomaly.is_some()) {
+            runs.extend(scenario.seeds(seeds.clone()).map(|seed| (scenario, variant, seed)));
+        }
+    }
+    let results = parallel::map(&runs, |&(scenario, variant, seed)| {
+        let case = Case { scenario, design: catalogue.of(scenario), variant };
+        if case.run(seed).anomalies().next().is_none() {
+            return Vec::new();
+        }
+        let run = case.traced(seed, TraceLevel::Texts);
+        let checked = run.anomalies().map(|anomaly| {
+            let place = |why| format!("{}\n  {}\n  {why}", run.replay, anomaly.explanation);
+            check(case, &run, anomaly).map(|()| anomaly.code.clone()).map_err(place)
+        });
+        Vec::from_iter(checked)
+    });
+    let results = Vec::from_iter(results.into_iter().flatten());
+    let broken = Vec::from_iter(results.iter().filter_map(|result| result.as_ref().err().cloned()));
+    assert!(broken.is_empty(), "{} anomalies break a law:\n{}", broken.len(), broken.join("\n"));
+    results.into_iter().flatten().collect()
+}
+
+#[test]
+fn tier_ci_each_anomaly_of_a_scenario_has_a_conflict_that_agrees_with_its_run() {
+    let catalogue = Catalogue::builtin();
+    let codes = check_all(&catalogue, &scenarios(&catalogue.names()), cases(0..1));
+    assert!(codes.len() >= 25, "{codes:?}");
+}
+
+#[test]
+fn tier_ci_each_anomaly_of_a_search_has_a_conflict_that_agrees_with_its_run() {
+    let catalogue = Catalogue::builtin();
+    let names = catalogue.names();
+    let searches = names.designs.iter().filter_map(|design| {
+        let text = wrack_scenario::search(design, &names).ok()?;
+        Some(wrack_scenario::read(&format!("search/{}", design.name), &text, &names).unwrap())
+    });
+    let codes = check_all(&catalogue, &Vec::from_iter(searches), cases(0..4));
+    assert!(codes.len() >= 15, "{codes:?}");
+}
