@@ -108,6 +108,9 @@ async fn source(node: &Node, rules: Rules) {
                     pair[0].request.clone().filter(|_| pair[0].key != NUMBER)?,
                 ))
             });
+            node.mark_flaws(|| {
+                numbered.clone().filter(|(number, _)| *number <= above).map(|(_, row)| row)
+            });
             rows.borrow_mut().extend(numbered);
             indexed.set(batch.version);
         }
@@ -132,6 +135,7 @@ async fn source(node: &Node, rules: Rules) {
                 transaction = transaction.write(NUMBER, sequence.get());
             }
             if rules.variant == Variant::UncommittedTrigger {
+                node.mark_flaw(&request);
                 node.tell(BROKER, &Publish { events: vec![request] });
             }
             node.sleep(node.random(|stream| stream.below(rules.work + 1))).await;
@@ -154,7 +158,10 @@ impl State for Position {
 async fn connector(node: &Node, rules: Rules) {
     let position = match rules.variant {
         Variant::PositionLost => {
-            Durable::of(node, Position(node.insist(SOURCE, End {}).await), Vec::new())
+            node.mark_flaw(());
+            let end = node.insist(SOURCE, End {}).await;
+            node.mark_flaw_if((), || end > 0);
+            Durable::of(node, Position(end), Vec::new())
         }
         _ => Durable::recover(node, Position(0)),
     };
@@ -163,6 +170,7 @@ async fn connector(node: &Node, rules: Rules) {
         let (events, next): (Vec<_>, _) = if rules.variant == Variant::LateCommitSkipped {
             let rows = node.insist(SOURCE, Poll { above: after }).await;
             let last = *rows.keys().next_back()?;
+            node.mark_flaw_if((), || last - after > rows.len() as u64);
             (rows.into_values().collect(), last)
         } else {
             let batch = node.insist(SOURCE, Feed { after }).await;
@@ -177,8 +185,9 @@ async fn connector(node: &Node, rules: Rules) {
 }
 
 struct Sink {
-    /// The changes that it has applied; `None` if it does not remember them.
-    seen: Option<BTreeSet<Option<Idempotency>>>,
+    /// The changes that it has applied.
+    seen: BTreeSet<Option<Idempotency>>,
+    skips_duplicates: bool,
     applied: u64,
     committed: usize,
 }
@@ -190,7 +199,9 @@ impl State for Sink {
 
     fn apply(&mut self, (events, offset): Self::Record, node: &Node) {
         for event in events {
-            if self.seen.as_mut().is_none_or(|seen| seen.insert(event.idempotency)) {
+            let is_new = self.seen.insert(event.idempotency);
+            if is_new || !self.skips_duplicates {
+                node.mark_flaw_if(&event, || !is_new);
                 self.applied += 1;
                 node.effect(event.tag, &event.key, &event.argument, self.applied);
                 database::taken(node, event.tag);
@@ -201,8 +212,9 @@ impl State for Sink {
 }
 
 async fn consumer(node: &Node, rules: Rules) {
-    let seen = (rules.variant != Variant::OverlapNoDedupe).then(BTreeSet::new);
-    let sink = Durable::recover(node, Sink { seen, applied: 0, committed: 0 });
+    let skips_duplicates = rules.variant != Variant::OverlapNoDedupe;
+    let new = Sink { seen: BTreeSet::new(), skips_duplicates, applied: 0, committed: 0 };
+    let sink = Durable::recover(node, new);
     let mut offset = sink.get().committed;
     node.every(10 * MILLISECOND, async || {
         if node.fault("rebalance").is_some() {

@@ -198,6 +198,7 @@ async fn operator(node: &Node, rules: Rules) {
             node.share(identities, WORKERS, async |identity| this.reconcile(identity).await).await;
         }),
         node.every(300 * MILLISECOND, async || {
+            node.mark_flaw_if((), || is_active() && rules.variant == Variant::NoGc);
             if is_active() && rules.variant != Variant::NoGc {
                 this.collect().await;
             }
@@ -255,14 +256,17 @@ impl Controller<'_> {
             true => Some(()),
             false => self.commit(while_it_exists.clone().write(finalizer.clone(), true)).await,
         };
-        if self.variant != Variant::LateFinalizer {
+        let is_late = self.variant == Variant::LateFinalizer;
+        self.node.mark_flaw_if(&identity, || is_late && !self.has("finalizer", &identity));
+        if !is_late {
             add_finalizer().await?;
         }
         let machine = self.create(&identity).await?;
         self.node
             .log(|| format!("the cloud returned machine {machine} for {identity}; labelling it"));
         self.node.failpoint("operator.created");
-        if self.variant == Variant::LateFinalizer {
+        if is_late {
+            self.node.mark_flaw_if(&identity, || !self.has("finalizer", &identity));
             add_finalizer().await?;
         }
         self.node.call(CLOUD, Label { machine, owner: identity.clone() }).await?;
@@ -287,6 +291,7 @@ impl Controller<'_> {
             Variant::TwoOperators => self.node.id().0.into(),
             _ => 0,
         };
+        self.node.mark_flaw_if(identity, || salt != 0);
         let token = SmolStr::from(format!("{identity} {salt}"));
         self.node.log(|| {
             format!("creating a machine for {identity} with the idempotency token \"{token}\"")

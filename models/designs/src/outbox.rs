@@ -371,7 +371,15 @@ async fn orders(node: &Node, rules: Rules) {
         let outbox = &store.get().outbox;
         let claim =
             |row: &Scheduled| row.take(node, lease_ns).inspect(|_| row.holder.set(Some(relay)));
-        Some(outbox.values().filter_map(claim).take(rules.batch).collect())
+        let orders = |row: &Scheduled| Arc::clone(&row.event.order);
+        if rules.variant == Variant::UnclaimedRelays {
+            node.mark_flaws(|| {
+                outbox.values().take(rules.batch).filter(|row| row.is_out.get()).map(orders)
+            });
+        }
+        let events = outbox.values().filter_map(claim).take(rules.batch).collect();
+        node.mark_flaws(|| outbox.values().filter(|row| row.due_ns.get() == u64::MAX).map(orders));
+        Some(events)
     };
     let release = async |Connect {}, relay| {
         if rules.variant != Variant::DeadRelay {
@@ -397,6 +405,7 @@ async fn orders(node: &Node, rules: Rules) {
             let place = if has_outbox {
                 Transaction::Place { order: request, placed_ns: node.wall() }
             } else {
+                node.mark_flaw(&request);
                 Transaction::PlaceWithoutRow { order: request, placed_ns: node.wall() }
             };
             if let Some(event) = store.write(place).await? {
@@ -409,6 +418,7 @@ async fn orders(node: &Node, rules: Rules) {
                 });
                 node.failpoint("outbox.committed_before_publish");
                 if !has_outbox {
+                    node.mark_flaw(&event.order);
                     node.log(|| format!("sent the event of order {} to the broker", event.row));
                     node.tell(BROKER, &Publish { events: vec![event] });
                 }

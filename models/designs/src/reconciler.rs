@@ -111,10 +111,15 @@ async fn index(node: &Node, _: Rules) {
         node.on(async |Dump {}, _| Some(index.get().0.clone())),
         node.on(async |put: Put, _| {
             let turn = index.turn().await;
-            match put.overwrites || row(&put.key).version < put.row.version {
-                true => turn.write((put.key, put.row)).await,
-                false => Some(()),
+            let is_newer = row(&put.key).version < put.row.version;
+            if !is_newer && !put.overwrites {
+                return Some(());
             }
+            let is_flawed = row(&put.key).version > put.row.version;
+            node.mark_flaw_if(&put.key, || is_flawed);
+            turn.write((put.key.clone(), put.row)).await?;
+            node.mark_flaw_if(&put.key, || is_flawed);
+            Some(())
         }),
         node.on(async |Adjust { key, by, version }, _| {
             let turn = index.turn().await;
@@ -126,7 +131,10 @@ async fn index(node: &Node, _: Rules) {
                     row(&key).version
                 )
             });
-            turn.write((key, Row { value, version })).await
+            node.mark_flaw(&key);
+            turn.write((key.clone(), Row { value, version })).await?;
+            node.mark_flaw(&key);
+            Some(())
         }),
     );
 }
@@ -143,6 +151,7 @@ async fn reconciler(node: &Node, rules: Rules) {
     let repair = async |(key, row, found): Difference| {
         node.work(rules.work).await;
         node.log(|| format!("repairing {key}: the source had {} (version {}), and the index had {} (version {})", row.value, row.version, found.value, found.version));
+        node.mark_flaw_if(&key, || rules.variant != Variant::Reference);
         match rules.variant {
             Variant::NonIdempotentRepair => {
                 node.insist(
@@ -164,6 +173,9 @@ async fn reconciler(node: &Node, rules: Rules) {
             if !differences.is_empty() {
                 last.replace(differences.clone());
             }
+            node.mark_flaw_if((), || {
+                rules.variant == Variant::SingleWorker && differences.len() > 1
+            });
             node.share(differences, workers, &repair).await;
             report(node, &mut verified, version).await;
         }),

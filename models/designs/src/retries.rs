@@ -120,6 +120,8 @@ const BUDGET_MAX: u64 = 10 * RETRY;
 const BACKOFF_NS: u64 = 50 * MILLISECOND;
 /// The number of failed calls in a row that opens a circuit breaker (Nygard, "Release It!", 2007).
 const FAILURES: u32 = 5;
+/// How long an open circuit breaker waits before it lets a call through.
+const PROBE_NS: u64 = 500 * MILLISECOND;
 
 // All attempts of a request have one number, so a late answer to any of them ends it.
 calls! {
@@ -160,6 +162,8 @@ async fn backend(node: &Node, rules: Rules) {
             node.sometimes("there is no room for a call");
             node.tell(gateway, &Busy { number: call.number });
         } else {
+            let has_breaker = matches!(rules.variant, Variant::Breaker | Variant::SlowBreaker);
+            node.mark_flaw_if((), || !has_breaker && queue.borrow().len() >= rules.queue);
             queue.borrow_mut().push_back((gateway, call));
         }
         None
@@ -269,12 +273,13 @@ impl Gateway<'_> {
     /// `None` if a circuit breaker is open. Now and then it lets a call through.
     fn pass_breaker(&self) -> Option<()> {
         let open_ns = match self.rules.variant {
-            Variant::Breaker => 500 * MILLISECOND,
+            Variant::Breaker => PROBE_NS,
             Variant::SlowBreaker => 60 * SECOND,
             _ => 0,
         };
         let now_ns = self.node.now();
         let passes = self.failures.get() < FAILURES || now_ns >= self.called_ns.get() + open_ns;
+        self.node.mark_flaw_if((), || !passes && now_ns >= self.called_ns.get() + PROBE_NS);
         passes.then(|| self.called_ns.set(now_ns))
     }
 
@@ -286,6 +291,10 @@ impl Gateway<'_> {
             return None;
         }
         (attempt < self.rules.attempts).then_some(())?;
+        self.node.mark_flaw_if((), || match self.rules.variant {
+            Variant::BackoffOnly => self.budget.get() < RETRY,
+            variant => variant == Variant::RetriesOnly,
+        });
         self.budget.update(|budget| budget.saturating_sub(RETRY));
         let longest_ns = match self.rules.variant {
             Variant::RetriesOnly => 0,

@@ -79,9 +79,13 @@ async fn web(node: &Node, rules: Rules) {
             copies.borrow().get(&request.key).cloned().filter(|_| is_read(&request.function));
         match (rules.variant, copy) {
             (Variant::StickyMemory, _) => {
+                node.mark_flaw(&request);
                 return Some(memory.borrow_mut().execute(&request)?.reply);
             }
-            (Variant::StickyOnly, Some(copy)) => return Some(Reply::Ok(copy)),
+            (Variant::StickyOnly, Some(copy)) => {
+                node.mark_flaw(&request);
+                return Some(Reply::Ok(copy));
+            }
             _ => {}
         }
         let reply =

@@ -82,9 +82,11 @@ async fn replica(node: &Node, rules: Rules) {
     node.role("replica", 0);
     join!(
         copy.replicate(node, PRIMARY),
-        node.on(async |ReadRecent { key }, _| Some(
-            copy.is_within(node, age_ns).then(|| copy.row(&key))
-        )),
+        node.on(async |ReadRecent { key }, _| {
+            let answers = copy.is_within(node, age_ns);
+            node.mark_flaw_if(&key, || answers && !copy.is_within(node, RECENT_NS));
+            Some(answers.then(|| copy.row(&key)))
+        }),
     );
 }
 
@@ -109,7 +111,13 @@ async fn app(node: &Node, rules: Rules) {
         Some(row)
     };
     node.serve(async |request: Arc<Request>| {
-        let row = match (request.function.as_str(), rules.variant) {
+        let route = (request.function.as_str(), rules.variant);
+        let is_flawed = matches!(
+            route,
+            ("read-bounded", Variant::CacheForAll) | ("read", Variant::T1OnReplica)
+        );
+        node.mark_flaw_if(&request, || is_flawed);
+        let row = match route {
             ("read-cached", _) | ("read-bounded", Variant::CacheForAll) => cached(&request).await,
             ("read-bounded", _) | ("read", Variant::T1OnReplica) => bounded(&request.key).await,
             ("read", _) => strong(&request.key).await,
@@ -119,6 +127,7 @@ async fn app(node: &Node, rules: Rules) {
                     .await?;
             }
         };
+        node.mark_flaw_if(&request, || is_flawed);
         Some(Reply::Ok(row?.value))
     })
     .await;

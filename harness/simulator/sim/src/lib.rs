@@ -13,6 +13,8 @@ pub mod describe;
 pub mod design;
 pub mod disk;
 pub mod engine;
+#[doc(hidden)]
+pub mod flaw;
 pub mod flow;
 mod links;
 pub mod member;

@@ -60,6 +60,7 @@ impl App<'_> {
         let hit = self.entries.get(&key).filter(|entry| self.may_serve(&key, entry));
         node.note(Fact::CacheRead { operation: request.tag.operation(), hit: hit.is_some() });
         if let Some(entry) = hit {
+            node.mark_flaw_if(&request, || self.is_unsafe_hit(&key, asked_ns - entry.asked_ns));
             node.log(|| {
                 format!(
                     "cache hit for {key}: version {}, cached {} ago",
@@ -72,6 +73,7 @@ impl App<'_> {
         let Fetched { row, as_of } =
             node.call_within(PATIENCE_NS, DATABASE, Fetch { request }).await?;
         if self.rules.variant == Variant::UnversionedFill || self.is_current(&key, &row, as_of) {
+            node.mark_flaw_if(&key, || as_of < self.oldest_current(&key));
             self.fill(&key, Entry { row: row.clone(), asked_ns });
         } else {
             node.sometimes("a fill is too old");
@@ -88,6 +90,16 @@ impl App<'_> {
         }
     }
 
+    /// Whether a broken variant serves this hit without either of the bounds on its age.
+    fn is_unsafe_hit(&self, key: &str, age_ns: u64) -> bool {
+        let Rules { variant, quiet_ttl, fresh, .. } = self.rules;
+        match variant {
+            Variant::GlobalTtl => self.rules.is_quiet(key) && age_ns >= quiet_ttl.min(fresh),
+            Variant::LostInvalidation | Variant::NoInvalidation => age_ns >= fresh,
+            _ => false,
+        }
+    }
+
     fn is_quiet(&self, key: &str) -> bool {
         self.rules.is_quiet(key) && self.rules.variant != Variant::GlobalTtl
     }
@@ -101,7 +113,12 @@ impl App<'_> {
     /// Whether the app knows of no newer version than a fetched row, and would learn of one.
     fn is_current(&self, key: &SmolStr, row: &Row, as_of: u64) -> bool {
         self.learn(Change { key: key.clone(), version: row.version });
-        as_of >= self.since.get().max(self.known.borrow()[key])
+        as_of >= self.oldest_current(key)
+    }
+
+    /// The version of the database before which a fetched row may be outdated.
+    fn oldest_current(&self, key: &str) -> u64 {
+        self.since.get().max(self.known.borrow().get(key).copied().unwrap_or(0))
     }
 
     fn fill(&self, key: &SmolStr, entry: Entry<Row>) {

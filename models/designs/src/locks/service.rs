@@ -59,9 +59,13 @@ impl Queues {
         self.claims.values_mut().for_each(|queue| queue.retain(|claim| claim.job != job));
     }
 
-    fn end_silent_jobs(&mut self, node: &Node, ttl_ns: u64) {
+    fn silent_jobs(&self, node: &Node, ttl_ns: u64) -> Vec<u64> {
         let silent = self.heard.iter().filter(|(_, heard_ns)| node.now() >= **heard_ns + ttl_ns);
-        for job in silent.map(|(job, _)| *job).collect::<Vec<_>>() {
+        silent.map(|(job, _)| *job).collect()
+    }
+
+    fn end_silent_jobs(&mut self, node: &Node, ttl_ns: u64) {
+        for job in self.silent_jobs(node, ttl_ns) {
             node.sometimes("a lock runs out");
             self.end(job);
         }
@@ -76,7 +80,9 @@ pub(super) async fn run(node: &Node, Rules { variant, ttl, .. }: Rules) {
     }
     let queues = RefCell::new(Queues { token: boot << 32, ..Queues::default() });
     join!(
-        node.every(ttl / 10, async || if variant != Variant::NoTtl {
+        node.every(ttl / 10, async || if variant == Variant::NoTtl {
+            node.mark_flaw_if((), || !queues.borrow().silent_jobs(node, ttl).is_empty());
+        } else {
             queues.borrow_mut().end_silent_jobs(node, ttl);
         }),
         node.on(async |lock: Lock, _| {

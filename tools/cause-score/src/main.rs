@@ -1,0 +1,77 @@
+//! Prints the score of causes: one line for each failing run, and the totals.
+
+use std::error::Error;
+use std::process::ExitCode;
+
+use wrack_cause_score::{Library, Search, SeedCache, Totals, Variant, score};
+
+const USAGE: &str = "usage: wrack-cause-score [OPTIONS] [DESIGN | VARIANT | DESIGN/VARIANT]...
+
+  --runs N        failing runs for each variant (default 3)
+  --first-seed N  the first seed (default 5000)
+  --seeds N       the maximum number of seeds for a variant in one scenario (default 30)
+  --held-out      score the variants that are held out, instead of those in view
+  --totals        print only the totals";
+
+#[derive(Default)]
+struct Options {
+    search: Search,
+    is_held_out: bool,
+    has_only_totals: bool,
+    filters: Vec<String>,
+}
+
+impl Options {
+    fn parse(mut words: impl Iterator<Item = String>) -> Option<Self> {
+        let mut options = Self::default();
+        while let Some(word) = words.next() {
+            match word.as_str() {
+                "--runs" => options.search.runs = words.next()?.parse().ok()?,
+                "--first-seed" => options.search.first_seed = words.next()?.parse().ok()?,
+                "--seeds" => options.search.seeds_max = words.next()?.parse().ok()?,
+                "--held-out" => options.is_held_out = true,
+                "--totals" => options.has_only_totals = true,
+                _ if word.starts_with('-') => return None,
+                _ => options.filters.push(word),
+            }
+        }
+        Some(options)
+    }
+
+    fn selects(&self, variant: Variant) -> bool {
+        let is_named =
+            self.filters.is_empty() || self.filters.iter().any(|filter| variant.matches(filter));
+        variant.is_broken && variant.is_held_out() == self.is_held_out && is_named
+    }
+}
+
+fn main() -> ExitCode {
+    let Err(error) = run() else { return ExitCode::SUCCESS };
+    eprintln!("{error}");
+    ExitCode::FAILURE
+}
+
+fn run() -> Result<(), Box<dyn Error>> {
+    let options = Options::parse(std::env::args().skip(1)).ok_or(USAGE)?;
+    let library = Library::load();
+    let mut variants = library.variants();
+    variants.retain(|variant| options.selects(*variant));
+    if variants.is_empty() {
+        return Err("no variant matches".into());
+    }
+    let cache = SeedCache::open(&std::env::current_exe()?.with_file_name("cause-score-seeds.txt"))?;
+    let runs = score(&library, &variants, options.search, &cache, &|run| {
+        if !options.has_only_totals {
+            println!("{}", run.line);
+        }
+    });
+    if !options.has_only_totals {
+        for variant in
+            variants.iter().filter(|variant| runs.iter().all(|run| run.variant != **variant))
+        {
+            println!("NO FAILURE {variant}");
+        }
+    }
+    println!("{}", Totals { variants: &variants, runs: &runs });
+    Ok(())
+}
