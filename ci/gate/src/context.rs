@@ -17,6 +17,9 @@ pub struct Context {
     pub path: String,
     /// The line of each SLO in that file.
     pub objective_lines: Vec<(String, usize)>,
+    /// The path of the file on which the scenario builds, and the line of each SLO that it inherits from there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub inherited_lines: Option<(String, Vec<(String, usize)>)>,
     /// Whether the scenario comes with Wrack.
     pub is_built_in: bool,
     /// Whether it is the general search of a system.

@@ -32,6 +32,19 @@ pub(crate) fn execute(request: &crate::RunRequest<'_>) -> crate::Record {
     crate::Record::refused(&request.scenario.nodes, crate::Refusal::NotStarted(why))
 }
 
+/// The usual timeout of calls inside a store, and the longest round trip of the stores that make such calls. These are the stores
+/// that run the design `failover` on several nodes.
+pub(crate) fn call_timeout_and_round_trip_ns(architecture: &Architecture) -> Option<(u64, u64)> {
+    #[cfg(feature = "designs")]
+    const USUAL_NS: Option<u64> =
+        <wrack_designs::failover::Failover as wrack_sim::Design>::CALL_TIMEOUT_NS;
+    #[cfg(not(feature = "designs"))]
+    const USUAL_NS: Option<u64> = None;
+    let stores = architecture.stores().map(|(_, store)| store);
+    let calling = stores.filter(|store| store.can_undo_effects() && store.entries.len() > 1);
+    USUAL_NS.zip(calling.map(|store| store.round_trip_ns).max())
+}
+
 /// Summarises the calls of a run for its result; `None` unless it is a run of an architecture.
 pub(crate) fn service_map(scenario: &Scenario, run: &Run) -> Option<ServiceMap> {
     let architecture = scenario.architecture.as_ref()?;

@@ -54,7 +54,8 @@ pub(crate) fn final_reads_ns(scenario: &Scenario) -> u64 {
 
 /// The longest time for which final reads wait for work on simulated links and disks.
 pub(crate) fn settles_within_ns(scenario: &Scenario) -> u64 {
-    if is_slow(scenario) { SLOW_SETTLES_WITHIN_NS } else { SETTLES_WITHIN_NS }
+    let usual_ns = if is_slow(scenario) { SLOW_SETTLES_WITHIN_NS } else { SETTLES_WITHIN_NS };
+    usual_ns + scenario.architecture.as_ref().map_or(0, |parts| parts.recovery_ns())
 }
 
 /// The time limit of the final reads. A reader reads one key after the other.

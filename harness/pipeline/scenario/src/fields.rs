@@ -36,6 +36,8 @@ pub(crate) struct Fields<'a> {
     known: Vec<&'a str>,
     /// Keys that are read as if the file did not have them.
     forgotten: &'static [&'static str],
+    /// The help for an unknown key, where a list of the known keys would mislead.
+    pub unknown_key_help: Option<&'static str>,
 }
 
 impl<'a> Fields<'a> {
@@ -43,7 +45,16 @@ impl<'a> Fields<'a> {
     pub fn root(findings: &'a Findings, document: &'a Spanned<DeTable<'a>>) -> Self {
         let table = Some(document.get_ref());
         let (span, path, known) = (document.span(), String::new(), Vec::new());
-        Self { findings, span, path, table, broken: false, known, forgotten: &[] }
+        Self {
+            findings,
+            span,
+            path,
+            table,
+            broken: false,
+            known,
+            forgotten: &[],
+            unknown_key_help: None,
+        }
     }
 
     /// Reads `item` as a table; anything else is a mistake and counts as an empty table.
@@ -54,7 +65,16 @@ impl<'a> Fields<'a> {
             findings.report(mistake);
         }
         let broken = table.is_none();
-        Self { findings, span: item.span(), path, table, broken, known: Vec::new(), forgotten: &[] }
+        Self {
+            findings,
+            span: item.span(),
+            path,
+            table,
+            broken,
+            known: Vec::new(),
+            forgotten: &[],
+            unknown_key_help: None,
+        }
     }
 
     /// The table under `key`; empty if the file does not have it.
@@ -298,7 +318,7 @@ impl<'a> Fields<'a> {
                 if let Some(meant) = nearest(key, &known) {
                     self.findings.withdraw_help(&misspelling(key, meant));
                 }
-                self.report(unknown_key(key, span, &self.path, &known));
+                self.report(unknown_key(key, span, &self.path, &known, self.unknown_key_help));
             }
         }
     }
@@ -314,7 +334,13 @@ fn misspelling(written: &str, meant: &str) -> String {
     format!("is `{written}` a misspelling of `{meant}`?")
 }
 
-fn unknown_key(key: &str, span: Span, path: &str, known: &[&str]) -> ParseError {
+fn unknown_key(
+    key: &str,
+    span: Span,
+    path: &str,
+    known: &[&str],
+    help: Option<&str>,
+) -> ParseError {
     let (place, here) = match key_path(path) {
         place if place.is_empty() => ("at the top level".into(), "at the top level".into()),
         place => (format!("in `{place}`"), format!("of `{place}`")),
@@ -325,7 +351,7 @@ fn unknown_key(key: &str, span: Span, path: &str, known: &[&str]) -> ParseError 
         Some(near) => mistake.help(format!("did you mean `{near}`?")),
         None => mistake,
     };
-    let hint = sections::hint(key, &key_path(path));
+    let hint = help.map(String::from).or_else(|| sections::hint(key, &key_path(path)));
     mistake.help(hint.unwrap_or_else(|| format!("valid keys: {}", quoted(known))))
 }
 

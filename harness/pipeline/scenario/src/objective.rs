@@ -6,6 +6,8 @@ use toml::de::DeTable;
 use wrack_history::duration::format as duration;
 use wrack_history::setting::percent;
 
+use crate::findings::Findings;
+use crate::imports::shared::Shared;
 use crate::reader::hash_of;
 use crate::scenario::Scenario;
 use crate::sections::slo::{METRIC, SECTION, has_quantile};
@@ -119,17 +121,42 @@ impl Scenario {
     #[doc(hidden)]
     pub fn objective_lines(&self, file: &str) -> Vec<(String, usize)> {
         let Ok(document) = DeTable::parse(file) else { return Vec::new() };
-        let section = |key| document.get_ref().get(key);
+        let starts = self.objective_starts(document.get_ref()).into_iter();
+        starts.map(|(name, start)| (name, line_at(file, start))).collect()
+    }
+
+    /// The same for the SLOs that this file inherits, with their lines in the file on which it builds.
+    #[doc(hidden)]
+    pub fn inherited_objective_lines(&self, file: &str) -> Vec<(String, usize)> {
+        let findings = Findings::default();
+        let Ok(source) = DeTable::parse(&self.source) else { return Vec::new() };
+        let Some(shared) = Shared::of(source.get_ref(), file.len(), &findings) else {
+            return Vec::new();
+        };
+        let Ok(mut document) = DeTable::parse(file) else { return Vec::new() };
+        shared.merge_into(document.get_mut(), &findings);
+        let starts = self.objective_starts(document.get_ref()).into_iter();
+        let inherited = starts.filter(|(_, start)| *start >= shared.start);
+        inherited
+            .map(|(name, start)| (name, line_at(shared.text(), start - shared.start)))
+            .collect()
+    }
+
+    /// The names of the SLOs that a parsed file has, each with the position of its section.
+    fn objective_starts(&self, root: &DeTable<'_>) -> Vec<(String, usize)> {
         let slo = |(index, objective): (usize, &Objective)| {
-            let written = section(SECTION.name)?.get_ref().get(index)?;
+            let written = root.get(SECTION.name)?.get_ref().get(index)?;
             let metric = written.get_ref().get(METRIC.name)?.get_ref().as_str()?;
             (metric == objective.metric).then_some(written)
         };
-        let sections = self.slos.iter().enumerate().map(slo).chain([section("alert")]);
+        let sections = self.slos.iter().enumerate().map(slo).chain([root.get("alert")]);
         let named = self.objective_names().into_iter().zip(sections);
-        let line = |start: usize| file[..start].matches('\n').count() + 1;
-        named.filter_map(|(name, section)| Some((name, line(section?.span().start)))).collect()
+        named.filter_map(|(name, section)| Some((name, section?.span().start))).collect()
     }
+}
+
+fn line_at(text: &str, position: usize) -> usize {
+    text[..position].matches('\n').count() + 1
 }
 
 /// A different name for each SLO, followed by the name of the error budget if there is one.

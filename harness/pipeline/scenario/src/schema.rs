@@ -7,7 +7,7 @@ pub(crate) mod builder;
 pub(crate) mod catalogued;
 mod object;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use wrack_history::catalogue::{Catalogue, MESSAGES, SENT_UNSYNCED};
 
 use crate::form::Form;
@@ -52,35 +52,67 @@ pub fn schema(catalogue: &Catalogue) -> Value {
     root["allOf"] = designs.map(|design| catalogued::variants_of(&mut builder, design)).collect();
     root["dependentSchemas"][design::SECTION.name] = catalogued::limits_of_designs(&mut builder);
     let mut schema = document("Wrack scenario", root, builder);
-    for section in architecture::TABLE.names() {
-        allow_references(&mut schema["properties"][section]);
+    let parts = architecture::TABLE.names().into_iter().map(|name| format!("/properties/{name}"));
+    for pointer in parts.chain(["/$defs/call_step".into()]) {
+        let part = schema.pointer_mut(&pointer).expect("the schema has this definition");
+        // A shared architecture can provide any key of a part.
+        for_each_table(part, &|table| _ = table.remove("required"));
+        for_each_table(part, &allow_references);
     }
-    allow_references(&mut schema["$defs"]["call_step"]);
+    for pointer in [
+        "/properties/client",
+        "/properties/workload",
+        "/$defs/load",
+        "/$defs/stage",
+        "/$defs/distribution",
+    ] {
+        let section = schema.pointer_mut(pointer).expect("the schema has this definition");
+        for_each_table(section, &allow_references);
+    }
     schema
 }
 
-/// Lets each key inside of a schema take its value from another file: through a reference, or from a shared architecture.
-fn allow_references(schema: &mut Value) {
+/// Changes each schema inside of a schema, the innermost first.
+fn for_each_table(schema: &mut Value, change: &dyn Fn(&mut Map<String, Value>)) {
     if let Some(choices) = schema.as_array_mut() {
-        return choices.iter_mut().for_each(allow_references);
+        return choices.iter_mut().for_each(|choice| for_each_table(choice, change));
     }
-    if let Some(keywords) = schema.as_object_mut() {
-        keywords.remove("required");
+    let Some(keywords) = schema.as_object_mut() else { return };
+    for (keyword, inner) in keywords.iter_mut() {
+        match (keyword.as_str(), inner) {
+            ("anyOf" | "oneOf" | "items" | "additionalProperties", inner) => {
+                for_each_table(inner, change)
+            }
+            ("properties", Value::Object(keys)) => {
+                keys.values_mut().for_each(|key| for_each_table(key, change));
+            }
+            _ => {}
+        }
     }
-    for (keyword, inner) in schema.as_object_mut().into_iter().flatten() {
-        if matches!(keyword.as_str(), "anyOf" | "items" | "additionalProperties") {
-            allow_references(inner);
+    change(keywords);
+}
+
+/// Lets each value of a table come from another file, except a constant that selects the table's form.
+fn allow_references(table: &mut Map<String, Value>) {
+    let allow = |value: &mut Value| {
+        let mut either = Map::new();
+        for annotation in ["description", "default"] {
+            let moved = value.as_object_mut().and_then(|keywords| keywords.remove(annotation));
+            either.extend(moved.map(|moved| (annotation.to_owned(), moved)));
         }
-        for key in inner
-            .as_object_mut()
-            .filter(|_| keyword == "properties")
-            .into_iter()
-            .flat_map(|keys| keys.values_mut())
-        {
-            allow_references(key);
-            let reference = json!({ "type": "object", "required": ["file"] });
-            *key = json!({ "description": key["description"].as_str().unwrap_or_default(), "anyOf": [key.clone(), reference] });
-        }
+        either.insert(
+            "anyOf".into(),
+            json!([value.take(), { "type": "object", "required": ["file"] }]),
+        );
+        *value = either.into();
+    };
+    let keys = table.get_mut("properties").and_then(Value::as_object_mut);
+    let values = keys.into_iter().flat_map(Map::values_mut);
+    values.filter(|value| value.is_object() && value.get("const").is_none()).for_each(allow);
+    if let Some(weight) =
+        table.get_mut("additionalProperties").filter(|value| value["type"] == "integer")
+    {
+        allow(weight);
     }
 }
 
@@ -175,6 +207,29 @@ mod tests {
             true,
         );
         check("[[slo]]\nmetric = \"siblings\"\nat_most = 0", true);
+    }
+
+    #[test]
+    fn the_schema_accepts_a_reference_wherever_the_reader_resolves_one() {
+        let validator = jsonschema::draft202012::new(&schema(&catalogue())).unwrap();
+        let architecture = "service.api = {}";
+        let design = "title = 't'\nstory = 's'\nhypothesis = 'h'\ndesign.name = 'raft'\nworkload.name = 'register'";
+        for key in [
+            "client.timeout",
+            "client.attempts",
+            "workload.rate",
+            "workload.keys",
+            "workload.mix.read",
+        ] {
+            for start in [architecture, design] {
+                let is_valid = |value: &str| {
+                    validator
+                        .is_valid(&toml::from_str(&format!("{start}\n{key} = {value}")).unwrap())
+                };
+                assert!(is_valid("{ file = 'a.yaml', key = 'b' }"), "{key} in {start}");
+                assert!(!is_valid("{ key = 'b' }"), "{key} in {start}");
+            }
+        }
     }
 
     #[test]

@@ -173,10 +173,15 @@ impl Job<'_> {
         context: Context,
         command: Option<String>,
     ) -> Observer {
-        for (name, line) in &context.objective_lines {
-            let finding =
-                [&planned.scenario, planned.variant.as_str(), &Problem::Objective(name).name()];
-            self.locations.add(finding, (context.path.clone(), *line));
+        let inherited = context.inherited_lines.iter().map(|(path, lines)| (path, lines));
+        for (path, lines) in
+            [(&context.path, &context.objective_lines)].into_iter().chain(inherited)
+        {
+            for (name, line) in lines {
+                let finding =
+                    [&planned.scenario, planned.variant.as_str(), &Problem::Objective(name).name()];
+                self.locations.add(finding, (path.clone(), *line));
+            }
         }
         planned.excuses_objectives &= !self.options.judge_times;
         let mut observer = Observer::new(&planned, context, command);
@@ -221,7 +226,12 @@ pub(super) fn context(Case { scenario, variant, .. }: Case<'_>, names: &Names) -
     let path = Path::new(&scenario.path);
     // A pipe cannot be read again.
     if path.is_file() {
-        context.objective_lines = scenario.objective_lines(&read_text(path).unwrap_or_default());
+        let text = read_text(path).unwrap_or_default();
+        context.objective_lines = scenario.objective_lines(&text);
+        context.inherited_lines = wrack_scenario::architecture_file(&text).map(|file| {
+            let shared = path.parent().unwrap_or(path).join(file);
+            (shared.display().to_string(), scenario.inherited_objective_lines(&text))
+        });
     } else {
         context.is_built_in = !source::built_in(path).is_empty();
     }

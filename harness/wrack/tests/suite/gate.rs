@@ -400,6 +400,24 @@ fn a_missed_objective_is_at_the_line_of_its_section() {
 }
 
 #[test]
+fn a_missed_slo_that_is_inherited_is_at_its_line_in_the_shared_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let slo = |quantile, bound| {
+        format!("[[slo]]\nmetric = 'latency'\nquantile = '{quantile}'\nat_most = '{bound}'\n")
+    };
+    let parts = "phases = { faults = '2s', quiet = '1s' }\nservice.api.time = '5ms'\n";
+    let shared = format!("{parts}{}{}", slo("p50", "1h"), slo("p90", "1us"));
+    crate::program::write(&folder, "shop.toml", shared);
+    crate::program::write(
+        &folder,
+        "own.toml",
+        format!("architecture = 'shop.toml'\n{}", slo("p50", "1us")),
+    );
+    let gate = run_in(&folder, &["gate", "own.toml", "--seeds", "0..1"]);
+    gate.exits(1).says("own.toml:2\n").says("shop.toml:7\n");
+}
+
+#[test]
 fn a_path_without_a_folder_names_the_same_scenario_in_the_second_process() {
     let gated = Gated::good();
     let here = |words: &[&str]| run_in(&gated.folder, words);

@@ -27,8 +27,7 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> Record {
     let architecture = scenario.architecture.as_ref().expect("its entry is only for architectures");
     let deployment = Rc::new(Deployment::new(Arc::clone(architecture), site(request)));
     let entries = architecture.entries.iter().flat_map(|id| architecture.part(*id).nodes.clone());
-    let mut clients = ClientSet::new(request, &Vec::from_iter(entries.map(NodeId)));
-    clients.settles_within_ns += architecture.recovery_ns();
+    let clients = ClientSet::new(request, &Vec::from_iter(entries.map(NodeId)));
     let mut record = drive_on(Some(deployment.clone()), request, clients, |request, start| {
         Ok(start_nodes(request, architecture, &deployment, start))
     });

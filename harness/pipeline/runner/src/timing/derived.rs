@@ -7,8 +7,9 @@ use wrack_scenario::Scenario;
 
 use super::{
     FINAL_READS_AFTER_NS, FINAL_READS_WITHIN_NS, SETTLES_WITHIN_NS, bounds, final_reads_ns,
-    final_reads_within_ns, settles_within_ns,
+    final_reads_within_ns, is_slow, settles_within_ns,
 };
+use crate::architecture;
 use crate::catalogue::DesignEntry;
 use crate::judge::promises;
 use crate::record::Record;
@@ -54,7 +55,8 @@ pub(crate) fn of_run(
     if !record.is_settled && !record.ended_early {
         let within_ns = settles_within_ns(scenario);
         let name = TimerName::PendingWorkLimit;
-        timers.extend(changed(name, SETTLES_WITHIN_NS, within_ns, TimerReason::Latencies));
+        let reason = if is_slow(scenario) { TimerReason::Latencies } else { TimerReason::Recovery };
+        timers.extend(changed(name, SETTLES_WITHIN_NS, within_ns, reason));
     }
     timers
 }
@@ -88,8 +90,10 @@ fn planned(scenario: &Scenario, design: &DesignEntry, parameters: &Settings) -> 
 }
 
 fn call_timeout(scenario: &Scenario, design: &DesignEntry) -> Option<DerivedTimer> {
-    let default_ns = design.call_timeout_ns?;
-    let ns = scenario.round_trip_ns();
+    let (default_ns, ns) = match &scenario.architecture {
+        Some(parts) => architecture::call_timeout_and_round_trip_ns(parts)?,
+        None => (design.call_timeout_ns?, scenario.round_trip_ns()),
+    };
     let timeout_ns = default_ns.max(ns.saturating_mul(CALL_ROUND_TRIPS));
     changed(TimerName::CallTimeout, default_ns, timeout_ns, TimerReason::RoundTrip { ns })
 }

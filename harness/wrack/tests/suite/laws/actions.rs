@@ -1,10 +1,14 @@
 //! Laws about the actions of operators.
 
+use std::ops::Range;
+use std::path::Path;
+
 use serde_json::Value;
 use wrack::Catalogue;
 use wrack::history::duration::SECOND;
 
 use super::check_law;
+use super::generated_architecture::Generated;
 use super::operated::{Choices, Results, WITH_QUEUES, design_and_load};
 
 /// Designs with a leader: the keys that make a node the first one, that node, and a standby.
@@ -15,6 +19,8 @@ const WITH_LEADERS: &[(&str, &str, &str, &str)] = &[
 ];
 const PHASES: &str = "[phases]\nfaults = '12s'\nquiet = '2s'\n";
 const ACTION_NS: u64 = 4 * SECOND;
+/// More than twice the rate of any generated architecture.
+const RAISED_RATE: u64 = 150;
 
 /// An action that is reported as done has changed what it names. One that failed or is pending is shown as such, and the
 /// run is not valid unless there was nothing to change.
@@ -25,29 +31,40 @@ fn an_action_that_is_reported_as_done_has_changed_what_it_names() {
     check_law(0..24, |number, folder| {
         let choices = &mut Choices::new(number);
         let text = if number.is_multiple_of(2) { failover(choices) } else { any_action(choices) };
-        let Some(results) = Results::of(folder, "case", &text, number) else { return Ok(()) };
-        let action = results.result["faults"].as_array().unwrap().last().unwrap();
-        let outcome = &results.result["typed"]["actions"][0];
-        // Earlier releases reported only whether an action had an effect.
-        let fallback = if action["effect"] == 0 { "none" } else { "done" };
-        let status = outcome["status"].as_str().unwrap_or(fallback);
-        if status == "done" && !has_changed(&results, action) {
-            return Err(format!("{} is done, but has not changed what it names", action["kind"]));
-        }
-        let is_excused = status == "done" || outcome["reason"]["code"] == "nothing_to_change";
-        if outcome.is_null() {
-            return Ok(());
-        }
-        if !is_excused && results.result["verdict"] == "valid" {
-            return Err(format!("the run is valid although its action is {status}"));
-        }
-        let is_shown = results.ran.out.contains(&format!("actions\n  {status} "))
-            && results.report.contains(&format!("Action {status}: "));
-        if !is_shown {
-            return Err(format!("the output or the report does not say {status}: {}", results.ran));
-        }
-        Ok(())
+        check_outcome(folder, &text, number)
     });
+}
+
+#[test]
+fn an_action_on_an_architecture_that_is_reported_as_done_has_changed_what_it_names() {
+    check_law(0..16, |number, folder| {
+        check_outcome(folder, &action_on_architecture(number), number)
+    });
+}
+
+fn check_outcome(folder: &Path, text: &str, number: u64) -> Result<(), String> {
+    let Some(results) = Results::of(folder, "case", text, number) else { return Ok(()) };
+    let action = results.result["faults"].as_array().unwrap().last().unwrap();
+    let outcome = &results.result["typed"]["actions"][0];
+    // Earlier releases reported only whether an action had an effect.
+    let fallback = if action["effect"] == 0 { "none" } else { "done" };
+    let status = outcome["status"].as_str().unwrap_or(fallback);
+    if status == "done" && !has_changed(&results, action) {
+        return Err(format!("{} is done, but has not changed what it names", action["kind"]));
+    }
+    let is_excused = status == "done" || outcome["reason"]["code"] == "nothing_to_change";
+    if outcome.is_null() {
+        return Ok(());
+    }
+    if !is_excused && results.result["verdict"] == "valid" {
+        return Err(format!("the run is valid although its action is {status}"));
+    }
+    let is_shown = results.ran.out.contains(&format!("actions\n  {status} "))
+        && results.report.contains(&format!("Action {status}: "));
+    if !is_shown {
+        return Err(format!("the output or the report does not say {status}: {}", results.ran));
+    }
+    Ok(())
 }
 
 /// In a healthy cluster, a failover promotes the node that it names, and draining any one node loses no requests.
@@ -72,18 +89,41 @@ fn a_healthy_cluster_survives_a_failover_or_the_drain_of_its_leader() {
         } else {
             action(&format!("kind = 'fail-over'\nto = '{standby}'"))
         };
-        text += PHASES;
-        text += "[[slo]]\nmetric = 'availability'\nat_least = '0.01%'\n";
-        let Some(results) = Results::of(folder, "case", &text, number) else { return Ok(()) };
-        let action = &results.result["faults"][0];
-        if !is_drain && !has_changed(&results, action) {
-            return Err(format!("{design} has not promoted {standby}"));
-        }
-        match results.measured(0) {
-            Some(980_000..) => Ok(()),
-            served => Err(format!("{design} served {served:?} of a million requests")),
-        }
+        check_survival(folder, &text, number, !is_drain)
     });
+}
+
+/// In an architecture, an operator fails over a store, and drains or restarts the replicas of a service.
+#[test]
+fn a_healthy_architecture_survives_a_failover_or_the_drain_of_a_replica() {
+    check_law(0..10, |number, folder| {
+        let choices = &mut Choices::new(number);
+        let (case, keys) = if number % 3 == 0 {
+            let mut case = Generated::such_that(number, Generated::has_standby);
+            if case.has("db", "design") {
+                case.add("db", "first_leader = 'db-1'");
+            }
+            (case, "kind = 'fail-over'\nto = 'db-2'".to_owned())
+        } else {
+            let (case, service) = with_replicated_service(number, choices);
+            let drain = format!("kind = 'shift-load'\nfrom = '{service}-1'");
+            (case, if number % 3 == 1 { drain } else { rolling_restart(service) })
+        };
+        check_survival(folder, &(case.text_and_nodes().0 + &action(&keys)), number, true)
+    });
+}
+
+fn check_survival(folder: &Path, text: &str, number: u64, must_change: bool) -> Result<(), String> {
+    let text = format!("{text}{PHASES}[[slo]]\nmetric = 'availability'\nat_least = '0.01%'\n");
+    let Some(results) = Results::of(folder, "case", &text, number) else { return Ok(()) };
+    let action = &results.result["faults"][0];
+    if must_change && !has_changed(&results, action) {
+        return Err(format!("{} has not changed {}", action["kind"], action["nodes"]));
+    }
+    match results.measured(0) {
+        Some(980_000..) => Ok(()),
+        served => Err(format!("{}: {served:?} of a million requests were served", action["kind"])),
+    }
 }
 
 fn action(keys: &str) -> String {
@@ -130,6 +170,54 @@ fn any_action(choices: &mut Choices) -> String {
     text + &fault(choices, &faulty) + &action(&keys) + PHASES
 }
 
+/// An architecture, and one of its inner services that has several replicas.
+fn with_replicated_service(number: u64, choices: &mut Choices) -> (Generated, &'static str) {
+    let replicated = |case: &Generated| {
+        let mut services = case.inner_services();
+        services.retain(|service| !case.has(service, "replicas = 1"));
+        services
+    };
+    let case = Generated::such_that(number, |case| !replicated(case).is_empty());
+    let service = choices.one_of(&replicated(&case));
+    (case, service)
+}
+
+/// The gap allows for the health checks of the generated balancers.
+fn rolling_restart(service: &str) -> String {
+    format!("kind = 'rolling-restart'\ntarget = '{service}'\ndrain = '200ms'\ngap = '1400ms'")
+}
+
+/// Any action that architectures support, while one node is in trouble.
+fn action_on_architecture(number: u64) -> String {
+    let choices = &mut Choices::new(number);
+    let (mut case, service) = with_replicated_service(number, choices);
+    case.add(service, "max_replicas = 4\nstart = '300ms'");
+    let (text, nodes) = case.text_and_nodes();
+    let faulty = choices.one_of(&nodes);
+    let other = choices.one_of(&nodes);
+    let node = choices.one_of(&[&faulty, &other]);
+    let mut actions = vec![
+        format!("kind = 'add-capacity'\nworkers = 2\ntarget = '{service}'"),
+        format!("kind = 'isolate'\ntarget = '{node}'"),
+        format!("kind = 'repair'\ntarget = '{node}'"),
+        format!("kind = 'restart'\ntarget = '{node}'"),
+        rolling_restart(service),
+        format!("kind = 'scale'\ntarget = '{service}'\nby = 1"),
+        format!("kind = 'set'\nworkload.rate = '{RAISED_RATE}/s'"),
+        "kind = 'shed-load'\nshare = '30%'".into(),
+        format!("kind = 'stop'\ntarget = '{node}'"),
+    ];
+    // Callers return to a drained replica if no other is left.
+    if !faulty.starts_with(service) {
+        actions.push(format!("kind = 'shift-load'\nfrom = '{service}-1'"));
+    }
+    if case.has_standby() {
+        actions
+            .extend(["db-1", "db-2", "db-2"].map(|to| format!("kind = 'fail-over'\nto = '{to}'")));
+    }
+    text + &fault(choices, &faulty) + &action(&choices.one_of(&actions)) + PHASES
+}
+
 /// Looks for the change in what the nodes and the clients did.
 fn has_changed(results: &Results, action: &Value) -> bool {
     let run = &results.result;
@@ -145,6 +233,10 @@ fn has_changed(results: &Results, action: &Value) -> bool {
         found.and_then(|record| record["ns"].as_u64())
     };
     let boot_ns = |node| first_ns(node, &["booted"]);
+    let has_worked = |node: &Value, span: Range<u64>| {
+        let series = results.series("utilisation").filter(|(name, _)| *name == node);
+        series.flat_map(|(_, points)| points).any(|(ns, busy)| busy > 0 && span.contains(&ns))
+    };
     match action["kind"].as_str().unwrap().trim_start_matches("operator-") {
         "add-capacity" => !nodes.is_empty(),
         "fail-over" => {
@@ -153,14 +245,23 @@ fn has_changed(results: &Results, action: &Value) -> bool {
         "isolate" => action["injected_ns"] == ACTION_NS,
         "repair" => run["faults"][0]["healed_ns"] == ACTION_NS,
         "restart" => nodes.iter().all(|node| boot_ns(node) == Some(ACTION_NS + SECOND)),
+        "set" if nodes.is_empty() => {
+            let counts = run["counts"].as_object().unwrap().values();
+            counts.filter_map(Value::as_u64).sum::<u64>() > 9 * RAISED_RATE
+        }
         // Each node is down for a second, after the one before it.
-        "roll-back" | "set" => nodes.iter().zip(1..).all(|(node, turn)| {
+        "roll-back" | "rolling-restart" | "set" => nodes.iter().zip(1..).all(|(node, turn)| {
             let is_in_turn = |ns| ns >= ACTION_NS + turn * SECOND;
             run["facts"].as_array().unwrap().iter().any(|record| {
                 run["nodes"][record["node"].as_u64().unwrap() as usize] == *node
                     && record["fact"].get("booted").is_some()
                     && record["ns"].as_u64().is_some_and(is_in_turn)
             })
+        }),
+        "scale" => nodes.iter().all(|node| has_worked(node, ACTION_NS..u64::MAX)),
+        // By then, the node has finished the requests that it had.
+        "shift-load" => nodes.iter().all(|node| {
+            has_worked(node, 0..ACTION_NS) && !has_worked(node, 8 * SECOND..11 * SECOND)
         }),
         "shed-load" => run["counts"]["fail"].as_u64() >= action["effect"].as_u64(),
         "stop" => nodes.iter().all(|node| first_ns(node, &["crashed"]) == Some(ACTION_NS)),

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use wrack_history::gate::Level;
 
-use self::draw::Case;
+use self::draw::{Case, architecture_before_and_after};
 use super::check_law;
 use crate::program::{Ran, read_json, run_in, write, write_scenario};
 
@@ -19,8 +19,8 @@ fn wrack(folder: &Path, line: &str) -> Ran {
 }
 
 /// The metrics that a sweep of the case shows.
-fn sweep(folder: &Path, case: &Case, out: &str) -> Vec<Value> {
-    write(folder, "case.toml", case.text());
+fn sweep(folder: &Path, case: &str, out: &str) -> Vec<Value> {
+    write(folder, "case.toml", case);
     let summary =
         wrack(folder, &format!("sweep case.toml --seeds 0..4 --format json --out {out}")).json();
     summary["groups"][0]["metrics"].as_array().unwrap().clone()
@@ -63,41 +63,53 @@ fn names_in_the_gate(metric: &str) -> Vec<&str> {
 fn the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
     check_law(0..14, |number, folder| {
         let [before, after] = Case::before_and_after(number);
-        let live = "case.toml --seeds 0..4";
-        let [first, second] = if number % 4 < 2 { [live, "after"] } else { ["before", live] };
-        let metrics_before = sweep(folder, &before, "before");
-        let baseline = wrack(folder, &format!("gate {first} --write-baseline baseline.json"));
-        if baseline.code != 0 {
-            println!("case {number} does not pass before the change: {}", baseline.out);
-            return Ok(());
-        }
-        let metrics_after = sweep(folder, &after, "after");
-        let gate = wrack(folder, &format!("gate {second} --baseline baseline.json"));
-        let has_doubled = |now: &&Value| {
-            let old = metrics_before.iter().find(|old| old["name"] == now["name"]);
-            old.is_some_and(|old| is_twice_as_bad(&old["distribution"], &now["distribution"]))
-        };
-        // A table of all old and new values does not single out any of them.
-        let lines = Vec::from_iter(gate.out.lines().filter(|line| !line.starts_with("    ")));
-        for metric in metrics_after.iter().filter(has_doubled) {
-            let metric = metric["name"].as_str().unwrap();
-            println!("case {number}: {metric} has doubled, and the gate exits with {}", gate.code);
-            let is_named = |name: &&str| lines.iter().any(|line| line.contains(*name));
-            if ![1, 3].contains(&gate.code) && !names_in_the_gate(metric).iter().any(is_named) {
-                return Err(format!("the gate does not name {metric}:\n{}", gate.out));
-            }
-            if gate.out.contains(IMPROVEMENT) {
-                return Err(format!("{metric} is worse, but the gate praises:\n{}", gate.out));
-            }
-        }
-        let report = read_json(folder.join("wrack-gate/gate.json"));
-        let findings = report["cases"][0]["findings"].as_array().unwrap().iter();
-        let levels = findings.map(|finding| Level::deserialize(&finding["level"]).unwrap());
-        if levels.filter(|level| *level == Level::Regression).count() > 1 {
-            return Err(format!("one change gives several findings:\n{}", gate.out));
-        }
-        Ok(())
+        check_doubled(folder, &before.text(), &after.text(), number)
     });
+}
+
+#[test]
+fn the_gate_fails_or_names_a_metric_of_an_architecture_that_is_twice_as_bad() {
+    check_law(0..6, |number, folder| {
+        let [before, after] = architecture_before_and_after(number);
+        check_doubled(folder, &before, &after, number)
+    });
+}
+
+fn check_doubled(folder: &Path, before: &str, after: &str, number: u64) -> Result<(), String> {
+    let live = "case.toml --seeds 0..4";
+    let [first, second] = if number % 4 < 2 { [live, "after"] } else { ["before", live] };
+    let metrics_before = sweep(folder, before, "before");
+    let baseline = wrack(folder, &format!("gate {first} --write-baseline baseline.json"));
+    if baseline.code != 0 {
+        println!("case {number} does not pass before the change: {}", baseline.out);
+        return Ok(());
+    }
+    let metrics_after = sweep(folder, after, "after");
+    let gate = wrack(folder, &format!("gate {second} --baseline baseline.json"));
+    let has_doubled = |now: &&Value| {
+        let old = metrics_before.iter().find(|old| old["name"] == now["name"]);
+        old.is_some_and(|old| is_twice_as_bad(&old["distribution"], &now["distribution"]))
+    };
+    // A table of all old and new values does not single out any of them.
+    let lines = Vec::from_iter(gate.out.lines().filter(|line| !line.starts_with("    ")));
+    for metric in metrics_after.iter().filter(has_doubled) {
+        let metric = metric["name"].as_str().unwrap();
+        println!("case {number}: {metric} has doubled, and the gate exits with {}", gate.code);
+        let is_named = |name: &&str| lines.iter().any(|line| line.contains(*name));
+        if ![1, 3].contains(&gate.code) && !names_in_the_gate(metric).iter().any(is_named) {
+            return Err(format!("the gate does not name {metric}:\n{}", gate.out));
+        }
+        if gate.out.contains(IMPROVEMENT) {
+            return Err(format!("{metric} is worse, but the gate praises:\n{}", gate.out));
+        }
+    }
+    let report = read_json(folder.join("wrack-gate/gate.json"));
+    let findings = report["cases"][0]["findings"].as_array().unwrap().iter();
+    let levels = findings.map(|finding| Level::deserialize(&finding["level"]).unwrap());
+    if levels.filter(|level| *level == Level::Regression).count() > 1 {
+        return Err(format!("one change gives several findings:\n{}", gate.out));
+    }
+    Ok(())
 }
 
 /// The law above looks for this word, so this test fails if the gate stops using it.
@@ -130,26 +142,32 @@ phases = { faults = '3s', quiet = '1s' }";
 #[test]
 fn other_seeds_do_not_fail_the_gate() {
     check_law(0..10, |number, folder| {
-        let [case, _] = Case::before_and_after(number);
-        write(folder, "case.toml", case.text());
-        let gate = |first_seed: u64, more: &str| {
-            wrack(
-                folder,
-                &format!("gate case.toml --seeds {first_seed}..{} {more}", first_seed + 4),
-            )
-        };
-        let false_alarm = |first_seed: u64| {
-            if gate(first_seed, "--write-baseline baseline.json").code != 0 {
-                return None;
-            }
-            let decision = gate(first_seed + 4, "--baseline baseline.json --format json").json();
-            let findings = decision["cases"][0]["findings"].as_array().unwrap();
-            let fails =
-                |finding: &&Value| finding["class"] == "metric" && finding["level"] != "note";
-            let alarm = findings.iter().find(fails)?.to_string();
-            println!("case {number} fails by chance: {alarm}");
-            Some(alarm)
-        };
-        false_alarm(0).and_then(|_| false_alarm(8)).map_or(Ok(()), Err)
+        check_other_seeds(folder, &Case::before_and_after(number)[0].text(), number)
     });
+}
+
+#[test]
+fn other_seeds_of_an_architecture_do_not_fail_the_gate() {
+    check_law(0..4, |number, folder| {
+        check_other_seeds(folder, &architecture_before_and_after(number)[0], number)
+    });
+}
+
+fn check_other_seeds(folder: &Path, case: &str, number: u64) -> Result<(), String> {
+    write(folder, "case.toml", case);
+    let gate = |first_seed: u64, more: &str| {
+        wrack(folder, &format!("gate case.toml --seeds {first_seed}..{} {more}", first_seed + 4))
+    };
+    let false_alarm = |first_seed: u64| {
+        if gate(first_seed, "--write-baseline baseline.json").code != 0 {
+            return None;
+        }
+        let decision = gate(first_seed + 4, "--baseline baseline.json --format json").json();
+        let findings = decision["cases"][0]["findings"].as_array().unwrap();
+        let fails = |finding: &&Value| finding["class"] == "metric" && finding["level"] != "note";
+        let alarm = findings.iter().find(fails)?.to_string();
+        println!("case {number} fails by chance: {alarm}");
+        Some(alarm)
+    };
+    false_alarm(0).and_then(|_| false_alarm(8)).map_or(Ok(()), Err)
 }

@@ -1,6 +1,9 @@
 //! Generates architectures that keep their promises under every fault, because each retry has an idempotency key.
 
+use wrack::Catalogue;
 use wrack::sim::chance::{Purpose, Stream};
+
+use super::operated::NO_MINIMUMS;
 
 /// The stores, each with the promises of the endpoints that read and write it.
 const STORES: [(&str, &str, &str); 8] = [
@@ -36,6 +39,8 @@ pub struct Generated {
     pub sections: Vec<String>,
     /// The parts that every write passes.
     pub path: Vec<&'static str>,
+    /// The parts that hold a backlog of events.
+    pub queues: Vec<&'static str>,
     /// The requests a second that it can serve with ease.
     pub rate: u64,
 }
@@ -46,6 +51,7 @@ impl Generated {
         let (store, mut of_reads, of_writes) = STORES[number as usize % STORES.len()];
         let mut sections = vec![format!("[store.db]\ntime = '2ms'\n{store}")];
         let mut path = vec!["api"];
+        let mut queues = if store.contains("outbox") { vec!["db"] } else { Vec::new() };
         let mut read = "{ read = 'db' }";
         let mut write = vec!["{ write = 'db' }"];
         if is_chosen(stream) {
@@ -72,6 +78,7 @@ impl Generated {
             let calls = "consumes = 'events'\ncalls = [{ write = 'search' }]";
             sections.push(format!("[service.indexer]\n{}\n{calls}", service(stream)));
             write.push("{ publish = 'events' }");
+            queues.push("events");
         }
         let mut read = read.to_owned();
         let mut write = write.join(", ");
@@ -94,7 +101,51 @@ impl Generated {
             sections.push(format!("[balancer.lb]\nto = 'api'\n{}\n{health}", policy(stream)));
             path.push("lb");
         }
-        Self { sections, path, rate: stream.between(30, 60) }
+        Self { sections, path, queues, rate: stream.between(30, 60) }
+    }
+
+    /// The first architecture for this number that satisfies a condition.
+    pub fn such_that(number: u64, condition: impl Fn(&Self) -> bool) -> Self {
+        // The first attempts keep the store of this number, so that few cases still cover all stores.
+        let attempts = (0..100).map(|attempt| number + 1_000_000 * attempt + attempt / 20);
+        attempts.map(Self::new).find(condition).expect("some architecture fits")
+    }
+
+    /// The position of a part's section.
+    fn position(&self, part: &str) -> Option<usize> {
+        self.sections.iter().position(|section| section.contains(&format!(".{part}]\n")))
+    }
+
+    /// Whether it has this part, and the part's section contains this text.
+    pub fn has(&self, part: &str, text: &str) -> bool {
+        self.position(part).is_some_and(|position| self.sections[position].contains(text))
+    }
+
+    /// Adds keys to the section of a part.
+    pub fn add(&mut self, part: &str, keys: &str) {
+        let position = self.position(part).expect("the part exists");
+        self.sections[position] += &format!("\n{keys}");
+    }
+
+    /// Whether another node of its store can take over.
+    pub fn has_standby(&self) -> bool {
+        ["replicas", "raft", "single-writer", "failover"].iter().any(|key| self.has("db", key))
+    }
+
+    /// Its services that other parts call or feed, which an operator can scale.
+    pub fn inner_services(&self) -> Vec<&'static str> {
+        let services = [("api", "lb"), ("backend", "api"), ("indexer", "events")];
+        let has_both =
+            |(service, source): &(&str, &str)| self.has(service, "") && self.has(source, "");
+        services.into_iter().filter(has_both).map(|(service, _)| service).collect()
+    }
+
+    /// The first sections of a scenario without minimums, and the names of its nodes.
+    pub fn text_and_nodes(&self) -> (String, Vec<String>) {
+        let text = self.text(4, NO_MINIMUMS);
+        let scenario = wrack_scenario::read("case.toml", &text, &Catalogue::builtin().names())
+            .unwrap_or_else(|mistakes| panic!("{mistakes}"));
+        (text, scenario.nodes.iter().map(ToString::to_string).collect())
     }
 
     /// A scenario with this many clients, followed by more sections.

@@ -21,6 +21,10 @@ pub const WITH_QUEUES: &[(&str, &str)] = &[
     ("saga", "orders"),
 ];
 
+/// Lets a short run be valid.
+pub const NO_MINIMUMS: &str =
+    "[minimum]\nok_operations = 0\nreads = 0\noverlapping_pairs = 0\nopen_in_fault = 0\n";
+
 /// The random choices of one case.
 pub struct Choices(Stream);
 
@@ -42,8 +46,7 @@ pub fn design_and_load(
     rate: u64,
 ) -> (String, Vec<String>) {
     let text = format!(
-        "[design]\nname = '{design}'\n{keys}\n[workload]\nname = '{workload}'\nrate = '{rate}/s'\n\
-         [minimum]\nok_operations = 0\nreads = 0\noverlapping_pairs = 0\nopen_in_fault = 0\n"
+        "[design]\nname = '{design}'\n{keys}\n[workload]\nname = '{workload}'\nrate = '{rate}/s'\n{NO_MINIMUMS}"
     );
     let file = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{text}");
     let scenario = wrack_scenario::read("case.toml", &file, &Catalogue::builtin().names())
@@ -76,6 +79,20 @@ impl Results {
             picture: read_json(stored.join("picture.json")),
             report: std::fs::read_to_string(stored.join("report.html")).unwrap(),
         })
+    }
+
+    /// The points of each series with this name, and the name of its node if it has one.
+    pub fn series(&self, name: &str) -> impl Iterator<Item = (&Value, Vec<(u64, u64)>)> {
+        let all = self.picture["series"].as_array().unwrap().iter();
+        all.filter(move |series| series["name"] == name).map(|series| {
+            let node = series["node"].as_u64().map_or(&Value::Null, |node| self.node(node));
+            (node, serde_json::from_value(series["points"].clone()).unwrap())
+        })
+    }
+
+    /// The name of the node with this index.
+    pub fn node(&self, index: u64) -> &Value {
+        &self.result["nodes"][index as usize]
     }
 
     /// The measured value of the SLO at this position, if it has one.

@@ -45,6 +45,9 @@ const NEW_VARIANT: Key =
     Key::optional(VARIANT, Form::Text, "The variant to restart the nodes with.");
 pub(crate) const TABLE: Table = Table::of(&[CLIENT, DESIGN, WORKLOAD, NEW_VARIANT]);
 
+const IN_ARCHITECTURE_HELP: &str = "in an architecture, `set` changes only `client` settings and `workload.rate`: \
+    resize a part with `scale` or `add-capacity`, and compare its other settings with `[alternatives.NAME]`";
+
 /// The settings of a file before any action.
 pub(crate) struct Baseline<'a> {
     pub parameters: &'a Settings,
@@ -72,7 +75,15 @@ pub fn is_settable(design: &DesignInfo, parameter: &ParameterInfo) -> bool {
 pub(super) fn read(fields: &mut Fields, own: &mut Given, baseline: &Baseline<'_>, scope: &Scope) {
     let before = fields.findings.count();
     let client = of_clients_section(fields.section(CLIENT.name), scope);
-    let design = of_design(fields.section(DESIGN.name), baseline, scope);
+    let design = if scope.has_architecture {
+        fields.refuse(
+            DESIGN.name,
+            "cannot be set in an architecture, whose stores keep their parameters",
+        );
+        Settings::default()
+    } else {
+        of_design(fields.section(DESIGN.name), baseline, scope)
+    };
     let mut changes = Settings::default();
     for (section, settings) in [(CLIENT.name, &client), (DESIGN.name, &design)] {
         changes.0.extend(
@@ -90,6 +101,9 @@ pub(super) fn read(fields: &mut Fields, own: &mut Given, baseline: &Baseline<'_>
         (environment::DISK.name, "cannot be set by an operator: use the fault `slow-disk`"),
     ] {
         fields.refuse(key, why);
+    }
+    if scope.has_architecture {
+        fields.unknown_key_help = Some(IN_ARCHITECTURE_HELP);
     }
     if fields.findings.count() > before {
         return;

@@ -26,6 +26,15 @@ fn an_unknown_part_gets_a_suggestion() {
 }
 
 #[test]
+fn an_action_that_sets_a_part_is_told_what_it_can_set() {
+    let set = "service.api = {}\n[[action]]\nkind = 'set'\nat = '1s'\nclient.attempts = 2\n";
+    for key in ["«workers» = 3", "«replicas» = 3", "«service».api.time = '1ms'"] {
+        refuses(&format!("{set}{key}"), "changes only `client` settings and `workload.rate`");
+    }
+    refuses(&format!("{set}design = «{{ lease = '1s' }}»"), "cannot be set in an architecture");
+}
+
+#[test]
 fn a_cycle_of_calls_is_refused_with_its_path() {
     let text = "service.a.calls = ['b']\nservice.b.calls = ['c']\nservice.c.calls = ['b']";
     let mistakes = crate::read("a.toml", text, &catalogue()).unwrap_err().to_string();

@@ -1,4 +1,4 @@
-//! Generates a short scenario of any design, and the same scenario with one setting made worse.
+//! Generates a short scenario of any design or architecture, and the same scenario with one setting made worse.
 
 use wrack::Catalogue;
 use wrack::history::duration::{MILLISECOND, SECOND, format};
@@ -8,12 +8,16 @@ use wrack::sim::chance::{Purpose, Stream};
 use wrack_scenario::{Minimum, Remarks, Scenario};
 
 use crate::generate::search_for_case;
+use crate::laws::generated_architecture::Generated;
+use crate::laws::operated::Choices;
 
 /// Every second case has one of these designs, which have leaders, queues, replicas or caches.
 const CENTRAL: [&str; 7] =
     ["outbox", "crdt", "single-writer", "replicas", "raft", "projection", "cache"];
 /// Only some builds have these designs.
 const OPTIONAL: [&str; 3] = ["crdts", "raft-tikv", "yrs"];
+
+const SLO: &str = "[[slo]]\nmetric = 'availability'\nat_least = '10%'\n";
 
 #[derive(Clone)]
 pub struct Case {
@@ -92,15 +96,42 @@ impl Case {
     pub fn text(&self) -> String {
         let mut text = wrack_scenario::write(&self.scenario, &self.names, &Remarks::default());
         if let Some((kind, node)) = self.fault {
-            let node = &self.scenario.nodes[node];
-            let length = format(self.outage_ns);
-            text += &format!(
-                "[[fault]]\nkind = '{kind}'\ntarget = ['{node}']\nat = '2s'\nfor = '{length}'\nmin_effect = 0\n"
-            );
+            text += &outage(kind, &self.scenario.nodes[node], self.outage_ns);
         }
         if self.has_slo {
-            text += "[[slo]]\nmetric = 'availability'\nat_least = '10%'\n";
+            text += SLO;
         }
         text
     }
+}
+
+fn outage(kind: &str, node: &str, length_ns: u64) -> String {
+    let length = format(length_ns);
+    format!(
+        "[[fault]]\nkind = '{kind}'\ntarget = ['{node}']\nat = '2s'\nfor = '{length}'\nmin_effect = 0\n"
+    )
+}
+
+/// An architecture, and the same with a longer outage, slower links, or a slower part.
+pub fn architecture_before_and_after(number: u64) -> [String; 2] {
+    let choices = &mut Choices::new(number);
+    let (mut before, nodes) = Generated::new(number).text_and_nodes();
+    before += "[phases]\nfaults = '5s'\nquiet = '3s'\n[network]\npeer_latency = '100us..300us'\n";
+    before += choices.one_of(&["", SLO]);
+    let kind = choices.one_of(&["crash", "pause", "partition"]);
+    let fault = outage(kind, &choices.one_of(&nodes), 800 * MILLISECOND);
+    before += choices.one_of(&["", &fault, &fault]);
+    let factor = choices.one_of(&[3, 4, 10]);
+    let mut changes = vec![
+        ("for = '800ms'", "for = '2400ms'".to_owned()),
+        ("'100us..300us'", format!("'{factor}ms..{}ms'", 3 * factor)),
+        ("time = '1ms..3ms'", format!("time = '{factor}ms..{}ms'", 3 * factor)),
+        ("time = '2ms'", format!("time = '{}ms'", 2 * factor)),
+        ("lag = '50ms'", format!("lag = '{}ms'", 50 * factor)),
+        ("[store.search]", format!("[store.search]\ntime = '{}ms'", 10 * factor)),
+    ];
+    changes.retain(|(old, _)| before.contains(old));
+    let (old, new) = choices.one_of(&changes);
+    let after = before.replace(old, &new);
+    [before, after]
 }
