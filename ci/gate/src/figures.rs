@@ -7,10 +7,15 @@ use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::figure::Figure;
 use wrack_history::gate::{Measured, Unit};
 use wrack_runs::tally::{Caveat, Durations, RunRecord, Traffic};
-use wrack_scenario::metric_of;
 
-/// The metrics of a sweep that [`METRICS`] already cover.
-const COVERED: [&str; 4] = ["availability", "latency", "retry-amplification", "service-time"];
+/// The metrics of a sweep that [`METRICS`] already cover. They do not cover those of single endpoints.
+const COVERED: [&str; 5] = [
+    "availability",
+    "latency p50 of all",
+    "latency p99 of all",
+    "retry-amplification",
+    "service-time p99 of all",
+];
 
 /// The metrics that the gate measures over all seeds together. It also compares SLOs, and the other metrics of a sweep.
 pub const METRICS: &[&MetricInfo] = &[
@@ -154,7 +159,7 @@ impl Figures {
                 self.lower_bounds.insert(name.to_string());
             }
             let has_slo = record.slos.iter().any(|slo| slo.name == name);
-            if !has_slo && !COVERED.contains(&metric_of(&name)) {
+            if !has_slo && !COVERED.contains(&name.as_str()) {
                 // A record has only the value, which counts as one measurement.
                 let measured =
                     Measured { number: amount.number, unit, higher_is_better, events: 1 };

@@ -19,6 +19,8 @@ const WITH_LEADERS: &[(&str, &str, &str, &str)] = &[
 ];
 const PHASES: &str = "[phases]\nfaults = '12s'\nquiet = '2s'\n";
 const ACTION_NS: u64 = 4 * SECOND;
+/// The service of a generated architecture that nobody calls, so that no load can be shifted away from it.
+const CONSUMER: &str = "indexer";
 /// More than twice the rate of any generated architecture.
 const RAISED_RATE: u64 = 150;
 
@@ -98,17 +100,21 @@ fn a_healthy_cluster_survives_a_failover_or_the_drain_of_its_leader() {
 fn a_healthy_architecture_survives_a_failover_or_the_drain_of_a_replica() {
     check_law(0..10, |number, folder| {
         let choices = &mut Choices::new(number);
-        let (case, keys) = if number % 3 == 0 {
-            let mut case = Generated::such_that(number, Generated::has_standby);
-            if case.has("db", "design") {
-                case.add("db", "first_leader = 'db-1'");
-            }
+        let (mut case, keys) = if number.is_multiple_of(3) {
+            let case = Generated::such_that(number, Generated::has_standby);
             (case, "kind = 'fail-over'\nto = 'db-2'".to_owned())
         } else {
             let (case, service) = with_replicated_service(number, choices);
-            let drain = format!("kind = 'shift-load'\nfrom = '{service}-1'");
-            (case, if number % 3 == 1 { drain } else { rolling_restart(service) })
+            let is_drain = number % 3 == 1 && service != CONSUMER;
+            (case, if is_drain { shift_load(service) } else { rolling_restart(service) })
         };
+        if case.has_standby() && case.has("db", "design") {
+            case.add("db", "first_leader = 'db-1'");
+        }
+        // A follower that is busy with a report does not redirect requests.
+        if case.has("db", "'failover'") {
+            case.add("db", "report = '0s'");
+        }
         check_survival(folder, &(case.text_and_nodes().0 + &action(&keys)), number, true)
     });
 }
@@ -182,6 +188,10 @@ fn with_replicated_service(number: u64, choices: &mut Choices) -> (Generated, &'
     (case, service)
 }
 
+fn shift_load(service: &str) -> String {
+    format!("kind = 'shift-load'\nfrom = '{service}-1'")
+}
+
 /// The gap allows for the health checks of the generated balancers.
 fn rolling_restart(service: &str) -> String {
     format!("kind = 'rolling-restart'\ntarget = '{service}'\ndrain = '200ms'\ngap = '1400ms'")
@@ -192,6 +202,10 @@ fn action_on_architecture(number: u64) -> String {
     let choices = &mut Choices::new(number);
     let (mut case, service) = with_replicated_service(number, choices);
     case.add(service, "max_replicas = 4\nstart = '300ms'");
+    if service == CONSUMER {
+        // Otherwise, the idle workers of the old replicas could take all remaining events.
+        case.add(service, "concurrency = 2");
+    }
     let (text, nodes) = case.text_and_nodes();
     let faulty = choices.one_of(&nodes);
     let other = choices.one_of(&nodes);
@@ -208,8 +222,8 @@ fn action_on_architecture(number: u64) -> String {
         format!("kind = 'stop'\ntarget = '{node}'"),
     ];
     // Callers return to a drained replica if no other is left.
-    if !faulty.starts_with(service) {
-        actions.push(format!("kind = 'shift-load'\nfrom = '{service}-1'"));
+    if !faulty.starts_with(service) && service != CONSUMER {
+        actions.push(shift_load(service));
     }
     if case.has_standby() {
         actions

@@ -1,6 +1,6 @@
 //! Which actions an architecture supports.
 
-use wrack_architecture::{Architecture, Part};
+use wrack_architecture::{Architecture, Part, PartId};
 use wrack_history::action::{ActionKind, PROMOTE};
 use wrack_history::{Settings, SmolStr, Target};
 
@@ -137,6 +137,19 @@ fn check_shift(
         return Err(refusal(fields, "from", title, "to move the load of a store, use `fail-over`"));
     }
     let is_public = architecture.entries.iter().any(|id| is_drained(architecture.part(*id)));
+    let is_called = |(_, callee): &(_, PartId)| {
+        let part = architecture.part(*callee);
+        part.service().is_some() && is_drained(part)
+    };
+    if !is_public && !architecture.calls().iter().any(is_called) {
+        let title = "nobody calls these nodes, so they cannot be taken out of rotation";
+        return Err(refusal(
+            fields,
+            "from",
+            title,
+            "to halt a consumer or a job, use `stop` or `scale`",
+        ));
+    }
     if is_public || settings.target("target") == Some(Target::Clients) {
         return Ok(());
     }

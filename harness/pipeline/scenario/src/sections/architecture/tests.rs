@@ -35,6 +35,15 @@ fn an_action_that_sets_a_part_is_told_what_it_can_set() {
 }
 
 #[test]
+fn the_load_of_a_consumer_cannot_be_shifted() {
+    let text = "service.api.calls = [{ publish = 'events' }]
+        service.indexer = { consumes = 'events', replicas = 2 }
+        queue.events = {}
+        action = [{ kind = 'shift-load', at = '1s', from = «'indexer-1'» }]";
+    refuses(text, "nobody calls these nodes");
+}
+
+#[test]
 fn a_cycle_of_calls_is_refused_with_its_path() {
     let text = "service.a.calls = ['b']\nservice.b.calls = ['c']\nservice.c.calls = ['b']";
     let mistakes = crate::read("a.toml", text, &catalogue()).unwrap_err().to_string();
