@@ -11,9 +11,9 @@ while IFS= read -r -d '' file; do results+=("${file%/*}"); done < <(find . -mind
 for result in ${results[@]+"${results[@]}"}; do
     grep -q '"scenario_hash"' "$result/result.json" || continue
     rm -rf "$result/members"
-    rm -f "$result"/{history.jsonl,picture.json,report.html,result.json}
+    rm -f "$result"/{history.jsonl,picture.json,report.html,wrack-run.css,result.json}
     rmdir -p "$result" 2>/dev/null || true
 done
-rm -f functions/????????.json runs.jsonl findings.jsonl summary.json report.html figures.csv coverage.lcov explaining
+rm -f functions/????????.json runs.jsonl findings.jsonl summary.json report.html wrack-sweep.css figures.csv coverage.lcov explaining
 rm sweep.json
 rmdir functions "$PWD" 2>/dev/null || true

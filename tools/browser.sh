@@ -31,13 +31,12 @@ results=$folder/run/raft/leader-isolated
 "$wrack" report "$results/stale_local_read/0" --compare "$results/reference/0" --out "$folder/stale-local-read.html" >/dev/null
 sed 's/^at_least = .*/at_least = "99.9%"/' "$raft" >"$folder/strict.toml"
 fails "$wrack" run "$folder/strict.toml" --out "$folder/strict" >/dev/null
-find "$folder/strict" -name report.html -exec cp {} "$folder/missed.html" ';'
+find "$folder/strict" -name result.json -exec "$wrack" report {} --out "$folder/missed.html" ';' >/dev/null
 fails "$wrack" gate "$folder/strict.toml" --seeds 0..1 --out "$folder/gate" >/dev/null
 "$wrack" sweep "$raft" --variant stale_local_read --seeds 0..4 --out "$folder/sweep" >/dev/null
-cp "$folder/sweep/report.html" "$folder/sweep.html"
 "$wrack" sweep studies/retries --set client.backoff=400ms --seeds 0..2 --out "$folder/curves" >/dev/null
 "$wrack" sweep studies/retries --seeds 0..1 --out "$folder/heat-maps" >/dev/null
-for name in curves heat-maps; do cp "$folder/$name/report.html" "$folder/$name.html"; done
+for name in sweep curves heat-maps; do "$wrack" report "$folder/$name" --out "$folder/$name.html" >/dev/null; done
 fails "$wrack" check harness/importers/tests/data/etcd-stale.log --model cas-register --report "$folder/check.html" >/dev/null
 for page in brief run postmortem; do
     "$wrack" gameday "$page" "$day" --out "$folder/day" >/dev/null
@@ -49,8 +48,16 @@ cp "$folder/day/postmortem.html" "$folder/gameday-postmortem.html"
 awk '/^\[\[step]]/ && seen++ { exit } 1' scenarios/gamedays/on-call.toml >"$folder/on-call.toml"
 "$wrack" gameday run "$folder/on-call.toml" --out "$folder/on-call" >/dev/null
 # Chromium keeps crash reports and certificates outside of its profile.
-XDG_CONFIG_HOME=$folder/config XDG_DATA_HOME=$folder/data python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
+export XDG_CONFIG_HOME=$folder/config XDG_DATA_HOME=$folder/data
+python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
     "$folder"/{stale-local-read,missed,check,sweep,curves,heat-maps,gameday-brief,gameday-report,gameday-postmortem}.html \
     "$folder"/on-call/{dashboard,facilitator}-1.html "$folder/gate/index.html"
-XDG_CONFIG_HOME=$folder/config XDG_DATA_HOME=$folder/data python3 -B tools/play_browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
+python3 -B tools/play_browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
     "$wrack" "$folder/play"
+python3 -B tools/jenkins_browser.py "$browser" "$artifacts" "$folder" \
+    run/raft/leader-isolated/stale_local_read/0/report.html sweep/report.html curves/report.html gate/index.html
+# The general search injects dozens of faults into each run.
+for design in raft outbox single-writer; do
+    for seed in 5000 5001; do "$wrack" run "search/$design" --variant reference --seed "$seed" --out "$folder/searched" >/dev/null; done
+done
+python3 -B tools/labels_browser.py "$browser" "$folder"/searched/search/*/reference/*/report.html "$folder"/{stale-local-read,missed}.html

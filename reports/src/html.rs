@@ -140,7 +140,9 @@ fn blast_radius(context: &RunContext<'_>) -> Option<Panel> {
     if context.blast.whole.affected() == 0 && context.blast.whole.operations > 0 {
         let lead = match context.blast.slow_ns {
             Some(_) => "No operation was affected: all ended ok, and none was slow.",
-            None => "No operation failed. There were too few operations to define a slow one.",
+            None => {
+                "No request was unsuccessful. There were too few operations to define a slow one."
+            }
         };
         let nothing = Charts { lead, charts: Vec::new() };
         return Some(context.panel("blast-radius", "Blast radius", Audience::Executive, nothing));

@@ -61,6 +61,8 @@ pub struct IndexDetail {
     pub heading: String,
     /// What happened.
     pub text: String,
+    /// Why it happened, in full sentences.
+    pub cause: Option<String>,
     /// Aligned lines, such as metrics before and after.
     pub table: Vec<String>,
     /// The command that repeats the run.

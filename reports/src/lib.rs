@@ -56,6 +56,7 @@ pub use gate::junit::xml as gate_junit;
 pub use gate::markdown::page as gate_markdown;
 pub use gate::sarif::json as gate_sarif;
 pub use html::check_page as check_html;
+pub use html::frame::Stylesheet;
 pub use html::sweep::page as sweep_html;
 pub use index::{Index, IndexDetail, IndexRow, links_to as index_links_to, page as index_html};
 pub use matrix::human as matrix_human;

@@ -256,11 +256,11 @@ fn a_run_of_operations_with_unknown_outcome_has_a_page() {
     }
     run.counts = run.history.counts();
     let page = html(&run);
-    let failed = "failed or timed out";
-    assert!(page.contains(&format!("200 of 200 requests {failed}")));
+    let tile = "Unsuccessful requests";
+    assert!(page.contains(tile) && page.contains("200 of 200 requests (200 with unknown outcome)"));
     run.history.operations.clear();
     run.counts = run.history.counts();
-    assert!(!html(&run).contains(failed), "no operations have no share");
+    assert!(!html(&run).contains(tile), "no operations have no share");
 }
 
 #[test]

@@ -20,6 +20,8 @@ mod target;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use wrack_reports::Stylesheet;
+
 use crate::exit::Failure;
 use crate::memory;
 use crate::source;
@@ -30,6 +32,31 @@ pub use gate::GateFolder;
 pub use kind::Kind;
 pub use lock::{claim_seeds, lock_folder};
 pub use terminal::{print, print_with, show, show_diagnostic};
+
+/// Writes a page of an output folder, with its stylesheet beside it.
+pub fn write_page(path: &Path, html: &str, stylesheet: Stylesheet) -> Result<(), Failure> {
+    write(path, Kind::Page, stylesheet.link(html))?;
+    write(&path.with_file_name(stylesheet.file_name()), Kind::Stylesheet, stylesheet.text())
+}
+
+/// Writes the report of the results in a folder. Unless it is that folder's own report, it is a single file.
+pub fn write_report(
+    path: &Path,
+    folder: &Path,
+    html: &str,
+    stylesheet: Stylesheet,
+) -> Result<(), Failure> {
+    if path == folder.join("report.html") {
+        return write_page(path, html, stylesheet);
+    }
+    write(path, Kind::Page, html)
+}
+
+/// Deletes what [`write_page`] has written.
+fn remove_page(path: &Path, stylesheet: Stylesheet) -> Result<(), Failure> {
+    remove(path, Kind::Page)?;
+    remove(&path.with_file_name(stylesheet.file_name()), Kind::Stylesheet)
+}
 
 /// Reads a text file, or standard input for `-`.
 pub fn read_text(path: &Path) -> Result<String, Failure> {

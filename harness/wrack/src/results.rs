@@ -15,6 +15,7 @@ use wrack_history::service_map::{MappedCall, ServiceMap};
 use wrack_history::{Anomaly, Picture, Run, Seed, SmolStr, Verdict, codec};
 use wrack_plain_text::headline::{self, Headline};
 use wrack_plain_text::{summary, text};
+use wrack_reports::Stylesheet;
 use wrack_runs::group::GroupSummary;
 
 use crate::exit::Failure;
@@ -163,10 +164,11 @@ pub fn folder_of(run: &Run) -> PathBuf {
 }
 
 /// The files of a result.
-const FILES: [(&str, Kind); 4] = [
+const FILES: [(&str, Kind); 5] = [
     ("result.json", Kind::Result),
     ("history.jsonl", Kind::History),
     ("report.html", Kind::Page),
+    (Stylesheet::Run.file_name(), Kind::Stylesheet),
     ("picture.json", Kind::Picture),
 ];
 
@@ -175,7 +177,7 @@ pub fn verify_replaceable(folder: &Path) -> Result<(), Failure> {
     FILES.iter().try_for_each(|(name, kind)| output::verify_replaceable(&folder.join(name), *kind))
 }
 
-/// Writes a result: `result.json`, `history.jsonl`, `report.html`, and `picture.json` if there is one.
+/// Writes a result: `result.json`, `history.jsonl`, `report.html` with its stylesheet, and `picture.json` if there is one.
 pub fn write(run: &mut Run, folder: &Path) -> Result<(), Failure> {
     verify_replaceable(folder)?;
     let picture = folder.join("picture.json");
@@ -187,7 +189,7 @@ pub fn write(run: &mut Run, folder: &Path) -> Result<(), Failure> {
     output::write_with(&folder.join("history.jsonl"), Kind::History, |to| {
         codec::write(&run.history, to)
     })?;
-    output::write(&folder.join("report.html"), Kind::Page, wrack_reports::html(run))?;
+    output::write_page(&folder.join("report.html"), &wrack_reports::html(run), Stylesheet::Run)?;
     output::write(&folder.join("result.json"), Kind::Result, stored::result_json(run))
 }
 

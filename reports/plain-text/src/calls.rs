@@ -41,7 +41,7 @@ pub fn name(map: &ServiceMap, call: &MappedCall) -> String {
     format!("{from} -> {to}{events}")
 }
 
-/// `60/s, 2.1% failed (timeout), p50 50 ms, p99 5 s, 35% over 150 ms`.
+/// `60/s, 2.1% errors (timeout), p50 50 ms, p99 5 s, 35% over 150 ms`.
 fn totals(map: &ServiceMap, call: &MappedCall) -> String {
     let total = &call.total;
     if total.calls == 0 {
@@ -50,7 +50,7 @@ fn totals(map: &ServiceMap, call: &MappedCall) -> String {
     let mut parts = vec![rate(total, map.length_ns())];
     parts.extend(attempts(total).map(|attempts| format!("{attempts} attempts per call")));
     parts.push(match total.main_error {
-        Some(error) => format!("{} failed ({})", error_share(total), error_words(error)),
+        Some(error) => format!("{} errors ({})", error_share(total), error_words(error)),
         None => "no errors".into(),
     });
     parts.extend(total.p50_p99_ns.map(|percentiles| latency(percentiles, ", ")));

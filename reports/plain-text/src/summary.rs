@@ -162,6 +162,11 @@ pub fn finding(anomaly: &Anomaly) -> String {
     format!("{}: {headline}", violation(&anomaly.code))
 }
 
+/// Whether a text, such as a finding of the gate, quotes the headline of this anomaly.
+pub fn is_quoted_in(anomaly: &Anomaly, text: &str) -> bool {
+    text.contains(explanation::headline(anomaly))
+}
+
 /// The words that [`finding`] starts with: `Stale read`.
 pub fn kind(anomaly: &Anomaly) -> &str {
     explanation::kind(anomaly).unwrap_or_else(|| violation(&anomaly.code))

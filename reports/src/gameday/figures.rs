@@ -145,7 +145,7 @@ fn budget(run: &Run) -> Figure {
         return Figure::new("unknown", no_budget(run));
     }
     let traffic = Traffic::of(run);
-    let failed = format!("{} of {} failed", traffic.failed, traffic.requests);
+    let failed = format!("{} of {} unsuccessful", traffic.failed, traffic.requests);
     let Some(budget) = &run.picture.budget else {
         return Figure::new("unknown", format!("{failed}; {NO_ALERT}"));
     };

@@ -1,14 +1,18 @@
 //! A gate's decision as the rows of an index page.
 
+use wrack_history::Run;
 use wrack_history::gate::{Case, Class, Finding, Gate, Level};
 use wrack_history::sort::OrderBy;
+use wrack_plain_text::objective;
 
-use super::{heading, lines};
+use super::{heading, lines, slo_of};
 use crate::index::{Index, IndexDetail, IndexRow};
-use crate::text;
+use crate::{cause, summary, text};
 
 /// The index of a gate. A row links to the stored run of its most important finding, if there is one.
-pub fn of(gate: &Gate, has_baseline: bool) -> Index {
+///
+/// `stored_run` reads the run in a finding's folder, which has its cause.
+pub fn of(gate: &Gate, has_baseline: bool, stored_run: &dyn Fn(&str) -> Option<Run>) -> Index {
     Index {
         command: "gate",
         has_baseline,
@@ -17,14 +21,21 @@ pub fn of(gate: &Gate, has_baseline: bool) -> Index {
             .iter()
             .map(|finding| (finding.level, detail(None, finding)))
             .collect(),
-        rows: gate.cases.iter().map(|case| row(case, has_baseline)).collect(),
+        rows: gate.cases.iter().map(|case| row(case, has_baseline, stored_run)).collect(),
     }
 }
 
-fn row(case: &Case, has_baseline: bool) -> IndexRow {
+fn row(case: &Case, has_baseline: bool, stored_run: &dyn Fn(&str) -> Option<Run>) -> IndexRow {
     let mut findings = Vec::from_iter(&case.findings);
     findings.order_by(|finding| (finding.level.passes(), !is_new(finding)));
-    let details = Vec::from_iter(findings.into_iter().map(|finding| detail(Some(case), finding)));
+    let with_cause = |finding: &Finding| {
+        let run = finding.result.as_deref().and_then(stored_run);
+        IndexDetail {
+            cause: run.and_then(|run| cause_of(finding, &run)),
+            ..detail(Some(case), finding)
+        }
+    };
+    let details = Vec::from_iter(findings.into_iter().map(with_cause));
     IndexRow {
         scenario: case.scenario.clone(),
         variant: case.variant.clone(),
@@ -39,6 +50,19 @@ fn row(case: &Case, has_baseline: bool) -> IndexRow {
     }
 }
 
+/// Why the SLO of a finding was missed, or what caused the anomaly that it quotes. In the search of a system, the text of a
+/// finding already includes its cause.
+fn cause_of(finding: &Finding, run: &Run) -> Option<String> {
+    if let Some(name) = slo_of(finding) {
+        return objective::cause(run, run.slos.iter().position(|slo| slo.name == name)?);
+    }
+    let mut alike =
+        run.anomalies().filter(|anomaly| finding.name.starts_with(anomaly.code.as_str()));
+    let anomaly = alike.find(|anomaly| summary::is_quoted_in(anomaly, &finding.text))?;
+    let cause = &cause::of(run, anomaly)?.account.summary;
+    (!finding.text.contains(cause.as_str())).then(|| cause.clone())
+}
+
 /// Nondeterminism is always new, because it prevents a baseline from being written.
 fn is_new(finding: &Finding) -> bool {
     matches!(finding.class, Class::New | Class::Nondeterminism)
@@ -50,6 +74,7 @@ fn detail(case: Option<&Case>, finding: &Finding) -> IndexDetail {
     IndexDetail {
         heading: text::sentence(&heading(finding)),
         text,
+        cause: None,
         table: table.into_iter().map(String::from).collect(),
         command: finding.replay.clone(),
         report: finding.result.as_ref().map(|folder| format!("{folder}/report.html")),

@@ -150,7 +150,7 @@ fn measured(context: &RunContext<'_>, baseline: &Run, bins: &Bins) -> Vec<Row> {
     let mut rows = vec![
         numbers("Operations", Unit::Count, None, both(|run| run.counts.total())),
         numbers(
-            "Unsuccessful operations",
+            "Unsuccessful requests",
             Unit::PerMillion,
             Some(false),
             whole.map(|whole| share(whole.failed, whole.operations)),

@@ -60,7 +60,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     damage.retain(|extent| !extent::is_outage(extent));
     let tiles = [
         Some(correctness(run, &damage)),
-        impact::failed_requests(run),
+        impact::unsuccessful_requests(run),
         downtime(run).filter(|_| context.timed),
         impact::recovery(run)
             .filter(|_| longest_recovery(run).is_some_and(|recovery| recovery.was_needed()))

@@ -102,6 +102,53 @@ pub(crate) fn page(title: &str, kind: &str, groups: Vec<Group>) -> String {
     page.render().expect("a template renders into memory")
 }
 
+/// The styles of a kind of page, as a file beside it.
+///
+/// Jenkins serves artifacts with a policy that forbids scripts and inline styles, but allows stylesheets from the same server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stylesheet {
+    /// For the report of a run.
+    Run,
+    /// For the report of a sweep.
+    Sweep,
+    /// For an index.
+    Index,
+}
+
+impl Stylesheet {
+    /// The name of the file.
+    pub const fn file_name(self) -> &'static str {
+        match self {
+            Self::Run => "wrack-run.css",
+            Self::Sweep => "wrack-sweep.css",
+            Self::Index => "wrack-index.css",
+        }
+    }
+
+    /// The content of the file.
+    pub fn text(self) -> String {
+        let kind = match self {
+            Self::Run => "run",
+            Self::Sweep => "sweep",
+            Self::Index => "index",
+        };
+        format!(
+            "/* Wrack's styles, for servers that block the copy inside a page. */\n{}",
+            bundle(STYLES, kind)
+        )
+    }
+
+    /// Lets a page load the file where scripts are off. The page keeps its own styles, so it still works alone.
+    pub fn link(self, page: &str) -> String {
+        let link = format!(
+            "<noscript><link rel=\"stylesheet\" href=\"{}\"></noscript>\n<style>",
+            self.file_name()
+        );
+        // Both texts are in the head, where any text of a user is escaped or comes later.
+        page.replacen("; script-src ", " 'self'; script-src ", 1).replacen("<style>", &link, 1)
+    }
+}
+
 /// The assets that this kind of page uses, without indentation and comment lines.
 fn bundle(assets: &[Asset], kind: &str) -> String {
     let used = assets.iter().filter(|(kinds, _)| kinds.contains(&kind));

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use wrack_history::served::{Demand, Ending, Pacing, availability, due, longest_recovery};
-use wrack_history::{Run, Verdict};
+use wrack_history::{Outcome, Run, Verdict};
 use wrack_plain_text::{extent, objective, traffic};
 
 use super::context::RunContext;
@@ -34,7 +34,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let tiles = [
         objectives(context.run),
         Some(violations(context.run)),
-        failed_requests(context.run),
+        unsuccessful_requests(context.run),
         pace(context.run),
         silent(context),
         worst(context),
@@ -96,23 +96,47 @@ fn violations(run: &Run) -> Tile {
     }
 }
 
-/// What the objective `availability` lacks; `None` if no operation counts, or if it would measure the clients.
-pub(super) fn failed_requests(run: &Run) -> Option<Tile> {
+/// The requests that count against availability, in the words that the outcomes of operations have everywhere else. `None` if
+/// no operation counts, or if it would measure the clients.
+pub(super) fn unsuccessful_requests(run: &Run) -> Option<Tile> {
     if Demand::pacing_of(run) == Some(Pacing::TooFast) {
         return None;
     }
     let (served, all) = availability(due(run));
-    let failed = all - served;
-    let per_million = (failed * 1_000_000).checked_div(all)?;
+    let unserved = all - served;
+    let per_million = (unserved * 1_000_000).checked_div(all)?;
+    let ending_as = |outcome: Option<Outcome>| -> u64 {
+        let bad = due(run).filter(|one| one.is_counted && !one.is_served);
+        let alike = bad.filter(|one| one.operation.map(|operation| operation.outcome) == outcome);
+        alike.map(|one| one.count).sum()
+    };
+    let failed = ending_as(Some(Outcome::Fail));
+    let unknown = ending_as(Some(Outcome::Info));
+    let endings = [
+        (failed, "failed"),
+        (unknown, "with unknown outcome"),
+        (ending_as(Some(Outcome::Ok)), "ok but too late"),
+        (ending_as(None), "never sent"),
+    ];
+    let endings = endings.iter().filter(|(count, _)| *count > 0);
+    let endings =
+        Vec::from_iter(endings.map(|(count, word)| format!("{} {word}", text::count(*count))));
+    let mut words = format!("{} of {}", text::count(unserved), text::counted(all, "requests"));
+    if !endings.is_empty() {
+        words += &format!(" ({})", endings.join(", "));
+    }
+    let excused = (run.counts.fail + run.counts.info).saturating_sub(failed + unknown);
+    if excused > 0 {
+        words += &format!(
+            ", not counting {} that got a valid refusal or fell outside the load",
+            text::count(excused)
+        );
+    }
     Some(Tile {
-        name: "Failed requests",
+        name: "Unsuccessful requests",
         value: text::percent(per_million),
-        words: format!(
-            "{} of {} failed or timed out",
-            text::count(failed),
-            text::counted(all, "requests")
-        ),
-        status: if failed > 0 { "doubt" } else { "calm" },
+        words,
+        status: if unserved > 0 { "doubt" } else { "calm" },
     })
 }
 

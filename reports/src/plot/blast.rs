@@ -31,7 +31,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins, blast: &Blast) -> Option<C
     let scale = Scale::halves(1_000_000, Quantity::PerMillion);
     let mut graph = Graph::new("Blast radius over time", canvas.time_axis(), scale);
     graph.stack(vec![
-        ("fill-bad", series("not served in time", |bin| (bin.failed, bin.operations))),
+        ("fill-bad", series("unsuccessful", |bin| (bin.failed, bin.operations))),
         ("fill-doubt", series("slow", |bin| (bin.slow, bin.operations))),
     ]);
     graph.line(0, series("clients affected", |bin| (bin.clients, bin.clients_all)));
@@ -54,7 +54,7 @@ fn caption(bins: &Bins, blast: &Blast) -> String {
         None => "There were too few requests to tell which were slow.".into(),
     };
     format!(
-        "The areas show the percentage of requests that were slow or not served in time, in intervals of {}. \
+        "The areas show the percentage of requests that were slow or unsuccessful, in intervals of {}. \
          The lines show the percentage of clients and keys that had such requests. {slow}",
         tick_label(bins.width_ns)
     )
@@ -72,5 +72,5 @@ fn table(bins: &Bins, blast: &Blast) -> Table {
             format!("{keys} of {keys_all}"),
         ]
     });
-    Table::new(vec!["from", "requests", "failed", "slow", "clients", "keys"], rows, 200)
+    Table::new(vec!["from", "requests", "unsuccessful", "slow", "clients", "keys"], rows, 200)
 }

@@ -1,6 +1,8 @@
 //! The lanes of "The whole run": phases, faults, violations and alerts.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use wrack_history::Run;
 use wrack_history::extent::Extent;
@@ -86,17 +88,23 @@ fn phases(canvas: &Canvas<'_>) -> Vec<Segment> {
     canvas.axis.phases().into_iter().map(segment).collect()
 }
 
-/// Puts each fault into the first lane in which it overlaps no other, or else into the last.
+/// Puts each fault into the first lane in which it overlaps no other fault or label, or else into the last. Long faults choose
+/// first, so the faults that end up without a label are short.
 fn faults(canvas: &Canvas<'_>) -> [Vec<Segment>; FAULT_LANES_MAX] {
-    let label_ns = canvas.axis.end_ns / 25;
+    // A label such as `F12` takes this much of a wide chart.
+    let label_ns = canvas.axis.end_ns / 23;
     let mut lanes = [const { Vec::new() }; FAULT_LANES_MAX];
-    let mut free_from_ns = [0; FAULT_LANES_MAX];
+    let mut taken = [const { Vec::<Range<u64>>::new() }; FAULT_LANES_MAX];
     let mut bands = Vec::from_iter(canvas.bands);
-    bands.order_by(|band| band.from_ns);
+    bands.order_by(|band| (Reverse(band.to_ns - band.from_ns), band.from_ns));
     for band in bands {
-        let free = free_from_ns.iter().position(|ns| *ns <= band.from_ns);
+        let holds_label = band.to_ns - band.from_ns >= label_ns;
+        let needed =
+            band.from_ns..band.to_ns.saturating_add(if holds_label { 0 } else { label_ns });
+        let is_apart = |other: &Range<u64>| other.end <= needed.start || needed.end <= other.start;
+        let free = taken.iter().position(|spans| spans.iter().all(is_apart));
         let index = free.unwrap_or(FAULT_LANES_MAX - 1);
-        free_from_ns[index] = band.to_ns.max(band.from_ns.saturating_add(label_ns));
+        taken[index].push(needed);
         lanes[index].push(Segment {
             from: band.from_ns,
             to: band.to_ns,
@@ -104,6 +112,9 @@ fn faults(canvas: &Canvas<'_>) -> [Vec<Segment>; FAULT_LANES_MAX] {
             labels: vec![band.name(), band.label.clone()],
             tooltip: band.words.clone(),
         });
+    }
+    for lane in &mut lanes {
+        lane.order_by(|segment| segment.from);
     }
     lanes
 }

@@ -1,6 +1,6 @@
 // Draws a timeline: the minimap, the ruler, and the lanes.
 
-const LANES_MAX = 48, LANES_HEIGHT = 372, FAULT_ROWS_MAX = 4, BAR = 15, LETTER = 6.5;
+const LANES_MAX = 48, LANES_HEIGHT = 372, FAULT_ROWS_MAX = 5, BAR = 15, LETTER = 6.5;
 // Rows for the operations that one client has open at once.
 const OPERATION_ROWS_MAX = 4, ROW = BAR + 2;
 // The outline of an event without a length, from its centre.
@@ -17,12 +17,17 @@ const LAYERS = ['state', 'fault', 'stall', 'message', 'operation', 'log', 'fact'
 // The event that an element shows.
 const eventOf = new WeakMap();
 
+// `F12` for the fault `F12 crash`.
+const numberOf = fault => fault.label.split(' ')[0];
+
 // One drawing of the events that a timeline shows.
 class Lanes {
   lanes = new Map();
   height = 0;
   omitted = 0;
   labelled = [];
+  // The bars of faults and states, across whose edges no label is printed.
+  bars = [];
   rowOfOperation = new Map();
   // Operations that overlap in their row, where a label would not tell whose it is.
   covered = new Set();
@@ -45,9 +50,11 @@ class Lanes {
     const { shown } = this.timeline, ends = [];
     this.rowOfFault = new Map();
     for (const fault of shown.filter(event => event.kind === 'fault')) {
-      const free = ends.findIndex(end => end < fault.ns);
+      const { x, width } = this.scale.extent(fault.ns, fault.end, 2), needed = numberOf(fault).length * LETTER + 8;
+      const free = ends.findIndex(end => end < x);
       const row = free >= 0 ? free : Math.min(ends.length, FAULT_ROWS_MAX - 1);
-      ends[row] = Math.max(ends[row] ?? 0, fault.end);
+      // A short bar needs room for its number after it.
+      ends[row] = Math.max(ends[row] ?? 0, x + width + (width < needed ? needed + LETTER : 0));
       this.rowOfFault.set(fault, `faults ${row}`);
     }
     ends.forEach((_, row) => this.addLane(`faults ${row}`, row ? '' : 'faults', 20));
@@ -106,7 +113,11 @@ class Lanes {
     const { left, right } = this.scale, { height } = this;
     const layers = new Map(LAYERS.map(kind => [kind, svg('g', { class: kind })]));
     const top = svg('g', { class: 'operation' });
-    for (const event of this.distinct()) {
+    const events = this.distinct();
+    for (const event of events.filter(event => event.kind === 'fault' || event.kind === 'state')) {
+      this.bars.push({ event, ...this.barOf(event) });
+    }
+    for (const event of events) {
       const isOnTop = event.kind === 'operation' && this.timeline.involved.has(event);
       (isOnTop ? top : layers.get(event.kind)).prepend(this.element(event));
     }
@@ -171,16 +182,25 @@ class Lanes {
     return svg('path', { d: `M${x} ${y}${SHAPES[event.kind]}` });
   }
 
+  barOf(event) {
+    const lane = this.lane(event);
+    return { ...this.scale.extent(event.ns, event.end, 2), y: event.kind === 'state' ? lane.top + 10 : lane.y };
+  }
+
   bar(event) {
-    const lane = this.lane(event), extent = this.scale.extent(event.ns, event.end, 2);
-    const y = event.kind === 'state' ? lane.top + 10 : lane.y, height = event.kind === 'stall' ? 6 : BAR;
-    const text = event.kind === 'fault' ? `${event.label}: ${event.text}` : event.label;
+    const { x, width, y } = this.barOf(event), height = event.kind === 'stall' ? 6 : BAR;
     const isInvolved = event.isMarked || this.timeline.involved.has(event);
-    const room = this.covered.has(event) && !isInvolved ? 0 : Math.floor((extent.width - 8) / LETTER);
-    if (isInvolved && room < text.length) this.labelBeside(clip(text, 44), { ...extent, y }, 'involved');
-    else if (room >= Math.min(text.length, 7)) this.label(clip(text, room), { x: extent.x + 4, y }, `on-${isInvolved ? 'involved' : event.style}`);
-    else if (event.kind === 'fault') this.labelBeside(event.label, { ...extent, y }, '');
-    return svg('rect', { ...extent, y: y - height / 2, height, rx: 2 });
+    const room = this.covered.has(event) && !isInvolved ? 0 : Math.floor((width - 8) / LETTER);
+    const inside = text => this.label(text, { x: x + 4, y }, `on-${isInvolved ? 'involved' : event.style}`, event);
+    if (event.kind === 'fault') {
+      // A label in front of a bar would seem to belong to the bar before it.
+      const after = text => this.label(text, { x: x + width + 4, y }, isInvolved ? 'beside involved' : 'beside', event);
+      const names = [event.label, numberOf(event)];
+      const whole = room > event.label.length + 8 ? [clip(`${event.label}: ${event.text}`, room)] : [];
+      if (![...whole, ...names].some(text => text.length <= room && inside(text))) names.some(after);
+    } else if (isInvolved && room < event.label.length) this.labelBeside(clip(event.label, 44), { x, width, y }, 'involved');
+    else if (room >= Math.min(event.label.length, 7)) inside(clip(event.label, room));
+    return svg('rect', { x, width, y: y - height / 2, height, rx: 2 });
   }
 
   // A message that did not arrive ends halfway.
@@ -204,11 +224,15 @@ class Lanes {
     places.some(x => this.label(text, { x, y }, `beside ${style}`));
   }
 
-  // Adds a label if there is space for it, and tells whether there was.
-  label(text, { x, y }, style) {
+  // Adds a label if there is space for it, and tells whether there was. `owner` is the event whose bar it may touch.
+  label(text, { x, y }, style, owner) {
     const end = x + text.length * LETTER;
     const overlaps = other => other.x < end + LETTER && x < other.end + LETTER && Math.abs(other.y - y) < 12;
+    const touches = bar => bar.event !== owner && bar.x < end + 2 && x - 2 < bar.x + bar.width && Math.abs(bar.y - y) < BAR - 2;
+    // The bar of a pause lies on the bar of a role, and so does its label.
+    const isBeneath = bar => owner?.kind === 'state' && bar.x <= x && end <= bar.x + bar.width;
     if (!text || x < this.scale.left || end > this.scale.right || this.labelled.some(overlaps)) return false;
+    if (this.bars.some(bar => touches(bar) && !isBeneath(bar))) return false;
     this.labelled.push({ x, end, y });
     this.texts.append(svg('text', { class: style, x, y }, text));
     return true;

@@ -294,7 +294,7 @@ impl<'a> Traffic<'a> {
             name: NAME.into(),
             objective: format!("at most 100% spent (objective {objective})"),
             observed: format!(
-                "{of_run} ({failed} of {total} failed; {of_period} of the budget of {days} days){advice}"
+                "{of_run} ({failed} of {total} unsuccessful; {of_period} of the budget of {days} days){advice}"
             ),
             met: enough.then_some(spent <= 1_000_000),
             limit: Some(1_000_000),
@@ -490,7 +490,7 @@ mod tests {
         assert_eq!(slo.met, Some(true));
         assert_eq!(
             slo.observed,
-            "100% (1 of 1000 failed; less than 0.01% of the budget of 30 days)"
+            "100% (1 of 1000 unsuccessful; less than 0.01% of the budget of 30 days)"
         );
     }
 
@@ -499,7 +499,10 @@ mod tests {
     fn a_large_share_is_also_given_of_the_period() {
         let strict = Alerting { objective_per_million: 999_990, ..ALERTING };
         let slo = Traffic::from_run(&run(26, |ns| ns < 13 * SECOND), &strict).budget();
-        assert_eq!(slo.observed, "5000000% (1300 of 2600 failed; 50.2% of the budget of 30 days)");
+        assert_eq!(
+            slo.observed,
+            "5000000% (1300 of 2600 unsuccessful; 50.2% of the budget of 30 days)"
+        );
     }
 
     #[test]

@@ -53,7 +53,7 @@ pub(super) fn observe(run: &Run, objective: &Objective) -> Observed {
     Observed::Ratio {
         per_million: spending.per_million(),
         beside: format!(
-            "{failed} of {} requests failed; availability target {target}",
+            "{failed} of {} requests were unsuccessful; availability target {target}",
             spending.requests
         ),
         events: Some(spending.requests),

@@ -2,9 +2,11 @@
 
 use std::path::Path;
 
+use wrack_reports::Stylesheet;
+
 use crate::exit::{Exit, Failure};
 use crate::memory;
-use crate::output::{self, Kind};
+use crate::output;
 use crate::results;
 use crate::sweeps::{self, Stored};
 
@@ -41,5 +43,5 @@ fn write_result(folder: &Path, baseline: Option<&Path>, path: &Path) -> Result<(
         Some(baseline) => wrack_reports::html_against(&run, &baseline),
         None => wrack_reports::html(&run),
     };
-    output::write(path, Kind::Page, html)
+    output::write_report(path, results::folder_at(folder), &html, Stylesheet::Run)
 }

@@ -7,9 +7,9 @@ use std::path::{Component, Path, PathBuf};
 
 use wrack_history::Run;
 use wrack_history::gate::Gate;
-use wrack_reports::{GateLocations, IndexDetail};
+use wrack_reports::{GateLocations, IndexDetail, Stylesheet};
 
-use super::{Kind, file, index, lock_folder, preflight};
+use super::{Kind, file, index, lock_folder, preflight, remove_page, write_page};
 use crate::exit::Failure;
 use crate::{cli, results, sweeps};
 
@@ -58,7 +58,7 @@ impl<'a> GateFolder<'a> {
             earlier_results = results_of(&earlier, out);
             remove_samples(&earlier, out)?;
         }
-        file::remove(&index::path_in(out), Kind::Page)?;
+        remove_page(&index::path_in(out), Stylesheet::Index)?;
         for (name, kind, _) in REPORTS {
             file::remove(&out.join(name), kind)?;
         }
@@ -105,7 +105,9 @@ impl<'a> GateFolder<'a> {
         for (name, kind, report) in REPORTS {
             file::write(&out.join(name), kind, report(gate, locations))?;
         }
-        let mut index = wrack_reports::gate_index(gate, self.options.baseline.is_some());
+        let stored_run = |folder: &str| results::read(&out.join(folder)).ok();
+        let mut index =
+            wrack_reports::gate_index(gate, self.options.baseline.is_some(), &stored_run);
         for row in &mut index.rows {
             let path = sample_path(&row.scenario, &row.variant);
             let Some(sample) = self.samples.get(&path) else { continue };
@@ -116,7 +118,7 @@ impl<'a> GateFolder<'a> {
                     .seek(SeekFrom::Start(sample.offset))
                     .and_then(|_| self.spool().read_exact(&mut html))
                     .map_err(|error| self.failed(error))?;
-                file::write(&out.join(&path), Kind::Page, html)?;
+                write_page(&out.join(&path), &String::from_utf8_lossy(&html), Stylesheet::Run)?;
                 row.report = Some(path);
                 if !row.level.passes() {
                     let text =
@@ -170,7 +172,7 @@ fn results_of(earlier: &Gate, out: &Path) -> Vec<PathBuf> {
 fn remove_samples(earlier: &Gate, out: &Path) -> Result<(), Failure> {
     for case in &earlier.cases {
         let Some(path) = below(out, &sample_path(&case.scenario, &case.variant)) else { continue };
-        file::remove(&path, Kind::Page)?;
+        remove_page(&path, Stylesheet::Run)?;
     }
     Ok(())
 }

@@ -7,10 +7,10 @@ use wrack_history::gameday::Standing;
 use wrack_history::gate::Level;
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::text;
-use wrack_reports::{Index, IndexDetail, IndexRow};
+use wrack_reports::{Index, IndexDetail, IndexRow, Stylesheet};
 use wrack_runs::group::GroupSummary;
 
-use super::{Kind, browser, file};
+use super::{Kind, browser, file, remove_page, write_page};
 use crate::cli;
 use crate::exit::Failure;
 use crate::results::{RunSummary, Summary, not_listed};
@@ -25,7 +25,7 @@ pub(super) fn path_in(out: &Path) -> PathBuf {
 }
 
 pub(super) fn write(out: &Path, index: &Index) -> Result<(), Failure> {
-    file::write(&path_in(out), Kind::Page, wrack_reports::index_html(index))
+    write_page(&path_in(out), &wrack_reports::index_html(index), Stylesheet::Index)
 }
 
 /// Names the index on standard error, because standard output may be JSON.
@@ -42,7 +42,7 @@ pub fn remove_if_linked(out: &Path, report: &Path) -> Result<(), Failure> {
     let path = path_in(out);
     let is_linked = |html: String| wrack_reports::index_links_to(&html, &report.to_string_lossy());
     if path.is_file() && fs::read_to_string(&path).is_ok_and(is_linked) {
-        return file::remove(&path, Kind::Page);
+        return remove_page(&path, Stylesheet::Index);
     }
     Ok(())
 }

@@ -15,6 +15,8 @@ const HEAD_BYTES: u64 = 16 * 1024;
 pub enum Kind {
     /// Any of Wrack's HTML pages.
     Page,
+    /// The styles of the pages in a folder.
+    Stylesheet,
     Result,
     History,
     Picture,
@@ -71,6 +73,7 @@ impl Kind {
                     && has("default-src'none';style-src'sha256-")
                     && has("--ink:")
             }
+            Self::Stylesheet => starts("/*Wrack'sstyles,"),
             Self::Result => has_keys(&["wrack_version", "scenario", "scenario_hash"]),
             Self::History => starts(r#"{"format":"wrack-history""#),
             Self::Picture => starts(r#"{"series":["#),
@@ -122,6 +125,7 @@ impl Kind {
     pub(super) fn noun(self) -> &'static str {
         match self {
             Self::Page => "a Wrack report",
+            Self::Stylesheet => "a Wrack stylesheet",
             Self::Result | Self::History | Self::Picture | Self::Log => "part of a Wrack result",
             Self::Summary => "a Wrack summary",
             Self::SweepPlan

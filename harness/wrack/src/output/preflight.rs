@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use wrack_reports::Stylesheet;
+
 use super::Kind;
 use super::file::{verify, verify_folder, verify_replaceable};
 use crate::cli::{Command, Gameday, Maelstrom};
@@ -65,7 +67,8 @@ fn folder(out: &Path, files: &[(&str, Kind)]) -> Result<(), Failure> {
 }
 
 fn sweep(out: &Path) -> Result<(), Failure> {
-    folder(out, &[SUMMARY, REPORT, ("figures.csv", Kind::Figures)])?;
+    let stylesheet = (Stylesheet::Sweep.file_name(), Kind::Stylesheet);
+    folder(out, &[SUMMARY, REPORT, stylesheet, ("figures.csv", Kind::Figures)])?;
     if out.join(sweeps::PLAN).exists() {
         return Ok(());
     }

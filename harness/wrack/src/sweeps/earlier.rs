@@ -3,16 +3,19 @@
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use wrack_reports::Stylesheet;
+
 use super::{PLAN, Plan, RUNS, read_plan};
 use crate::exit::Failure;
 use crate::output::{self, Kind};
 use crate::results;
 
 /// The files of a sweep. The plan is removed last, so that an interrupted removal can be repeated.
-const FILES: [(&str, Kind); 7] = [
+const FILES: [(&str, Kind); 8] = [
     (RUNS, Kind::SweepRuns),
     ("summary.json", Kind::Summary),
     ("report.html", Kind::Page),
+    (Stylesheet::Sweep.file_name(), Kind::Stylesheet),
     ("figures.csv", Kind::Figures),
     ("findings.jsonl", Kind::SweepFindings),
     ("coverage.lcov", Kind::Coverage),

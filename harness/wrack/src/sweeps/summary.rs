@@ -8,7 +8,7 @@ use wrack_history::SmolStr;
 use wrack_history::comparison::Comparison;
 use wrack_history::gameday::Standing;
 use wrack_plain_text::document::{Document, Line};
-use wrack_reports::{Sweep, SweepGroup, SweepObjective};
+use wrack_reports::{Stylesheet, Sweep, SweepGroup, SweepObjective};
 use wrack_runner::swarm::kind_of;
 use wrack_runs::group::objective::ObjectiveSummary;
 use wrack_runs::tally::{self, GroupReport, Report, Tally};
@@ -33,7 +33,7 @@ pub fn finish(
     output::write_json(&folder.join("summary.json"), Kind::Summary, &report)?;
     let sweep = report_data(folder, plan, &report);
     let (page, table) = (folder.join("report.html"), folder.join("figures.csv"));
-    write_page(&page, &sweep)?;
+    output::write_page(&page, &wrack_reports::sweep_html(&sweep), Stylesheet::Sweep)?;
     output::write(&table, Kind::Figures, wrack_reports::sweep_csv(&sweep))?;
     if view.format == Format::Json {
         print(serde_json::to_string_pretty(&report).expect("a report is plain data") + "\n")?;
@@ -71,7 +71,7 @@ pub fn write_report(
         is_beside_results: path.parent() == Some(folder),
         ..report_data(folder, plan, &report(plan, tallies, functions))
     };
-    write_page(path, &sweep)?;
+    output::write_report(path, folder, &wrack_reports::sweep_html(&sweep), Stylesheet::Sweep)?;
     match sweep.comparison.clone() {
         Some(comparison) => show(compared(sweep, &comparison, folder)),
         None => show(wrack_reports::sweep_findings(&sweep, folder)),
@@ -95,10 +95,6 @@ fn compared(mut sweep: Sweep, comparison: &Comparison, folder: &Path) -> Documen
         document.append(findings);
     }
     document
-}
-
-fn write_page(path: &Path, sweep: &Sweep) -> Result<(), Failure> {
-    output::write(path, Kind::Page, wrack_reports::sweep_html(sweep))
 }
 
 fn report_data(folder: &Path, plan: &Plan, report: &Report) -> Sweep {

@@ -225,7 +225,7 @@ impl PlayedStep {
                 }),
             ),
             (
-                "Failed requests".into(),
+                "Unsuccessful requests".into(),
                 of_scores(&|score| {
                     format!("{} of {}", text::count(score.failed), text::count(score.requests))
                 }),

@@ -163,7 +163,7 @@ impl Score {
     /// What changed from an earlier score to this one, and the clear differences in words.
     pub fn since(&self, before: &Self) -> (Impact, Vec<String>) {
         let costs = [
-            ("failed requests", before.failed, self.failed),
+            ("unsuccessful requests", before.failed, self.failed),
             ("complaints", before.complaints, self.complaints),
             ("seconds with symptoms", before.symptoms_ns / SECOND, self.symptoms_ns / SECOND),
         ];

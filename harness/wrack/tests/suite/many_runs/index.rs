@@ -3,7 +3,7 @@
 use tempfile::TempDir;
 
 use super::outputs::{go, project, read};
-use crate::program::{Ran, TWO_SERVICES, wrack, write};
+use crate::program::{Ran, TWO_SERVICES, wrack, write, write_scenario};
 
 /// A scenario that loses updates, and expects not to.
 fn failing() -> String {
@@ -51,6 +51,54 @@ fn a_gate_lists_new_failures_then_known_ones_then_the_rest() {
     go(&folder, "gate absent.toml").exits(74);
     for stale in ["index.html", "samples/known/reference.html"] {
         assert!(!folder.path().join("wrack-gate").join(stale).exists(), "{stale}");
+    }
+}
+
+#[test]
+fn a_gate_shows_the_same_causes_as_the_reports_that_it_links_to() {
+    let folder = project();
+    write(&folder, "lost.toml", failing());
+    let outage = "design.name = 'single-writer'
+        workload = { name = 'register', rate = '20/s' }
+        phases = { faults = '6s', quiet = '4s' }
+        fault = [{ kind = 'crash', target = { role = 'owner' }, at = '2s' }]
+        slo = [{ metric = 'latency', at_most = '1h' }, { metric = 'availability', at_least = '99%' }]";
+    write_scenario(&folder, "down.toml", outage);
+    go(&folder, "sweep lost.toml down.toml --variant all --seeds 0..1 --out swept").exits(1);
+    for input in ["lost.toml down.toml --seeds 0..1", "swept"] {
+        go(&folder, &format!("gate {input}")).exits(1);
+        let index = read(&folder, "wrack-gate/index.html");
+        for group in ["lost/blind_rmw", "down/reference"] {
+            let report = read(&folder, &format!("wrack-gate/{group}/0/report.html"));
+            let (_, rest) = report.split_once("<p class=\"cause\">").unwrap();
+            let (cause, _) = rest.split_once("</p>").unwrap();
+            assert!(index.contains(&format!("<b>Cause:</b> {cause}")), "{input}: {cause}");
+        }
+    }
+}
+
+#[test]
+fn a_page_in_an_output_folder_has_a_stylesheet_and_any_other_page_is_one_file() {
+    const LINK: &str = "<link rel=\"stylesheet\" href=\"";
+    let folder = project();
+    write(&folder, "lost.toml", failing());
+    go(&folder, "gate lost.toml --seeds 0..1").exits(1);
+    go(&folder, "sweep two.toml --seeds 0..1").exits(0);
+    for page in [
+        "wrack-gate/index.html",
+        "wrack-gate/lost/blind_rmw/0/report.html",
+        "wrack-gate/samples/lost/reference.html",
+        "wrack-sweep/report.html",
+    ] {
+        let html = read(&folder, page);
+        let name = html.split_once(LINK).unwrap().1.split('"').next().unwrap();
+        let file = std::fs::read_to_string(folder.path().join(page).with_file_name(name)).unwrap();
+        let (_comment, styles) = file.split_once('\n').unwrap();
+        assert!(html.contains(&format!("<style>{styles}</style>")), "{page}");
+    }
+    for result in ["wrack-gate/lost/blind_rmw/0", "wrack-sweep"] {
+        go(&folder, &format!("report {result} --out alone.html")).exits(0);
+        assert!(!read(&folder, "alone.html").contains(LINK), "{result}");
     }
 }
 

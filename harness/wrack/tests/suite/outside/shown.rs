@@ -39,7 +39,7 @@ fn terminal_report_and_exports_have_the_same_figures() {
     assert_eq!(behind(&out, "observed recovery "), recovery);
     assert!((behind(&out, "(objective 90%): ") - (100.0 - share) * 10.0).abs() <= 1.5, "{out}");
     let page = std::fs::read_to_string(folder.path().join(RESULT).join("report.html")).unwrap();
-    assert!((behind(&page, "Failed requests</dt><dd><b>") + share - 100.0).abs() < 0.11);
+    assert!((behind(&page, "Unsuccessful requests</dt><dd><b>") + share - 100.0).abs() < 0.11);
     let told = out.lines().find_map(|line| line.strip_prefix("  recovery      ")).unwrap();
     assert!(told.contains("after the fault ended at 8.000 s") && page.contains(told), "{told}");
     let exported = run_in(&folder, &["export", "openmetrics", RESULT]);

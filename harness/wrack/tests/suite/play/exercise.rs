@@ -115,7 +115,7 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
     // No request is open at the moment of the repair.
     assert!(part(&seek(&mut day, 35_000), "history").contains("found a defect and fixed it"));
     let failed = Vec::from_iter(
-        row(&mut day, "Failed requests")
+        row(&mut day, "Unsuccessful requests")
             .iter()
             .map(|cell| cell.split(' ').next().unwrap().parse::<u64>().unwrap()),
     );
