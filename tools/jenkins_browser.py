@@ -1,7 +1,7 @@
-"""Serves reports on loopback with Jenkins's default content security policy, and checks them in a real Chromium.
+"""Serves reports on loopback with Jenkins's default content security policy, to a real Chromium.
 
-Under that policy, each page must look exactly as it does from a file without scripts. A page that has lost its
-stylesheet must still show its verdict on the first screen.
+Under that policy, each page must look exactly as it does from a file without scripts. A page that
+has lost its stylesheet must still show its verdict on the first screen.
 
 usage: jenkins_browser.py CHROMIUM ARTIFACTS FOLDER PAGE...    (pages are relative to the folder)
 """
@@ -15,8 +15,10 @@ import threading
 from browser import DESK, Browser, check, failures, started
 
 POLICY = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; style-src 'self';"
-PARTS = ".verdict, .mark svg, .cause, .index-cause, .diagram *, .cluster-map *, .graph, .graph svg, .graph path, .graph text"
-LOOK = "[e.getBoundingClientRect().toJSON(), ...['color', 'fill', 'stroke'].map(name => getComputedStyle(e)[name])]"
+PARTS = """.verdict, .mark svg, .cause, .index-cause, .diagram *, .cluster-map *, .graph,
+.graph :is(svg, path, text)"""
+LOOK = """[e.getBoundingClientRect().toJSON(),
+...['color', 'fill', 'stroke'].map(name => getComputedStyle(e)[name])]"""
 
 
 class Jenkins(http.server.SimpleHTTPRequestHandler):

@@ -1,7 +1,7 @@
 """Checks a law in a real Chromium: the labels of charts and timelines can be read.
 
-No two visible labels overlap, none is clipped, and none overprints the bar of another fault or state. Each report is measured at
-three widths, and its timeline at several zoom levels.
+No two visible labels overlap, none is clipped, and none overprints the bar of another fault or
+state. Each report is measured at three widths, and its timeline at several zoom levels.
 
 usage: labels_browser.py CHROMIUM PAGE...
 """
@@ -22,20 +22,26 @@ UNREADABLE = """selector => [...document.querySelectorAll(selector)].flatMap(roo
     .map(element => ({ element, ...element.getBoundingClientRect().toJSON() }))
     .filter(box => box.width);
   // The box of a text includes space above and below its letters.
-  const labels = boxes('svg text').map(box => ({ ...box, top: box.top + 2, bottom: box.bottom - 2 }));
+  const labels = boxes('svg text')
+    .map(box => ({ ...box, top: box.top + 2, bottom: box.bottom - 2 }));
   const bars = boxes('.states rect, .lanes :is(.fault, .state) rect');
-  const meet = (one, other) => Math.min(one.right, other.right) - Math.max(one.left, other.left) > SLACK
+  const meet = (one, other) =>
+    Math.min(one.right, other.right) - Math.max(one.left, other.left) > SLACK
     && Math.min(one.bottom, other.bottom) - Math.max(one.top, other.top) > SLACK;
-  const isWithin = (inner, outer) => inner.left > outer.left - SLACK && inner.right < outer.right + SLACK;
-  const mayBeInside = label => !label.element.classList.contains('beside');
+  const isWithin = (inner, outer) =>
+    inner.left > outer.left - SLACK && inner.right < outer.right + SLACK;
+  const overprints = (label, bar) =>
+    meet(label, bar) && (!isWithin(label, bar) || label.element.classList.contains('beside'));
   const frame = ({ element }) => {
     const drawing = element.closest('svg:not(svg svg)');
-    return (getComputedStyle(drawing).overflow === 'visible' ? root : drawing).getBoundingClientRect();
+    const clips = getComputedStyle(drawing).overflow !== 'visible';
+    return (clips ? drawing : root).getBoundingClientRect();
   };
   return labels.flatMap((label, index) => [
-    ...labels.slice(0, index).filter(other => meet(label, other)).map(other => `overlaps "${other.element.textContent}"`),
+    ...labels.slice(0, index).filter(other => meet(label, other))
+      .map(other => `overlaps "${other.element.textContent}"`),
     ...isWithin(label, frame(label)) ? [] : ['is clipped'],
-    ...bars.some(bar => meet(label, bar) && !(isWithin(label, bar) && mayBeInside(label))) ? ['overprints a bar'] : [],
+    ...bars.some(bar => overprints(label, bar)) ? ['overprints a bar'] : [],
   ].map(problem => `"${label.element.textContent}" ${problem}`));
 })"""
 

@@ -110,7 +110,7 @@ fn shed_requests_spare_replicas_and_the_leaders_of_two_stores_are_shown_as_they_
         action = [{ kind = 'shed-load', share = '50%', at = '1s', for = '2s' }]";
     write(&folder, "a.toml", text);
     run_in(&folder, &["run", "a.toml", "--out", "out", "-v"])
-        .prints("failed (shed by the operator)")
+        .prints("errors (shed by the operator)")
         .prints("the busiest of the 2 nodes of api");
     let report =
         std::fs::read_to_string(folder.path().join("out/a/reference/0/report.html")).unwrap();

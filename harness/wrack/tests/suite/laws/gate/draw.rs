@@ -119,8 +119,8 @@ pub fn architecture_before_and_after(number: u64) -> [String; 2] {
     before += "[phases]\nfaults = '5s'\nquiet = '3s'\n[network]\npeer_latency = '100us..300us'\n";
     before += choices.one_of(&["", SLO]);
     let kind = choices.one_of(&["crash", "pause", "partition"]);
-    let fault = outage(kind, &choices.one_of(&nodes), 800 * MILLISECOND);
-    before += choices.one_of(&["", &fault, &fault]);
+    // Without a fault in the file, a sweep would inject random faults, and so measure other runs than the gate.
+    before += &outage(kind, &choices.one_of(&nodes), 800 * MILLISECOND);
     let factor = choices.one_of(&[3, 4, 10]);
     let mut changes = vec![
         ("for = '800ms'", "for = '2400ms'".to_owned()),
