@@ -12,7 +12,7 @@ use wrack_scenario::Scenario;
 use wrack_sim::TraceLevel;
 
 use crate::laws::cases;
-use crate::manual::scenarios;
+use crate::manual::read_scenarios;
 
 /// The guarantees whose conflicts can span several keys.
 const ACROSS_KEYS: [&str; 3] = ["CAUS", "MW", "WFR"];
@@ -136,7 +136,7 @@ fn check(case: Case<'_>, run: &Run, anomaly: &Anomaly) -> Result<(), String> {
     laws().map_err(|why: String| format!("{why}: {conflict:?}"))
 }
 
-/// Checks all anomalies of each variant that expects one, and returns their codes.
+/// Checks all anomalies of each variant that is broken or expects one, and returns their codes.
 fn check_all(
     catalogue: &Catalogue,
     scenarios: &[Scenario],
@@ -144,7 +144,12 @@ fn check_all(
 ) -> BTreeSet<SmolStr> {
     let mut runs = Vec::new();
     for scenario in scenarios {
-        for variant in scenario.variants.iter().filter(|variant| variant.anomaly.is_some()) {
+        let known = catalogue.of(scenario).info.variants;
+        let is_broken =
+            |name: &str| known.iter().any(|variant| variant.name == name && variant.broken);
+        for variant in
+            scenario.variants.iter().filter(|one| one.anomaly.is_some() || is_broken(&one.variant))
+        {
             runs.extend(scenario.seeds(seeds.clone()).map(|seed| (scenario, variant, seed)));
         }
     }
@@ -169,7 +174,8 @@ fn check_all(
 #[test]
 fn tier_ci_each_anomaly_of_a_scenario_has_a_conflict_that_agrees_with_its_run() {
     let catalogue = Catalogue::builtin();
-    let codes = check_all(&catalogue, &scenarios(&catalogue.names()), cases(0..1));
+    let scenarios = Vec::from_iter(read_scenarios(&catalogue.names()).into_iter().flatten());
+    let codes = check_all(&catalogue, &scenarios, cases(0..1));
     assert!(codes.len() >= 25, "{codes:?}");
 }
 

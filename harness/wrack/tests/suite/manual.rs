@@ -124,6 +124,11 @@ fn design(info: &DesignInfo, scenarios: &[Scenario]) -> String {
 }
 
 pub fn scenarios(names: &Catalogue) -> Vec<Scenario> {
+    read_scenarios(names).into_iter().map(Result::unwrap).collect()
+}
+
+/// Like [`scenarios`]. A build without some designs cannot read their scenarios.
+pub fn read_scenarios(names: &Catalogue) -> Vec<Result<Scenario, wrack_scenario::Diagnostics>> {
     let all = files(&root().join("scenarios"), "toml");
     let read = |path: &PathBuf| {
         let name = path.strip_prefix(root()).unwrap().to_str().unwrap();
@@ -131,7 +136,7 @@ pub fn scenarios(names: &Catalogue) -> Vec<Scenario> {
         let complete = wrack_scenario::bring_in_files(name, &text, |file, _| {
             fs::read_to_string(path.with_file_name(file)).map_err(|error| error.to_string())
         });
-        wrack_scenario::read(name, &complete.unwrap().text, names).unwrap()
+        wrack_scenario::read(name, &complete.unwrap().text, names)
     };
     all.iter().filter(|path| !path.parent().unwrap().ends_with("gamedays")).map(read).collect()
 }

@@ -231,17 +231,16 @@ fn missed<'a>(
         });
         return is_behind.then_some(newer);
     }
-    let found = ahead.result.as_list()?;
-    let own = read.result.as_list().unwrap_or_default();
-    let is_removed = |element: &Value| {
-        operations.iter().any(|remove| is_removal(remove) && remove.argument == *element)
-    };
+    let mut lacking = FxHashSet::from_iter(ahead.result.as_list()?);
+    let removed =
+        operations.iter().filter(|remove| is_removal(remove)).map(|remove| &remove.argument);
+    for element in read.result.as_list().unwrap_or_default().iter().chain(removed) {
+        lacking.remove(element);
+    }
     operations.iter().copied().find(|add| {
         matches!(add.function.as_str(), "add" | "append")
             && add.is_ok()
-            && found.contains(&add.argument)
-            && !own.contains(&add.argument)
-            && !is_removed(&add.argument)
+            && lacking.contains(&add.argument)
     })
 }
 

@@ -15,6 +15,7 @@ use super::walk::{End, NoGuide};
 use super::{GUARANTEE, decide};
 use crate::exhaustive::objects::ALL;
 use crate::exhaustive::random::{Random, XorShift, every_order};
+use crate::support::applied::AppliedOrder;
 use crate::support::story::{history, value};
 
 #[test]
@@ -300,8 +301,9 @@ fn decide_like_the_reference(random: &Random) -> Result<(), TestCaseError> {
             prop_assert!(!expected, "{}", context());
             let small = super::shrink::shrink(specification, &all, core);
             prop_assert!(!every_order(small.specification, &small.operations), "{small:#?}");
-            let anomaly = super::explain::explain(&all, &small);
-            prop_assert!(!anomaly.operations.is_empty());
+            let (anomaly, conflict) = super::explain::explain(&all, &small, &AppliedOrder::of(&[]));
+            let is_listed = |exhibit: &wrack_history::Exhibit| matches!(exhibit, wrack_history::Exhibit::Operation(id) if anomaly.operations.contains(id));
+            prop_assert!(conflict.offending.as_ref().is_some_and(is_listed), "{:?}", anomaly);
             if let Some(paper) = anomaly.counterexample {
                 prop_assert!(!paper.blocked.is_empty(), "{paper:#?}");
             }

@@ -64,7 +64,7 @@ mod tests {
         let facts: Vec<_> =
             timed.map(|(s, fact)| FactRecord { ns: s * 1_000_000_000, node: 0, fact }).collect();
         let found = too_late(&facts, &["app".into()]);
-        found.into_iter().map(|anomaly| anomaly.explanation).collect()
+        found.into_iter().map(|(anomaly, _)| anomaly.explanation).collect()
     }
 
     #[test]

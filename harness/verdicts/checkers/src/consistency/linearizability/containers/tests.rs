@@ -16,6 +16,7 @@ use super::super::tests::is_shown;
 use super::{Order, decide};
 use crate::exhaustive::objects::ALL;
 use crate::exhaustive::random::{Random, XorShift};
+use crate::support::applied::AppliedOrder;
 
 const STATES_MAX: u64 = 100_000;
 
@@ -50,8 +51,9 @@ fn compare<O: Order + Default>(
     }
     if let Answer::Contradiction(core) = &answer {
         let small = shrink(specification, &all, core);
-        let anomaly = explain(&all, &small);
-        prop_assert!(!anomaly.operations.is_empty());
+        let (anomaly, conflict) = explain(&all, &small, &AppliedOrder::of(&[]));
+        let is_listed = |exhibit: &wrack_history::Exhibit| matches!(exhibit, wrack_history::Exhibit::Operation(id) if anomaly.operations.contains(id));
+        prop_assert!(conflict.offending.as_ref().is_some_and(is_listed), "{:?}", anomaly);
         let small = small.operations;
         prop_assert!(expect(specification, &small) != Some(true), "{small:#?} of {}", context());
         let whole = Core::Among((0..small.len() as u32).collect());
