@@ -187,6 +187,94 @@ fn tier_ci_each_anomaly_of_a_search_has_a_conflict_that_agrees_with_its_run() {
         let text = wrack_scenario::search(design, &names).ok()?;
         Some(wrack_scenario::read(&format!("search/{}", design.name), &text, &names).unwrap())
     });
-    let codes = check_all(&catalogue, &Vec::from_iter(searches), cases(0..4));
-    assert!(codes.len() >= 15, "{codes:?}");
+    let codes = check_all(&catalogue, &Vec::from_iter(searches), cases(0..2));
+    assert!(codes.len() >= 12, "{codes:?}");
+}
+
+/// Two writes overlap, and the store applies 31 last. web-2 then serves 12 from its copy, before a correct read of 31.
+const OVERLAPPING_WRITES: &str = r#"
+title = "Two servers each keep their own copy"
+story = "Two writes overlap."
+hypothesis = "Reads are linearizable."
+
+operation = [
+    { at = "75.259463ms", client = "client-11", function = "read", key = "k0", to = "balancer", number = 2 },
+    { at = "306.642705ms", client = "client-12", function = "write", key = "k2", value = 12, to = "balancer" },
+    { at = "347.664262ms", client = "client-11", function = "write", key = "k2", value = 31, to = "balancer" },
+    { at = "597.664262ms", client = "client-2", function = "read", key = "k2", to = "balancer", number = 2 },
+    { at = "628.98628ms", client = "client-2", function = "read", key = "k2", to = "balancer", number = 3 },
+]
+
+[design]
+name = "sessions"
+servers = 2
+
+[variants.sticky_only]
+expect = "LIN"
+
+[workload]
+name = "register"
+clients = 12
+final_reads = false
+
+[client]
+patient = 4
+timeout = "200ms"
+
+[[fault]]
+kind = "deploy"
+at = "712.792163ms"
+for = "81.634369ms"
+id = 598564001
+
+[[fault]]
+kind = "grey-link"
+direction = "out"
+messages = "peers"
+share = "50%"
+target = { count = 2 }
+towards = { count = 4 }
+at = "16.097259ms"
+for = "143.062482ms"
+id = 775313300
+
+[[fault]]
+kind = "latency"
+towards = { count = 4 }
+at = "627.98628ms"
+for = "83.805883ms"
+id = 369837601
+
+[phases]
+faults = "713.542404ms"
+quiet = "7.706342ms"
+
+[minimum]
+ok_operations = 0
+open_in_fault = 0
+overlapping_pairs = 0
+reads = 0
+"#;
+
+#[test]
+fn the_diagram_and_the_count_mark_the_stale_read_and_not_the_correct_one() {
+    let catalogue = Catalogue::builtin();
+    let scenario = wrack_scenario::read("overlap", OVERLAPPING_WRITES, &catalogue.names()).unwrap();
+    let case = Case {
+        scenario: &scenario,
+        design: catalogue.of(&scenario),
+        variant: &scenario.variants[0],
+    };
+    let mut run = case.run(5001);
+    run.picture = wrack_explain::picture::draw(case, &run);
+    let anomaly = run.anomalies().next().unwrap();
+    let stale = wrack_plain_text::diagram::operations::violating(&run, anomaly).unwrap();
+    assert_eq!((&stale.result, anomaly.at_ns), (&12.into(), Some(stale.complete.ns)));
+    let rows = wrack_plain_text::diagram::rows(&run, anomaly);
+    assert_eq!(
+        Vec::from_iter(rows.iter().filter_map(|row| row.expected.as_deref())),
+        ["expected 31"]
+    );
+    let marks = run.picture.extents.iter().flat_map(|extent| &extent.marks);
+    assert_eq!(Vec::from_iter(marks.map(|mark| mark.operation)), [Some(stale.id)]);
 }

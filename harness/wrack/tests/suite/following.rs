@@ -241,7 +241,7 @@ fn session_guarantees_share_one_order_of_versions() {
     follow(&text, &["--guarantee", "RYW"]).exits(0).prints("valid");
     piped(&text, false, &["--guarantee", "RYW", "--guarantee", "MW"])
         .exits(1)
-        .prints("RYW and MW together");
+        .prints("read-your-writes and monotonic-writes together");
 }
 
 #[test]

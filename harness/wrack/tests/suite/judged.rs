@@ -199,7 +199,7 @@ fn guarantees_that_are_checked_together_share_one_order_of_versions() {
         check_text("a.edn", &edn(&operations, true), &words)
     };
     assert_eq!((ask(&["RYW"]).code, ask(&["MW"]).code), (0, 0));
-    ask(&["RYW", "MW"]).exits(1).prints("RYW and MW together");
+    ask(&["RYW", "MW"]).exits(1).prints("read-your-writes and monotonic-writes together");
     let acknowledged = ["--model", "register", "--guarantee", "RYW", "--order", "acknowledged"];
     check_text("a.edn", &edn(&operations, true), &acknowledged)
         .exits(1)

@@ -4,7 +4,7 @@
 //! is a violation. Its result is then ignored, and the search repeats.
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use wrack_history::{Judgement, Operation, Outcome, Value, Verdict};
+use wrack_history::{Anomaly, Judgement, Operation, Outcome, Value, Verdict};
 use wrack_sequential::Specification;
 
 use super::call::{Answer, Core};
@@ -30,7 +30,11 @@ pub(crate) fn note_all(evidence: &Evidence<'_>, judgement: &Judgement) {
     let size: usize = keys.iter().map(|(_, operations)| operations.len()).sum();
     let rounds = (EFFORT_MAX / size.max(1)).min(ROUNDS_MAX);
     for (_, operations) in keys {
-        let stale = stale_reads_of_key(operations, evidence, &initial);
+        let mut stale = stale_reads_of_key(operations, evidence, &initial);
+        for anomaly in &judgement.anomalies {
+            let read = proven_later(anomaly, operations);
+            stale.extend(read.filter(|read| stale.iter().all(|known| known.id != read.id)));
+        }
         stale.iter().copied().for_each(census::note_stale_read);
         if rounds > 0 {
             let stale = FxHashSet::from_iter(stale.iter().map(|read| read.id));
@@ -38,6 +42,18 @@ pub(crate) fn note_all(evidence: &Evidence<'_>, judgement: &Judgement) {
             note_contradictions(specification, others.copied().cloned().collect(), rounds);
         }
     }
+}
+
+/// The read that dates an anomaly which only a later result proves. The recorded effects have shown it to be the stale one,
+/// so the later result must not be counted in its place.
+fn proven_later<'a>(anomaly: &Anomaly, operations: &[&'a Operation]) -> Option<&'a Operation> {
+    let at_ns = anomaly.at_ns?;
+    let mut named = operations
+        .iter()
+        .copied()
+        .filter(|one| one.is_ok() && anomaly.operations.contains(&one.id));
+    named.clone().find(|later| later.complete.ns > at_ns)?;
+    named.find(|read| is_ok_read(read) && read.complete.ns == at_ns)
 }
 
 /// The stale reads of all keys. Whether a read is stale does not depend on operations that begin after it has ended.

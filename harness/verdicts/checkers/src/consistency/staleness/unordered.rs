@@ -13,7 +13,7 @@ use std::cell::LazyCell;
 use wrack_history::duration;
 use wrack_history::gate::Unit;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Conflict, Judgement, Operation, SmolStr, Verdict};
+use wrack_history::{Anomaly, Conflict, History, Judgement, Operation, Settings, SmolStr, Verdict};
 use wrack_sequential::is_acknowledged_change;
 
 use super::StalenessSeries;
@@ -21,13 +21,14 @@ use super::behind::{Behind, behind};
 use super::key::Key;
 use super::limits::{Limits, Narrowing};
 use super::measure::{VISIBILITY, see_in_time};
+use crate::consistency::linearizability;
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::call;
 use crate::support::anomaly::{conflict_among, named_key};
 use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::support::words::{Moments, list, noun, of, sentence};
-use crate::{Evidence, doubted};
+use crate::{Evidence, conflicts, doubted};
 
 /// From when on a version is old.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -173,23 +174,22 @@ impl Found {
                 replaced([key.changes[newer].operation, read.operation], ns, bound)
             }
             _ => stale_by_effects(evidence, operations, key, bound)
-                .unwrap_or_else(|| self.no_order(key, bound)),
+                .unwrap_or_else(|| self.no_order(evidence, key, bound)),
         }
     }
 
-    fn no_order<'a>(&self, key: &Key<'a>, bound: u64) -> Explained<'a> {
-        let mut shown: Vec<&Operation> =
+    fn no_order<'a>(&self, evidence: &Evidence<'_>, key: &Key<'a>, bound: u64) -> Explained<'a> {
+        let shown: Vec<&Operation> =
             self.blamed.iter().map(|read| key.reads[*read].operation).collect();
         if shown.is_empty() {
-            let changes = key.changes.iter().map(|change| change.operation);
-            shown.extend(changes.filter(|change| change.function == "cas"));
+            let (shown, conflict) = contradicting_changes(evidence, key);
             let words = format!(
                 "Inconsistent results: no order of the writes{} explains the cas results while \
                  keeping reads at most {} behind",
                 of(shown[0]),
                 duration::format(bound)
             );
-            return Explained { explanation: words, conflict: conflict_among(&shown), shown };
+            return Explained { explanation: words, shown, conflict };
         }
         let moments = Moments::of(shown.iter().copied());
         let reads = shown.iter().map(|read| format!("{} {}", noun(read), moments.span(read)));
@@ -202,6 +202,23 @@ impl Found {
         );
         Explained { explanation: words, conflict: conflict_among(&shown), shown }
     }
+}
+
+/// The few changes that contradict each other even without any read. If none are found, all cas operations.
+fn contradicting_changes<'a>(
+    evidence: &Evidence<'_>,
+    key: &Key<'a>,
+) -> (Vec<&'a Operation>, Conflict) {
+    let changes = key.changes.iter().map(|change| change.operation);
+    let history = History { operations: changes.clone().cloned().collect(), nemesis: Vec::new() };
+    let judge =
+        || linearizability::GUARANTEE.judge(&evidence.with_history(&history), &Settings::default());
+    let (judgement, conflicts) = conflicts::collect(judge);
+    let Some(anomaly) = judgement.anomalies.first() else {
+        return (changes.filter(|change| change.function == "cas").collect(), Conflict::default());
+    };
+    let conflict = conflicts.get(&judgement, anomaly).cloned().unwrap_or_default();
+    (changes.filter(|change| anomaly.operations.contains(&change.id)).collect(), conflict)
 }
 
 /// The first read that is too far behind in the order in which the nodes applied the writes.
