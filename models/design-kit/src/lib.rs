@@ -72,6 +72,7 @@ mod mirror;
 mod node;
 mod sessions;
 mod signal;
+mod subscription;
 mod table;
 mod tasks;
 
@@ -89,6 +90,8 @@ pub use node::{Address, Group, Node};
 pub use sessions::{Recall, Sessions, keyed, own_key};
 #[doc(hidden)]
 pub use signal::Signal;
+#[doc(hidden)]
+pub use subscription::{Delivery, Pending, Subscription};
 pub use table::{Applied, Cell, FUNCTIONS, Table, is_read};
 #[doc(hidden)]
 pub use tasks::Executor;

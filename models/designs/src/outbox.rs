@@ -28,15 +28,15 @@
 //! (`apply_as_it_comes` is the variant that does not). Then one slow row delays all rows behind it.
 //! The consumer remembers every row. A production consumer forgets rows that cannot arrive.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_design_kit::declare::Parameter;
 use wrack_design_kit::{
-    GroupCommit, MILLISECOND, Machine, Node, Recall, SECOND, State, calls, crash_recovery, design,
-    is_read, join,
+    GroupCommit, MILLISECOND, Machine, Node, Recall, SECOND, State, Subscription, calls,
+    crash_recovery, design, is_read, join,
 };
 use wrack_history::catalogue::{NamedDoc, ParameterKind};
 use wrack_history::fact::Reported;
@@ -266,51 +266,70 @@ struct Orders {
     count: u64,
     /// The rows that are not marked, each with the end of its claim. A claim is a lock in memory, like that of
     /// `SELECT … FOR UPDATE SKIP LOCKED`. A restart releases it, which repeats events but loses none.
-    outbox: BTreeMap<u64, Scheduled>,
+    outbox: RefCell<Subscription<Row>>,
 }
 
-/// An event that is not handed out again before a time.
-struct Scheduled {
+#[derive(Clone)]
+struct Row {
     event: Event,
-    due_ns: Cell<u64>,
-    /// Whether it was handed out since its last failure, so that a duplicated report counts once.
-    is_out: Cell<bool>,
-    /// The relay that claimed it last.
-    holder: Cell<Option<NodeId>>,
+    /// The relay that has claimed it since its last failure. A duplicated report of that failure counts once.
+    holder: Option<NodeId>,
     failures: u32,
 }
 
-impl Scheduled {
-    fn new(event: Event) -> Self {
-        Self {
-            event,
-            due_ns: Cell::new(0),
-            is_out: Cell::new(false),
-            holder: Cell::new(None),
-            failures: 0,
+impl Orders {
+    /// Gives a relay the oldest rows that are free.
+    fn claim(&self, relay: NodeId, node: &Node) -> Vec<Event> {
+        let mut outbox = self.outbox.borrow_mut();
+        if outbox.is_empty() {
+            return Vec::new();
+        }
+        let lease_ns = match self.rules.variant {
+            Variant::UnclaimedRelays | Variant::UnclaimedWithDedupe => 0,
+            Variant::DeadRelay => u64::MAX,
+            _ => self.rules.lease,
+        };
+        let now_ns = node.now();
+        let mut events = Vec::new();
+        for number in Vec::from_iter(outbox.due(now_ns).take(self.rules.batch)) {
+            let row = outbox.event_mut(number).expect("a row that is due is in the outbox");
+            let is_taken = row.holder.replace(relay).is_some();
+            node.mark_flaw_if(&row.event.order, || {
+                is_taken && self.rules.variant == Variant::UnclaimedRelays
+            });
+            let claim = outbox.deliver(number, now_ns.saturating_add(lease_ns));
+            events.extend(claim.map(|claim| claim.event.event));
+        }
+        let locked_for_ever = outbox.iter().filter(|(_, row)| row.due_ns == u64::MAX);
+        node.mark_flaws(|| locked_for_ever.map(|(_, row)| &row.event.event.order));
+        events
+    }
+
+    /// Frees the rows that a relay has claimed.
+    fn release(&self, relay: NodeId) {
+        let mut outbox = self.outbox.borrow_mut();
+        let claimed = outbox.iter().filter(|(_, row)| row.event.holder == Some(relay));
+        for number in Vec::from_iter(claimed.map(|(number, _)| number)) {
+            outbox.schedule(number, 0);
         }
     }
 
-    /// The event if it is due. It is then due again after `wait_ns`.
-    fn take(&self, node: &Node, wait_ns: u64) -> Option<Event> {
-        (self.due_ns.get() <= node.now()).then_some(())?;
-        self.due_ns.set(node.now().saturating_add(wait_ns));
-        self.is_out.set(true);
-        Some(self.event.clone())
+    /// Whether a report about this row is the first one since its last claim.
+    fn accept_failure(&self, number: u64) -> bool {
+        self.outbox.borrow_mut().event_mut(number).is_some_and(|row| row.holder.take().is_some())
     }
-}
 
-impl Orders {
     fn fail(&mut self, number: u64, node: &Node) {
-        let Some(row) = self.outbox.get_mut(&number) else { return };
+        let outbox = self.outbox.get_mut();
+        let Some(row) = outbox.event_mut(number) else { return };
         row.failures += 1;
         if self.rules.gives_up_after(row.failures) {
             let operation = row.event.order.tag.operation();
-            self.outbox.remove(&number);
+            outbox.remove(number);
             node.note(Reported::DeadLettered(operation).into());
             node.note(Fact::Taken { queue: QUEUE, operation });
         } else if let Some(wait_ns) = self.rules.backoff_ns(row.failures) {
-            row.due_ns.set(node.now().saturating_add(wait_ns));
+            outbox.schedule(number, node.now().saturating_add(wait_ns));
         }
     }
 }
@@ -335,7 +354,8 @@ impl State for Orders {
                         queue: QUEUE,
                         operation: event.order.tag.operation(),
                     });
-                    self.outbox.insert(event.row, Scheduled::new(event.clone()));
+                    let row = Row { event: event.clone(), holder: None, failures: 0 };
+                    self.outbox.get_mut().add(event.row, event.order.key.clone(), row);
                 }
                 Some(event)
             }
@@ -346,7 +366,7 @@ impl State for Orders {
                 None
             }
             Transaction::Mark { rows } => {
-                for row in rows.iter().filter_map(|row| self.outbox.remove(row)) {
+                for row in rows.iter().filter_map(|row| self.outbox.get_mut().remove(*row)) {
                     node.note(Fact::Taken {
                         queue: QUEUE,
                         operation: row.event.order.tag.operation(),
@@ -360,39 +380,19 @@ impl State for Orders {
 
 async fn orders(node: &Node, rules: Rules) {
     let has_outbox = rules.variant != Variant::DualWrite;
-    let empty = Orders { rules, machine: Machine::default(), count: 0, outbox: BTreeMap::new() };
+    let outbox = RefCell::new(Subscription::new(false));
+    let empty = Orders { rules, machine: Machine::default(), count: 0, outbox };
     let store = GroupCommit::recover(node, empty).with_failpoint("outbox.order_appended");
-    let lease_ns = match rules.variant {
-        Variant::UnclaimedRelays | Variant::UnclaimedWithDedupe => 0,
-        Variant::DeadRelay => u64::MAX,
-        _ => rules.lease,
-    };
-    let claim = async |Claim {}, relay| {
-        let outbox = &store.get().outbox;
-        let claim =
-            |row: &Scheduled| row.take(node, lease_ns).inspect(|_| row.holder.set(Some(relay)));
-        let orders = |row: &Scheduled| Arc::clone(&row.event.order);
-        if rules.variant == Variant::UnclaimedRelays {
-            node.mark_flaws(|| {
-                outbox.values().take(rules.batch).filter(|row| row.is_out.get()).map(orders)
-            });
-        }
-        let events = outbox.values().filter_map(claim).take(rules.batch).collect();
-        node.mark_flaws(|| outbox.values().filter(|row| row.due_ns.get() == u64::MAX).map(orders));
-        Some(events)
-    };
+    let claim = async |Claim {}, relay| Some(store.get().claim(relay, node));
     let release = async |Connect {}, relay| {
         if rules.variant != Variant::DeadRelay {
-            let outbox = &store.get().outbox;
-            let claimed =
-                outbox.values().filter(|row| row.is_out.get() && row.holder.get() == Some(relay));
-            claimed.for_each(|row| row.due_ns.set(0));
+            store.get().release(relay);
         }
         None
     };
     relay::announce_start(node, rules);
     let fail = async |Fail { mut rows }, _| {
-        rows.retain(|row| store.get().outbox.get(row).is_some_and(|row| row.is_out.take()));
+        rows.retain(|row| store.get().accept_failure(*row));
         store.write(Transaction::Fail { rows }).await.map(drop)
     };
     let serve = async |request: Arc<Request>| {

@@ -1,13 +1,11 @@
 //! A durable queue. Each consumer gets each event until it acknowledges the event, or the event becomes a dead letter.
 
-mod subscription;
-
 use std::cell::{Cell, RefCell};
 
 use serde::{Deserialize, Serialize};
 use wrack_architecture::{Architecture, PartId, PartKind, Queue};
 use wrack_design_kit::broker::OUTAGE;
-use wrack_design_kit::{DONE, Signal, recover};
+use wrack_design_kit::{DONE, Signal, Subscription, recover};
 use wrack_history::duration::SECOND;
 use wrack_history::fact::Reported;
 use wrack_history::{Fact, SmolStr};
@@ -15,7 +13,6 @@ use wrack_sim::{Reply, Wire};
 
 use crate::message::{Call, Command, Event, Peer, is_of_user};
 use crate::process::Process;
-use subscription::Subscription;
 
 /// How long a consumer waits for an event before it learns that there is none.
 pub const LONG_POLL_NS: u64 = SECOND;
@@ -43,7 +40,7 @@ struct QueueNode<'a> {
 struct Consumer {
     /// The name of its backlog in facts.
     name: SmolStr,
-    subscription: RefCell<Subscription>,
+    subscription: RefCell<Subscription<Event>>,
     has_event: Signal,
 }
 
@@ -129,7 +126,7 @@ impl QueueNode<'_> {
             for (offset, event) in (first_offset..).zip(events) {
                 let operation = event.tag.operation();
                 self.process.note(Fact::Queued { queue: consumer.name.clone(), operation });
-                consumer.subscription.borrow_mut().add(offset, event.clone());
+                consumer.subscription.borrow_mut().add(offset, event.key.clone(), event.clone());
             }
             consumer.has_event.notify_first();
         }

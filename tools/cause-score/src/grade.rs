@@ -173,17 +173,18 @@ fn on_path<'a>(marks: &'a [Mark], anomaly: &Anomaly, run: &Run) -> Vec<&'a Mark>
 /// When the anomaly became certain. `u64::MAX` stands for the end of the run.
 fn visible_ns(anomaly: &Anomaly, run: &Run) -> u64 {
     let Some(at_ns) = anomaly.at_ns else { return u64::MAX };
+    let named = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
+    let has_no_witness = anomaly.nodes.is_empty()
+        && !named.clone().any(|operation| run.functions.only_reads(operation));
     match anomaly.code.as_str() {
-        // It has the time from which the effect was due, and any later step can have prevented the effect.
+        // These have the time of the acknowledgement, and any later step can have prevented or undone the effect.
         "MISS" => u64::MAX,
+        "LOST" if has_no_witness => u64::MAX,
         // It has the time of the effect, which may become one too many only when the client is refused.
-        "DUP" => {
-            let named = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
-            named
-                .filter(|operation| operation.is_ok())
-                .map(|ok| ok.complete.ns)
-                .fold(at_ns, u64::max)
-        }
+        "DUP" => named
+            .filter(|operation| operation.is_ok())
+            .map(|ok| ok.complete.ns)
+            .fold(at_ns, u64::max),
         _ => at_ns,
     }
 }

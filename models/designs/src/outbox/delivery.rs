@@ -1,16 +1,15 @@
 //! The second half of the way: the broker delivers each event at least once, and the consumer processes it at most once.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use wrack_design_kit::{GroupCommit, Node, State, join};
+use wrack_design_kit::{GroupCommit, Node, Pending, State, Subscription, join};
 use wrack_history::{Fact, Settings};
 
 use super::connection::Connection;
 use super::{
-    Acknowledge, BROKER, CONSUMER, Connect, Deliver, Event, Heartbeat, Publish, Rules, Scheduled,
-    Variant,
+    Acknowledge, BROKER, CONSUMER, Connect, Deliver, Event, Heartbeat, Publish, Rules, Variant,
 };
 
 const OUTAGE: &str = "bus-outage";
@@ -22,10 +21,9 @@ enum Entry {
     Acknowledged(Vec<u64>),
 }
 
-#[derive(Default)]
 struct Topic {
     /// The events that are not acknowledged, by their offsets.
-    waiting: BTreeMap<u64, Scheduled>,
+    waiting: RefCell<Subscription<Event>>,
     last_offset: u64,
 }
 
@@ -38,42 +36,56 @@ impl State for Topic {
             Entry::Published(events) => {
                 for event in events {
                     self.last_offset += 1;
-                    self.waiting.insert(self.last_offset, Scheduled::new(event));
+                    self.waiting.get_mut().add(self.last_offset, event.order.key.clone(), event);
                 }
             }
             Entry::Acknowledged(offsets) => {
                 for offset in offsets {
-                    self.waiting.remove(&offset);
+                    self.waiting.get_mut().remove(offset);
                 }
             }
         }
     }
 }
 
+impl Topic {
+    fn backlog(&self) -> usize {
+        self.waiting.borrow().len()
+    }
+
+    /// Delivers the events that are due, among the oldest that fit into the window.
+    fn take_due(&self, node: &Node, rules: Rules) -> BTreeMap<u64, Event> {
+        let mut waiting = self.waiting.borrow_mut();
+        let Some((last, _)) = waiting.iter().take(rules.window).last() else {
+            return BTreeMap::new();
+        };
+        let now_ns = node.now();
+        let due = Vec::from_iter(waiting.due(now_ns).take_while(|offset| *offset <= last));
+        let again_ns = now_ns.saturating_add(rules.redelivery);
+        let deliveries = due.into_iter().filter_map(|offset| waiting.deliver(offset, again_ns));
+        deliveries.map(|delivery| (delivery.offset, delivery.event)).collect()
+    }
+}
+
 pub(super) async fn broker(node: &Node, rules: Rules) {
-    let topic =
-        GroupCommit::recover(node, Topic::default()).with_failpoint("outbox.events_appended");
+    let empty = Topic { waiting: RefCell::new(Subscription::new(false)), last_offset: 0 };
+    let topic = GroupCommit::recover(node, empty).with_failpoint("outbox.events_appended");
     let in_service = || node.fault(OUTAGE).is_none().then_some(());
     let connection = Connection::default();
-    let sent_ns = |event: &Scheduled| event.due_ns.get().saturating_sub(rules.redelivery);
+    let sent_ns = |event: &Pending<Event>| event.due_ns.saturating_sub(rules.redelivery);
     // Each event of a backlog gets a message of its own, so that the oldest does not wait for the work on all the others.
     let send_one = |offset: u64, event: Event| {
         connection.note_sent(node);
         node.tell(CONSUMER, &Deliver { events: [(offset, event)].into() });
     };
     let deliver_due = || {
-        let waiting = &topic.get().waiting;
-        let due = waiting
-            .iter()
-            .take(rules.window)
-            .filter_map(|(offset, one)| Some((*offset, one.take(node, rules.redelivery)?)));
-        let events = BTreeMap::from_iter(due);
+        let events = topic.get().take_due(node, rules);
         if !events.is_empty() {
             node.log(|| {
                 format!(
                     "sent {} events to the consumer; {} wait for an acknowledgement",
                     events.len(),
-                    waiting.len()
+                    topic.get().backlog()
                 )
             });
             if rules.heartbeat > 0 && events.len() > rules.batch {
@@ -85,10 +97,18 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
         }
     };
     let redeliver = |sent_before_ns: u64| {
-        for (offset, lost) in topic.get().waiting.iter().take(rules.window) {
-            if lost.is_out.get() && sent_ns(lost) < sent_before_ns {
-                lost.due_ns.set(node.now().saturating_add(rules.redelivery));
-                send_one(*offset, lost.event.clone());
+        let topic = topic.get();
+        let mut waiting = topic.waiting.borrow_mut();
+        let is_lost =
+            |event: &Pending<Event>| event.deliveries > 0 && sent_ns(event) < sent_before_ns;
+        let window = waiting.iter().take(rules.window);
+        let lost =
+            Vec::from_iter(window.filter(|(_, event)| is_lost(event)).map(|(offset, _)| offset));
+        for offset in lost {
+            if let Some(delivery) =
+                waiting.deliver(offset, node.now().saturating_add(rules.redelivery))
+            {
+                send_one(offset, delivery.event);
             }
         }
     };
@@ -98,7 +118,7 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
         }
         loop {
             let lost_before_ns = connection.lost_before_ns(node, rules.heartbeat).await;
-            if node.control(OUTAGE).is_none() && !topic.get().waiting.is_empty() {
+            if node.control(OUTAGE).is_none() && topic.get().backlog() > 0 {
                 redeliver(lost_before_ns);
                 connection.probe_if_idle(node, rules.heartbeat);
             }
@@ -136,9 +156,9 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
     let forget = async |Acknowledge { offsets }, _| {
         in_service()?;
         node.failpoint("outbox.acknowledged_before_forget");
-        let has_backlog = topic.get().waiting.len() > rules.window;
+        let has_backlog = topic.get().backlog() > rules.window;
         if let Some(sent_ns) =
-            offsets.last().and_then(|offset| topic.get().waiting.get(offset).map(sent_ns))
+            offsets.last().and_then(|offset| topic.get().waiting.borrow().get(*offset).map(sent_ns))
         {
             connection.note_answer(node, sent_ns);
         }
@@ -151,7 +171,7 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
     // An outage may drop all but the newest events.
     let drop_oldest = async |outage: Settings| {
         let retained = outage.integer("retained").map_or(usize::MAX, |count| count as usize);
-        let oldest: Vec<_> = topic.get().waiting.keys().rev().skip(retained).copied().collect();
+        let oldest = topic.get().waiting.borrow().all_but_newest(retained);
         if !oldest.is_empty() {
             node.touched(OUTAGE, oldest.len() as u64);
             topic.write_unsynced(Entry::Acknowledged(oldest));
