@@ -44,7 +44,7 @@ pub(crate) fn note_all(evidence: &Evidence<'_>, judgement: &Judgement) {
     }
 }
 
-/// The read that dates an anomaly which only a later result proves. The recorded effects have shown it to be the stale one,
+/// The read that dates an anomaly whose proof has a later result. That read is known to be the stale one,
 /// so the later result must not be counted in its place.
 fn proven_later<'a>(anomaly: &Anomaly, operations: &[&'a Operation]) -> Option<&'a Operation> {
     let at_ns = anomaly.at_ns?;

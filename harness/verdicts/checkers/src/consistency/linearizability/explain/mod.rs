@@ -94,7 +94,7 @@ struct Explanation<'a> {
     proof: String,
     operations: Vec<&'a Operation>,
     conflict: Conflict,
-    /// The time of the wrong result, if later operations are needed to prove it.
+    /// The time of the wrong result, if other operations of the proof can end later.
     at_ns: Option<u64>,
 }
 

@@ -190,11 +190,9 @@ impl<'a> Explainer<'a> {
                 self.others(writer, value),
             );
             let newer = self.writer(newer).flatten();
-            explanation(
-                text,
-                Conflict::between(finder, other),
-                [finder, other].into_iter().chain(writer).chain(newer),
-            )
+            let operations = [finder, other].into_iter().chain(writer).chain(newer);
+            let told = explanation(text, Conflict::between(finder, other), operations)?;
+            Some(Explanation { at_ns: Some(self.full(finder).complete.ns), ..told })
         })
     }
 
