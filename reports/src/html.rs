@@ -36,6 +36,7 @@ mod stacks;
 mod story;
 pub(crate) mod sweep;
 pub(crate) mod timeline;
+mod waterfall;
 
 use wrack_history::Run;
 use wrack_history::check::Check;

@@ -4,8 +4,10 @@ use std::cell::Cell;
 
 use wrack_architecture::Cost;
 use wrack_design_kit::external::UNRELIABLE;
+use wrack_history::call_graph::RequestId;
 use wrack_history::capacity::SLOW_WORKER;
 use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::waterfall::WaitKind;
 use wrack_history::{FaultKind, SmolStr};
 use wrack_sim::Reply;
 use wrack_sim::wire::OVERLOADED;
@@ -13,6 +15,7 @@ use wrack_sim::wire::OVERLOADED;
 use crate::message::{Call, Command};
 use crate::process::Process;
 use crate::slots::{Slot, Slots};
+use crate::spans::id_of;
 
 /// The control that makes a part answer with errors.
 const ERRORS: &str = FaultKind::DownstreamFailure.name();
@@ -69,15 +72,17 @@ impl Process<'_> {
     /// Admits a call, and does the part's own work for it. After `None`, the caller already has its answer.
     pub async fn admit(&self, call: &Call, cost: &Cost) -> Option<Admitted<'_>> {
         let deadline_ns = call.remaining_ns.map(|ns| self.now().saturating_add(ns));
+        let served = id_of(&call.request);
         let admitted = match call.command {
             Command::Health { needs_worker } => {
-                let worker = if needs_worker { self.worker().await.map(drop) } else { Ok(()) };
+                let worker =
+                    if needs_worker { self.worker(served).await.map(drop) } else { Ok(()) };
                 let reply = worker.map_or_else(Reply::Fail, |()| wrack_design_kit::DONE);
                 self.respond(&call.request, reply);
                 return None;
             }
-            Command::Execute { work_ns } => self.begin(cost, work_ns, deadline_ns).await,
-            _ => self.begin(cost, None, deadline_ns).await,
+            Command::Execute { work_ns } => self.begin(served, cost, work_ns, deadline_ns).await,
+            _ => self.begin(served, cost, None, deadline_ns).await,
         };
         admitted.map_err(|reason| self.respond(&call.request, Reply::Fail(reason))).ok()
     }
@@ -87,6 +92,7 @@ impl Process<'_> {
     /// Errors: the reason for which it has failed without an effect.
     pub async fn begin(
         &self,
+        served: RequestId,
         cost: &Cost,
         work_ns: Option<u64>,
         deadline_ns: Option<u64>,
@@ -100,11 +106,11 @@ impl Process<'_> {
         if self.is_over_quota() || self.is_over_rate_limit() {
             return Err(self.shed("the rate limit is exceeded"));
         }
-        let worker = self.worker().await?;
+        let worker = self.worker(served).await?;
         if deadline_ns.is_some_and(|deadline_ns| self.now() >= deadline_ns) {
             return Err(failed("deadline exceeded"));
         }
-        self.work(work_ns.unwrap_or_else(|| self.usual_work_ns(cost))).await;
+        self.work(served, work_ns.unwrap_or_else(|| self.usual_work_ns(cost))).await;
         if self.chance(cost.errors_per_million) {
             return Err(failed("error"));
         }
@@ -120,7 +126,7 @@ impl Process<'_> {
         self.respond(&call.request, reply);
     }
 
-    async fn worker(&self) -> Result<Slot<'_>, SmolStr> {
+    async fn worker(&self, served: RequestId) -> Result<Slot<'_>, SmolStr> {
         let Admission { limits, workers, .. } = &self.admission;
         if let Some(worker) = workers.try_take() {
             return Ok(worker);
@@ -128,6 +134,7 @@ impl Process<'_> {
         if limits.queue.is_some_and(|queue| workers.waiting() >= queue as usize) {
             return Err(self.shed("all workers are busy, and the queue is full"));
         }
+        let _span = self.span(served, self.id(), || WaitKind::Queue);
         let Some(wait_ns) = limits.wait_ns_max else { return Ok(workers.take().await) };
         let worker = self.within(wait_ns, workers.take()).await;
         worker.ok_or_else(|| self.shed("it has waited too long for a worker"))
@@ -173,7 +180,8 @@ impl Process<'_> {
     }
 
     /// Spends time on a request. The fault `slow-worker` makes that take longer, or stops it.
-    async fn work(&self, usual_ns: u64) {
+    async fn work(&self, served: RequestId, usual_ns: u64) {
+        let _span = self.span(served, self.id(), || WaitKind::Work);
         let delay_ns = self.fault(SLOW_WORKER).and_then(|slow| slow.duration("delay"));
         self.sleep(usual_ns.saturating_add(delay_ns.unwrap_or(0))).await;
         while self.control(SLOW_WORKER).is_some_and(|slow| slow.flag("stopped") == Some(true)) {

@@ -22,11 +22,13 @@ use wrack_history::SmolStr;
 use wrack_history::call_graph::{CallError, CallSample};
 use wrack_history::duration::SECOND;
 use wrack_history::load::RetryPolicy;
+use wrack_history::waterfall::WaitKind;
 use wrack_sim::client::backoff_ns;
 use wrack_sim::wire::{OVERLOADED, REFUSED, RESET};
 use wrack_sim::{NodeId, Reply};
 
 use crate::process::{Answer, Outgoing, Process};
+use crate::spans::OpenSpan;
 pub use link::shard_weight;
 use link::{LinkState, Tried};
 
@@ -172,10 +174,20 @@ impl<'a> Caller<'a> {
                 break;
             }
             let pick = |most| self.process.random(|stream| stream.between(0, most));
-            self.process.sleep(backoff_ns(retries, attempts, pick)).await;
+            self.back_off(call, backoff_ns(retries, attempts, pick)).await;
             result = Box::pin(self.attempt(call)).await;
         }
         result
+    }
+
+    async fn back_off(&self, call: &OpenCall<'_>, ns: u64) {
+        let _span = self.span(call, WaitKind::Backoff);
+        self.process.sleep(ns).await;
+    }
+
+    fn span(&self, call: &OpenCall<'_>, kind: WaitKind) -> Option<Box<OpenSpan<'a>>> {
+        let callee = call.tried.last().unwrap_or(call.link.replicas[0].id);
+        self.process.span(call.outgoing.served, callee, || kind)
     }
 
     /// Runs a second attempt beside the first one if that is slow. The first success counts, or else the last failure.
@@ -216,6 +228,7 @@ impl<'a> Caller<'a> {
         let _slot = match link.slots.try_take() {
             Some(slot) => slot,
             None => {
+                let _span = self.span(call, WaitKind::Pool);
                 let wait_ns = link.settings.wait_ns.min(remaining_ns());
                 let slot = process.within(wait_ns, link.slots.take()).await;
                 slot.ok_or_else(|| fail(CallError::Limit))?
@@ -271,7 +284,10 @@ impl<'a> Caller<'a> {
                 match reason.as_str() {
                     REFUSED | RESET => self.failure(call, CallError::Connection),
                     OVERLOADED => self.failure(call, CallError::Overloaded),
-                    _ => Failure { error: CallError::Error, reason },
+                    _ => {
+                        drop(self.span(call, WaitKind::Failed(CallError::Error)));
+                        Failure { error: CallError::Error, reason }
+                    }
                 }
             }
             Some(answer) => return Ok(answer),
@@ -288,6 +304,7 @@ impl<'a> Caller<'a> {
 
     fn failure(&self, call: &OpenCall<'_>, error: CallError) -> Failure {
         let callee = &self.process.architecture().part(self.last_callee(call)).name;
+        drop(self.span(call, WaitKind::Failed(error)));
         let reason = format!("{} -> {callee}: {}", self.process.part.name, error.words());
         self.process.log(|| format!("WARN the call to {callee} failed: {}", error.words()));
         Failure { error, reason: reason.into() }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use wrack_architecture::{Architecture, Part, PartId, PartKind};
 use wrack_history::SmolStr;
-use wrack_history::call_graph::{CallGraph, CallLog, CallSample, PartSummary, PartType};
+use wrack_history::call_graph::{CallGraph, CallLog, CallSample, PartSummary, PartType, TaskSpan};
 use wrack_history::capacity::NodeUsage;
 use wrack_sim::NodeId;
 use wrack_sim::engine::Meter;
@@ -24,6 +24,8 @@ pub struct Site {
     pub load_ends_ns: u64,
     /// The keys that users ask for, the most popular first.
     pub keys: Vec<SmolStr>,
+    /// The time windows in which the waits of requests are recorded.
+    pub traced_windows: Vec<(u64, u64)>,
 }
 
 /// An architecture during one run.
@@ -36,6 +38,7 @@ pub struct Deployment {
     pub(crate) end_ns: Cell<Option<u64>>,
     nodes: Vec<DeployedNode>,
     calls: RefCell<BTreeMap<(PartId, PartId), CallLog>>,
+    pub(crate) spans: RefCell<Vec<TaskSpan>>,
     /// What each external dependency has done. It is somebody else's system, and forgets nothing in a crash.
     pub(crate) external_effects: RefCell<BTreeMap<PartId, Effects>>,
 }
@@ -94,6 +97,7 @@ impl Deployment {
             true_ns: Cell::new(0),
             end_ns: Cell::new(None),
             nodes,
+            spans: RefCell::default(),
             external_effects: RefCell::default(),
         }
     }
@@ -124,6 +128,7 @@ impl Deployment {
         let graph = CallGraph {
             parts: self.architecture.parts.iter().enumerate().map(summary).collect(),
             calls: self.calls.take().into_values().collect(),
+            spans: self.spans.take(),
         };
         (graph, usage.collect())
     }

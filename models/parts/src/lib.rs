@@ -31,6 +31,7 @@ mod process;
 mod queue;
 mod service;
 mod slots;
+mod spans;
 mod store;
 
 pub use deployment::{Deployment, Site};

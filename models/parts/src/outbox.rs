@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::{Link, Relay};
+use wrack_history::call_graph::NO_REQUEST;
 use wrack_history::digest::Digest;
 use wrack_history::{SmolStr, Value};
 use wrack_sim::Tag;
@@ -103,7 +104,7 @@ async fn relay_batch(process: &Process<'_>, caller: &Caller<'_>) -> Option<usize
     if rows.is_empty() {
         return Some(0);
     }
-    let _worker = process.begin(&process.part.cost, None, None).await.ok()?;
+    let _worker = process.begin(NO_REQUEST, &process.part.cost, None, None).await.ok()?;
     let events = rows.iter().map(|(_, row)| row.clone()).collect();
     let publish = Outgoing::housekeeping("publish", Command::Publish { events });
     caller.call_alone(QUEUE, policy, publish).await.ok()?;

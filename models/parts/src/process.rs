@@ -13,8 +13,10 @@ use std::task::Poll;
 use wrack_architecture::{Architecture, Latency, Part, PartId};
 use wrack_design_kit::Executor;
 use wrack_design_kit::declare::Task;
+use wrack_history::call_graph::{NO_REQUEST, RequestId};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::Reported;
+use wrack_history::waterfall::WaitKind;
 use wrack_history::{Fact, FaultKind, Settings};
 use wrack_sim::wire::REFUSED;
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
@@ -41,7 +43,8 @@ pub struct Process<'a> {
     ready_ns: u64,
     timers: Timers,
     open_calls: &'a OpenCalls,
-    next_number: Cell<u64>,
+    /// The number of its next call.
+    pub next_number: Cell<u64>,
     /// The requests, events and jobs that it is working on.
     in_progress: Cell<usize>,
 }
@@ -178,6 +181,8 @@ impl<'a> Process<'a> {
 
     /// Sends a call, and waits for its answer for ever. The request gets its sender and its number here.
     pub async fn exchange(&self, to: NodeId, outgoing: &Outgoing) -> Answer {
+        let function = &outgoing.request.function;
+        let _span = self.span(outgoing.served, to, || WaitKind::Call(function.clone()));
         let number = self.next_number.replace(self.next_number.get() + 1);
         let request = Request { client: self.id(), number, ..outgoing.request.clone() };
         let call = Call {
@@ -243,6 +248,8 @@ pub struct Outgoing {
     /// When the current attempt gives up, on the sender's clock, if the callee is to know.
     pub deadline_ns: Cell<Option<u64>>,
     pub origin: u64,
+    /// The request for which the node makes the call.
+    pub served: RequestId,
 }
 
 impl Outgoing {
@@ -257,6 +264,6 @@ impl Outgoing {
             function: function.into(),
             argument: wrack_history::Value::Nil,
         };
-        Self { request, command, deadline_ns: Cell::new(None), origin: 0 }
+        Self { request, command, deadline_ns: Cell::new(None), origin: 0, served: NO_REQUEST }
     }
 }

@@ -8,12 +8,14 @@ use std::cell::{Cell, RefCell};
 
 use wrack_architecture::{Endpoint, PublicEndpoint, Service};
 use wrack_design_kit::Signal;
+use wrack_history::call_graph::{NO_REQUEST, RequestId};
 use wrack_history::{SmolStr, Value};
 use wrack_sim::{Idempotency, Reply, Tag};
 
 use crate::caller::{Caller, Failure};
 use crate::message::Call;
 use crate::process::Process;
+use crate::spans::id_of;
 
 /// A replica.
 struct Replica<'a> {
@@ -30,6 +32,7 @@ struct Replica<'a> {
 struct Job<'a> {
     endpoint: &'a Endpoint,
     tag: Tag,
+    served: RequestId,
     key: SmolStr,
     /// The value that it writes.
     argument: Value,
@@ -70,6 +73,7 @@ impl Replica<'_> {
         let job = Job {
             idempotency: Cell::new(request.idempotency),
             deadline_ns: admitted.deadline_ns,
+            served: id_of(request),
             ..Job::new(endpoint, request.tag, request.key.clone(), request.argument.clone())
         };
         let result = self.take_steps(&job, &endpoint.steps, call.origin).await;
@@ -82,6 +86,7 @@ impl<'a> Job<'a> {
         Self {
             endpoint,
             tag,
+            served: NO_REQUEST,
             key,
             argument,
             idempotency: Cell::new(None),

@@ -69,6 +69,7 @@ pub fn verbose(run: &Run) -> Document {
     report.section("proof", proof(run));
     let comparison = cause::leading(run).and_then(|account| account.comparison);
     report.section("compared with the correct design", comparison);
+    report.section("where the time went", objective::waterfall(run));
     for (heading, lines) in sections::observations(run, true) {
         report.section(heading, lines);
     }

@@ -2,13 +2,16 @@
 
 mod gaps;
 mod mechanism;
+pub mod path;
 pub mod terms;
 
+use wrack_history::action::is_action;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::objective_chart::Blame;
 use wrack_history::run::{EXTERNAL, Pooled, Slo};
 use wrack_history::{Run, Verdict, duration};
 
+use crate::document::Line;
 use crate::{capacity, fault, summary, text};
 pub use gaps::{gaps, with_gaps};
 
@@ -82,10 +85,10 @@ pub fn cause(run: &Run, place: usize) -> Option<String> {
 
 /// The mechanism by which the SLO at this place was missed, or else what is known, in full sentences.
 pub fn why(run: &Run, place: usize) -> Option<String> {
-    run.slos.get(place).filter(|slo| slo.met == Some(false))?;
+    let slo = run.slos.get(place).filter(|slo| slo.met == Some(false))?;
     let chart = run.picture.objectives.get(place);
     let sentences =
-        chart.map(|chart| mechanism::sentences(run, &chart.mechanisms)).unwrap_or_default();
+        chart.map(|chart| mechanism::sentences(run, slo, &chart.mechanisms)).unwrap_or_default();
     if sentences.is_empty() {
         let needs_no_fault = run.picture.blame(place).and_then(Blame::fault).is_none();
         return capacity::bottleneck(run).filter(|_| needs_no_fault).map(|line| format!("{line}."));
@@ -96,11 +99,64 @@ pub fn why(run: &Run, place: usize) -> Option<String> {
 /// The part that faults played in the miss of the SLO at this place, in full sentences.
 pub fn trigger(run: &Run, place: usize) -> Option<String> {
     run.slos.get(place).filter(|slo| slo.met == Some(false))?;
-    if run.faults.iter().all(|fault| fault.injected_ns.is_none()) {
+    let Some(chart) = run.picture.objectives.get(place) else { return faults(run, place, &[]) };
+    let actions = Vec::from_iter(chart.harmful_actions.iter().filter_map(|at| named(run, *at)));
+    let response = (!actions.is_empty()).then(|| {
+        format!("The response made it worse: without {}, the SLO is met.", actions.join(", and "))
+    });
+    let parts =
+        Vec::from_iter(faults(run, place, &chart.needed_faults).into_iter().chain(response));
+    (!parts.is_empty()).then(|| parts.join(" "))
+}
+
+/// The waterfall of the first missed SLO that has one, for a terminal.
+pub(crate) fn waterfall(run: &Run) -> Vec<Line> {
+    let mut charts = unmet(run).filter_map(|(place, _)| run.picture.objectives.get(place));
+    let waterfall = charts.find_map(|chart| chart.waterfall.as_ref());
+    waterfall.map(|waterfall| path::lines(run, waterfall)).unwrap_or_default()
+}
+
+/// `F1, the crash of n1 (…)`.
+fn named(run: &Run, at: usize) -> Option<String> {
+    Some(format!("F{}, {}", at + 1, fault::in_time(run.faults.get(at)?)))
+}
+
+fn faults(run: &Run, place: usize, needed: &[usize]) -> Option<String> {
+    let mut injected = run.faults.iter().filter(|fault| fault.injected_ns.is_some()).peekable();
+    let blame = run.picture.blame(place);
+    if injected.peek().is_none()
+        || blame == Some(Blame::NoFault) && injected.all(|fault| is_action(&fault.kind))
+    {
         return Some("No fault was injected.".into());
     }
-    let named = |at: usize| Some(format!("F{}, {}", at + 1, fault::in_time(run.faults.get(at)?)));
-    Some(match run.picture.blame(place)? {
+    let named = |at: usize| named(run, at);
+    Some(match blame? {
+        Blame::Tested(_, is_met_without) if needed.len() > 1 => {
+            let mut needed = needed.to_vec();
+            needed.sort_unstable();
+            let (all, fewer) = match needed[..] {
+                [first, second] => (
+                    format!("{}, together with {}", named(first)?, named(second)?),
+                    "Neither is enough alone",
+                ),
+                _ => {
+                    let names = Vec::from_iter(needed.iter().map(|at| format!("F{}", at + 1)));
+                    (
+                        format!("{} together", text::list(&names)),
+                        "With one of them left out, the rest are not enough",
+                    )
+                }
+            };
+            let others = if is_met_without == Some(false) {
+                ", but the other faults also break the SLO"
+            } else {
+                ""
+            };
+            format!("Triggered by {all}. {fewer}{others}.")
+        }
+        Blame::Tested(at, Some(false)) if !needed.is_empty() => {
+            format!("Triggered by {}. The other faults also break the SLO.", named(at)?)
+        }
         Blame::NoFault => "The SLO is missed even without faults.".into(),
         Blame::Worsened(at) => {
             format!("The SLO is missed even without faults, but {}, made it worse.", named(at)?)

@@ -9,6 +9,7 @@ use wrack_plain_text::objective;
 use super::context::RunContext;
 use super::mark::Mark;
 use super::panel::{Audience, Panel};
+use super::waterfall::Waterfall;
 use crate::margin;
 use crate::plot::objective::{bar, over_time, table};
 use crate::plot::table::Table;
@@ -27,6 +28,7 @@ struct Card<'a> {
     margin: Option<String>,
     chart: Option<String>,
     cause: Option<String>,
+    waterfall: Option<Waterfall>,
     table: Option<Table>,
 }
 
@@ -48,6 +50,7 @@ impl<'a> Objectives<'a> {
                 margin: slo.met.and(margin::of_slo(slo)),
                 chart: chart(context, place),
                 cause: objective::cause(run, place),
+                waterfall: Waterfall::of(run, place),
                 table: curve.zip(slo.measured).map(|(curve, it)| table(curve, it.unit)),
             }
         }));

@@ -29,8 +29,11 @@ pub fn with_lag(mut run: Run, met: Option<bool>) -> Run {
 pub fn draw(run: &mut Run) {
     let points = vec![(0, Some(0)), (10 * SECOND, None), (20 * SECOND, Some(8 * SECOND as i64))];
     let curve = Some(Curve { shape: Shape::Intervals, points });
-    let chart =
-        ObjectiveChart { curve, blame: Some(Blame::Tested(1, Some(true))), mechanisms: Vec::new() };
+    let chart = ObjectiveChart {
+        curve,
+        blame: Some(Blame::Tested(1, Some(true))),
+        ..ObjectiveChart::default()
+    };
     run.picture.objectives = vec![ObjectiveChart::default(), ObjectiveChart::default(), chart];
 }
 

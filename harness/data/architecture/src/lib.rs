@@ -35,7 +35,7 @@ pub const WORKLOAD: WorkloadInfo = WorkloadInfo {
 };
 
 /// A validated architecture.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Architecture {
     /// Its parts. A [`PartId`] is a position in this list.
     pub parts: Vec<Part>,

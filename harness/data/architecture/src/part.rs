@@ -11,7 +11,7 @@ use crate::{Cost, EndpointId, Lease, Service, Store};
 pub struct PartId(pub usize);
 
 /// A balancer, a service, a cache, a queue, an external dependency, a store or the relay of an outbox.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Part {
     /// Its name in the file.
     pub name: SmolStr,
@@ -26,7 +26,7 @@ pub struct Part {
 }
 
 /// The kinds of parts, with what is particular to each.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum PartKind {
     /// A service in which each endpoint only forwards its requests.
     Balancer(Service),

@@ -5,7 +5,7 @@ use wrack_history::SmolStr;
 use crate::{CallPolicy, Cost, Latency, Link, PartId};
 
 /// A stateless service or a balancer.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Service {
     /// Its endpoints.
     pub endpoints: Vec<Endpoint>,
@@ -29,7 +29,7 @@ pub struct Scaling {
 }
 
 /// One kind of work that a service does.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Endpoint {
     /// Its name.
     pub name: SmolStr,
@@ -63,7 +63,7 @@ pub enum Trigger {
 }
 
 /// A step of an endpoint.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Step {
     /// A number that no other step of the architecture has.
     pub id: u32,
@@ -82,7 +82,7 @@ pub struct Step {
 }
 
 /// What a step does.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum Action {
     /// It calls another part.
     Call(Call),
@@ -133,7 +133,7 @@ pub enum Verb {
 }
 
 /// The cache in front of a call.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct CacheUse {
     /// The call that looks the key up, and fills it after a miss.
     pub call: Call,
@@ -142,7 +142,7 @@ pub struct CacheUse {
 }
 
 /// A lease in a store, for which the replicas of a service compete.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Lease {
     /// The call that reads and renews it.
     pub store: Call,

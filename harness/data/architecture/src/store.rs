@@ -55,7 +55,7 @@ fn primary_and_replicas(settings: &Settings) -> Vec<SmolStr> {
 }
 
 /// A reference design that holds the data of an architecture.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Store {
     /// The design.
     pub design: &'static DesignInfo,

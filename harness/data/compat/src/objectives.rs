@@ -77,7 +77,7 @@ mod tests {
         let points = vec![(0, Some(3)), (5, None), (9, Some(4))];
         let curve = Some(Curve { shape: Shape::Peaks, points });
         let second =
-            ObjectiveChart { curve, blame: Some(Blame::Suspected(2)), mechanisms: Vec::new() };
+            ObjectiveChart { curve, blame: Some(Blame::Suspected(2)), ..ObjectiveChart::default() };
         assert_eq!(take_charts(&mut all), [ObjectiveChart::default(), second]);
         assert_eq!(all.len(), 1);
     }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
 use crate::NodeIndex;
+use crate::waterfall::Wait;
 
 /// What the parts of an architecture did during a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -14,6 +15,29 @@ pub struct CallGraph {
     pub parts: Vec<PartSummary>,
     /// One entry for each pair of parts of which the first can call the second.
     pub calls: Vec<CallLog>,
+    /// What nodes waited for within the time windows of the trace, in the order in which the waits ended.
+    pub spans: Vec<TaskSpan>,
+}
+
+/// One attempt at a call: the node that sent it, and the number that it has there.
+pub type RequestId = (NodeIndex, u64);
+
+/// Stands for the request of work that has none, such as a job or a health check.
+pub const NO_REQUEST: RequestId = (0, u64::MAX);
+
+/// A wait of a node while it served a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TaskSpan {
+    /// The request.
+    pub served: RequestId,
+    /// What the node waited for.
+    pub wait: Wait,
+    /// If it waited for a call, the number of that attempt.
+    pub number: u64,
+    /// When the wait began.
+    pub from_ns: u64,
+    /// When it ended.
+    pub to_ns: u64,
 }
 
 /// A part of an architecture.

@@ -64,6 +64,7 @@ pub mod truth;
 pub mod typed_trace;
 pub mod value;
 pub mod verdict;
+pub mod waterfall;
 
 pub use catalogue::Catalogue;
 pub use conflict::{Conflict, Conflicts, Exhibit};

@@ -7,6 +7,7 @@ use smol_str::SmolStr;
 use crate::NodeIndex;
 use crate::capacity::Overload;
 use crate::setting::Setting;
+use crate::waterfall::{Subject, Wait};
 
 /// Something that the run shows to have happened while an SLO suffered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,20 +38,48 @@ pub enum Mechanism {
     Retries { requests: u64, attempts: u64, receiver: Option<NodeIndex> },
     /// Some clients could not reach the `leader`, or else any node.
     ClientsCutOff { clients: u32, leader: Option<(SmolStr, NodeIndex)>, length_ns: u64 },
-    /// Clients sent requests to a node that could not answer.
-    FutileAttempts { node: NodeIndex, absence: Absence, timeout_ns: u64 },
     /// Requests suffered while these nodes were absent. In a total outage, none succeeded.
     Unavailable { nodes: Vec<NodeIndex>, absence: Absence, length_ns: u64, is_total: bool },
     /// Changes could not reach or leave these nodes.
     UpdatesBlocked { nodes: Vec<NodeIndex>, absence: Absence, length_ns: u64 },
     /// Within `length_ns`, more events arrived than were processed, until `peak` of them waited.
     Backlog { arrived: u64, processed: u64, length_ns: u64, peak: u64 },
-    /// Work waited for the disk, worker or link that the fault with this index degraded.
-    Degraded { fault: usize },
-    /// The SLO is met without the latency between regions. The slow clients may be far from a `leader`.
-    CrossRegion { leader: Option<(SmolStr, NodeIndex)>, has_moved: bool },
-    /// With half the value of this design parameter, the metric improves to `halved`.
-    Timer { name: SmolStr, value: Setting, halved: u64 },
+    /// Where many of the bad requests or changes went.
+    Path(PathSummary),
+    /// The workers that those requests queued for were mostly busy with this call.
+    WorkersHeld(Wait),
+    /// What became of the earlier calls that opened a breaker, filled a pool, or got replicas ejected.
+    EarlierCalls(Wait),
+    /// What became of the health checks that took replicas out of rotation.
+    HealthChecks(Wait),
+    /// The node at which requests were stuck kept its exclusive role, although it had a standby.
+    NoFailover { role: SmolStr, node: NodeIndex },
+    /// Each of these callers retried, the outermost first.
+    RetryLayers { layers: Vec<RetryLayer>, callee: SmolStr },
+    /// These clients had nearly all of the bad requests, or even all.
+    Clients { clients: Vec<NodeIndex>, has_all: bool },
+    /// The action with this index among the faults did not reach its goal while the SLO suffered.
+    FailedAction { fault: usize },
+    /// A rerun with another value of one setting measured this value, which is much better.
+    Setting { setting: ChangedSetting, measured: u64, is_met: bool },
+    /// Why reads missed their cache.
+    CacheMisses(CacheMisses),
+    /// Caches answered this many reads with values that a write had already replaced.
+    StaleHits { count: u64 },
+    /// The metric counts the violations of the guarantee with this code, which have a cause of their own.
+    Violation { code: SmolStr },
+    /// Replicas accepted concurrent writes to one key.
+    ConcurrentWrites,
+    /// A merge preferred a write to one that began later.
+    OlderWriteWon,
+    /// This many nodes share the disk writes.
+    DiskWrites { nodes: u32 },
+    /// Too few requests failed for an earlier page.
+    SlowBurn { failed: u64, length_ns: u64 },
+    /// No request failed or was slow, so the load was too low for the SLO.
+    LowLoad,
+    /// No mechanism was found. The samples that count against the SLO are from this time, and from these nodes if any are known.
+    Occurrences { from_ns: u64, to_ns: u64, nodes: Vec<NodeIndex> },
     /// No mechanism was found. This is what clients saw, with the most common `error`.
     Symptoms {
         from_ns: u64,
@@ -60,6 +89,77 @@ pub enum Mechanism {
         slow: u64,
         error: Option<SmolStr>,
     },
+    /// Only in stored results: clients sent requests to a node that could not answer.
+    FutileAttempts { node: NodeIndex, absence: Absence, timeout_ns: u64 },
+    /// Only in stored results: work waited for the disk, worker or link that the fault with this index degraded.
+    Degraded { fault: usize },
+    /// Only in stored results: the SLO is met without the latency between regions. Slow clients may be far from a `leader`.
+    CrossRegion { leader: Option<(SmolStr, NodeIndex)>, has_moved: bool },
+    /// Only in stored results: with half the value of this design parameter, the metric improves to `halved`.
+    Timer { name: SmolStr, value: Setting, halved: u64 },
+}
+
+/// The path of a typical request or change, among bad ones that took similar paths.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PathSummary {
+    pub subject: Subject,
+    /// How long it took.
+    pub length_ns: u64,
+    /// Its longest waits; none if it was refused without a long wait.
+    pub waits: Vec<TimeSpent>,
+    /// The error at the root of its failure or its retries, unless that is a timeout.
+    pub refusal: Option<Wait>,
+    /// Whether most of the bad ones that were traced took such a path.
+    pub is_majority: bool,
+}
+
+/// The total time of one wait on a path.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimeSpent {
+    pub wait: Wait,
+    pub ns: u64,
+    /// The median of that time in good requests or changes, if there were any.
+    pub usual_ns: Option<u64>,
+}
+
+/// The retries of one part, or else of users.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RetryLayer {
+    pub caller: Option<SmolStr>,
+    pub calls: u64,
+    pub attempts: u64,
+}
+
+/// A setting with its `value` in the run, and the value that a rerun `tried`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangedSetting {
+    pub owner: SettingOwner,
+    pub name: SmolStr,
+    pub value: Setting,
+    pub tried: Setting,
+}
+
+/// What a setting belongs to.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SettingOwner {
+    Design,
+    Clients,
+    /// A part of an architecture, or a node of a design.
+    Part(SmolStr),
+    /// The calls of one part to another.
+    Call(SmolStr, SmolStr),
+}
+
+/// Cache misses, by what had happened since the node last looked their key up.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CacheMisses {
+    /// It had never looked the key up.
+    pub first_reads: u64,
+    pub after_restarts: u64,
+    pub after_writes: u64,
+    /// The entry had expired or been evicted, or was not filled yet.
+    pub others: u64,
 }
 
 /// Why a node could not take part.

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::mechanism::Mechanism;
+use crate::waterfall::Waterfall;
 
 /// The chart of one objective.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,6 +15,15 @@ pub struct ObjectiveChart {
     /// How the objective came to be missed, the main reason first.
     #[serde(default)]
     pub mechanisms: Vec<Mechanism>,
+    /// A set of faults that misses the SLO in a rerun, and does not with one fault fewer. Empty if no such set is known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needed_faults: Vec<usize>,
+    /// The actions that responded to an outage, and without which the SLO is met.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub harmful_actions: Vec<usize>,
+    /// A typical request or change that counts against the SLO.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waterfall: Option<Waterfall>,
 }
 
 /// Ascending times, each with the value from then on; `None` begins a gap.
@@ -54,7 +64,7 @@ pub enum Blame {
     Worsened(usize),
     /// The run was not repeated. It misses the objective while no fault is active, too.
     OutsideFaults,
-    /// Repetitions show that this fault cost most, and whether the objective is met without it.
+    /// Reruns show that this fault, the costliest of the needed ones, triggers the miss, and whether the SLO is met without those.
     Tested(usize, Option<bool>),
     /// The run was not repeated. Most bad samples followed this fault.
     Suspected(usize),

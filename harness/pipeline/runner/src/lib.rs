@@ -35,6 +35,7 @@ pub mod staleness;
 pub mod states;
 pub mod swarm;
 pub mod timing;
+pub mod tuning;
 pub mod undirected;
 mod unread_clocks;
 mod unsent;

@@ -7,5 +7,6 @@ mod comparisons;
 mod diagrams;
 mod findings;
 mod impact;
+mod missed_slos;
 mod terminal;
 mod values;

@@ -75,7 +75,7 @@ impl Caller<'_> {
             if refusals == store.entries.len() || refusals > 0 && store.is_primary_replica() {
                 return Answer::Reply(Reply::Fail(REFUSED.into()));
             }
-            self.process.sleep(ELECTION_WAIT_NS).await;
+            self.back_off(call, ELECTION_WAIT_NS).await;
         }
     }
 }

@@ -53,7 +53,7 @@ impl Replica<'_> {
 
     /// Does the endpoint's own work and takes its steps.
     async fn work_on(&self, job: &Job<'_>, origin: u64) -> Result<(), CallError> {
-        let begun = self.process.begin(&job.endpoint.cost, None, None).await;
+        let begun = self.process.begin(job.served, &job.endpoint.cost, None, None).await;
         let _worker = begun.map_err(|_| CallError::Error)?;
         self.take_steps(job, &job.endpoint.steps, origin).await.map_err(|failure| failure.error)
     }
@@ -117,6 +117,7 @@ impl Replica<'_> {
         let origin = Digest::of(&(event.tag.operation(), self.process.part_id, index));
         let job = Job {
             idempotency: Cell::new(Some(own_key(event.id, 0))),
+            served: (self.process.id().0, origin),
             ..Job::new(&self.service.endpoints[index], event.tag, event.key, event.value)
         };
         let error = self.work_on(&job, origin).await.err();

@@ -157,7 +157,7 @@ impl Replica<'_> {
             function: function.into(),
             argument,
         };
-        Outgoing { request, command, deadline_ns: Cell::new(None), origin }
+        Outgoing { request, command, deadline_ns: Cell::new(None), origin, served: job.served }
     }
 
     async fn send(&self, job: &Job<'_>, call: &Call, outgoing: Outgoing) -> Result<Value, Failure> {

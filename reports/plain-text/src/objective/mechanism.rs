@@ -4,35 +4,115 @@ use wrack_history::answer::SHED;
 use wrack_history::capacity::Overload;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, LinkEffect, NodeEffect};
-use wrack_history::mechanism::{Absence, Mechanism};
+use wrack_history::mechanism::{
+    Absence, CacheMisses, ChangedSetting, Mechanism, RetryLayer, SettingOwner,
+};
+use wrack_history::run::Slo;
 use wrack_history::setting::Delay;
-use wrack_history::{NodeIndex, Run, Setting};
+use wrack_history::{NodeIndex, Run, Setting, SmolStr};
 
+use super::path::{self, state};
+use crate::fault::outcome;
 use crate::text::{self, short_duration as duration};
+use crate::{cause, fault};
 
+const NOT_FOUND: &str = "Wrack could not identify the mechanism.";
 const NODES_MAX: usize = 4;
 /// A shorter queue is not worth a mention: the work probably waited upstream.
 const LONG_QUEUE: u64 = 10;
 
 /// The sentences for the mechanisms of one SLO.
-pub(super) fn sentences(run: &Run, mechanisms: &[Mechanism]) -> Vec<String> {
-    if let [Mechanism::NoQuorum { length_ns, .. }, Mechanism::Unavailable { nodes, absence, .. }] =
-        mechanisms
-    {
-        return vec![format!(
-            "The cluster had no quorum for {}: {} were {} at the same time.",
-            duration(*length_ns),
-            names(run, nodes),
-            state(*absence)
-        )];
+pub(super) fn sentences(run: &Run, slo: &Slo, mut mechanisms: &[Mechanism]) -> Vec<String> {
+    let mut sentences = Vec::new();
+    while let [first, rest @ ..] = mechanisms {
+        mechanisms = rest;
+        sentences.extend(match (first, rest) {
+            (
+                Mechanism::NoQuorum { length_ns, .. },
+                [Mechanism::Unavailable { nodes, absence, .. }, later @ ..],
+            ) => {
+                mechanisms = later;
+                Some(format!(
+                    "The cluster had no quorum for {}: {} were {} at the same time.",
+                    duration(*length_ns),
+                    names(run, nodes),
+                    state(*absence)
+                ))
+            }
+            _ => sentence(run, slo, first, sentences.is_empty()),
+        });
     }
-    mechanisms.iter().filter_map(|mechanism| sentence(run, mechanism)).collect()
+    sentences
 }
 
 /// `There was no owner for 7 s after owner-1 went down: …`, with a full stop.
-fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
+fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Option<String> {
     let name = |node: &NodeIndex| text::node(run, *node);
     Some(match mechanism {
+        Mechanism::Path(summary) => path::sentence(run, summary, is_first),
+        Mechanism::WorkersHeld(call) => {
+            format!("The workers of {} were tied up in calls to {}.", name(&call.node), path::part(run, call.peer))
+        }
+        Mechanism::EarlierCalls(wait) => format!("The calls before that {}.", path::fate(run, wait)),
+        Mechanism::HealthChecks(wait) => format!("Their health checks {}.", path::fate(run, wait)),
+Mechanism::StaleHits { count } => format!("Caches answered {} with values that a write had already replaced.", text::counted(*count, "reads")),
+Mechanism::NoFailover { role, node } => {
+            format!("{} remained the {role} throughout, so no other node took over.", name(node))
+        }
+        Mechanism::RetryLayers { layers, callee } => retry_layers(layers, callee),
+        Mechanism::Clients { clients, has_all } => affected(run, clients, *has_all),
+        Mechanism::FailedAction { fault: at } => {
+            let action = run.faults.get(*at)?;
+            let result = outcome::result(action, run.outcome_of(action)?);
+            format!("F{}, {}, did not help ({result}).", at + 1, fault::in_time(action))
+        }
+        Mechanism::Setting { setting, measured, is_met } => {
+            let change = changed(setting);
+            if *is_met {
+                return Some(format!("With {change}, the SLO is met."));
+            }
+            let value = text::quantity(*measured, slo.measured?.unit, slo.limit);
+            format!("With {change}, the value improves to {value}, which still misses the SLO.")
+        }
+        Mechanism::CacheMisses(misses) => cache_misses(misses),
+        Mechanism::Violation { code } => {
+            let counts = format!("This metric counts violations of {}.", text::name_of(code));
+            let anomaly = run.anomalies().find(|anomaly| anomaly.code == *code);
+            let account = anomaly.and_then(|anomaly| cause::of(run, anomaly)).map(|cause| &cause.account);
+            match account.filter(|account| cause::is_found(account)) {
+                Some(account) => format!("{counts} {}", account.summary),
+                None => counts,
+            }
+        }
+        Mechanism::ConcurrentWrites => {
+            "Replicas accepted writes to the same key before they had seen each other's, and the merge kept them all.".into()
+        }
+        Mechanism::OlderWriteWon => {
+            "The merge preferred an older write, and dropped writes that began after it had completed.".into()
+        }
+        Mechanism::DiskWrites { nodes } => format!(
+            "The design's {} wrote {} to disk in all.",
+            text::counted((*nodes).into(), "nodes"),
+            text::counted(run.writes, "records")
+        ),
+        Mechanism::SlowBurn { failed: 0, .. } => "No request failed, so nothing could page.".into(),
+        Mechanism::SlowBurn { failed, length_ns } => format!(
+            "{} failed within {}, too few to raise the burn rate to the paging threshold in time.",
+            text::counted(*failed, "requests"),
+            duration(*length_ns)
+        ),
+        Mechanism::LowLoad => {
+            "No request failed or was unusually slow: the clients did not send enough requests.".into()
+        }
+        Mechanism::Occurrences { from_ns, to_ns, nodes } => {
+            let place = if nodes.is_empty() { String::new() } else { format!(" at {}", names(run, nodes)) };
+            let time = if from_ns == to_ns {
+                format!("at {}", duration(*from_ns))
+            } else {
+                format!("between {} and {}", duration(*from_ns), duration(*to_ns))
+            };
+            format!("{NOT_FOUND} The bad samples were recorded {time}{place}.")
+        }
         Mechanism::NoQuorum { connected, voters, length_ns } => {
             let reason = match connected {
                 0 => format!("none of its {voters} nodes was running"),
@@ -179,11 +259,7 @@ fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
                     seen.push(format!("{} {verb}", text::counted(*count, "requests")));
                 }
             }
-            let mechanism = if is_shed {
-                "An operator shed load."
-            } else {
-                "Wrack could not identify the mechanism."
-            };
+            let mechanism = if is_shed { "An operator shed load." } else { NOT_FOUND };
             format!(
                 "{mechanism} Between {} and {}, {}.",
                 duration(*from_ns),
@@ -192,6 +268,66 @@ fn sentence(run: &Run, mechanism: &Mechanism) -> Option<String> {
             )
         }
     })
+}
+
+fn retry_layers(layers: &[RetryLayer], callee: &str) -> String {
+    let factor = |layer: &RetryLayer| layer.attempts as f64 / layer.calls.max(1) as f64;
+    let each = Vec::from_iter(layers.iter().map(|layer| {
+        format!(
+            "{:.1} by {}",
+            factor(layer),
+            layer.caller.as_deref().map_or("users".into(), text::label)
+        )
+    }));
+    format!(
+        "Retries multiplied the calls towards {} by {:.1} (attempts per call: {}).",
+        text::label(callee),
+        layers.iter().map(factor).product::<f64>(),
+        text::list(&each)
+    )
+}
+
+fn affected(run: &Run, clients: &[NodeIndex], has_all: bool) -> String {
+    let is_hit = |client: &SmolStr| {
+        clients.iter().any(|node| run.nodes.get(usize::from(*node)) == Some(client))
+    };
+    let regions = run.regions.iter().filter(|region| !region.clients.is_empty());
+    let regions = Vec::from_iter(regions.filter(|region| region.clients.iter().all(is_hit)));
+    let who = if regions.iter().map(|region| region.clients.len()).sum::<usize>() == clients.len() {
+        let regions = Vec::from_iter(regions.iter().map(|region| text::label(&region.name)));
+        format!("the clients in {}", text::list(&regions))
+    } else {
+        names(run, clients)
+    };
+    format!("This affected {} {who}.", if has_all { "only" } else { "mostly" })
+}
+
+/// "`lease` at 5 s instead of 10 s".
+fn changed(ChangedSetting { owner, name, value, tried }: &ChangedSetting) -> String {
+    let key = match owner {
+        SettingOwner::Design => format!("`{name}`"),
+        SettingOwner::Clients => format!("`client.{name}`"),
+        SettingOwner::Part(part) => format!("`{name}` of {}", text::label(part)),
+        SettingOwner::Call(caller, callee) => {
+            format!("`{name}` of {} -> {}", text::label(caller), text::label(callee))
+        }
+    };
+    format!("{key} at {} instead of {}", setting(tried), setting(value))
+}
+
+fn cache_misses(misses: &CacheMisses) -> String {
+    let mut kinds = [
+        (misses.first_reads, "were the first read of their key"),
+        (misses.after_writes, "followed a write to their key"),
+        (misses.after_restarts, "followed a restart of the cache"),
+        (misses.others, "found an entry expired, evicted or not filled yet"),
+    ];
+    kinds.sort_by_key(|(count, _)| std::cmp::Reverse(*count));
+    let all = kinds.iter().map(|(count, _)| count).sum();
+    let kinds = kinds.iter().filter(|(count, _)| *count > 0);
+    let kinds =
+        Vec::from_iter(kinds.map(|(count, words)| format!("{} {words}", text::count(*count))));
+    format!("Of {} cache misses, {}.", text::count(all), text::list(&kinds))
 }
 
 fn overloaded(node: &str, Overload { total, .. }: &Overload, all_shed: u64, others: u32) -> String {
@@ -281,14 +417,6 @@ fn absent(run: &Run, nodes: &[NodeIndex], absence: Absence, length_ns: u64) -> S
 
 fn names(run: &Run, nodes: &[NodeIndex]) -> String {
     text::list(&text::first_few(nodes.iter().map(|node| text::node(run, *node)), NODES_MAX))
-}
-
-fn state(absence: Absence) -> &'static str {
-    match absence {
-        Absence::Down => "down",
-        Absence::Paused => "paused",
-        Absence::CutOff => "cut off",
-    }
 }
 
 fn setting(value: &Setting) -> String {

@@ -17,7 +17,11 @@ fn measure(end_ns: u64, logs: Vec<Vec<CallSample>>) -> ServiceMap {
         abandoned_ns: Vec::new(),
         default_timeout_ns: None,
     };
-    let graph = CallGraph { parts: vec![part], calls: logs.into_iter().map(log).collect() };
+    let graph = CallGraph {
+        parts: vec![part],
+        calls: logs.into_iter().map(log).collect(),
+        spans: Vec::new(),
+    };
     ServiceMap::measure(&run, &graph, |_, _| false)
 }
 

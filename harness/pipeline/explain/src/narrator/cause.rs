@@ -44,7 +44,6 @@ use wrack_plain_text::{cause, summary, text, trail};
 use wrack_runner::Case;
 
 use super::Timeline;
-pub(crate) use crate::rerun::occurrences;
 use context::AnomalyContext;
 use departure::Comparison;
 use identity::Identity;

@@ -1,6 +1,9 @@
-//! The curve of each objective, and for a missed one the fault that did the most damage and the mechanism.
+//! The curve of each objective, and for a missed one the mechanism and the faults that it needs.
 
+mod harm;
 mod mechanism;
+mod path;
+mod reach;
 mod suspects;
 #[cfg(test)]
 mod tests;
@@ -10,12 +13,14 @@ use wrack_history::duration::SECOND;
 use wrack_history::objective_chart::ObjectiveChart;
 use wrack_history::run::Slo;
 use wrack_history::{FactRecord, Run};
-use wrack_metrics::{Fold, MetricSources, Samples, alerts};
+use wrack_metrics::{BadRequest, Fold, MetricSources, Profile, Samples, alerts};
 use wrack_runner::{Case, staleness};
 use wrack_scenario::Objective;
-use wrack_scenario::slo::TIME_TO_ALERT;
 
+use harm::Harm;
 use mechanism::Miss;
+use path::Paths;
+use reach::Reach;
 use trials::Trials;
 
 /// An objective of one run, with what its figure was computed from.
@@ -27,34 +32,66 @@ struct Sampled {
 
 /// The charts of all objectives. The scenario of the case contains what its swarm drew.
 pub(super) fn charts(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<ObjectiveChart> {
-    let mut trials = Trials::new(case, run);
-    let has_faults = run.faults.iter().any(|fault| fault.injected_ns.is_some());
-    let chart = |(index, one): (usize, &Sampled)| {
+    let trials = Trials::new(case, run);
+    let chart = |(place, one): (usize, &Sampled)| {
         let samples = one.samples.as_ref().filter(|_| one.slo.measured.is_some());
-        // A fault does not make an alert late.
-        let is_alert = case.scenario.slos.get(index).is_some_and(|slo| slo.metric == TIME_TO_ALERT);
-        let blame = if one.slo.met != Some(false) || is_alert || !has_faults {
-            None
-        } else if case.is_cheap_to_repeat() {
-            trials.blame(index, one)
-        } else {
-            suspects::blame(run, one)
-        };
-        // The rules look at the requests of users and at all nodes, so they cannot explain one part or call.
-        let has_place =
-            case.scenario.slos.get(index).is_some_and(|slo| slo.selection.place.is_some());
-        let mechanisms = if one.slo.met == Some(false) && !has_place {
-            Miss::new(run, case, facts, index, one, blame).mechanisms()
-        } else {
-            Vec::new()
-        };
-        ObjectiveChart {
-            curve: samples.map(|samples| samples.curve(run.phases.end_ns)),
-            blame,
-            mechanisms,
+        let curve = samples.map(|samples| samples.curve(run.phases.end_ns));
+        if one.slo.met != Some(false) {
+            return ObjectiveChart { curve, ..ObjectiveChart::default() };
         }
+        ObjectiveChart { curve, ..explain(run, case, facts, place, one, &trials) }
     };
     sampled(run, case, facts).iter().enumerate().map(chart).collect()
+}
+
+/// Why the SLO at this place was missed.
+fn explain(
+    run: &Run,
+    case: Case<'_>,
+    facts: &[FactRecord],
+    place: usize,
+    objective: &Sampled,
+    trials: &Trials<'_>,
+) -> ObjectiveChart {
+    // The error budget follows the SLOs of the scenario.
+    let slo = case.scenario.slos.get(place);
+    let profile = slo.and_then(|slo| Profile::of(&slo.metric));
+    let profile = profile.unwrap_or(Profile::Requests(BadRequest::Failed));
+    let sources = MetricSources::new(run, facts);
+    let contributors = match slo.filter(|_| profile != Profile::Alerting) {
+        Some(slo) => sources.contributors(slo, objective.slo.limit.unwrap_or(0)),
+        None => sources.all_requests(),
+    };
+    let mut harm = Harm::new(run, contributors, &objective.losses());
+    // A fault does not make an alert late.
+    let is_blameless =
+        profile == Profile::Alerting || run.faults.iter().all(|fault| fault.injected_ns.is_none());
+    let chart = if is_blameless {
+        ObjectiveChart::default()
+    } else {
+        trials.blame(place, objective, &harm)
+    };
+    let blame = chart.blame;
+    harm.narrow(blame);
+    let paths = if profile == Profile::Alerting { None } else { Paths::trace(case, run, &harm) };
+    let paths = paths.as_ref();
+    let reach = Reach::new(run, facts, &run.faults, mechanism::group(run, slo, paths));
+    let miss = Miss {
+        run,
+        case,
+        facts,
+        place,
+        slo,
+        profile,
+        objective,
+        blame,
+        harm,
+        paths,
+        reach,
+        trials,
+    };
+    let waterfall = paths.map(|paths| paths.typical.clone().condensed());
+    ObjectiveChart { mechanisms: miss.mechanisms(), waterfall, ..chart }
 }
 
 /// The objectives of a run: those of its scenario, and then the error budget.

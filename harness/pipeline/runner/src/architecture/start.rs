@@ -74,6 +74,7 @@ fn site(request: &RunRequest<'_>) -> Site {
         regions: if scenario.regions.is_empty() { Vec::new() } else { regions.collect() },
         load_ends_ns: phases(scenario).quiet_end_ns,
         keys: keys::all(request),
+        traced_windows: request.sampling.map(|all| all.windows.clone()).unwrap_or_default(),
     }
 }
 

@@ -165,7 +165,7 @@ fn a_failover_names_the_lease_only_if_the_standby_waited_for_it() {
     let owner = fault("crash", "target = { role = 'owner' }");
     assert_explains(&[design, REGISTER, AVAILABLE, &owner], "waited for the `lease` (4 s)");
     let store = fault("crash", "target = 'store'");
-    assert_explains(&[design, REGISTER, AVAILABLE, &store], "store was down for 5 s");
+    assert_explains(&[design, REGISTER, AVAILABLE, &store], "waiting for store, which was down");
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn a_lost_quorum_differs_from_stranded_clients_and_from_a_lagging_replica() {
     let partition = fault("partition", "target = 'n1'\nclients_with_target = 1");
     assert_explains(&[RAFT, REGISTER, AVAILABLE, &partition], "could not reach the leader");
     let lag = "[[slo]]\nmetric = 'replica-lag'\nat_most = '1s'\n";
-    assert_explains(&[RAFT, REGISTER, lag, &partition], "n1 was cut off for 5 s");
+    assert_explains(&[RAFT, REGISTER, lag, &partition], "could not reach n1");
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn a_fault_that_only_adds_to_a_delay_does_not_hide_the_timer_behind_it() {
         "[design]\nname = 'outbox'\npoll = '3s'\n[workload]\nname = 'append-set'\nrate = '20/s'\n";
     let lag = "[[slo]]\nmetric = 'event-lag'\nat_most = '2s'\n";
     let pause = "[[fault]]\nkind = 'pause'\ntarget = 'consumer'\nat = '5s'\nfor = '2s'\n";
-    assert_explains(&[outbox, lag, pause], "cause: The delay is driven by the design's `poll`");
+    assert_explains(&[outbox, lag, pause], "With `poll` at 1.5 s instead of 3 s");
 }
 
 #[test]
@@ -211,12 +211,12 @@ fn one_slow_request_is_not_downtime() {
 #[test]
 fn slow_requests_name_what_they_waited_for() {
     let disk = fault("slow-disk", "target = ['n1', 'n2', 'n3']\ndelay = '60ms'");
-    assert_explains(&[RAFT, REGISTER, QUICK, &disk], "slow disk");
+    assert_explains(&[RAFT, REGISTER, QUICK, &disk], "waiting for the disk at n");
     let capacity = "[[capacity]]\ntarget = 'backend'\nservice_time = '50ms'\nqueue = 3\n";
     assert_explains(
         &["[design]\nname = 'retries'\n", REGISTER, QUICK, capacity],
         "queue at backend was full",
     );
     let unreachable = QUICK.replace("50ms", "1ms");
-    assert_explains(&[RAFT, REGISTER, &unreachable], "could not identify the mechanism");
+    assert_explains(&[RAFT, REGISTER, &unreachable], "on the network between");
 }

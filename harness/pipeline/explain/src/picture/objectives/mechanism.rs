@@ -1,215 +1,254 @@
-//! Finds out how a run came to miss an SLO.
+//! Finds out how a run came to miss an SLO. The profile of the metric decides what is looked at.
 //!
-//! A rule proposes a state of the cluster, such as a time without a leader. That state explains the miss only if most of the
-//! bad samples fall into it. No rule knows a particular design.
+//! For requests and changes, their paths come first. A state of the cluster, such as a time without a leader, gives a path its
+//! familiar name if most of the bad samples fall into that state. No rule knows a particular design.
 
-mod experiments;
-mod harm;
 mod leadership;
 mod load;
-mod reach;
+mod settings;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use wrack_history::fault_detail::{FaultDetail, LinkEffect, NodeEffect};
+use wrack_history::call_graph::{CallError, NO_REQUEST};
 use wrack_history::mechanism::{Absence, Mechanism};
 use wrack_history::objective_chart::Blame;
-use wrack_history::{FactRecord, NodeIndex, Run};
+use wrack_history::waterfall::{Wait, WaitKind};
+use wrack_history::{Fact, FactRecord, NodeIndex, Run};
+use wrack_metrics::{BadRequest, Flow, LateChange, MetricSources, Profile};
 use wrack_runner::Case;
+use wrack_scenario::Objective;
+use wrack_scenario::slo::THROUGHPUT;
+use wrack_sim::wire::OVERLOADED;
 
-use self::harm::{Harm, Span};
-use self::reach::Reach;
 use super::Sampled;
+use super::harm::{Harm, Period};
+use super::path::Paths;
+use super::reach::Reach;
+use super::trials::Trials;
 
 /// A missed SLO, with what is known about its run.
 pub(super) struct Miss<'a> {
-    run: &'a Run,
-    case: Case<'a>,
-    facts: &'a [FactRecord],
+    pub run: &'a Run,
+    pub case: Case<'a>,
+    pub facts: &'a [FactRecord],
     /// The position of the SLO.
-    place: usize,
-    metric: &'a str,
-    objective: &'a Sampled,
-    /// The fault that did the most damage.
-    fault: Option<usize>,
-    /// Whether the SLO is missed without faults too, and that fault only made it worse.
-    is_worsened: bool,
-    reach: Reach,
-    harm: Harm<'a>,
+    pub place: usize,
+    /// `None` for the error budget of `[alert]`.
+    pub slo: Option<&'a Objective>,
+    pub profile: Profile,
+    pub objective: &'a Sampled,
+    pub blame: Option<Blame>,
+    pub harm: Harm<'a>,
+    pub paths: Option<&'a Paths<'a>>,
+    pub reach: Reach,
+    pub trials: &'a Trials<'a>,
 }
 
-/// What a metric measures.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Subject {
-    Requests,
-    Queues,
-    Replicas,
-    Other,
-}
-
-impl Subject {
-    fn of(metric: &str) -> Self {
-        match metric {
-            "availability"
-            | "budget-spent"
-            | "failover-time"
-            | "latency"
-            | "recovery"
-            | "retry-amplification"
-            | "service-time"
-            | "throughput"
-            | "write-success" => Self::Requests,
-            "backlog" | "backlog-age" | "drain-time" | "event-lag" | "event-lag-as-seen"
-            | "peak-backlog" | "reconciler-backlog" | "reconciliation" => Self::Queues,
-            "convergence"
-            | "propagation"
-            | "replica-lag"
-            | "replica-lag-positions"
-            | "stale-hits"
-            | "staleness" => Self::Replicas,
-            _ => Self::Other,
+/// The nodes whose roles matter: all nodes of a design; in an architecture, the part that is selected or on the path.
+pub(super) fn group(
+    run: &Run,
+    slo: Option<&Objective>,
+    paths: Option<&Paths<'_>>,
+) -> Range<NodeIndex> {
+    let Some(graph) = &run.call_graph else {
+        return 0..(run.nodes.len() - run.clients as usize) as NodeIndex;
+    };
+    let roles = run.facts.iter().filter(|record| matches!(record.fact, Fact::Role { .. }));
+    let with_roles = BTreeSet::from_iter(roles.map(|record| record.node));
+    let place = slo.and_then(|slo| slo.selection.place.as_ref()).map(ToString::to_string);
+    let part = graph.parts.iter().find(|part| match (paths, &place) {
+        (Some(paths), _) => {
+            let mut nodes = paths.suspects().flat_map(|wait| [wait.node, wait.peer]);
+            nodes.any(|node| part.nodes.contains(&node) && with_roles.contains(&node))
         }
-    }
+        (None, Some(name)) => part.name == *name,
+        (None, None) => with_roles.iter().any(|node| part.nodes.contains(node)),
+    });
+    part.map_or(0..0, |part| part.nodes.clone())
 }
 
-impl<'a> Miss<'a> {
-    pub fn new(
-        run: &'a Run,
-        case: Case<'a>,
-        facts: &'a [FactRecord],
-        place: usize,
-        objective: &'a Sampled,
-        blame: Option<Blame>,
-    ) -> Self {
-        // The error budget follows the SLOs of the scenario.
-        let slo = case.scenario.slos.get(place);
-        let metric = slo.map_or("budget-spent", |slo| slo.metric.as_str());
-        let mut harm = match Subject::of(metric) {
-            Subject::Requests => Harm::to_requests(run, slo, objective),
-            _ => Harm::to_samples(objective),
-        };
-        harm.narrow(run, blame);
-        let reach = Reach::new(run, facts, &run.faults);
-        let fault = blame.and_then(Blame::fault);
-        let is_worsened = matches!(blame, Some(Blame::Worsened(_)));
-        Self { run, case, facts, place, metric, objective, fault, is_worsened, reach, harm }
-    }
-
-    /// The main reason, and perhaps a second one that made it worse.
+impl Miss<'_> {
+    /// The main reason, followed by what made it worse and what would help. Without a reason, it starts with what is known.
     pub fn mechanisms(&self) -> Vec<Mechanism> {
-        let subject = Subject::of(self.metric);
-        let main = match (subject, self.metric) {
-            (Subject::Requests, _) => self.of_requests(),
-            (Subject::Queues | Subject::Replicas, _) => self.of_delays(),
-            (_, "leaderless") => {
-                self.no_quorum().or_else(|| self.churn()).or_else(|| self.no_leader())
+        let mut found = self.reasons();
+        if found.is_empty() {
+            found.extend(self.harm.symptoms().or_else(|| self.occurrences()));
+        }
+        if !matches!(found.first(), Some(Mechanism::ClientsCutOff { .. })) {
+            found.extend(self.harm.clients());
+        }
+        found.extend(self.failed_action());
+        found.extend(self.deciding_setting(&found));
+        found
+    }
+
+    fn reasons(&self) -> Vec<Mechanism> {
+        let main = match self.profile {
+            Profile::Requests(bad) if !self.harm.bad.is_empty() => return self.of_requests(bad),
+            Profile::Requests(BadRequest::FailedWrite) | Profile::LostWrites => {
+                self.lossy_failover().or_else(|| self.violation("LOST"))
             }
-            (_, "leader-churn") => self.churn().or_else(|| self.no_leader()),
-            (_, "dual-belief") => self.two_leaders(),
-            (_, "lost-writes") => self.lossy_failover(),
-            (_, "queue-length" | "utilisation") => self.overload(),
-            _ => None,
+            Profile::Requests(_) => {
+                self.slo.filter(|slo| slo.metric == THROUGHPUT).map(|_| Mechanism::LowLoad)
+            }
+            Profile::StaleHits => self.stale_hits(),
+            Profile::Changes(Flow::Any, LateChange::OverLimit) if self.paths.is_none() => {
+                self.stale_hits()
+            }
+            Profile::Changes(..) => {
+                let mut found = self.of_paths();
+                found.extend(self.backlog());
+                return found;
+            }
+            Profile::Leaderless => return self.of_leaderless_time(),
+            Profile::LeaderChanges => self.churn().or_else(|| self.no_leader()),
+            Profile::TwoLeaders => self.two_leaders(),
+            Profile::Workers => return self.busy_workers(),
+            Profile::CacheMisses => {
+                let sources = MetricSources::new(self.run, self.facts);
+                let misses = self.slo.map(|slo| sources.cache_misses(slo));
+                misses.filter(|misses| *misses != Default::default()).map(Mechanism::CacheMisses)
+            }
+            Profile::Violations(code) => self.violation(code),
+            Profile::Incidents => None,
+            Profile::Siblings => Some(Mechanism::ConcurrentWrites),
+            Profile::DroppedWrites => Some(Mechanism::OlderWriteWon),
+            Profile::DiskWrites => {
+                Some(Mechanism::DiskWrites { nodes: self.reach.group().len() as u32 })
+            }
+            Profile::Alerting => {
+                let length_ns = self.harm.span().map_or(0, Period::length_ns);
+                Some(Mechanism::SlowBurn { failed: self.harm.bad.len() as u64, length_ns })
+            }
         };
-        if self.is_worsened
-            && !matches!(main, Some(Mechanism::Timer { .. } | Mechanism::NoQuorum { .. }))
-            && let Some(timer) = self.timer()
+        Vec::from_iter(main)
+    }
+
+    fn of_requests(&self, bad: BadRequest) -> Vec<Mechanism> {
+        // Requests that waited for a resource were not held up by an election.
+        let has_waited_for_resource = self.suspects().next().is_some_and(|wait| {
+            use WaitKind::{Disk, Network, Pool, Queue, Work};
+            matches!(wait.kind, Disk | Network | Pool | Queue | Work)
+        });
+        if !has_waited_for_resource {
+            if let Some(found) = self.no_quorum(&self.reach) {
+                return found;
+            }
+            let state =
+                self.no_leader().or_else(|| self.clients_cut_off()).or_else(|| self.churn());
+            if let Some(state) = state {
+                return vec![state];
+            }
+        }
+        let mut found = self.of_paths();
+        if found.is_empty() {
+            found.extend(self.total_outage().or_else(|| self.harm.symptoms()));
+        }
+        if bad == BadRequest::Retried || self.suspects().any(is_overload) {
+            found.extend(self.retries());
+        }
+        found
+    }
+
+    /// The paths, each followed by what was behind its longest wait or its error.
+    fn of_paths(&self) -> Vec<Mechanism> {
+        let Some(paths) = self.paths else { return Vec::new() };
+        let mut found = vec![Mechanism::Path(paths.summaries[0].clone())];
+        let behind = |wait: &Wait| match wait.kind {
+            _ if is_overload(wait) => {
+                let period = Period { from_ns: paths.typical.from_ns, to_ns: paths.typical.to_ns };
+                let held = load::workers_held(&paths.tracer, wait.node, period);
+                Vec::from_iter(self.overload(wait.node).into_iter().chain(held))
+            }
+            WaitKind::Pool | WaitKind::Failed(CallError::Limit) => {
+                earlier_calls(paths, wait, false)
+            }
+            WaitKind::Failed(CallError::BreakerOpen | CallError::NoReplica) => {
+                earlier_calls(paths, wait, true)
+            }
+            WaitKind::Unreachable(Absence::CutOff) | WaitKind::Lost => {
+                let is_request = matches!(self.profile, Profile::Requests(_));
+                Vec::from_iter(self.no_failover(wait.node).filter(|_| is_request))
+            }
+            _ => Vec::new(),
+        };
+        found
+            .extend(paths.suspects().map(behind).find(|some| !some.is_empty()).unwrap_or_default());
+        if let Some(
+            Mechanism::WorkersHeld(wait)
+            | Mechanism::EarlierCalls(wait)
+            | Mechanism::HealthChecks(wait),
+        ) = found.last()
         {
-            let known = main.filter(|main| !matches!(main, Mechanism::Symptoms { .. }));
-            return [timer].into_iter().chain(known).collect();
+            found.extend(self.no_quorum_in_part(wait.peer));
         }
-        let second = match &main {
-            Some(Mechanism::NoQuorum { .. }) => self.stopped_voters(),
-            Some(Mechanism::Overloaded { node, overload, .. }) => {
-                self.client_retries().or_else(|| self.internal_retries(*node, overload))
-            }
-            Some(Mechanism::Symptoms { .. }) => self.client_retries(),
-            Some(Mechanism::NoLeader { length_ns, .. }) if self.harm.median_ns() > *length_ns => {
-                self.futile_attempts()
-            }
-            Some(Mechanism::Degraded { .. }) if subject == Subject::Requests => {
-                self.client_retries()
-            }
-            Some(Mechanism::Degraded { .. }) => self.backlog(),
-            Some(Mechanism::Backlog { .. }) => self.overload(),
-            _ => None,
-        };
-        main.into_iter().chain(second).collect()
+        found.extend(paths.summaries[1..].iter().cloned().map(Mechanism::Path));
+        found
     }
 
-    fn of_requests(&self) -> Option<Mechanism> {
-        self.no_quorum()
-            .or_else(|| self.no_leader())
-            .or_else(|| self.clients_cut_off())
-            .or_else(|| self.overload())
-            .or_else(|| self.churn())
-            // Without a nearby node, a quorum may have to include a distant one.
-            .or_else(|| self.unavailable().map(|absent| self.cross_region().unwrap_or(absent)))
-            .or_else(|| self.degraded())
-            .or_else(|| self.cross_region())
-            .or_else(|| self.timer())
-            .or_else(|| self.harm.symptoms())
+    /// The holder of a lease also loses it if the store of that lease has no quorum.
+    fn of_leaderless_time(&self) -> Vec<Mechanism> {
+        if let Some(found) = self.no_quorum(&self.reach) {
+            return found;
+        }
+        let mut found = Vec::from_iter(self.churn().or_else(|| self.no_leader()));
+        if let Some(architecture) = &self.case.scenario.architecture
+            && let Some(part) = architecture.part_of(self.reach.group().start)
+            && let Some(service) = architecture.part(part).service()
+            && let Some(lease) = &service.lease
+        {
+            let store = architecture.part(service.links[lease.store.link].to[0]);
+            found.extend(self.no_quorum_in_part(store.nodes.start));
+        }
+        found
     }
 
-    fn of_delays(&self) -> Option<Mechanism> {
-        self.updates_blocked()
-            .or_else(|| self.degraded())
-            .or_else(|| self.backlog())
-            .or_else(|| self.overload())
-            .or_else(|| self.cross_region())
-            .or_else(|| self.timer())
+    fn no_quorum_in_part(&self, node: NodeIndex) -> Vec<Mechanism> {
+        let mut parts = self.run.call_graph.iter().flat_map(|graph| &graph.parts);
+        let Some(part) = parts.find(|part| part.nodes.contains(&node)) else { return Vec::new() };
+        let reach = Reach::new(self.run, self.facts, &self.run.faults, part.nodes.clone());
+        self.no_quorum(&reach).unwrap_or_default()
     }
 
-    /// The nodes that the blamed fault took away, together with those that were already absent for the same reason.
-    fn absent_nodes(&self) -> Option<(Vec<NodeIndex>, Absence, Span)> {
-        let fault = &self.run.faults[self.fault?];
-        let active = Span::of_fault(fault, self.run)?;
-        let is_target =
-            |node: &NodeIndex| fault.nodes.contains(&self.run.nodes[usize::from(*node)]);
-        let targets = Vec::from_iter(self.reach.servers().filter(is_target));
-        let absence_at = |ns| targets.iter().filter_map(|node| self.reach.absence(*node, ns)).min();
-        let mut spans = self.reach.spans(|ns| absence_at(ns).is_some());
-        spans.retain(|span| span.overlaps(active));
-        let span = spans.into_iter().max_by_key(|span| self.harm.count_in(*span))?;
-        let absence = absence_at(span.from_ns)?;
+    /// The caches of an architecture hold data of several stores, which its facts do not tell apart.
+    fn stale_hits(&self) -> Option<Mechanism> {
+        let count = MetricSources::new(self.run, self.facts).stale_hits();
+        (count > 0 && self.run.call_graph.is_none()).then_some(Mechanism::StaleHits { count })
+    }
+
+    fn suspects(&self) -> impl Iterator<Item = &Wait> {
+        self.paths.into_iter().flat_map(Paths::suspects)
+    }
+
+    /// No request succeeded while the nodes of the blamed fault were stopped. Real programs have no paths that could say more.
+    fn total_outage(&self) -> Option<Mechanism> {
+        let span = Period::of_fault(&self.run.faults[self.blame?.fault()?], self.run)?;
+        let stop = |node| self.reach.stop(node, span.from_ns.midpoint(span.to_ns));
+        let absence = self.reach.group().find_map(stop)?;
         let is_absent = |node: &NodeIndex| {
-            let mut times = self.reach.changes_in(span);
-            times.all(|ns| self.reach.absence(*node, ns) == Some(absence))
+            self.reach.changes_in(span).all(|ns| self.reach.stop(*node, ns) == Some(absence))
         };
-        let nodes = Vec::from_iter(self.reach.servers().filter(is_absent));
-        nodes.iter().any(|node| targets.contains(node)).then_some((nodes, absence, span))
-    }
-
-    fn updates_blocked(&self) -> Option<Mechanism> {
-        let (nodes, absence, span) = self.absent_nodes()?;
-        let blocked = Mechanism::UpdatesBlocked { nodes, absence, length_ns: span.length_ns() };
-        // The backlog that builds up meanwhile also delays later updates.
-        (self.harm.count_in(span) > 0).then_some(blocked)
-    }
-
-    fn unavailable(&self) -> Option<Mechanism> {
-        let (nodes, absence, span) = self.absent_nodes()?;
-        if !self.harm.is_mostly_in(span) {
-            return None;
-        }
+        let nodes = Vec::from_iter(self.reach.group().filter(is_absent));
         let mut served = self.run.history.operations.iter().filter(|operation| operation.is_ok());
         let is_total =
             !served.any(|ok| span.contains(ok.invoke.ns) && span.contains(ok.complete.ns));
-        if !is_total && let Some(futile) = self.futile_attempts() {
-            return Some(futile);
-        }
-        Some(Mechanism::Unavailable { nodes, absence, length_ns: span.length_ns(), is_total })
+        (is_total && !nodes.is_empty() && self.harm.is_mostly_in(span)).then_some(
+            Mechanism::Unavailable { nodes, absence, length_ns: span.length_ns(), is_total },
+        )
     }
 
     fn clients_cut_off(&self) -> Option<Mechanism> {
-        let span = Span::of_fault(&self.run.faults[self.fault?], self.run)?;
+        let fault = self.blame?.fault().filter(|_| self.run.call_graph.is_none())?;
+        let span = Period::of_fault(&self.run.faults[fault], self.run)?;
         let mut clients = BTreeSet::new();
         let mut requests = 0;
         let mut leader = None;
-        for request in self.harm.requests().filter(|request| span.contains(request.at_ns)) {
-            let client = self.reach.client(request.client);
-            let can_reach = |node| self.reach.are_linked(client, node, request.at_ns);
-            if self.reach.servers().any(can_reach) {
-                let term = self.reach.leader(request.at_ns);
+        for request in self.harm.bad.iter().filter(|request| span.contains(request.from_ns)) {
+            let client = self.harm.client(request)?;
+            let can_reach = |node| self.reach.are_linked(client, node, request.from_ns);
+            if self.reach.group().any(can_reach) {
+                let term = self.reach.leader(request.from_ns);
                 let Some(term) = term.filter(|term| !can_reach(term.node)) else { continue };
                 leader = Some((term.role.clone(), term.node));
             }
@@ -223,26 +262,49 @@ impl<'a> Miss<'a> {
         })
     }
 
-    fn degraded(&self) -> Option<Mechanism> {
-        let fault = self.fault?;
-        let is_degrading = match &self.run.faults[fault].detail {
-            FaultDetail::Nodes { effect: NodeEffect::LoadSurge { .. }, .. } => {
-                Subject::of(self.metric) == Subject::Requests
-            }
-            FaultDetail::Nodes { effect, .. } => {
-                matches!(
-                    effect,
-                    NodeEffect::BusOutage
-                        | NodeEffect::DiskError { .. }
-                        | NodeEffect::DiskFull { .. }
-                        | NodeEffect::SlowDisk { .. }
-                        | NodeEffect::SlowWorker { .. }
-                )
-            }
-            FaultDetail::Links { effect, .. } => !matches!(effect, LinkEffect::Duplicate { .. }),
-            _ => false,
-        };
-        let span = Span::of_fault(&self.run.faults[fault], self.run)?;
-        (is_degrading && self.harm.is_mostly_in(span)).then_some(Mechanism::Degraded { fault })
+    fn violation(&self, code: &str) -> Option<Mechanism> {
+        let anomaly = self.run.anomalies().find(|anomaly| anomaly.code == code)?;
+        Some(Mechanism::Violation { code: anomaly.code.clone() })
     }
+
+    /// When the bad samples were taken. An incident also has the node that reported it.
+    fn occurrences(&self) -> Option<Mechanism> {
+        let Period { from_ns, to_ns } = self.harm.span()?;
+        let reporter = |period: &Period| {
+            let position = self.facts.partition_point(|record| record.ns < period.from_ns);
+            Some(self.facts.get(position).filter(|record| record.ns == period.from_ns)?.node)
+        };
+        let are_incidents = matches!(self.profile, Profile::Incidents | Profile::Violations(_));
+        let nodes = self.harm.periods.iter().filter(|_| are_incidents).filter_map(reporter);
+        Some(Mechanism::Occurrences {
+            from_ns,
+            to_ns,
+            nodes: Vec::from_iter(BTreeSet::from_iter(nodes)),
+        })
+    }
+
+    fn failed_action(&self) -> Option<Mechanism> {
+        let span = self.harm.span()?;
+        let fault = self.run.faults.iter().position(|action| {
+            action.injected_ns.is_some_and(|ns| span.contains(ns))
+                && self.run.outcome_of(action).is_some_and(|outcome| outcome.is_unfinished())
+        })?;
+        Some(Mechanism::FailedAction { fault })
+    }
+}
+
+/// What became of the calls or health checks that made a node hold back further calls.
+fn earlier_calls(paths: &Paths<'_>, wait: &Wait, must_have_failed: bool) -> Vec<Mechanism> {
+    let Some((call, fate)) = paths.earlier_call(wait, must_have_failed) else { return Vec::new() };
+    let period = Period { from_ns: call.from_ns, to_ns: call.to_ns };
+    let held = load::workers_held(&paths.tracer, fate.node, period).filter(|_| is_overload(&fate));
+    let is_check = call.served == NO_REQUEST && wait.kind == WaitKind::Failed(CallError::NoReplica);
+    let first =
+        if is_check { Mechanism::HealthChecks(fate) } else { Mechanism::EarlierCalls(fate) };
+    [first].into_iter().chain(held).collect()
+}
+
+/// Whether a request queued for a worker, or was turned away for lack of one.
+fn is_overload(wait: &Wait) -> bool {
+    wait.kind == WaitKind::Queue || wait.kind == WaitKind::Rejected(OVERLOADED.into())
 }

@@ -4,8 +4,9 @@ use wrack_history::Run;
 use wrack_history::duration::SECOND;
 use wrack_history::objective_chart::Blame;
 use wrack_runner::{Case, Catalogue};
+use wrack_sim::TraceLevel;
 
-use super::{suspects, trials};
+use super::{Sampled, sampled, suspects};
 use crate::picture;
 
 const OUTBOX: &str = "[design]\nname = 'outbox'\n[workload]\nname = 'append-set'\nrate = '20/s'\nmix = { add = 4, read = 1 }\n";
@@ -38,10 +39,16 @@ fn on<T>(sections: &[&str], look: impl Fn(Case<'_>, Run) -> T) -> T {
     look(case, Run { picture: picture::draw(case, &run), ..run })
 }
 
+/// The samples of the objectives. They need all facts, which only a traced run keeps.
+fn repeated(case: Case<'_>) -> Vec<Sampled> {
+    let run = case.traced(0, TraceLevel::Texts);
+    sampled(&run, case, &run.facts)
+}
+
 /// The blame for the first objective: by repetitions, and by the times alone.
 fn blames(sections: &[&str]) -> [Blame; 2] {
     on(sections, |case, run| {
-        let untested = suspects::blame(&run, &trials::repeated(case, 0)[0]);
+        let untested = suspects::blame(&run, &repeated(case)[0]);
         [run.picture.blame(0), untested].map(|blame| blame.expect(&run.slos[0].observed))
     })
 }
@@ -115,7 +122,7 @@ fn the_samples_of_staleness_slices_and_the_budget_give_their_figures() {
         [&crdt, stale, &(fault("partition", "region-1", 4, 12) + "clients_with_target = 2\n")],
         [RAFT, shares, &outage],
     ] {
-        for one in on(&sections, |case, _| trials::repeated(case, 0)) {
+        for one in on(&sections, |case, _| repeated(case)) {
             let (samples, figure) = (one.samples.unwrap(), one.slo.measured.unwrap().number);
             let folded = samples.figure_of(&samples.values).unwrap();
             assert!(folded.abs_diff(figure) < figure / 50, "{folded} for {:?}", one.slo);

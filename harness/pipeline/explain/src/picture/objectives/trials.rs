@@ -1,130 +1,161 @@
-//! The fault that cost an objective most, found by running its seed with fewer faults.
-//!
-//! The cost of a fault is the harm that it does alone, plus the harm that is gone without it. The first part finds a fault that
-//! another one covers, and the second one that is harmless by itself. All objectives of a run share the repetitions.
+//! Reruns of a seed with fewer faults or with another setting. All SLOs of a run share them.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use wrack_history::Run;
-use wrack_history::objective_chart::Blame;
-use wrack_metrics::{Fold, Spans};
-use wrack_runner::{Case, RunRequest, result};
+use wrack_history::action::is_action;
+use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::mechanism::ChangedSetting;
+use wrack_history::objective_chart::{Blame, ObjectiveChart};
+use wrack_history::run::Slo;
+use wrack_metrics::Spans;
+use wrack_runner::tuning::Knob;
+use wrack_runner::{Case, Purpose};
+use wrack_scenario::Objective;
 use wrack_scenario::slo::DRAIN_TIME;
 use wrack_scenario::slo::selection::TimeSpan;
-use wrack_scenario::{Objective, Scenario};
 
-use super::{Sampled, sampled, suspects};
-use crate::narrator::cause::occurrences;
+use super::harm::Harm;
+use super::{Sampled, suspects};
+use crate::rerun::{self, Trial};
 
-/// Bounds of the number of faults that are tested. Between them, their repetitions send about `MESSAGES_MAX` messages.
-const TESTED_MIN: u64 = 2;
-const TESTED_MAX: u64 = 8;
+/// The reruns for one question send about this many messages, within the bounds that the question has.
 const MESSAGES_MAX: u64 = 2_000_000;
+/// This many faults are tried alone.
+const SINGLES_MAX: usize = 3;
+/// An outage was already running if it had begun this long before an action, and had not been over for longer than the next.
+const RUNNING_NS: u64 = 200 * MILLISECOND;
+const OVER_NS: u64 = 2 * SECOND;
 
 pub(super) struct Trials<'a> {
     case: Case<'a>,
     run: &'a Run,
-    /// The harm to each objective, by the faults of a repetition.
-    shown: BTreeMap<Vec<usize>, Vec<Harm>>,
-}
-
-/// How an objective fared in one run.
-#[derive(Clone, Copy)]
-struct Harm {
-    met: Option<bool>,
-    /// For a quantile, the samples beyond the limit: its figure can be the same for a short and a long outage.
-    losses: i128,
-    /// How far the figure is beyond the limit.
-    excess: i128,
-}
-
-impl Harm {
-    fn from_samples(objective: &Sampled) -> Self {
-        let is_quantile =
-            objective.samples.as_ref().is_some_and(|it| matches!(it.fold, Fold::Quantile(_)));
-        Self {
-            met: objective.slo.met,
-            losses: if is_quantile { objective.losses().len() as i128 } else { 0 },
-            excess: objective.excess(objective.slo.measured.map_or(0, |it| it.number)),
-        }
-    }
+    with_faults: RefCell<BTreeMap<Trial, Vec<Slo>>>,
+    with_settings: RefCell<Vec<(ChangedSetting, Rc<Run>)>>,
 }
 
 impl<'a> Trials<'a> {
     pub fn new(case: Case<'a>, run: &'a Run) -> Self {
-        Self { case, run, shown: BTreeMap::new() }
+        let with_faults = BTreeMap::from([(Trial::whole(run), run.slos.clone())]).into();
+        Self { case, run, with_faults, with_settings: RefCell::default() }
     }
 
-    /// The blame for the missed objective at this place; `None` if the repetitions do not tell.
-    pub fn blame(&mut self, place: usize, objective: &Sampled) -> Option<Blame> {
-        let whole = Harm::from_samples(objective);
-        let calm = self.with(place, |_| false)?;
-        match calm.met {
-            // Repetitions differ a little by chance, so the faults must add a quarter to the miss.
-            Some(false) if whole.excess * 4 <= calm.excess * 5 => Some(Blame::NoFault),
-            Some(false) => self.costliest(place, objective, calm)?.fault().map(Blame::Worsened),
-            None if calm.excess > 0 => None,
-            _ => self.costliest(place, objective, calm),
+    /// The number of reruns that one question may take.
+    pub fn affordable(&self, least: usize, most: usize) -> usize {
+        ((MESSAGES_MAX / self.run.messages.max(1)) as usize).clamp(least, most)
+    }
+
+    /// The part that faults and actions played in the miss of the SLO at this place, as the fields of its chart.
+    pub fn blame(&self, place: usize, objective: &Sampled, harm: &Harm<'_>) -> ObjectiveChart {
+        let mut chart = ObjectiveChart::default();
+        let ranked = suspects::ranked(self.run, objective).into_iter().map(|(fault, _)| fault);
+        let (remedies, causes): (Vec<_>, Vec<_>) =
+            ranked.partition(|fault| self.is_remedy(*fault, harm));
+        if !self.case.is_cheap_to_repeat() {
+            let blame = suspects::blame(self.run, objective);
+            chart.blame =
+                blame.filter(|blame| blame.fault().is_none_or(|one| causes.contains(&one)));
+            return chart;
         }
-    }
-
-    /// The fault that adds most to the harm of the `calm` run, which has no faults.
-    fn costliest(&mut self, place: usize, objective: &Sampled, calm: Harm) -> Option<Blame> {
-        let whole = Harm::from_samples(objective);
-        let mut suspects = suspects::ranked(self.run, objective);
-        if let [(only, _)] = suspects[..] {
-            return Some(Blame::Tested(only, calm.met));
+        let excess =
+            |faults: &[usize]| Some(objective.excess(self.with(place, faults)?.measured?.number));
+        let met = |faults: &[usize]| self.with(place, faults)?.met;
+        if met(&[]) == Some(false) {
+            // Reruns differ a little by chance, so a fault must add a quarter to the miss.
+            let is_worse = |faults: &[usize]| {
+                excess(faults).zip(excess(&[])).is_some_and(|(with, calm)| 4 * with > 5 * calm)
+            };
+            let suspects = causes.iter().take(SINGLES_MAX).filter(|_| is_worse(&causes));
+            let worst = suspects.copied().find(|fault| is_worse(&[*fault]));
+            chart.blame = Some(worst.map_or(Blame::NoFault, Blame::Worsened));
+            return chart;
         }
-        let affordable = MESSAGES_MAX / (2 * self.run.messages).max(1);
-        suspects.truncate(affordable.clamp(TESTED_MIN, TESTED_MAX) as usize);
-        let likeliest = suspects.first().filter(|(_, cost)| *cost > 0).map(|(fault, _)| *fault);
-        let costs = suspects.into_iter().rev().filter_map(|(fault, _)| {
-            let alone = self.with(place, |other| other == fault)?;
-            let without = self.with(place, |other| other != fault)?;
-            // Repetitions differ a little by chance. Within a twentieth, the run itself decides.
-            let weight = if Some(fault) == likeliest { 21 } else { 20 };
-            let cost =
-                |of: fn(Harm) -> i128| weight * (of(alone) - of(calm) + of(whole) - of(without));
-            Some(((cost(|it| it.losses), cost(|it| it.excess)), Blame::Tested(fault, without.met)))
-        });
-        costs
-            .filter(|(cost, _)| *cost > (0, 0))
-            .max_by_key(|(cost, _)| *cost)
-            .map(|(_, blame)| blame)
+        if met(&[]).is_none() && excess(&[]) > Some(0) {
+            return chart;
+        }
+        if !remedies.is_empty() && met(&causes) == Some(true) {
+            chart.harmful_actions.clone_from(&remedies);
+        }
+        let met = |faults: &[usize]| met(&[faults, &chart.harmful_actions].concat());
+        let Some(&likeliest) = causes.first() else { return chart };
+        let needed = self.smallest(&causes, &|faults| met(faults) == Some(false));
+        let Some(needed) = needed.filter(|_| met(&[]) != Some(false)) else {
+            return ObjectiveChart { blame: Some(Blame::Suspected(likeliest)), ..chart };
+        };
+        let others = Vec::from_iter(causes.iter().copied().filter(|one| !needed.contains(one)));
+        let blame = Some(Blame::Tested(needed[0], met(&others)));
+        ObjectiveChart { blame, needed_faults: needed, ..chart }
     }
 
-    /// The harm to an objective with only the faults that stay; `None` if that run was not measured.
-    fn with(&mut self, place: usize, stays: impl Fn(usize) -> bool) -> Option<Harm> {
+    /// A subset that misses the SLO and does not with one fault fewer, in the order of `faults`; `None` if it costs too much.
+    fn smallest(&self, faults: &[usize], misses: &dyn Fn(&[usize]) -> bool) -> Option<Vec<usize>> {
+        if let Some(single) = faults.iter().take(SINGLES_MAX).find(|fault| misses(&[**fault])) {
+            return Some(vec![*single]);
+        }
+        let doubled =
+            (1..usize::BITS).map(|power| 1 << power).take_while(|count| *count < faults.len());
+        let counts =
+            doubled.chain([faults.len()]).take_while(|count| *count <= self.affordable(4, 12));
+        let mut needed = counts.map(|count| &faults[..count]).find(|some| misses(some))?.to_vec();
+        for fault in needed.clone().into_iter().rev() {
+            let fewer = Vec::from_iter(needed.iter().copied().filter(|other| *other != fault));
+            if !fewer.is_empty() && misses(&fewer) {
+                needed = fewer;
+            }
+        }
+        Some(needed)
+    }
+
+    /// Whether this is an operator's response: to an alert, or to an outage that was already running.
+    fn is_remedy(&self, fault: usize, harm: &Harm<'_>) -> bool {
+        let action = &self.run.faults[fault];
+        let mut entries = self.case.scenario.faults.iter().filter(|entry| entry.id == action.id);
+        let at_ns = action.injected_ns.unwrap_or(0);
+        let is_running = harm
+            .periods
+            .iter()
+            .any(|period| period.from_ns + RUNNING_NS < at_ns && at_ns < period.to_ns + OVER_NS);
+        let has_earlier_fault = self.run.first_fault_ns().is_some_and(|ns| ns < at_ns);
+        is_action(&action.kind)
+            && (is_running && has_earlier_fault
+                || entries.any(|entry| entry.when.condition().is_some()))
+    }
+
+    /// The SLO at this place in a run with only these faults; `None` if that run was not measured.
+    fn with(&self, place: usize, faults: &[usize]) -> Option<Slo> {
         let Self { case, run, .. } = *self;
-        let injected = occurrences(case, run).filter_map(|(at, fault)| Some((at?, fault)));
-        let (kept, faults) = injected.filter(|(at, _)| stays(*at)).unzip();
-        let harms = self.shown.entry(kept).or_insert_with(|| {
-            let slos = case.scenario.slos.iter().map(|slo| at_fixed_times(slo, run)).collect();
-            let scenario = &Scenario { faults, slos, ..case.scenario.clone() };
-            repeated(Case { scenario, ..case }, run.seed).iter().map(Harm::from_samples).collect()
+        let mut known = self.with_faults.borrow_mut();
+        let slos = known.entry(Trial::with(faults.iter().copied())).or_insert_with_key(|trial| {
+            let mut scenario = rerun::scenario(case, run, trial);
+            scenario.slos.iter_mut().for_each(|slo| fix_times(slo, run));
+            Case { scenario: &scenario, ..case }.execute(run.seed, Purpose::Observation).0.slos
         });
-        harms.get(place).copied()
+        slos.get(place).cloned()
+    }
+
+    /// The run, without its history, with one setting changed; `None` if the scenario does not have that setting.
+    pub fn turned(&self, knob: &Knob, factor: u32) -> Option<(ChangedSetting, Rc<Run>)> {
+        let mut scenario = self.case.scenario.clone();
+        let mut variant = self.case.variant.clone();
+        let setting = knob.turn(factor, &mut scenario, &mut variant)?;
+        let mut known = self.with_settings.borrow_mut();
+        if known.iter().all(|(other, _)| *other != setting) && self.case.is_cheap_to_repeat() {
+            let case = Case { scenario: &scenario, variant: &variant, ..self.case };
+            let (run, _) = case.execute(self.run.seed, Purpose::Observation);
+            let run = Run { history: Default::default(), call_graph: None, ..run };
+            known.push((setting.clone(), run.into()));
+        }
+        known.iter().find(|(other, _)| *other == setting).cloned()
     }
 }
 
-/// The SLO with the times that it selected in this run, so that a repetition without its fault measures the same times.
-fn at_fixed_times(slo: &Objective, run: &Run) -> Objective {
-    let mut fixed = slo.clone();
+/// Gives the SLO the times that it selected in this run, so that a rerun without its fault measures the same times.
+fn fix_times(slo: &mut Objective, run: &Run) {
     if let Some(span) = slo.selection.span.as_ref().filter(|_| slo.metric != DRAIN_TIME)
         && let Ok(Spans(ranges)) = Spans::of(run, Some(span))
     {
-        fixed.selection.span = Some(TimeSpan::Between(ranges));
+        slo.selection.span = Some(TimeSpan::Between(ranges));
     }
-    fixed
-}
-
-/// The objectives of a further run. Their samples need all its facts, which a result does not keep.
-pub(super) fn repeated(case: Case<'_>, seed: u64) -> Vec<Sampled> {
-    let request = RunRequest { observed: true, ..RunRequest::new(case, seed) };
-    let judged = request.execute_and_judge();
-    if judged.record.is_void() {
-        return Vec::new();
-    }
-    let facts = judged.record.recording.facts.clone();
-    sampled(&result::describe(&request, judged), case, &facts)
 }

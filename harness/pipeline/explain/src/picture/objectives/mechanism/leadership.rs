@@ -4,50 +4,52 @@ use wrack_history::mechanism::{Absence, Mechanism};
 use wrack_history::{Fact, NodeIndex};
 
 use super::Miss;
-use super::harm::Span;
 use crate::picture::extents;
+use crate::picture::objectives::harm::Period;
+use crate::picture::objectives::reach::Reach;
 
 /// Fewer changes of the leader are an ordinary failover and its reversal.
 const CHURN_MIN: usize = 3;
 
 impl Miss<'_> {
-    pub(super) fn no_quorum(&self) -> Option<Mechanism> {
-        let span = self.time_without_quorum()?;
-        let groups = self.reach.changes_in(span).filter_map(|ns| self.connected_voters(ns));
-        Some(Mechanism::NoQuorum {
-            connected: groups.max()? as u32,
-            voters: self.reach.voters.len() as u32,
-            length_ns: span.length_ns(),
-        })
-    }
-
-    /// The voters that were down for the whole time without a quorum, if they alone explain it.
-    pub(super) fn stopped_voters(&self) -> Option<Mechanism> {
-        let span = self.time_without_quorum()?;
+    /// A time without a quorum, followed by the voters that were down throughout if they alone explain it.
+    pub(super) fn no_quorum(&self, reach: &Reach) -> Option<Vec<Mechanism>> {
+        let voters = reach.voters.len();
+        let connected = |ns| reach.voters.iter().map(|voter| reach.votes(*voter, ns)).max();
+        let is_minority = |ns| connected(ns).is_some_and(|count| 2 * count <= voters);
+        let span = self.harm.main_span(reach.spans(is_minority))?;
+        let length_ns = span.length_ns();
+        let connected = reach.changes_in(span).filter_map(connected).max()? as u32;
+        let mut found = vec![Mechanism::NoQuorum { connected, voters: voters as u32, length_ns }];
         let absence = Absence::Down;
         let is_down = |voter: &NodeIndex| {
-            self.reach.changes_in(span).all(|ns| self.reach.stop(*voter, ns) == Some(absence))
+            reach.changes_in(span).all(|ns| reach.stop(*voter, ns) == Some(absence))
         };
-        let nodes = Vec::from_iter(self.reach.voters.iter().copied().filter(is_down));
-        if nodes.len() < 2 || 2 * nodes.len() < self.reach.voters.len() {
-            return None;
+        let nodes = Vec::from_iter(reach.voters.iter().copied().filter(is_down));
+        if nodes.len() >= 2 && 2 * nodes.len() >= voters {
+            found.push(Mechanism::Unavailable { nodes, absence, length_ns, is_total: false });
         }
-        Some(Mechanism::Unavailable {
-            nodes,
-            absence,
-            length_ns: span.length_ns(),
-            is_total: false,
-        })
+        Some(found)
     }
 
-    fn connected_voters(&self, ns: u64) -> Option<usize> {
-        self.reach.voters.iter().map(|voter| self.reach.votes(*voter, ns)).max()
-    }
-
-    fn time_without_quorum(&self) -> Option<Span> {
-        let is_minority = |connected| 2 * connected <= self.reach.voters.len();
-        self.harm
-            .main_span(self.reach.spans(|ns| self.connected_voters(ns).is_some_and(is_minority)))
+    /// The node at which requests were stuck stayed in charge, although another node had a role as well.
+    pub(super) fn no_failover(&self, node: NodeIndex) -> Option<Mechanism> {
+        let term = self.reach.terms.iter().rfind(|term| term.node == node)?;
+        let span = self.harm.span()?;
+        let is_unchanged = self
+            .reach
+            .terms
+            .iter()
+            .all(|other| other.span == term.span || !other.span.overlaps(span));
+        let has_standby = self.facts.iter().any(|record| {
+            matches!(record.fact, Fact::Role { .. })
+                && record.node != node
+                && self.reach.group().contains(&record.node)
+                && self.reach.stop(record.node, span.from_ns.midpoint(span.to_ns)).is_none()
+        });
+        let is_in_charge = term.span.from_ns <= span.from_ns && span.to_ns <= term.span.to_ns;
+        (is_in_charge && is_unchanged && has_standby)
+            .then(|| Mechanism::NoFailover { role: term.role.clone(), node })
     }
 
     pub(super) fn no_leader(&self) -> Option<Mechanism> {
@@ -69,12 +71,12 @@ impl Miss<'_> {
     }
 
     /// A gap ends when a write succeeds. Wrack learns the roles of real programs late, and an isolated leader may go on serving.
-    fn proven_part(&self, gap: Span) -> Span {
+    fn proven_part(&self, gap: Period) -> Period {
         let operations = self.run.history.operations.iter();
         let served =
             operations.filter(|operation| operation.is_ok() && gap.contains(operation.invoke.ns));
         let writes = served.filter(|operation| !self.run.functions.only_reads(operation));
-        Span { to_ns: writes.map(|write| write.complete.ns).fold(gap.to_ns, u64::min), ..gap }
+        Period { to_ns: writes.map(|write| write.complete.ns).fold(gap.to_ns, u64::min), ..gap }
     }
 
     pub(super) fn churn(&self) -> Option<Mechanism> {
@@ -86,7 +88,8 @@ impl Miss<'_> {
         if terms.len() < CHURN_MIN {
             return None;
         }
-        let elections = Span { from_ns: terms[0].span.from_ns, to_ns: terms.last()?.span.from_ns };
+        let elections =
+            Period { from_ns: terms[0].span.from_ns, to_ns: terms.last()?.span.from_ns };
         self.harm.is_mostly_in(elections).then(|| Mechanism::LeaderChurn {
             role: terms[0].role.clone(),
             changes: terms.len() as u64,

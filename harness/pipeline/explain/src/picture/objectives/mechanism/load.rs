@@ -2,118 +2,171 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::NodeIndex;
+use wrack_history::call_graph::CallLog;
 use wrack_history::capacity::Overload;
 use wrack_history::duration::SECOND;
-use wrack_history::mechanism::Mechanism;
+use wrack_history::mechanism::{Mechanism, RetryLayer};
 use wrack_history::served::due;
-use wrack_metrics::MetricSources;
+use wrack_history::waterfall::WaitKind;
+use wrack_history::{Fact, NodeIndex, TraceKind};
 
-use super::harm::{Span, attempts};
-use super::{Miss, Subject};
+use super::{Miss, is_overload};
+use crate::picture::objectives::harm::Period;
+use crate::picture::objectives::path::Tracer;
 
 /// A smaller backlog can be a random burst.
-const BACKLOG_MIN: u64 = 20;
+const BACKLOG_MIN: usize = 20;
 /// From this utilisation on, in millionths, requests spend longer in the queue than with a worker.
 const BUSY_MIN: u32 = 700_000;
 
 impl Miss<'_> {
-    pub(super) fn overload(&self) -> Option<Mechanism> {
-        let mut overloaded = self.run.usage.busiest();
-        overloaded.retain(|usage| {
-            let spans = Vec::from_iter(usage.overloads.iter().map(span_of));
-            self.harm.is_majority(self.harm.count_in_any(&spans))
-        });
-        let Some(busiest) = overloaded.first() else { return self.steady_load() };
-        let overloads = busiest.overloads.iter();
-        Some(Mechanism::Overloaded {
-            node: busiest.node,
-            overload: *overloads.max_by_key(|overload| self.harm.count_in(span_of(overload)))?,
-            others: overloaded.len() as u32 - 1,
-        })
+    /// How overloaded a node was while the SLO suffered, or else throughout the run.
+    pub(super) fn overload(&self, node: NodeIndex) -> Option<Mechanism> {
+        let usage = self.run.usage.nodes.iter().find(|usage| usage.node == node)?;
+        let harm_in = |overload: &&Overload| {
+            self.harm.count_in(&[Period { from_ns: overload.from_ns, to_ns: overload.to_ns() }])
+        };
+        let worst = usage.overloads.iter().max_by_key(harm_in).filter(|one| harm_in(one) > 0);
+        let is_busy = usage.total.utilisation_per_million() >= BUSY_MIN || usage.total.shed > 0;
+        let steady = is_busy.then_some(Overload { from_ns: 0, total: usage.total });
+        Some(Mechanism::Overloaded { node, overload: worst.copied().or(steady)?, others: 0 })
     }
 
-    /// A node that is busy enough for queues to form all the time, although it keeps catching up.
-    fn steady_load(&self) -> Option<Mechanism> {
-        let busiest = *self.run.usage.busiest().first()?;
-        let is_busy = busiest.total.utilisation_per_million() >= BUSY_MIN || busiest.total.shed > 0;
-        let overload = Overload { from_ns: 0, total: busiest.total };
-        (is_busy && self.fault.is_none()).then_some(Mechanism::Overloaded {
-            node: busiest.node,
+    /// The busiest of the selected nodes, and what its workers were busy with.
+    pub(super) fn busy_workers(&self) -> Vec<Mechanism> {
+        let has_place = self.slo.is_some_and(|slo| slo.selection.place.is_some());
+        let mut nodes = self.run.usage.busiest();
+        nodes.retain(|usage| !has_place || self.reach.group().contains(&usage.node));
+        let highest = self.objective.slo.measured.map(|measured| measured.number);
+        let with_queue = nodes.iter().find(|usage| Some(usage.total.queue_max) == highest);
+        let Some(usage) = with_queue.or(nodes.first()) else { return Vec::new() };
+        let node = usage.node;
+        let overload = Overload { from_ns: 0, total: usage.total };
+        let mut found = vec![self.overload(node).unwrap_or(Mechanism::Overloaded {
+            node,
             overload,
             others: 0,
-        })
+        })];
+        if self.run.call_graph.is_some()
+            && let Some(middle) = self.harm.periods.get(self.harm.periods.len() / 2)
+            && let Some(tracer) =
+                Tracer::record(self.case, self.run, &[(middle.from_ns, middle.to_ns + SECOND)])
+        {
+            found.extend(workers_held(&tracer, node, *middle));
+        }
+        found
     }
 
-    pub(super) fn client_retries(&self) -> Option<Mechanism> {
+    /// The retries that added at least half to the load on the node at the end of the path.
+    pub(super) fn retries(&self) -> Option<Mechanism> {
         let span = self.harm.span()?;
         let requests = due(self.run).filter(|request| span.contains(request.at_ns));
-        retries(&Vec::from_iter(requests.map(|request| attempts(&request))), None)
+        let attempts = requests.map(|request| request.operation?.details.as_ref()?.attempts);
+        let users = layer(None, attempts.map(|attempts| attempts.unwrap_or(1)));
+        let wait =
+            self.suspects().find(|wait| is_overload(wait)).or_else(|| self.suspects().last());
+        let Some(graph) = &self.run.call_graph else {
+            let of_clients = users.map(|RetryLayer { calls, attempts, .. }| Mechanism::Retries {
+                requests: calls,
+                attempts,
+                receiver: None,
+            });
+            return of_clients.or_else(|| self.internal_retries(wait?.peer));
+        };
+        let end = graph
+            .parts
+            .iter()
+            .position(|part| wait.is_some_and(|wait| part.nodes.contains(&wait.peer)))?;
+        let attempts_of = |log: &CallLog| {
+            let calls = log.samples.iter().filter(|call| span.contains(call.start_ns));
+            Vec::from_iter(calls.map(|call| call.attempts))
+        };
+        let mut layers = Vec::new();
+        let mut callee = end;
+        for _ in &graph.parts {
+            let callers = graph.calls.iter().filter(|log| log.to == callee);
+            let Some(log) = callers.max_by_key(|log| attempts_of(log).len()) else { break };
+            layers.extend(layer(Some(&graph.parts[log.from].name), attempts_of(log)));
+            callee = log.from;
+        }
+        layers.extend(users.filter(|_| graph.parts[callee].is_public));
+        layers.reverse();
+        let callee = graph.parts[end].name.clone();
+        (!layers.is_empty()).then_some(Mechanism::RetryLayers { layers, callee })
     }
 
-    /// Other nodes sent the same message about one request to the overloaded node again and again.
-    pub(super) fn internal_retries(
-        &self,
-        node: NodeIndex,
-        overload: &Overload,
-    ) -> Option<Mechanism> {
-        let mut copies = BTreeMap::<_, u64>::new();
-        for (event, message) in self.messages_sent(span_of(overload))? {
-            let is_from_server = self.reach.servers().contains(&event.node);
-            if let [operation] = message.operations[..]
+    /// Other nodes sent the same message about one request to this node again and again.
+    fn internal_retries(&self, node: NodeIndex) -> Option<Mechanism> {
+        let trace = &self.paths?.tracer.trace;
+        let span = self.harm.span()?;
+        let mut copies = BTreeMap::<_, u32>::new();
+        for event in trace.events.iter().filter(|event| event.kind == TraceKind::Send) {
+            if let Some(message) = trace.message(event)
+                && let [operation] = message.operations[..]
                 && event.peer == node
-                && is_from_server
+                && self.reach.is_server(event.node)
+                && span.contains(event.ns)
             {
-                *copies.entry((event.node, message.kind, operation)).or_default() += 1;
+                *copies.entry((event.node, &message.kind, operation)).or_default() += 1;
             }
         }
-        retries(&Vec::from_iter(copies.into_values()), Some(node))
+        let RetryLayer { calls, attempts, .. } = layer(None, copies.into_values())?;
+        Some(Mechanism::Retries { requests: calls, attempts, receiver: Some(node) })
     }
 
+    /// Events arrived faster than they were processed, and most of the late ones were in that backlog.
     pub(super) fn backlog(&self) -> Option<Mechanism> {
-        if Subject::of(self.metric) != Subject::Queues {
-            return None;
-        }
-        let sources = MetricSources::new(self.run, self.facts);
-        let metric = if self.metric == "drain-time" { "backlog" } else { self.metric };
-        let levels = sources.waiting(metric).values;
-        let &(to_ns, peak) = levels.iter().max_by_key(|(_, level)| *level)?;
-        let &(from_ns, _) =
-            levels.iter().rfind(|(ns, level)| *ns < to_ns && *level <= peak / 20)?;
-        let growth = Span { from_ns, to_ns };
-        if peak < BACKLOG_MIN || growth.length_ns() < SECOND {
-            return None;
-        }
+        self.facts.iter().find(|record| matches!(record.fact, Fact::Queued { .. }))?;
+        let events = || self.harm.bad.iter().chain(&self.harm.good);
+        let mut ends = Vec::from_iter(events().map(|event| event.to_ns));
+        let mut starts = Vec::from_iter(events().map(|event| event.from_ns));
+        ends.sort_unstable();
+        starts.sort_unstable();
+        let count = |times: &[u64], ns| times.partition_point(|time| *time <= ns);
+        let level = |ns: &u64| count(&starts, *ns) - count(&ends, *ns);
+        let to_ns = starts.iter().copied().max_by_key(level)?;
+        let peak = level(&to_ns);
+        let is_empty = |ns: &&u64| level(ns) <= 1 + peak / 20;
+        let from_ns = *starts[..count(&starts, to_ns)].iter().rfind(is_empty)?;
         // A queue that is emptied at intervals reaches about the same peak many times.
-        let is_drained = |(ns, level): &&(u64, u64)| *ns > to_ns && *level <= peak / 20;
-        let drained_ns = levels.iter().find(is_drained).map_or(u64::MAX, |(ns, _)| *ns);
-        if !self.harm.is_mostly_in(Span { from_ns, to_ns: drained_ns }) {
-            return None;
-        }
-        let delays = sources.delays(metric);
-        let arrived = delays.iter().filter(|delay| growth.contains(delay.from_ns));
-        let processed =
-            delays.iter().filter(|delay| delay.to_ns.is_some_and(|ns| growth.contains(ns)));
-        Some(Mechanism::Backlog {
-            arrived: arrived.count() as u64,
-            processed: processed.count() as u64,
-            length_ns: growth.length_ns(),
-            peak,
+        let drained_ns = *ends[count(&ends, to_ns)..].iter().find(is_empty)?;
+        let is_main = self.harm.is_mostly_in(Period { from_ns, to_ns: drained_ns });
+        (is_main && peak >= BACKLOG_MIN && to_ns - from_ns >= SECOND).then(|| Mechanism::Backlog {
+            arrived: (count(&starts, to_ns) - count(&starts, from_ns)) as u64,
+            processed: (count(&ends, to_ns) - count(&ends, from_ns)) as u64,
+            length_ns: to_ns - from_ns,
+            peak: peak as u64,
         })
     }
 }
 
-fn span_of(overload: &Overload) -> Span {
-    Span { from_ns: overload.from_ns, to_ns: overload.to_ns() }
+/// The call for which the workers of an architecture's node waited most of the time around this period.
+pub(super) fn workers_held(
+    tracer: &Tracer<'_>,
+    node: NodeIndex,
+    period: Period,
+) -> Option<Mechanism> {
+    let parts = &tracer.run.call_graph.as_ref()?.parts;
+    let period = Period { to_ns: period.to_ns + SECOND, ..period };
+    let mut totals = BTreeMap::new();
+    for task in tracer.tasks.iter().filter(|task| task.wait.node == node) {
+        if task.wait.kind != WaitKind::Queue {
+            let callee = parts.iter().position(|part| part.nodes.contains(&task.wait.peer));
+            let (_, total_ns) = totals.entry(callee).or_insert((&task.wait, 0));
+            *total_ns += period.clip(task.from_ns, task.to_ns).length_ns();
+        }
+    }
+    let all_ns: u64 = totals.values().map(|(_, ns)| ns).sum();
+    let (wait, _) = totals.into_values().find(|(wait, ns)| wait.peer != node && 2 * ns > all_ns)?;
+    Some(Mechanism::WorkersHeld(wait.clone()))
 }
 
-/// The retries, if they added at least half to the load. `counts` has the attempts of each request.
-fn retries(counts: &[u64], receiver: Option<NodeIndex>) -> Option<Mechanism> {
-    let requests = counts.len() as u64;
-    let attempts: u64 = counts.iter().sum();
-    (requests > 0 && 2 * attempts >= 3 * requests).then_some(Mechanism::Retries {
-        requests,
-        attempts,
-        receiver,
-    })
+/// The retries of one caller, if they added at least half to its calls.
+fn layer(caller: Option<&str>, attempts: impl IntoIterator<Item = u32>) -> Option<RetryLayer> {
+    let mut layer = RetryLayer { caller: caller.map(Into::into), calls: 0, attempts: 0 };
+    for count in attempts {
+        layer.calls += 1;
+        layer.attempts += u64::from(count);
+    }
+    (layer.calls > 0 && 2 * layer.attempts >= 3 * layer.calls).then_some(layer)
 }

@@ -5,16 +5,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use wrack_history::action::own_role;
 use wrack_history::fact::is_exclusive;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, MemberSet, PartitionSides};
 use wrack_history::mechanism::Absence;
 use wrack_history::{Fact, FactRecord, NodeIndex, Run, SmolStr};
 
-use super::harm::Span;
+use super::harm::Period;
 
 pub(super) struct Reach {
     servers: NodeIndex,
+    /// The nodes whose roles count: all nodes of a design, or those of one part of an architecture.
+    group: Range<NodeIndex>,
     end_ns: u64,
     /// For each node, when it stopped and when it continued.
     stops: BTreeMap<NodeIndex, Vec<(u64, Option<Absence>)>>,
@@ -31,25 +34,29 @@ pub(super) struct Reach {
 pub(super) struct Term {
     pub node: NodeIndex,
     pub role: SmolStr,
-    pub span: Span,
+    pub span: Period,
 }
 
 struct Cut {
-    span: Span,
+    span: Period,
     /// The side of each member. A member without a side reaches everybody.
     sides: BTreeMap<NodeIndex, usize>,
-    /// The members that are not on the main side.
-    cut_off: BTreeSet<NodeIndex>,
     stops_peers: bool,
     stops_clients: bool,
 }
 
 impl Reach {
     /// The facts and faults may come from a rerun.
-    pub fn new(run: &Run, facts: &[FactRecord], faults: &[ResolvedFault]) -> Self {
+    pub fn new(
+        run: &Run,
+        facts: &[FactRecord],
+        faults: &[ResolvedFault],
+        group: Range<NodeIndex>,
+    ) -> Self {
         let cuts = Vec::from_iter(faults.iter().filter_map(|fault| Cut::new(fault, run)));
         let mut reach = Self {
             servers: (run.nodes.len() - run.clients as usize) as NodeIndex,
+            group,
             end_ns: run.phases.quiet_end_ns,
             stops: BTreeMap::new(),
             changes: cuts.iter().flat_map(|cut| [cut.span.from_ns, cut.span.to_ns]).collect(),
@@ -58,7 +65,8 @@ impl Reach {
             voters: BTreeSet::new(),
         };
         facts.iter().for_each(|record| reach.observe(record));
-        if !facts.iter().any(|record| matches!(record.fact, Fact::Voted { .. })) {
+        let mut votes = facts.iter().filter(|record| matches!(record.fact, Fact::Voted { .. }));
+        if !votes.any(|vote| reach.group.contains(&vote.node)) {
             reach.voters.clear();
         }
         reach
@@ -68,15 +76,16 @@ impl Reach {
         let FactRecord { ns, node, .. } = *record;
         let open = |term: &&mut Term| term.node == node && term.span.to_ns == u64::MAX;
         match &record.fact {
-            Fact::Role { role, .. } => {
-                if is_exclusive(role) || matches!(role.as_str(), "follower" | "candidate") {
+            Fact::Role { role, .. } if self.group.contains(&node) => {
+                let role = own_role(role);
+                if is_exclusive(role) || matches!(role, "follower" | "candidate") {
                     self.voters.insert(node);
                 }
                 match self.terms.iter_mut().find(open) {
                     Some(term) if !is_exclusive(role) => term.span.to_ns = ns,
                     None if is_exclusive(role) => {
-                        let span = Span { from_ns: ns, to_ns: u64::MAX };
-                        self.terms.push(Term { node, role: role.clone(), span });
+                        let span = Period { from_ns: ns, to_ns: u64::MAX };
+                        self.terms.push(Term { node, role: role.into(), span });
                     }
                     _ => return,
                 }
@@ -94,31 +103,34 @@ impl Reach {
         self.changes.insert(ns);
     }
 
-    pub fn servers(&self) -> Range<NodeIndex> {
-        0..self.servers
+    pub fn is_server(&self, node: NodeIndex) -> bool {
+        node < self.servers
     }
 
-    /// The node of the client with this number.
-    pub fn client(&self, client: u32) -> NodeIndex {
-        self.servers + client as NodeIndex
+    pub fn group(&self) -> Range<NodeIndex> {
+        self.group.clone()
     }
 
-    pub fn changes_in(&self, span: Span) -> impl Iterator<Item = u64> {
+    pub fn changes_in(&self, span: Period) -> impl Iterator<Item = u64> {
         self.changes.range(span.from_ns..span.to_ns).copied()
     }
 
     /// The stretches of time before the end of the load in which something is true of the cluster.
-    pub fn spans(&self, holds: impl Fn(u64) -> bool) -> Vec<Span> {
+    pub fn spans(&self, holds: impl Fn(u64) -> bool) -> Vec<Period> {
+        self.spans_until(self.end_ns, holds)
+    }
+
+    pub fn spans_until(&self, end_ns: u64, holds: impl Fn(u64) -> bool) -> Vec<Period> {
         let mut spans = Vec::new();
         let mut since_ns = None;
-        for &ns in self.changes.range(..self.end_ns) {
+        for &ns in self.changes.range(..end_ns) {
             if holds(ns) {
                 since_ns.get_or_insert(ns);
             } else if let Some(from_ns) = since_ns.take() {
-                spans.push(Span { from_ns, to_ns: ns });
+                spans.push(Period { from_ns, to_ns: ns });
             }
         }
-        spans.extend(since_ns.map(|from_ns| Span { from_ns, to_ns: self.end_ns }));
+        spans.extend(since_ns.map(|from_ns| Period { from_ns, to_ns: end_ns }));
         spans
     }
 
@@ -126,12 +138,6 @@ impl Reach {
     pub fn stop(&self, node: NodeIndex, ns: u64) -> Option<Absence> {
         let stops = self.stops.get(&node)?;
         stops[..stops.partition_point(|(at_ns, _)| *at_ns <= ns)].last()?.1
-    }
-
-    pub fn absence(&self, node: NodeIndex, ns: u64) -> Option<Absence> {
-        let is_cut_off =
-            self.cuts.iter().any(|cut| cut.span.contains(ns) && cut.cut_off.contains(&node));
-        self.stop(node, ns).or(is_cut_off.then_some(Absence::CutOff))
     }
 
     /// Whether the network carries a request and its response between two members.
@@ -160,8 +166,8 @@ impl Reach {
     /// Why a node could not act as the leader.
     pub fn obstacle(&self, node: NodeIndex, ns: u64) -> Option<Absence> {
         let is_cut_off = if self.voters.is_empty() {
-            self.servers > 1
-                && self.servers().all(|other| other == node || !self.are_linked(node, other, ns))
+            self.group.len() > 1
+                && self.group().all(|other| other == node || !self.are_linked(node, other, ns))
         } else {
             2 * self.votes(node, ns) <= self.voters.len()
         };
@@ -176,7 +182,7 @@ impl Reach {
     }
 
     /// The times without a leader that can act, from the first leader on.
-    pub fn leaderless(&self) -> Vec<Span> {
+    pub fn leaderless(&self) -> Vec<Period> {
         let Some(first) = self.terms.first() else { return Vec::new() };
         self.spans(|ns| ns > first.span.from_ns && self.leader(ns).is_none())
     }
@@ -195,7 +201,6 @@ impl Cut {
             PartitionSides::Ring(_) => return None,
         };
         let mut sides = BTreeMap::new();
-        let mut cut_off = BTreeSet::new();
         for (node, name) in (0..).zip(&run.nodes) {
             let is_member = |side: &usize| {
                 groups[*side].servers.contains(name) || groups[*side].clients.contains(name)
@@ -205,21 +210,17 @@ impl Cut {
                 [] if groups.len() == 1 => _ = sides.insert(node, 1),
                 _ => (),
             }
-            if fault.nodes.contains(name) {
-                cut_off.insert(node);
-            }
         }
         let messages = fault.settings.choice("messages");
         let messages = messages.as_deref().unwrap_or("all");
         let stops_peers = matches!(messages, "all" | "peers");
         let stops_clients = matches!(messages, "all" | "requests" | "responses");
-        let span = Span::of_fault(fault, run)?;
+        let span = Period::of_fault(fault, run)?;
         // Nothing says what the programs need that port for.
         let is_on_one_port = fault.settings.integer("port").is_some();
         ((stops_peers || stops_clients) && !is_on_one_port).then_some(Self {
             span,
             sides,
-            cut_off,
             stops_peers,
             stops_clients,
         })
