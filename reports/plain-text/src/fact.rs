@@ -1,6 +1,9 @@
 //! Facts that nodes reported, as clauses: `n1 restarts`.
 
+use wrack_guarantees::phrase;
+use wrack_history::action::own_role;
 use wrack_history::fact::{Reported, place};
+use wrack_history::value::short;
 use wrack_history::{Fact, FactRecord, Operation, Run, Value};
 
 use crate::{operation, text};
@@ -25,15 +28,79 @@ pub fn epoch_noun(run: &Run) -> &'static str {
     if run.judgements.iter().any(|judgement| judgement.code == "RAFT") { "term" } else { "epoch" }
 }
 
-/// A fact without its node: `restarts`.
-pub fn predicate(record: &FactRecord, run: &Run) -> String {
-    predicate_with(record, run, |one| operation::invocation(one, run))
+/// Timelines and diagrams use the present tense, and causes the past tense.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Tense {
+    /// `restarts`
+    Present,
+    /// `restarted`
+    Past,
 }
 
-/// Like [`predicate`], with other words for the operation that the fact is about.
-pub fn predicate_with(
+impl Tense {
+    fn of(self, present: &'static str, past: &'static str) -> &'static str {
+        if self == Self::Present { present } else { past }
+    }
+}
+
+/// A fact without its node: `restarts`.
+pub fn predicate(record: &FactRecord, run: &Run) -> String {
+    predicate_with(record, run, Tense::Present, |one| operation::invocation(one, run))
+}
+
+/// A fact without its node, in fewer words than a story uses: `applied add(7) on k0`.
+pub fn brief(record: &FactRecord, run: &Run, tense: Tense) -> String {
+    const UPDATES_MAX: usize = 2;
+    let name = |one: &Operation| match tense {
+        Tense::Present => phrase::call(one),
+        Tense::Past => operation::request(one),
+    };
+    match &record.fact {
+        Fact::Effect { operation, .. } if let Some(change) = run.history.operation(*operation) => {
+            format!("{} {}", tense.of("applies", "applied"), name(change))
+        }
+        Fact::Accepted { epoch, writer, .. } => {
+            let writer = text::node(run, *writer);
+            format!(
+                "{} {writer}'s write with epoch {}",
+                tense.of("accepts", "accepted"),
+                place(*epoch)
+            )
+        }
+        Fact::Role { role, .. } => {
+            format!("{} {}", tense.of("becomes", "became"), text::label(own_role(role)))
+        }
+        Fact::Derived { key, value, .. } => {
+            format!("{} {} to {}", tense.of("sets", "set"), text::label(key), short(value))
+        }
+        Fact::Committed { index, .. } => {
+            format!("{} entries up to {index}", tense.of("commits", "committed"))
+        }
+        Fact::Delivered { updates, .. } => {
+            let changes =
+                updates.iter().filter_map(|update| run.history.operation(update.operation));
+            let merged = if (1..=UPDATES_MAX).contains(&updates.len()) {
+                text::list(&Vec::from_iter(changes.map(name)))
+            } else {
+                text::counted(updates.len() as u64, "updates")
+            };
+            format!("{} {merged}", tense.of("merges", "merged"))
+        }
+        fact if is_foreign(fact, run) => {
+            format!(
+                "{} `{}`",
+                tense.of("reports", "reported"),
+                text::label(&predicate(record, run))
+            )
+        }
+        _ => predicate_with(record, run, tense, name),
+    }
+}
+
+fn predicate_with(
     record: &FactRecord,
     run: &Run,
+    tense: Tense,
     words: impl Fn(&Operation) -> String,
 ) -> String {
     let node = |node: &u16| text::node(run, *node);
@@ -41,103 +108,208 @@ pub fn predicate_with(
         |id: &u64| run.history.operation(*id).map_or_else(|| format!("operation {id}"), &words);
     match Reported::of(&record.fact) {
         Some(Reported::Created { resource, owner, by }) => {
-            return format!("creates {resource} for {owner} at the request of {}", node(&by));
+            return format!(
+                "{} {resource} for {owner} at the request of {}",
+                tense.of("creates", "created"),
+                node(&by)
+            );
         }
-        Some(Reported::Destroyed(resource)) => return format!("destroys {resource}"),
-        Some(Reported::Released(owner)) => return format!("deletes {owner}"),
-        Some(Reported::Reset) => return "rebuilds its state from the start of its log".into(),
+        Some(Reported::Destroyed(resource)) => {
+            return format!("{} {resource}", tense.of("destroys", "destroyed"));
+        }
+        Some(Reported::Released(owner)) => {
+            return format!("{} {owner}", tense.of("deletes", "deleted"));
+        }
+        Some(Reported::Reset) => {
+            return tense
+                .of(
+                    "rebuilds its state from the start of its log",
+                    "rebuilt its state from the start of its log",
+                )
+                .into();
+        }
         Some(Reported::Audited { operation, entry }) => {
-            return format!("records {} as entry {entry}", name(&operation));
+            return format!(
+                "{} {} as entry {entry}",
+                tense.of("records", "recorded"),
+                name(&operation)
+            );
         }
-        Some(Reported::Purged(entry)) => return format!("deletes the entries up to {entry}"),
+        Some(Reported::Purged(entry)) => {
+            return format!("{} the entries up to {entry}", tense.of("deletes", "deleted"));
+        }
         Some(Reported::DeadLettered(operation)) => {
-            return format!("moves the event of {} to the dead-letter queue", name(&operation));
+            return format!(
+                "{} the event of {} to the dead-letter queue",
+                tense.of("moves", "moved"),
+                name(&operation)
+            );
         }
-        Some(Reported::Exited) => return "finishes its shutdown and exits".into(),
+        Some(Reported::Exited) => {
+            return tense
+                .of("finishes its shutdown and exits", "finished its shutdown and exited")
+                .into();
+        }
         Some(Reported::Counted(incident)) => {
-            return format!("increments the metric {}", incident.metric());
+            return format!(
+                "{} the metric {}",
+                tense.of("increments", "incremented"),
+                incident.metric()
+            );
         }
         _ => {}
     }
     match &record.fact {
-        Fact::Booted { boot: 0 } => "boots".into(),
-        Fact::Booted { .. } => "restarts".into(),
-        Fact::Crashed => "crashes".into(),
-        Fact::Paused => "is paused".into(),
-        Fact::Resumed => "resumes".into(),
+        Fact::Booted { boot: 0 } => tense.of("boots", "booted").into(),
+        Fact::Booted { .. } => tense.of("restarts", "restarted").into(),
+        Fact::Crashed => tense.of("crashes", "crashed").into(),
+        Fact::Paused => tense.of("is paused", "was paused").into(),
+        Fact::Resumed => tense.of("resumes", "resumed").into(),
         Fact::Role { role, epoch } => {
-            format!("considers itself {} in {} {epoch}", text::label(role), epoch_noun(run))
+            format!(
+                "{} itself {} in {} {epoch}",
+                tense.of("considers", "considered"),
+                text::label(role),
+                epoch_noun(run)
+            )
         }
-        Fact::Voted { term, candidate } => format!("votes for {} in term {term}", node(candidate)),
-        Fact::Truncated { from } => format!("truncates its log at index {from}"),
+        Fact::Voted { term, candidate } => {
+            format!("{} for {} in term {term}", tense.of("votes", "voted"), node(candidate))
+        }
+        Fact::Truncated { from } => {
+            format!("{} its log at index {from}", tense.of("truncates", "truncated"))
+        }
         Fact::Effect { key, value, position, operation } => {
-            format!("sets {key} to {value} at position {} ({})", place(*position), name(operation))
+            format!(
+                "{} {key} to {value} at position {} ({})",
+                tense.of("sets", "set"),
+                place(*position),
+                name(operation)
+            )
         }
-        Fact::Derived { key, value, offset } => format!("has {key} = {value} at offset {offset}"),
+        Fact::Derived { key, value, offset } => {
+            format!("{} {key} = {value} at offset {offset}", tense.of("has", "had"))
+        }
         Fact::Delivered { key, updates, .. } => {
             let updates = updates.iter();
             let updates = updates.map(|one| format!("{} #{}", node(&one.origin), one.sequence));
-            format!("has applied updates {} to {key}", updates.collect::<Vec<_>>().join(", "))
+            format!(
+                "{} applied updates {} to {key}",
+                tense.of("has", "had"),
+                updates.collect::<Vec<_>>().join(", ")
+            )
         }
         Fact::Durable { resource, version } => {
-            format!("has version {version} of {resource} on its disk")
+            format!("{} version {version} of {resource} on its disk", tense.of("has", "had"))
         }
         Fact::Accepted { resource, epoch, writer } => {
             let (writer, epoch) = (node(writer), place(*epoch));
-            format!("accepts a write to {resource} by {writer} in epoch {epoch}")
+            format!(
+                "{} a write to {resource} by {writer} in epoch {epoch}",
+                tense.of("accepts", "accepted")
+            )
         }
-        Fact::Acknowledged { operation } => format!("acknowledges {}", name(operation)),
-        Fact::Queued { queue, operation } => format!("adds {} to {queue}", name(operation)),
-        Fact::Taken { queue, operation } => format!("removes {} from {queue}", name(operation)),
+        Fact::Acknowledged { operation } => {
+            format!("{} {}", tense.of("acknowledges", "acknowledged"), name(operation))
+        }
+        Fact::Queued { queue, operation } => {
+            format!("{} {} to {queue}", tense.of("adds", "added"), name(operation))
+        }
+        Fact::Taken { queue, operation } => {
+            format!("{} {} from {queue}", tense.of("removes", "removed"), name(operation))
+        }
         Fact::Posted { book, entry, operation, .. } => {
-            format!("posts {} to {book} as entry {entry}", name(operation))
+            format!(
+                "{} {} to {book} as entry {entry}",
+                tense.of("posts", "posted"),
+                name(operation)
+            )
         }
-        Fact::Processed { operation, .. } => format!("marks {} as processed", name(operation)),
+        Fact::Processed { operation, .. } => {
+            format!("{} {} as processed", tense.of("marks", "marked"), name(operation))
+        }
         Fact::Compared { operation, base, found, accepted } => {
-            let verb = if *accepted { "accepts" } else { "rejects" };
+            let verb = if *accepted {
+                tense.of("accepts", "accepted")
+            } else {
+                tense.of("rejects", "rejected")
+            };
             format!("{verb} {}: based on version {base}, found {found}", name(operation))
         }
         Fact::CacheRead { operation, hit } => {
-            format!("has a cache {} for {}", if *hit { "hit" } else { "miss" }, name(operation))
+            format!(
+                "{} a cache {} for {}",
+                tense.of("has", "had"),
+                if *hit { "hit" } else { "miss" },
+                name(operation)
+            )
         }
-        Fact::Prepared { operation, .. } => format!("prepares its part of {}", name(operation)),
+        Fact::Prepared { operation, .. } => {
+            format!("{} its part of {}", tense.of("prepares", "prepared"), name(operation))
+        }
         Fact::Settled { operation, committed, .. } => {
-            let verb = if *committed { "commits" } else { "aborts" };
+            let verb = if *committed {
+                tense.of("commits", "committed")
+            } else {
+                tense.of("aborts", "aborted")
+            };
             format!("{verb} its part of {}", name(operation))
         }
         Fact::Recovered { operations } => {
             format!(
-                "recovers {} from its disk",
+                "{} {} from its disk",
+                tense.of("recovers", "recovered"),
                 text::counted(operations.len() as u64, "operations")
             )
         }
         Fact::AssertionFailed { name, message } if crate::test_suite::has_failed(run, name) => {
-            format!("fails the test {}: {}", text::label(name), text::clip(message, 200))
+            format!(
+                "{} the test {}: {}",
+                tense.of("fails", "failed"),
+                text::label(name),
+                text::clip(message, 200)
+            )
         }
         Fact::AssertionFailed { name, message } => {
-            format!("violates {}: {}", text::label(name), text::clip(message, 200))
+            format!(
+                "{} {}: {}",
+                tense.of("violates", "violated"),
+                text::label(name),
+                text::clip(message, 200)
+            )
         }
         Fact::Appended { index, term, .. } => {
-            format!("appends the entry at index {index} of term {term}")
+            format!("{} the entry at index {index} of term {term}", tense.of("appends", "appended"))
         }
         Fact::Compacted { index, .. } => {
-            format!("replaces its log up to index {index} with a snapshot")
+            format!(
+                "{} its log up to index {index} with a snapshot",
+                tense.of("replaces", "replaced")
+            )
         }
-        Fact::Installed { index, .. } => format!("starts from a snapshot up to index {index}"),
-        Fact::Committed { index, .. } => format!("learns that index {index} is committed"),
-        Fact::Applied { index, .. } => format!("applies the entry at index {index}"),
-        Fact::Replicated { position } => format!("catches up to position {}", place(*position)),
+        Fact::Installed { index, .. } => {
+            format!("{} from a snapshot up to index {index}", tense.of("starts", "started"))
+        }
+        Fact::Committed { index, .. } => {
+            format!("{} that index {index} is committed", tense.of("learns", "learned"))
+        }
+        Fact::Applied { index, .. } => {
+            format!("{} the entry at index {index}", tense.of("applies", "applied"))
+        }
+        Fact::Replicated { position } => {
+            format!("{} up to position {}", tense.of("catches", "caught"), place(*position))
+        }
         Fact::Custom { name, value: Value::Nil } => name.to_string(),
         Fact::Custom { name, value } => match members(name, value, run) {
-            Some(members) => format!("counts {members} as members"),
+            Some(members) => format!("{} {members} as members", tense.of("counts", "counted")),
             None => format!("{name} {value}"),
         },
-        Fact::Sometimes { name } => format!("reaches {name}"),
+        Fact::Sometimes { name } => format!("{} {name}", tense.of("reaches", "reached")),
     }
 }
 
 /// Whether a design defines the fact, so that its [`predicate`] is no clause, but its name and its value.
-pub fn is_foreign(fact: &Fact, run: &Run) -> bool {
+fn is_foreign(fact: &Fact, run: &Run) -> bool {
     let Fact::Custom { name, value } = fact else { return false };
     Reported::of(fact).is_none() && members(name, value, run).is_none()
 }

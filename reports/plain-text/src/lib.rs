@@ -24,6 +24,7 @@ pub mod objective;
 pub mod operation;
 pub mod order;
 pub mod running;
+pub mod slice;
 pub mod stack;
 mod story;
 pub mod summary;

@@ -2,10 +2,10 @@
 
 use std::fmt::Write;
 
-use wrack_explain::narrator::cause::find_all;
-use wrack_history::picture::{Anchor, AnchorKind, Cause};
-use wrack_history::{Anomaly, Run, SmolStr};
-use wrack_plain_text::{cause, summary};
+use wrack_explain::narrator::cause::slice_of;
+use wrack_history::{Anomaly, NodeIndex, Run, SmolStr};
+use wrack_plain_text::slice::Words;
+use wrack_plain_text::summary;
 use wrack_runner::{Case, RunRequest, swarm};
 use wrack_sim::flaw::{self, Mark};
 
@@ -87,10 +87,9 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>) -> Scored {
     let on_path = on_path(&marks, anomaly, &run);
 
     let drawn = swarm::draw(scenario, case.design, seed);
-    let causes = find_all(&run, Case { scenario: &drawn, ..case }, &|| false);
-    let place = cause::place(&run, anomaly).expect("it is an anomaly of the run");
-    let cause = causes.iter().find(|cause| cause.anomalies.contains(&place));
-    let blamed = cause.map(blamed_steps).unwrap_or_default();
+    let slice = slice_of(&run, Case { scenario: &drawn, ..case }, anomaly).unwrap_or_default();
+    let mistakes = slice.events.iter().filter(|event| event.is_mistake);
+    let blamed = Vec::from_iter(mistakes.map(|event| (event.node, event.ns)));
     let grade = if is_shared {
         Grade::ReferenceFails
     } else if marks.is_empty() {
@@ -100,7 +99,7 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>) -> Scored {
     };
 
     let is_from_search = scenario.swarm.is_some();
-    let near_ns = blamed.first().map_or(visible_ns(anomaly, &run), |step| step.ns);
+    let near_ns = blamed.first().map_or(visible_ns(anomaly, &run), |(_, ns)| *ns);
     let line = [
         format!(
             "{} {variant} seed {seed}{}",
@@ -110,7 +109,7 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>) -> Scored {
         describe_anomaly(anomaly),
         format!(
             "blamed: {}",
-            list(blamed.iter().map(|step| describe_step(&run, step.node.into(), step.ns)))
+            list(blamed.iter().map(|(node, ns)| describe_step(&run, usize::from(*node), *ns)))
         ),
         format!(
             "marks ({} of {} on the path): {}",
@@ -118,7 +117,8 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>) -> Scored {
             marks.len(),
             nearest(&on_path, near_ns, &run)
         ),
-        cause.map_or("no cause".into(), |cause| cause.account.summary.clone()),
+        Words(&run).summary(&slice).unwrap_or("no finding".into()),
+        Vec::from_iter(Words(&run).steps(&slice).into_iter().map(|step| step.text)).join(". "),
         format!("wrack run {} --variant {} --seed {seed}", scenario.path, variant.name),
     ];
     Scored {
@@ -130,25 +130,12 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>) -> Scored {
     }
 }
 
-/// The mistakes that a cause names. Without any, it blames its last answer.
-fn blamed_steps(cause: &Cause) -> Vec<&Anchor> {
-    let anchors = cause.account.steps.iter().flat_map(|step| &step.anchors);
-    let mistakes =
-        Vec::from_iter(anchors.clone().filter(|anchor| anchor.kind == AnchorKind::Mistake));
-    if !mistakes.is_empty() {
-        return mistakes;
-    }
-    Vec::from_iter(
-        anchors.filter(|anchor| matches!(anchor.kind, AnchorKind::Answer { .. })).next_back(),
-    )
-}
-
-fn grade(blamed: &[&Anchor], on_path: &[&Mark]) -> Grade {
+fn grade(blamed: &[(NodeIndex, u64)], on_path: &[&Mark]) -> Grade {
     if blamed.is_empty() {
         return Grade::None;
     }
     let is_marked =
-        |step: &&Anchor| on_path.iter().any(|mark| mark.node.0 == step.node && mark.ns == step.ns);
+        |step: &(NodeIndex, u64)| on_path.iter().any(|mark| (mark.node.0, mark.ns) == *step);
     if blamed.iter().all(is_marked) { Grade::Right } else { Grade::Wrong }
 }
 
@@ -227,7 +214,6 @@ fn list(items: impl Iterator<Item = String>) -> String {
 #[cfg(test)]
 mod tests {
     use wrack_history::Anomaly;
-    use wrack_history::picture::{Anchor, AnchorKind};
     use wrack_sim::NodeId;
     use wrack_sim::flaw::Mark;
 
@@ -260,18 +246,7 @@ mod tests {
             mark(60, Some(&key), None),
         ];
         let check = |steps: &[(u16, u64)], expected| {
-            let anchor = |&(node, ns): &(u16, u64)| Anchor {
-                ns,
-                node,
-                label: String::new(),
-                kind: AnchorKind::Mistake,
-            };
-            let anchors = Vec::from_iter(steps.iter().map(anchor));
-            assert_eq!(
-                grade(&Vec::from_iter(&anchors), &on_path(&marks, &anomaly, &run)),
-                expected,
-                "{steps:?}"
-            );
+            assert_eq!(grade(steps, &on_path(&marks, &anomaly, &run)), expected, "{steps:?}");
         };
         check(&[], Grade::None);
         check(&[(1, 10), (1, 20), (1, 40)], Grade::Right);

@@ -53,6 +53,7 @@ pub mod service_map;
 pub mod setting;
 pub mod shared;
 pub mod shell;
+pub mod slice;
 pub mod slo_terms;
 pub mod sort;
 pub mod stack;
@@ -77,14 +78,13 @@ pub use picture::Picture;
 pub use run::{Run, ScenarioKind};
 pub use seed::{Branch, Seed};
 pub use setting::{Setting, Settings};
+pub use smol_str::SmolStr;
 pub use swarm::Swarm;
 pub use trace::{Trace, TraceEvent, TraceKind, TracedMessage};
 pub use truth::Truth;
 pub use typed_trace::TypedTrace;
 pub use value::Value;
 pub use verdict::{Anomaly, Distribution, Judgement, Share, Verdict};
-
-pub use smol_str::SmolStr;
 
 /// A node or client of a run: its position in the cluster, servers first, then clients.
 pub type NodeIndex = u16;

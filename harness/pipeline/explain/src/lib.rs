@@ -10,3 +10,4 @@ pub mod narrator;
 pub mod picture;
 mod rerun;
 pub mod resolve;
+mod slice;

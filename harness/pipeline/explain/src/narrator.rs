@@ -24,6 +24,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
+use wrack_history::action::own_role;
 use wrack_history::event::Event;
 use wrack_history::fact::is_exclusive;
 use wrack_history::{
@@ -31,13 +32,14 @@ use wrack_history::{
 };
 use wrack_plain_text::text;
 use wrack_runner::excerpt::SHOWN_MAX;
+use wrack_runner::fault_profile::FaultProfile;
 
 use paths::Paths;
 
 /// The record of a run, and the questions that can be asked about it.
 pub struct Timeline<'a> {
-    run: &'a Run,
-    facts: &'a [FactRecord],
+    pub(crate) run: &'a Run,
+    pub(crate) facts: &'a [FactRecord],
     pub(crate) trace: &'a TypedTrace,
     /// The facts by which nodes took a role, or lost it by a crash.
     role_changes: Vec<&'a FactRecord>,
@@ -50,11 +52,11 @@ pub struct Timeline<'a> {
 
 /// The role that a node considers itself to have.
 #[derive(Clone, Copy)]
-struct Role<'a> {
-    node: NodeIndex,
-    name: &'a SmolStr,
-    epoch: u64,
-    since_ns: u64,
+pub(crate) struct Role<'a> {
+    pub node: NodeIndex,
+    pub name: &'a SmolStr,
+    pub epoch: u64,
+    pub since_ns: u64,
 }
 
 impl<'a> Role<'a> {
@@ -64,7 +66,7 @@ impl<'a> Role<'a> {
     }
 
     fn is_exclusive(&self) -> bool {
-        is_exclusive(self.name)
+        is_exclusive(own_role(self.name))
     }
 }
 
@@ -96,7 +98,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// The name without its number. A scenario names the nodes of one group so, and they do the same.
-    fn group(&self, node: NodeIndex) -> &'a str {
+    pub(crate) fn group(&self, node: NodeIndex) -> &'a str {
         self.run.nodes[usize::from(node)].trim_end_matches(|c: char| c.is_ascii_digit() || c == '-')
     }
 
@@ -110,16 +112,16 @@ impl<'a> Timeline<'a> {
     }
 
     /// The position of a node's part; `None` outside an architecture.
-    fn part_of(&self, node: NodeIndex) -> Option<usize> {
+    pub(crate) fn part_of(&self, node: NodeIndex) -> Option<usize> {
         self.run.service_map.as_ref()?.part_of(node)
     }
 
     /// The number of nodes that are not clients.
-    fn servers(&self) -> NodeIndex {
+    pub(crate) fn servers(&self) -> NodeIndex {
         (self.run.nodes.len() - self.run.clients as usize) as NodeIndex
     }
 
-    fn is_server(&self, node: NodeIndex) -> bool {
+    pub(crate) fn is_server(&self, node: NodeIndex) -> bool {
         node < self.servers()
     }
 
@@ -128,8 +130,50 @@ impl<'a> Timeline<'a> {
         Role::from_fact(earlier.iter().rfind(|one| one.node == node)?)
     }
 
+    pub(crate) fn exclusive_role(&self, node: NodeIndex, ns: u64) -> Option<Role<'a>> {
+        self.role(node, ns).filter(Role::is_exclusive)
+    }
+
+    /// The node that had taken over a role by this time, in a later epoch or else in the same one.
+    pub(crate) fn successor(&self, role: Role<'_>, ns: u64) -> Option<Role<'a>> {
+        let is_rival = |other: &Role<'_>| {
+            let is_later = other.epoch > role.epoch
+                || other.epoch == role.epoch && role.epoch > 0 && other.since_ns > role.since_ns;
+            other.node != role.node
+                && other.name == role.name
+                && is_later
+                && self.part_of(other.node) == self.part_of(role.node)
+        };
+        self.takeovers(0..=ns).find(is_rival)
+    }
+
+    pub(crate) fn has_takeover_after(&self, ns: u64) -> bool {
+        self.takeovers(ns.max(1)..=u64::MAX).next().is_some()
+    }
+
+    /// The fact by which a node took a role.
+    pub(crate) fn role_record(&self, role: Role<'_>) -> FactRecord {
+        let fact = Fact::Role { role: role.name.clone(), epoch: role.epoch };
+        FactRecord { ns: role.since_ns, node: role.node, fact }
+    }
+
+    pub(crate) fn is_clock_fault(&self, index: usize) -> bool {
+        FaultProfile::of_kind(&self.run.faults[index].kind).clock.is_some()
+    }
+
+    /// Whether a fault changed the clock of a node at this time.
+    pub(crate) fn has_wrong_clock(&self, node: NodeIndex, ns: u64) -> bool {
+        let name = &self.run.nodes[usize::from(node)];
+        self.run.faults.iter().enumerate().any(|(index, fault)| {
+            self.is_clock_fault(index) && fault.nodes.contains(name) && step::is_active(fault, ns)
+        })
+    }
+
     /// The exclusive roles that nodes took within a time.
-    fn takeovers(&self, time: RangeInclusive<u64>) -> impl DoubleEndedIterator<Item = Role<'a>> {
+    pub(crate) fn takeovers(
+        &self,
+        time: RangeInclusive<u64>,
+    ) -> impl DoubleEndedIterator<Item = Role<'a>> {
         let taken = self.role_changes.iter().filter_map(|record| Role::from_fact(record));
         taken.filter(move |role| role.is_exclusive() && time.contains(&role.since_ns))
     }
@@ -151,12 +195,15 @@ fn responders(trace: &TypedTrace) -> BTreeMap<(u64, NodeIndex), NodeIndex> {
 }
 
 /// The operations of an anomaly.
-fn named<'a>(run: &'a Run, anomaly: &Anomaly) -> impl Iterator<Item = &'a Operation> + Clone {
+pub(crate) fn named<'a>(
+    run: &'a Run,
+    anomaly: &Anomaly,
+) -> impl Iterator<Item = &'a Operation> + Clone {
     anomaly.operations.iter().filter_map(|id| run.history.operation(*id))
 }
 
 /// When an anomaly became visible.
-fn time_of(run: &Run, anomaly: &Anomaly) -> u64 {
+pub(crate) fn time_of(run: &Run, anomaly: &Anomaly) -> u64 {
     let completed = named(run, anomaly).map(|one| one.complete.ns).max();
     anomaly.at_ns.or(completed).unwrap_or(u64::MAX).min(run.phases.end_ns)
 }

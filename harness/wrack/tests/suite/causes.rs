@@ -133,32 +133,6 @@ fn with_only(case: Case<'_>, run: &Run, stays: impl Fn(&ResolvedFault) -> bool) 
     Case { scenario: &scenario, ..case }.run(run.seed)
 }
 
-/// The backtick ends the name of a failpoint.
-const STOP_VERBS: [&str; 4] = ["crashed", "paused", "cut off", "`"];
-
-#[test]
-fn the_golden_causes_use_each_phrase_whose_time_is_checked() {
-    let page = include_str!("../golden/causes.md");
-    // The first column describes the variant, and is not part of the cause.
-    let causes = String::from_iter(page.lines().filter_map(|row| row.split(" | ").nth(1)));
-    for verb in STOP_VERBS {
-        assert!(causes.contains(&format!("{verb} at ")), "no cause says {verb:?}");
-    }
-    assert!(stop_times_ns(&causes).len() > 20);
-}
-
-/// The times of all phrases such as `crashed at 1.500 s`.
-fn stop_times_ns(text: &str) -> Vec<u64> {
-    let mut times_ns = Vec::new();
-    for verb in STOP_VERBS {
-        for rest in text.split(&format!("{verb} at ")).skip(1) {
-            let seconds = rest.split_once(" s").and_then(|(time, _)| time.parse::<f64>().ok());
-            times_ns.extend(seconds.map(|seconds| (seconds * 1e9) as u64));
-        }
-    }
-    times_ns
-}
-
 /// Checks what the cause of the first anomaly says about faults, with runs of its own. Returns how many it names.
 fn check_faults(case: Case<'_>, run: &Run) -> usize {
     let first = summary::first_anomaly(run).unwrap();
@@ -188,13 +162,6 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
     if why.necessity == Necessity::ViolatedWithoutFaults {
         let calm = with_only(case, run, |_| false);
         assert!(calm.anomalies().any(|one| one.code == first.code), "{said}");
-    }
-    // Each stop of the story lies within a fault of the last sentence.
-    for ns in stop_times_ns(&text) {
-        let covers = |fault: &&ResolvedFault| {
-            fault.injected_ns <= Some(ns + 1_000_000) && ns <= fault.healed_ns.unwrap_or(u64::MAX)
-        };
-        assert!(named.iter().any(covers), "no named fault at {ns} ns: {said}");
     }
     named.len()
 }

@@ -1,11 +1,11 @@
 //! Why the anomalies of a run happened, in a few steps each.
 //!
-//! A cause has up to three parts, none of which knows a design or a variant by name:
-//! 1. `rules` follow the operations of the anomaly through the messages and facts of the run.
-//! 2. `departure` compares the run with that of the reference, to find the mistaken step.
-//! 3. `needed` repeats the run without single faults, and `trials` a costly one without those that [`suspects`]
-//!    names first. `confirm` tests their members, and `stalled` and `bisection` the stalls of threads. The rules tell only of what the
-//!    anomaly needs.
+//! A cause has two parts, neither of which knows a design or a variant:
+//! 1. What happened. If messages name their operations, that is the anomaly's [`slice`]. For real programs, whose messages
+//!    are only bytes, `rules` read the logs, disks and stacks instead.
+//! 2. Which faults it needs. `needed` repeats the run without each fault that touched the slice, and `trials` repeats a costly
+//!    run without the faults that [`suspects`] names first. `confirm` tests their members, and `stalled` and `bisection` the
+//!    stalls of threads.
 //!
 //! A run that is not repeated gets only the first part, and its cause says that its faults were not tested.
 
@@ -16,45 +16,36 @@ pub mod budget;
 pub mod conditions;
 mod confirm;
 mod context;
-mod contrast;
-mod deed;
-mod departure;
-mod difference;
 mod identity;
 mod needed;
-mod relevance;
 mod rerun;
 mod rules;
 mod runs;
 mod stalled;
-mod steps;
-mod stop;
+pub(crate) mod stop;
 pub mod suspects;
 pub(crate) mod targets;
 mod trials;
 mod trigger;
-mod wording;
 
-use std::cmp::Reverse;
+use std::mem::discriminant;
 
 use wrack_checkers::explanation::is_excess;
 use wrack_history::picture::Cause;
+use wrack_history::slice::Slice;
 use wrack_history::{Anomaly, Run, SmolStr};
 use wrack_plain_text::{cause, summary, text, trail};
 use wrack_runner::Case;
+use wrack_scenario::Expectation;
 
 use super::Timeline;
+use crate::slice::{self, Flow};
 use context::AnomalyContext;
-use departure::Comparison;
 use identity::Identity;
 use needed::{Blame, Needed};
 use rerun::{Reruns, Seen, Trial};
-use steps::Step;
 use stop::Stop;
 use trials::Trials;
-
-/// Longer runs are not repeated with all their messages, which take about 200 bytes each.
-const OPERATIONS_MAX: usize = 100_000;
 
 /// The causes of a run of this case, whose scenario contains what its swarm drew. No costly run begins once the time
 /// `is_over`.
@@ -65,44 +56,58 @@ pub fn find_all(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Vec<Ca
     if case.design.abilities.is_costly && run.trace.is_some() && case.design.abilities.repeats {
         let timeline = Timeline::from_run(run);
         let mut trials = Trials::new(case, &timeline, is_over);
-        return causes(&timeline, &[], &[], &mut trials);
+        return causes(&timeline, &mut trials);
     }
-    let is_repeated = case.is_cheap_to_repeat() && run.history.operations.len() <= OPERATIONS_MAX;
-    let Some(recording) = is_repeated.then(|| runs::again(case, run)).flatten() else {
+    if !case.is_cheap_to_repeat() {
         return untested(&Timeline::from_run(run));
-    };
+    }
+    // A stored result lacks its conflicts.
+    let lacks_conflicts = run.anomalies().all(|anomaly| run.conflict(anomaly).is_none());
+    let judged =
+        lacks_conflicts.then(|| Run { conflicts: case.run(run.seed).conflicts, ..run.clone() });
+    let run = judged.as_ref().unwrap_or(run);
+    let Some(traced) = runs::again(case, run) else { return untested(&Timeline::from_run(run)) };
+    let recording = &traced.recording;
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
-    // The bytes of a service do not show its steps.
-    let own = if timeline.is_observed() { Vec::new() } else { steps::from_timeline(&timeline) };
-    let references = if own.is_empty() { Vec::new() } else { runs::references(case, run.seed) };
-    let theirs =
-        Vec::from_iter(references.iter().map(|run| steps::from_timeline(&Timeline::from_run(run))));
-    let comparisons = references.iter().zip(&theirs);
-    let comparisons =
-        Vec::from_iter(comparisons.filter_map(|(run, steps)| Comparison::new(&own, steps, run)));
-    let mut causes = causes(&timeline, &own, &comparisons, &mut Needed::new(case, &timeline));
+    let flow = Flow::new(&timeline, &recording.effects, &traced.windows);
+    let mut causes = causes_in(&flow, &mut Needed::new(case, &timeline));
     for cause in &mut causes {
         let anomaly = run.anomalies().nth(cause.anomalies[0] as usize);
         cause.account.documented_bug =
-            anomaly.and_then(|anomaly| documented_bug(case, anomaly, &references));
+            anomaly.and_then(|anomaly| documented_bug(case, run, anomaly));
     }
     causes
 }
 
-/// The description of a broken variant, if its scenario expects this anomaly of it.
-fn documented_bug(case: Case<'_>, anomaly: &Anomaly, references: &[Run]) -> Option<String> {
+/// The slice of one anomaly of a cheap run, without the reruns that test its faults.
+pub fn slice_of(run: &Run, case: Case<'_>, anomaly: &Anomaly) -> Option<Slice> {
+    let traced = runs::again(case, run)?;
+    let recording = &traced.recording;
+    let timeline = Timeline::new(run, &recording.facts, &recording.trace);
+    let flow = Flow::new(&timeline, &recording.effects, &traced.windows);
+    Some(slice::derive(&flow, anomaly, run.conflict(anomaly)))
+}
+
+/// The description of a broken variant, if its scenario expects this anomaly of it. The cause itself never uses it.
+fn documented_bug(case: Case<'_>, run: &Run, anomaly: &Anomaly) -> Option<String> {
     let expected = case.variant.anomaly.as_ref()?;
     if *expected != anomaly.code && !case.variant.consequences().contains(&anomaly.code) {
         return None;
     }
-    // If the correct design fails in the same way, the variant's bug may have nothing to do with it.
-    let fails_too = |run: &Run| run.anomalies().any(|other| other.code == anomaly.code);
-    if !references.is_empty() && references.iter().all(fails_too) {
+    let variants = case.design.info.variants;
+    let variant = variants.iter().find(|info| info.name == case.variant.variant)?;
+    if !variant.broken || variant.doc.is_empty() {
         return None;
     }
-    let variant =
-        case.design.info.variants.iter().find(|info| info.name == case.variant.variant)?;
-    (variant.broken && !variant.doc.is_empty()).then(|| text::full_sentence(variant.doc.trim()))
+    // If the correct design fails in the same way, the variant's bug may have nothing to do with it.
+    let fails_too = variants.iter().find(|info| !info.broken).is_some_and(|correct| {
+        let variant = Expectation { variant: correct.name.into(), ..case.variant.clone() };
+        Case { variant: &variant, ..case }
+            .run(run.seed)
+            .anomalies()
+            .any(|other| other.code == anomaly.code)
+    });
+    (!fails_too).then(|| text::full_sentence(variant.doc.trim()))
 }
 
 /// The failpoint of the place at which a fault, by its position in the run, first stopped a member.
@@ -112,13 +117,13 @@ pub(crate) fn point_of(run: &Run, fault: usize) -> Option<SmolStr> {
 
 /// The causes that the record shows by itself.
 pub(crate) fn untested(timeline: &Timeline<'_>) -> Vec<Cause> {
-    causes(timeline, &[], &[], &mut NoReruns(timeline.run))
+    causes(timeline, &mut NoReruns(timeline.run))
 }
 
 struct NoReruns<'a>(&'a Run);
 
 impl Reruns for NoReruns<'_> {
-    fn blame(&mut self, anomaly: &Anomaly) -> Blame {
+    fn blame(&mut self, anomaly: &Anomaly, _: Option<&[usize]>) -> Blame {
         Blame::NotRepeated { active: cause::active_faults(self.0, anomaly) }
     }
 
@@ -127,40 +132,55 @@ impl Reruns for NoReruns<'_> {
     }
 }
 
-/// Anomalies of one guarantee have one cause if the same rule explains them, and they have the same faults and no trails
-/// of their own.
-fn causes(
-    timeline: &Timeline<'_>,
-    steps: &[Step<'_>],
-    comparisons: &[Comparison<'_>],
-    reruns: &mut dyn Reruns,
-) -> Vec<Cause> {
+/// The causes that the run's own trace shows.
+fn causes(timeline: &Timeline<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
+    causes_in(&Flow::new(timeline, &[], &[]), reruns)
+}
+
+/// Anomalies of one guarantee share a cause if they have the same kind of finding, the same faults, and no trails of their own.
+fn causes_in(flow: &Flow<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
+    let timeline = flow.timeline;
     let run = timeline.run;
+    let is_observed = timeline.is_observed();
     let mut causes: Vec<(_, Cause)> = Vec::new();
-    for anomaly in summary::anomalies(run) {
-        let place = cause::place(run, anomaly).expect("it is an anomaly of the run");
-        let (code, anomaly) = (&anomaly.code, &identity::first_harm(anomaly, run));
-        let (blame, this) = (reruns.blame(anomaly), Identity::from_anomaly(anomaly, run));
+    let mut alike: Vec<(_, usize)> = Vec::new();
+    for listed in summary::anomalies(run) {
+        let place = cause::place(run, listed).expect("it is an anomaly of the run");
+        let conflict = run.conflict(listed);
+        let anomaly = &identity::first_harm(listed, run);
+        let slice = (!is_observed).then(|| slice::derive(flow, listed, conflict));
+        let touched = slice.as_ref().filter(|_| flow.shows_disks).map(|slice| &slice.faults[..]);
+        let finding = slice.as_ref().and_then(|slice| slice.finding.as_ref()).map(discriminant);
+        // The same mistake under the same faults needs no reruns of its own.
+        let likeness = touched
+            .filter(|_| finding.is_some())
+            .map(|faults| (&listed.code, finding, faults.to_vec()));
+        if let Some((_, index)) = alike.iter().find(|(other, _)| likeness.as_ref() == Some(other)) {
+            causes[*index].1.anomalies.push(place);
+            continue;
+        }
+        let blame = reruns.blame(anomaly, touched);
+        let this = Identity::from_anomaly(anomaly, run);
         let mut seen = |trial: &Trial| reruns.seen(trial, &this);
         let confirmed = confirm::confirm(timeline, anomaly, &blame, &mut seen);
-        let mut context = AnomalyContext::new(timeline, steps, anomaly, (&blame, &confirmed));
+        let mut context = AnomalyContext::new(timeline, anomaly, (&blame, &confirmed));
         (context.race, context.stall) = stalled::find(&context, &mut seen);
         context.has_client_program = reruns.has_client_program();
         reruns.conclude(&context, &blame);
-        let (rule, explanation) = rules::explain(&context);
+        let (rule, explanation) = rules::explain(&context, slice.as_ref());
+
         let followed = trail::of(run, anomaly).pop().map(|(_, mention)| &mention.subject);
-        let key = (code, is_excess(anomaly), rule, blame.faults().to_vec(), followed);
-        if let Some((_, cause)) = causes.iter_mut().find(|(other, _)| *other == key) {
+        let key =
+            (&listed.code, is_excess(anomaly), rule, finding, blame.faults().to_vec(), followed);
+        let index = causes.iter().position(|(other, _)| *other == key).unwrap_or(causes.len());
+        alike.extend(likeness.map(|likeness| (likeness, index)));
+        if let Some((_, cause)) = causes.get_mut(index) {
             cause.anomalies.push(place);
             continue;
         }
-        // A reference that breaks the guarantee, too, shows no better way.
-        let holding = comparisons.iter().filter(|one| one.reference_keeps(code));
-        let nearest = holding.min_by_key(|one| Reverse(one.first_ns()));
-        let departure = nearest.map(|one| one.tell(&context)).unwrap_or_default();
-        let mut cause = account::tell(&context, explanation, departure, &blame);
+        let mut cause = account::tell(&context, explanation, &blame);
         cause.anomalies.push(place);
-        cause.diagram = super::diagram::draw(timeline, anomaly, &cause);
+        cause.diagram = super::diagram::draw(timeline, listed, &cause);
         causes.push((key, cause));
     }
     causes.into_iter().map(|(_, cause)| cause).collect()

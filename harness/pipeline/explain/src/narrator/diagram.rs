@@ -53,7 +53,7 @@ pub(super) fn draw(timeline: &Timeline<'_>, anomaly: &Anomaly, cause: &Cause) ->
         if operations::violating(run, anomaly).is_none() {
             builder.add_witness();
         }
-        builder.add_routes();
+        builder.add_trail();
     }
     operations::add(&mut builder.draft, run, anomaly, |operation| {
         routes::exchange(timeline, operation)

@@ -1,15 +1,11 @@
 //! The paths of operations through the messages of a run.
 
-use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use wrack_history::{FactRecord, NodeIndex, Operation, SmolStr, TraceEvent, TraceKind, TypedTrace};
+use wrack_history::{NodeIndex, Operation, TraceEvent, TraceKind, TypedTrace};
 
 use super::Timeline;
-
-/// The number of operations from which the usual way of a function is learned.
-const SAMPLES: usize = 200;
 
 #[derive(Default)]
 pub(super) struct Paths<'a> {
@@ -19,15 +15,13 @@ pub(super) struct Paths<'a> {
     hops: BTreeMap<u64, Hop<'a>>,
     /// The numbers of the messages of each operation.
     carrying: BTreeMap<u64, Vec<u64>>,
-    /// The places of the facts about each operation. Only causes need them.
-    noted: OnceCell<BTreeMap<u64, Vec<usize>>>,
 }
 
 /// A message that carries an operation.
 pub(super) struct Hop<'a> {
     pub from: NodeIndex,
     pub to: NodeIndex,
-    pub kind: &'a SmolStr,
+
     pub sent_ns: u64,
     /// Empty if it was lost; several times if the network duplicated it.
     pub arrived_ns: Vec<u64>,
@@ -58,7 +52,7 @@ impl<'a> Paths<'a> {
                 let hop = Hop {
                     from: node,
                     to: peer,
-                    kind: &message.kind,
+
                     sent_ns: ns,
                     arrived_ns: Vec::new(),
                     dropped: None,
@@ -88,56 +82,10 @@ impl<'a> Timeline<'a> {
         numbers.map(|number| &self.paths.hops[number])
     }
 
-    /// The hops between two nodes of the design.
-    pub(super) fn inner_path(
-        &self,
-        operation: &Operation,
-    ) -> impl DoubleEndedIterator<Item = &Hop<'a>> + Clone {
-        self.path(operation).filter(|hop| self.is_server(hop.from) && self.is_server(hop.to))
-    }
-
-    /// When an operation first reached a node.
-    pub(super) fn reached(&self, operation: &Operation, node: NodeIndex) -> Option<u64> {
-        self.path(operation)
-            .filter(|hop| hop.to == node)
-            .filter_map(|hop| hop.arrived_ns.first().copied())
-            .min()
-    }
-
-    /// The facts about an operation.
-    pub(super) fn noted(
-        &self,
-        operation: &Operation,
-    ) -> impl Iterator<Item = &'a FactRecord> + Clone {
-        let all = self.paths.noted.get_or_init(|| {
-            let mut all = BTreeMap::<_, Vec<_>>::new();
-            for (place, record) in self.facts.iter().enumerate() {
-                if let Some(id) = record.fact.operation() {
-                    all.entry(id).or_default().push(place);
-                }
-            }
-            all
-        });
-        all.get(&operation.id).into_iter().flatten().map(|place| &self.facts[*place])
-    }
-
     pub(super) fn events(&self, time: RangeInclusive<u64>) -> &'a [TraceEvent] {
         let events = &self.trace.events;
         let end = events.partition_point(|event| event.ns <= *time.end());
         &events[events[..end].partition_point(|event| event.ns < *time.start())..end]
-    }
-
-    /// The first event of this kind at a node.
-    pub(super) fn first(
-        &self,
-        kind: TraceKind,
-        node: NodeIndex,
-        time: RangeInclusive<u64>,
-    ) -> Option<u64> {
-        self.events(time)
-            .iter()
-            .find(|event| (event.kind, event.node) == (kind, node))
-            .map(|event| event.ns)
     }
 
     /// When the message of a delivery was sent.
@@ -192,33 +140,6 @@ impl<'a> Timeline<'a> {
         self.answer_to(operation, client, operation.invoke.ns..=ns)
     }
 
-    /// The node whose answer that one passed on, through any number of gateways.
-    pub(super) fn origin(&self, operation: &Operation) -> Option<Answer> {
-        let passed_on = |outer: &Answer| {
-            let during = outer.asked_ns..=outer.sent_ns;
-            let calls = self
-                .inner_path(operation)
-                .filter(|hop| hop.from == outer.node && during.contains(&hop.sent_ns));
-            let calls: Vec<_> = calls.collect();
-            // A node that calls several at once, or several kinds of nodes, decides itself.
-            calls
-                .is_sorted_by(|one, next| {
-                    one.sent_ns < next.sent_ns && self.group(one.to) == self.group(next.to)
-                })
-                .then_some(())?;
-            let inner = self.answer_to(operation, outer.node, during.clone())?;
-            let is_at_once = self
-                .heard(outer.node, outer.sent_ns..=outer.sent_ns)
-                .any(|one| one.peer == inner.node);
-            let is_peer =
-                inner.node == outer.caller || self.group(inner.node) == self.group(outer.node);
-            // A leader that calls one peer replicates to it.
-            let leads = self.role(outer.node, outer.sent_ns).is_some_and(|one| one.is_exclusive());
-            (is_at_once && (!is_peer || calls.len() == 1 && !leads)).then_some(inner)
-        };
-        std::iter::successors(self.answer(operation), passed_on).take(8).last()
-    }
-
     /// The messages that a node sent to others than its caller, between a request and its answer.
     pub(super) fn questions(&self, answer: Answer) -> impl Iterator<Item = &'a TraceEvent> {
         let sent = self
@@ -234,27 +155,5 @@ impl<'a> Timeline<'a> {
             self.heard(answer.node, asked.ns + 1..=answer.sent_ns).any(|one| one.peer == asked.peer)
         };
         self.questions(*answer).filter(answers).map(|asked| asked.peer).collect()
-    }
-
-    /// The first step that most operations of this function take and this one did not, as a message of another one.
-    pub(super) fn missing_hop(&self, operation: &Operation) -> Option<&Hop<'a>> {
-        let step = |hop: &Hop<'a>| (self.group(hop.to), hop.kind);
-        let arrived = |one| self.inner_path(one).filter(|hop| !hop.arrived_ns.is_empty());
-        let others = self
-            .run
-            .history
-            .operations
-            .iter()
-            .filter(|one| one.is_ok() && one.function == operation.function);
-        let others: Vec<_> = others.take(SAMPLES).collect();
-        let takes = |one, wanted: &Hop<'a>| arrived(one).any(|hop| step(hop) == step(wanted));
-        let is_usual =
-            |hop: &&Hop<'a>| others.iter().filter(|one| takes(one, hop)).count() * 2 > others.len();
-        others
-            .iter()
-            .take(10)
-            .flat_map(|one| arrived(one))
-            .filter(|hop| !takes(operation, hop))
-            .find(is_usual)
     }
 }

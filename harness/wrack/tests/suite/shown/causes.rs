@@ -1,13 +1,15 @@
 //! The sentence that says why a run failed.
 
 use wrack::Catalogue;
-use wrack_explain::narrator::cause::find_all;
+use wrack_explain::narrator::cause::{find_all, slice_of};
 use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::picture::{AnchorKind, CauseAccount};
+use wrack_history::slice::Finding;
+use wrack_plain_text::summary;
 use wrack_runner::Case;
 use wrack_scenario::Expectation;
 
-use crate::program::{root, run_in};
+use crate::program::{root, run_in, write_scenario};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Setup {
@@ -39,11 +41,11 @@ fn first_cause(name: &str, variant: &'static str, setup: Setup) -> CauseAccount 
 fn a_design_without_a_reference_gets_its_mechanism_with_anchors() {
     for (name, variant, mechanism) in [
         ("crdt/removed-item-returns", "naive_set_remove", "A removed item "),
-        ("projection/old-event-comes-again", "unordered_apply", "a late duplicate of Event"),
+        ("projection/old-event-comes-again", "unordered_apply", "had been overtaken, and set k"),
         (
             "single-writer/store-restarts-in-a-pause",
             "token_volatile",
-            "store restarted, and afterwards",
+            "store, which had restarted in between, accepted a request from owner-",
         ),
     ] {
         let cause = first_cause(name, variant, Setup::WithoutReference);
@@ -61,7 +63,7 @@ fn a_design_without_a_reference_gets_its_mechanism_with_anchors() {
 fn the_cause_of_diverged_sets_names_the_item_in_which_they_differ() {
     let out = tempfile::tempdir().unwrap();
     let ran = run_in(&out, &["run", "crdt/removed-item-returns", "--variant", "naive_set_remove"]);
-    ran.prints("(without 1)").prints("had removed item 1.");
+    ran.prints("(without 1)").prints("still had item 1 after");
 }
 
 #[test]
@@ -69,7 +71,7 @@ fn the_documented_bug_is_shown_only_for_the_expected_anomaly() {
     let cause = |setup| first_cause("outbox/relay-dies-with-its-claim", "dead_relay", setup);
     let expected = cause(Setup::BuiltIn);
     assert!(expected.documented_bug.unwrap().contains("never expires"));
-    assert!(expected.comparison.unwrap().contains("correct design"));
+
     assert_eq!(expected.trigger.unwrap(), "Triggered by the crash of relay-2 (F1).");
     let unexpected = cause(Setup::ExpectingAnotherAnomaly);
     assert_eq!(unexpected.documented_bug, None);
@@ -82,4 +84,83 @@ fn without_a_mechanism_the_cause_names_the_fault_and_where_to_look() {
     let expected =
         "Wrack could not find the cause. The anomaly followed replay F1; see the timeline from 7";
     assert!(cause.summary.starts_with(expected), "{cause:?}");
+}
+
+/// The output of a run of a scenario with these sections.
+fn printed(sections: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    write_scenario(&folder, "case.toml", sections);
+    crate::causes::cause_in(&run_in(&folder, &["run", "case.toml"]).exits(1).out)
+}
+
+#[test]
+fn a_lost_update_blames_the_writer_that_read_too_early_and_not_the_store() {
+    let cause = printed(
+        r#"
+        variant = "blind_writers"
+        design = { name = "single-writer" }
+        network = { client_latency = "4ms", peer_latency = "4ms" }
+        workload = { name = "register", clients = 2 }
+        phases = { faults = "1s", quiet = "1s" }
+        minimum = { ok_operations = 0, open_in_fault = 0, overlapping_pairs = 0, reads = 0 }
+        operation = [
+            { at = "200ms", client = "client-2", function = "write", key = "k1", value = 8, to = "owner-2" },
+            { at = "201ms", client = "client-1", function = "cas", key = "k1", value = 9, to = "owner-1" },
+            { at = "500ms", client = "client-2", function = "read", key = "k1", to = "owner-2" },
+        ]
+        "#,
+    );
+    let race = "A race: owner-1 read from store for cas(nil, 9) on k1, and wrote back without noticing that write(8)";
+    assert!(cause.starts_with(race), "{cause}");
+}
+
+#[test]
+fn increments_that_a_failover_loses_are_put_down_to_the_early_acknowledgement() {
+    let cause = printed(
+        r#"
+        variant = "async_failover"
+        design = { name = "failover" }
+        workload = { name = "counter", keys = 2 }
+        phases = { faults = "5s", quiet = "3s" }
+        fault = [{ kind = "partition", shape = "isolate", target = { role = "leader" }, messages = "peers", at = "1500ms", for = "2500ms" }]
+        "#,
+    );
+    assert!(cause.contains("then took over as leader"), "{cause}");
+    assert!(cause.contains("Triggered by partition F1"), "{cause}");
+}
+
+#[test]
+fn a_fault_that_only_shifts_the_timing_is_not_the_trigger() {
+    let cause = printed(
+        r#"
+        variant = "no_dedupe"
+        design = { name = "partitioned-log" }
+        workload = { name = "set", rate = "50/s" }
+        phases = { faults = "3s", quiet = "3s" }
+        fault = [
+            { kind = "latency", delay = "30ms", at = "200ms", for = "300ms" },
+            { kind = "duplicate", messages = "apply", share = "100%", at = "2s", for = "200ms" },
+        ]
+        "#,
+    );
+    assert!(cause.starts_with("The network delivered add("), "{cause}");
+    assert!(cause.contains("Triggered by message duplication F2."), "{cause}");
+}
+
+#[test]
+fn tier_ci_a_run_that_is_too_long_to_trace_whole_has_the_same_cause_as_a_short_one() {
+    let catalogue = Catalogue::builtin();
+    let path = root().join("scenarios/raft/leader-isolated.toml");
+    let text = std::fs::read_to_string(path)
+        .unwrap()
+        .replace("rate = \"50/s\"", "rate = \"1000/s\"")
+        .replace("clients = 5", "clients = 40")
+        .replace("keys = 5", "keys = 100");
+    let scenario = wrack_scenario::read("long", &text, &catalogue.names()).unwrap();
+    let variant = scenario.variants.iter().find(|it| it.variant == "stale_local_read").unwrap();
+    let case = Case { scenario: &scenario, design: catalogue.of(&scenario), variant };
+    let run = case.run(0);
+    assert!(run.messages > 400_000, "{} messages", run.messages);
+    let slice = slice_of(&run, case, summary::first_anomaly(&run).unwrap()).unwrap();
+    assert!(slice.is_cause && matches!(slice.finding, Some(Finding::Deposed { .. })), "{slice:?}");
 }

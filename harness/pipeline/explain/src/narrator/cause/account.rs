@@ -6,38 +6,23 @@ use wrack_plain_text::cause::NOT_FOUND;
 use wrack_plain_text::text::moment;
 
 use super::context::{AnomalyContext, Sentence};
-use super::departure::Departure;
 use super::needed::Blame;
 use super::rules::Explanation;
-use super::wording::Wording;
 use super::{blame, trigger};
 
-/// The cause that a rule and the comparison with the reference have found, without its anomalies and its diagram.
-pub(super) fn tell(
-    context: &AnomalyContext<'_>,
-    mut rule: Explanation,
-    departure: Departure,
-    blame: &Blame,
-) -> Cause {
+/// The cause that a slice or a rule has found, without its anomalies and its diagram.
+pub(super) fn tell(context: &AnomalyContext<'_>, mut rule: Explanation, blame: &Blame) -> Cause {
     rule.sentences
         .extend(failpoint(context, &rule.sentences).filter(|_| blame.needed().len() == 1));
     let (remarks, faults) = blame::remarks(context, blame, &context.mentioned(&rule.sentences));
-    let better = match rule.summary {
-        None => {
-            departure.mistake.or(departure.suspicion).or_else(|| Wording::alone(context).witness())
-        }
-        Some(_) if rule.is_symptom => departure.mistake,
-        Some(_) => None,
-    };
-    let best = better.unwrap_or_default().and(rule);
-    let trigger = trigger::sentence(context, blame, &faults, &best.sentences);
+    let trigger = trigger::sentence(context, blame, &faults, &rule.sentences);
     let account = CauseAccount {
-        summary: best.summary.unwrap_or_else(|| not_found(context, &faults)) + ".",
-        steps: in_order(best.sentences.into_iter()),
-        remarks: remarks.into_iter().chain(best.remarks).map(|words| words + ".").collect(),
+        summary: rule.summary.unwrap_or_else(|| not_found(context, &faults, rule.known)) + ".",
+        steps: in_order(rule.sentences.into_iter()),
+        remarks: remarks.into_iter().chain(rule.remarks).map(|words| words + ".").collect(),
         documented_bug: None,
         trigger: trigger.map(|words| words + "."),
-        comparison: departure.comparison.map(|words| words + "."),
+        comparison: None,
     };
     Cause {
         account,
@@ -49,7 +34,10 @@ pub(super) fn tell(
 }
 
 /// What is known about an anomaly that nothing explains, and where to look.
-fn not_found(context: &AnomalyContext<'_>, faults: &[usize]) -> String {
+fn not_found(context: &AnomalyContext<'_>, faults: &[usize], known: Option<String>) -> String {
+    if let Some(known) = known {
+        return format!("{NOT_FOUND}. What is known: {known}");
+    }
     let run = context.timeline.run;
     let began_ns =
         |at: &usize| context.decisive(*at).map(|stop| stop.ns).or(run.faults[*at].injected_ns);

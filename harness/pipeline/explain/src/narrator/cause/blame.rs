@@ -94,6 +94,9 @@ Blame::Tried(shown) => return (tried(context, shown), shown.needed.clone()),
                 active[..active.len().min(cause::NAMED_MAX)].to_vec(),
             );
         }
+        Blame::Remote => {
+            "It disappears without faults, but Wrack saw no fault touch these steps, so the faults may only affect timing".into()
+        }
         Blame::Untested => {
             "Wrack ran out of reruns before it found which faults the anomaly needs".into()
         }

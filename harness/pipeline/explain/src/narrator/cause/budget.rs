@@ -38,7 +38,7 @@ pub fn find_all(run: &Run, case: Case<'_>, budget: &Budget<'_>) -> Vec<Cause> {
     };
     let trials = Trials::new(case, timeline, &is_over);
     let mut reruns = Budgeted { trials, run, wanted: budget.wanted, was_denied, gaps: Vec::new() };
-    let mut causes = super::causes(timeline, &[], &[], &mut reruns);
+    let mut causes = super::causes(timeline, &mut reruns);
     for (anomaly, gap) in summary::anomalies(run).into_iter().zip(reruns.gaps) {
         let place = cause::place(run, anomaly);
         let cause = causes.iter_mut().find(|cause| cause.anomalies.first().copied() == place);
@@ -86,11 +86,11 @@ impl Reruns for Budgeted<'_> {
         self.trials.has_client_program()
     }
 
-    fn blame(&mut self, anomaly: &Anomaly) -> Blame {
+    fn blame(&mut self, anomaly: &Anomaly, touched: Option<&[usize]>) -> Blame {
         if self.is_wanted() {
-            self.trials.blame(anomaly)
+            self.trials.blame(anomaly, touched)
         } else {
-            NoReruns(self.run).blame(anomaly)
+            NoReruns(self.run).blame(anomaly, touched)
         }
     }
 

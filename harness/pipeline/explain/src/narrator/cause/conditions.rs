@@ -39,7 +39,7 @@ pub fn find_all(run: &Run, case: Case<'_>) -> (Vec<Cause>, Vec<Option<Conditions
     let (tested, is_tested, found) = Default::default();
     let trials = Trials::new(case, timeline, &|| false);
     let mut collector = Collector { trials, timeline, tested, is_tested, found };
-    (super::causes(timeline, &[], &[], &mut collector), collector.found)
+    (super::causes(timeline, &mut collector), collector.found)
 }
 
 struct Collector<'a> {
@@ -57,7 +57,7 @@ impl Reruns for Collector<'_> {
         self.trials.has_client_program()
     }
 
-    fn blame(&mut self, anomaly: &Anomaly) -> Blame {
+    fn blame(&mut self, anomaly: &Anomaly, touched: Option<&[usize]>) -> Blame {
         let (run, all) = (self.timeline.run, suspects::find_all(self.timeline, anomaly));
         let near = suspects::likeliest(&all).map(|at| all[at]).filter(|it| it.likelihood.is_near);
         let assertion = asserted::name(run, anomaly).cloned();
@@ -71,7 +71,7 @@ impl Reruns for Collector<'_> {
         if self.is_tested {
             self.trials.renew(&anomaly.code);
         }
-        self.trials.blame(anomaly)
+        self.trials.blame(anomaly, touched)
     }
 
     fn seen(&mut self, trial: &Trial, this: &Identity<'_>) -> Option<Seen> {

@@ -1,7 +1,7 @@
 //! The faults that an anomaly needs, found by running its seed without single occurrences.
 //!
-//! Bisection finds the faults up to the harm: the fewest first ones with which the anomaly still happens. The run is then
-//! repeated without each of them. All anomalies of a run share these repetitions.
+//! The run is repeated without each fault that touched the anomaly's slice. Without a slice, bisection first finds the faults up
+//! to the harm: the fewest first ones with which the anomaly still happens. All anomalies of a run share these repetitions.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::narrator::{Timeline, time_of};
 use crate::rerun::{occurrences, rerun};
 
 /// Bounds of the number of repetitions. Between them, all repetitions together send about `MESSAGES_MAX` messages.
-const REPEATS_MIN: u64 = 16;
+const REPEATS_MIN: u64 = 8;
 const REPEATS_MAX: u64 = 96;
 const MESSAGES_MAX: u64 = 4_000_000;
 /// If a guarantee breaks without faults, and an anomaly needs more than so many, they only set its timing.
@@ -31,6 +31,8 @@ pub(super) enum Blame {
     Each { faults: Vec<usize>, is_complete: bool, breaks_anyway: bool },
     /// It needs faults, but no single one. This one is enough.
     Several { enough: Option<usize> },
+    /// It needs faults, but none that touched its slice.
+    Remote,
     /// What a few repetitions of a costly run have shown.
     Tried(Shown),
     /// No repetition was left for it. The record suggests this fault.
@@ -56,9 +58,11 @@ impl Blame {
             Self::Several { enough } => enough.as_slice(),
             Self::Tried(shown) => &shown.needed,
             Self::Suspected(fault) => std::slice::from_ref(fault),
-            Self::None { .. } | Self::EarlierStart | Self::Untested | Self::NotRepeated { .. } => {
-                &[]
-            }
+            Self::None { .. }
+            | Self::Remote
+            | Self::EarlierStart
+            | Self::Untested
+            | Self::NotRepeated { .. } => &[],
         }
     }
 }
@@ -73,9 +77,9 @@ pub(super) struct Needed<'a> {
 }
 
 impl Reruns for Needed<'_> {
-    fn blame(&mut self, anomaly: &Anomaly) -> Blame {
+    fn blame(&mut self, anomaly: &Anomaly, touched: Option<&[usize]>) -> Blame {
         let this = Identity::from_anomaly(anomaly, self.run);
-        self.tested(&this, time_of(self.run, anomaly)).unwrap_or(Blame::Untested)
+        self.tested(&this, time_of(self.run, anomaly), touched).unwrap_or(Blame::Untested)
     }
 
     fn seen(&mut self, trial: &Trial, this: &Identity<'_>) -> Option<Seen> {
@@ -95,16 +99,24 @@ impl<'a> Needed<'a> {
         Self { case, run, injected, shown, repeats_max }
     }
 
-    fn tested(&mut self, this: &Identity<'_>, at_ns: u64) -> Option<Blame> {
+    fn tested(
+        &mut self,
+        this: &Identity<'_>,
+        at_ns: u64,
+        touched: Option<&[usize]>,
+    ) -> Option<Blame> {
         let all = self.injected.len();
         let calm = self.without(0, all)?;
         if this.is_among(calm) {
             return Some(Blame::None { is_same: true });
         }
         let (is_usual, breaks_anyway) = (this.has_like_among(calm), this.has_code_among(calm));
-        let count = self.up_to_harm(this, at_ns)?;
+        let count = if touched.is_some() { all } else { self.up_to_harm(this, at_ns)? };
         let (mut needed, mut shifting, mut is_complete) = (Vec::new(), None, true);
-        for place in (0..count).rev() {
+        let has_touched =
+            |place: &usize| touched.is_none_or(|all| all.contains(&self.injected[*place].0));
+        let suspects = Vec::from_iter((0..count).rev().filter(has_touched));
+        for &place in &suspects {
             match self.without(place, place + 1) {
                 None => is_complete = false,
                 Some(shown) if this.is_among(shown) => {}
@@ -131,13 +143,17 @@ impl<'a> Needed<'a> {
         let faults = Vec::from_iter(needed.iter().rev().map(|place| self.injected[*place].0));
         match faults.is_empty() {
             false => Some(Blame::Each { faults, is_complete, breaks_anyway }),
-            true if is_complete => {
-                let last = count.checked_sub(1)?;
-                let suffices =
-                    self.with(|place| place == last).is_some_and(|shown| this.is_among(shown));
-                Some(Blame::Several { enough: suffices.then(|| self.injected[last].0) })
+            true if !is_complete => None,
+            true if suspects.is_empty() => {
+                Some(if breaks_anyway { Blame::None { is_same: false } } else { Blame::Remote })
             }
-            true => None,
+            true => {
+                let suffices = |place: &usize| {
+                    self.with(|other| other == *place).is_some_and(|shown| this.is_among(shown))
+                };
+                let enough = suspects.into_iter().take(SPECIFIC_MAX).find(suffices);
+                Some(Blame::Several { enough: enough.map(|place| self.injected[place].0) })
+            }
         }
     }
 

@@ -34,7 +34,8 @@ pub(super) trait Reruns {
     /// Takes what the runs have shown about the anomaly that was blamed last.
     fn conclude(&mut self, _: &AnomalyContext<'_>, _: &Blame) {}
 
-    fn blame(&mut self, anomaly: &Anomaly) -> Blame;
+    /// Finds the faults that an anomaly needs. If it is known which ones `touched` its slice, only those count.
+    fn blame(&mut self, anomaly: &Anomaly, touched: Option<&[usize]>) -> Blame;
 
     /// A further trial for the anomaly that was blamed last; `None` if no run is left.
     fn seen(&mut self, trial: &Trial, this: &Identity<'_>) -> Option<Seen>;

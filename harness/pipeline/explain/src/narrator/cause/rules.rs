@@ -1,25 +1,21 @@
-//! The ways in which an operation goes wrong. The first rule that applies tells the cause.
+//! What happened, in sentences: the slice of an anomaly, or else what the record of a real program shows.
 //!
-//! A rule states only what the record shows, and only of faults that the anomaly needs.
+//! The messages of real programs do not name their operations, so no slice can follow a value through them. A few rules read
+//! their logs, disks and stacks instead. A rule states only what the record shows, and only of faults that the anomaly needs.
 
-mod answers;
-mod changes;
 mod clients;
-mod consensus;
 mod disks;
 mod failed_test;
 mod hang;
-mod leaders;
 mod members;
-mod merges;
 mod nodes;
-mod outage;
-mod race;
-mod repeated;
 mod served;
 mod stall;
 mod trails;
-mod transactions;
+
+use wrack_history::Fact;
+use wrack_history::slice::{Act, Slice};
+use wrack_plain_text::slice::Words;
 
 use super::context::{AnomalyContext, Sentence};
 
@@ -27,6 +23,8 @@ use super::context::{AnomalyContext, Sentence};
 pub(super) struct Explanation {
     /// The mechanism in one sentence, if it is known.
     pub summary: Option<String>,
+    /// What is true of the anomaly, but may not be its cause.
+    pub known: Option<String>,
     pub sentences: Vec<Sentence>,
     /// What is no step: what was tested, or is not known.
     pub remarks: Vec<String>,
@@ -61,61 +59,13 @@ fn explanation(
     Some(Explanation::new(summary, sentences.into_iter().flatten()))
 }
 
-/// An explanation that says where things went wrong, but not why.
-fn symptom(
-    summary: String,
-    sentences: impl IntoIterator<Item = Option<Sentence>>,
-) -> Option<Explanation> {
-    Some(Explanation { is_symptom: true, ..explanation(summary, sentences)? })
-}
-
 /// A sentence that tells of no fault.
 fn timed(ns: u64, words: String) -> Option<Sentence> {
     Some(Sentence::at(ns, words))
 }
 
-/// One that continues the sentence before it.
-fn plain(words: String) -> Option<Sentence> {
-    Some(words.into())
-}
-
 type Rule = fn(&AnomalyContext<'_>) -> Option<Explanation>;
 
-const RULES: &[Rule] = &[
-    nodes::exit,
-    trails::repeated_request,
-    nodes::orphan,
-    outage::saturated_node,
-    changes::dead_letter,
-    outage::no_leader,
-    outage::overload,
-    consensus::unsafe_step,
-    consensus::amnesia,
-    leaders::unfenced_write,
-    merges::wrong_merge,
-    nodes::stale_message,
-    repeated::executed_twice,
-    leaders::replaced_leader,
-    leaders::shared_epoch,
-    changes::acknowledged_before_sync,
-    transactions::prepared_before_sync,
-    transactions::decided_alone,
-    transactions::overtaken_step,
-    answers::unreplicated_read,
-    changes::stopped_midway,
-    changes::lost_message,
-    changes::lost_in_crash,
-    changes::not_passed_on,
-    answers::outdated_answer,
-    changes::overtaken,
-    trails::last_trace,
-    race::outdated_version,
-    race::race,
-    nodes::of_nodes,
-    interrupted,
-];
-
-/// The others follow operations through messages, which those of a running system do not name.
 const OF_SYSTEMS: &[Rule] = &[
     nodes::exit,
     trails::repeated_request,
@@ -127,44 +77,43 @@ const OF_SYSTEMS: &[Rule] = &[
     served::operations,
 ];
 
-/// The others assume one cluster, in which each request has one effect and each role one meaning.
-const OF_ARCHITECTURES: &[Rule] = &[
-    outage::saturated_node,
-    changes::dead_letter,
-    repeated::executed_twice,
-    changes::lost_message,
-    answers::outdated_answer,
-    interrupted,
-];
+/// The rules that also apply to programs on the simulator, where a slice has found no cause.
+const OF_PROGRAMS: &[Rule] = &[nodes::exit, trails::repeated_request, trails::last_trace];
 
-/// The number of the rule that applies, and what it tells.
-pub(super) fn explain(context: &AnomalyContext<'_>) -> (Option<usize>, Explanation) {
-    let rules = match context.timeline.run.service_map {
-        Some(_) => OF_ARCHITECTURES,
-        None if context.timeline.is_observed() => OF_SYSTEMS,
-        None => RULES,
+/// The explanation, with the number of the rule that gave it unless the slice did.
+pub(super) fn explain(
+    context: &AnomalyContext<'_>,
+    slice: Option<&Slice>,
+) -> (Option<usize>, Explanation) {
+    let rules = match slice {
+        Some(slice) if slice.is_cause => &[],
+        Some(_) => OF_PROGRAMS,
+        None => OF_SYSTEMS,
     };
-    let mut rules = rules.iter().enumerate();
-    let found = rules.find_map(|(number, rule)| Some((Some(number), rule(context)?)));
+    let found =
+        rules.iter().enumerate().find_map(|(number, rule)| Some((Some(number), rule(context)?)));
+    let found = found.or_else(|| Some((None, from_slice(context, slice?))));
     match found.unwrap_or_default() {
         (number, told) if told.has_stall => (number, told),
         (number, told) => (number, stall::add_needed(context, told)),
     }
 }
 
-/// The stops that the last operations met.
-fn interrupted(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let last = &context.named[context.named.len().saturating_sub(2)..];
-    let mut sentences =
-        Vec::from_iter(last.iter().filter_map(|one| {
-            match context.only_reads(one) {
-                true => context
-                    .timeline
-                    .origin(one)
-                    .and_then(|by| context.last_crash(by.node, 0..=by.sent_ns)),
-                false => context.interrupted(one),
-            }
-        }));
-    sentences.dedup_by(|one, other| one.words == other.words);
-    Some(Explanation::from_steps(sentences))
+fn from_slice(context: &AnomalyContext<'_>, slice: &Slice) -> Explanation {
+    let words = Words(context.timeline.run);
+    let sentences = slice.events.iter().zip(words.steps(slice)).map(|(event, step)| {
+        let is_stop = matches!(event.act, Act::Reported { fact: Fact::Crashed | Fact::Paused, .. });
+        Sentence {
+            fault_ns: is_stop.then_some(event.ns),
+            anchors: step.anchors,
+            ..Sentence::at(event.ns, step.text)
+        }
+    });
+    let mut explanation = Explanation::from_steps(sentences);
+    if slice.is_cause {
+        explanation.summary = words.summary(slice);
+    } else {
+        explanation.known = words.summary(slice);
+    }
+    explanation
 }

@@ -1,46 +1,89 @@
-//! The runs that a cause is read from: the run itself with its messages, and the same seed on other variants.
+//! Repeats a run with the trace that its slices need.
 
+use wrack_history::conflict::Exhibit;
+use wrack_history::duration::SECOND;
 use wrack_history::{Run, TraceKind};
-use wrack_runner::{Case, RunRequest, Sampling};
-use wrack_scenario::Expectation;
+use wrack_plain_text::summary;
+use wrack_runner::{Case, RunRequest, Sampling, excerpt};
 use wrack_sim::{TraceLevel, TypedRecording};
 
-/// The memory for the trace of one run. A run that would need more has no steps.
+use crate::narrator::time_of;
+
+/// The memory for the trace. A run that would need more is traced only around its anomalies.
 const BYTES_MAX: u64 = 300 << 20;
-/// What an event takes beside its message.
-const EVENT_BYTES: u64 = 250;
+/// What an event takes beside its message, in the trace and in the flow.
+const EVENT_BYTES: u64 = 350;
+/// A run with fewer messages is traced whole, without an estimate.
+const SMALL_MESSAGES: u64 = 20_000;
 /// The size of the trace is estimated from this many windows, which cover one part in `SAMPLED_ONE_IN` of the run.
 const WINDOWS: u64 = 50;
 const SAMPLED_ONE_IN: u64 = 20;
-/// The number of variants with which a run is compared.
-const REFERENCES_MAX: usize = 3;
+/// How long before its first event the trace of an anomaly begins, if there is room.
+const BEFORE_NS: u64 = 10 * SECOND;
 
-/// The run with all its events, and with their contents if they fit into memory. `None` if it is not the same again.
-pub(super) fn again(case: Case<'_>, run: &Run) -> Option<TypedRecording> {
-    let execute = |trace, sampling| {
-        RunRequest { trace, sampling, ..RunRequest::repeating(case, run) }.execute().recording
+/// A run with the contents of its events.
+pub(super) struct Traced {
+    pub recording: TypedRecording,
+    /// The times that the trace covers; empty for the whole run.
+    pub windows: Vec<(u64, u64)>,
+}
+
+/// `None` if the rerun differs from the run.
+pub(super) fn again(case: Case<'_>, run: &Run) -> Option<Traced> {
+    let execute = |windows: &[(u64, u64)]| {
+        let sampling =
+            Sampling { windows: windows.into(), step_ns: run.phases.end_ns, is_monitored: false };
+        let sampling = (!windows.is_empty()).then_some(&sampling);
+        let request =
+            RunRequest { trace: TraceLevel::Texts, sampling, ..RunRequest::repeating(case, run) };
+        request.execute().recording
     };
-    let (end_ns, every_ns) = (run.phases.end_ns, run.phases.end_ns / WINDOWS);
+    let bytes = if run.messages < SMALL_MESSAGES { 0 } else { estimated_bytes(run, execute) };
+    let mut windows = Vec::new();
+    if bytes > BYTES_MAX {
+        let room_ns = u128::from(run.phases.end_ns) * u128::from(BYTES_MAX) / u128::from(bytes);
+        windows = around_anomalies(run, room_ns as u64);
+    }
+    let recording = execute(&windows);
+    (format!("{:016x}", recording.trace_hash) == run.trace_hash)
+        .then_some(Traced { recording, windows })
+}
+
+fn estimated_bytes(run: &Run, execute: impl Fn(&[(u64, u64)]) -> TypedRecording) -> u64 {
+    let every_ns = run.phases.end_ns / WINDOWS;
+    // A long run gets a smaller sample, so that the sample itself fits.
+    let one_in = SAMPLED_ONE_IN.max(run.messages / SMALL_MESSAGES);
     let ends = (1..=WINDOWS).map(|number| number * every_ns);
-    let windows = ends.map(|ns| (ns - every_ns / SAMPLED_ONE_IN, ns)).collect();
-    let sampling = Sampling { windows, step_ns: end_ns, is_monitored: false };
-    let sample = execute(TraceLevel::Texts, Some(&sampling)).trace;
+    let sample = execute(&Vec::from_iter(ends.map(|ns| (ns - every_ns / one_in, ns)))).trace;
     // All events of a message share its content.
     let sent = sample.with_contents().filter(|(event, _)| event.kind == TraceKind::Send);
     let of_messages: usize = sent.filter_map(|(_, content)| Some(content.message()?.bytes())).sum();
-    let bytes = of_messages as u64 + sample.events.len() as u64 * EVENT_BYTES;
-    let fits = bytes * SAMPLED_ONE_IN <= BYTES_MAX;
-    let recording = execute(if fits { TraceLevel::Texts } else { TraceLevel::Events }, None);
-    (format!("{:016x}", recording.trace_hash) == run.trace_hash).then_some(recording)
+    (of_messages as u64 + sample.events.len() as u64 * EVENT_BYTES) * one_in
 }
 
-/// The runs of the seed on the design's other variants that are not broken, with their contents.
-pub(super) fn references(case: Case<'_>, seed: u64) -> Vec<Run> {
-    let variants = case.design.info.variants.iter();
-    let sound = variants.filter(|one| !one.broken && one.name != case.variant.variant);
-    let run = |name: &str| {
-        let variant = Expectation { variant: name.into(), ..case.variant.clone() };
-        Case { variant: &variant, ..case }.traced(seed, TraceLevel::Texts)
-    };
-    sound.take(REFERENCES_MAX).map(|one| run(one.name)).collect()
+/// Windows around the anomalies, in the order in which they are reported, that together last about `room_ns` at most.
+fn around_anomalies(run: &Run, room_ns: u64) -> Vec<(u64, u64)> {
+    let margin_ns = BEFORE_NS.min(room_ns / 4);
+    let mut windows = Vec::new();
+    for anomaly in summary::anomalies(run) {
+        let at_ns = time_of(run, anomaly);
+        let exhibits = run.conflict(anomaly).into_iter().flat_map(|conflict| conflict.exhibits());
+        let times = exhibits.filter_map(|exhibit| match exhibit {
+            Exhibit::Operation(id) => Some(run.history.operation(*id)?.invoke.ns),
+            Exhibit::Fact(record) => Some(record.ns),
+        });
+        let first_ns = times.min().unwrap_or(at_ns).min(at_ns);
+        let after = |ns: u64| ns + margin_ns / 2;
+        // If the events are too far apart for one window, each end gets its own.
+        let own = if at_ns - first_ns <= room_ns / 2 {
+            vec![(first_ns.saturating_sub(margin_ns), after(at_ns))]
+        } else {
+            Vec::from([first_ns, at_ns].map(|ns| (ns.saturating_sub(margin_ns), after(ns))))
+        };
+        let wider = excerpt::joined([windows.clone(), own].concat());
+        if windows.is_empty() || wider.iter().map(|(from, to)| to - from).sum::<u64>() <= room_ns {
+            windows = wider;
+        }
+    }
+    windows
 }

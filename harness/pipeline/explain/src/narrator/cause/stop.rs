@@ -19,7 +19,7 @@ use crate::narrator::step::is_active;
 
 /// A crash or a pause of a node.
 #[derive(Clone, Copy)]
-pub(super) struct Stop<'a> {
+pub(crate) struct Stop<'a> {
     pub node: NodeIndex,
     pub ns: u64,
     pub hit: Hit,
@@ -129,7 +129,7 @@ impl<'a> Stop<'a> {
     }
 
     /// A sentence that tells of it.
-    pub fn within(self, words: String) -> Sentence {
+    pub(super) fn within(self, words: String) -> Sentence {
         let label = match self.hit {
             Hit::Crash => "crashes",
             Hit::PowerFailure => "loses power",
@@ -140,7 +140,7 @@ impl<'a> Stop<'a> {
     }
 
     /// Like [`Self::within`], with another label for diagrams.
-    pub fn labelled(self, words: String, label: &str) -> Sentence {
+    pub(super) fn labelled(self, words: String, label: &str) -> Sentence {
         let sentence = Sentence { fault_ns: Some(self.ns), ..Sentence::at(self.ns, words) };
         sentence.anchor(self.node, AnchorKind::Fault, label)
     }

@@ -40,7 +40,7 @@ impl Reruns for Trials<'_> {
         self.case.scenario.system().is_some_and(|system| system.client.is_program())
     }
 
-    fn blame(&mut self, anomaly: &Anomaly) -> Blame {
+    fn blame(&mut self, anomaly: &Anomaly, _: Option<&[usize]>) -> Blame {
         let identity = |one| Identity::from_anomaly(one, self.timeline.run);
         let this = identity(anomaly);
         let separate = suspects::separate(self.timeline, anomaly);

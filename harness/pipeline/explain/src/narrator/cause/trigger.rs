@@ -33,7 +33,9 @@ pub(super) fn sentence(
         }
         Blame::Several { enough: Some(_) } => format!("Triggered by {faults}. {OTHER_FAULTS}"),
         Blame::Several { enough: None } => "Several faults in this run trigger it".into(),
-        Blame::Suspected(_) | Blame::Untested | Blame::NotRepeated { .. } => return None,
+        Blame::Remote | Blame::Suspected(_) | Blame::Untested | Blame::NotRepeated { .. } => {
+            return None;
+        }
     })
 }
 

@@ -64,10 +64,6 @@ pub(super) fn content<'a>(
 }
 
 impl Builder<'_> {
-    pub(super) fn add_arrow(&mut self, priority: Priority, arrow: Arrow) {
-        self.add_labelled_arrow(priority, arrow, String::new());
-    }
-
     /// An empty label is replaced by the kind of the message.
     pub(super) fn add_labelled_arrow(
         &mut self,

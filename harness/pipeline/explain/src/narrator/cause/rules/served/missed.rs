@@ -1,12 +1,12 @@
 //! Why a read of a running system missed an acknowledged change.
 
-use wrack_history::Operation;
 use wrack_history::fault_detail::{FaultDetail, PartitionSides};
+use wrack_history::{FaultKind, Operation};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
 use super::super::members::FaultHit;
-use super::super::{Explanation, explanation, leaders};
+use super::super::{Explanation, explanation};
 use super::split;
 use crate::narrator::Role;
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
@@ -65,7 +65,7 @@ impl<'a> MissedChange<'a> {
         let promotion =
             Sentence::at(new.since_ns, words).state(new.node, format!("promoted to {role}"));
         let is_stopped = context.stop(old.node, 0..=new.since_ns).is_some();
-        let cut = leaders::absence(context, old, new.since_ns).filter(|_| !is_stopped);
+        let cut = absence(context, old, new.since_ns).filter(|_| !is_stopped);
         let split = split::two_leaders(context, [old.node, new.node], new.since_ns);
         explanation(summary, [cut, Some(promotion), split])
     }
@@ -116,4 +116,20 @@ fn leadership<'a>(context: &AnomalyContext<'a>, answer: Answer) -> Option<Role<'
     let role_at = |ns| context.timeline.role(answer.node, ns).filter(Role::is_exclusive);
     std::iter::successors(role_at(answer.sent_ns), |role| role_at(role.since_ns.checked_sub(1)?))
         .last()
+}
+
+/// When and why a node missed that it was replaced: `n1 was cut off at 1.000 s`.
+fn absence(context: &AnomalyContext<'_>, role: Role<'_>, replaced_ns: u64) -> Option<Sentence> {
+    let name = &context.timeline.run.nodes[usize::from(role.node)];
+    let cuts = context.needed().filter(|(_, fault)| {
+        fault.kind == FaultKind::Partition
+            && fault.nodes.contains(name)
+            && is_active(fault, replaced_ns)
+    });
+    if let Some(ns) = cuts.filter_map(|(_, fault)| fault.injected_ns).max() {
+        let words = format!("{name} was cut off at {}", moment(ns));
+        return Some(Sentence { fault_ns: Some(ns), ..Sentence::at(ns, words) });
+    }
+    let stop = context.stop(role.node, role.since_ns..=replaced_ns)?;
+    Some(context.stopped(stop))
 }

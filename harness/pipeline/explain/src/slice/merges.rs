@@ -1,46 +1,67 @@
-//! The rule for replicas that merge updates: it finds the merge that made a value wrong.
+//! Replicas that merge updates: it finds the merge after which a value was wrong.
 
 use std::collections::BTreeMap;
 
 use wrack_history::fact::UpdateName;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation, SmolStr, Value};
-use wrack_plain_text::operation::request;
-use wrack_plain_text::text::{self, moment};
 
-use super::Explanation;
-use crate::narrator::cause::context::{AnomalyContext, Sentence};
+use super::tracer::{Conclude, Conclusion, Tracer};
+use crate::narrator::{Timeline, named, time_of};
+use wrack_history::slice::Finding;
 
 /// The number of a replica's latest updates that are searched for two concurrent ones.
 const RECENT_MAX: usize = 50;
 
-/// A replica's value is not what its updates add up to, or depends on their order.
-pub fn wrong_merge(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    if !matches!(context.anomaly.code.as_str(), "SEC" | "CRDT" | "CONV") {
+/// A replica's value is not what its updates add up to, or depends on their order. `None` if the key has no merges.
+pub(super) fn follow(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
+    let (flow, anomaly) = (tracer.flow, tracer.anomaly);
+    if !matches!(anomaly.code.as_str(), "SEC" | "CRDT" | "CONV") {
         return None;
     }
-    let mut object = Object::new(context, context.anomaly.key.as_ref()?);
-    let readers = context.named.iter().filter_map(|read| context.timeline.origin(read));
-    let mut nodes = context.anomaly.nodes.clone();
+    let run = flow.timeline.run;
+    let mut object = Object::new(flow.timeline, anomaly.key.as_ref()?, time_of(run, anomaly));
+    let mut nodes = anomaly.nodes.clone();
     if nodes.is_empty() {
-        nodes.extend(readers.map(|answer| answer.node).take(2));
+        let sources = named(run, anomaly).filter_map(|read| flow.visits(read).pop());
+        nodes.extend(sources.map(|source| source.node).take(2));
     }
     if let [first, second] = nodes[..] {
         object.shared = object.shared_elements(first, second).unwrap_or_default();
     }
     let flaws = nodes.iter().filter_map(|node| object.first_flaw(*node));
-    match flaws.min_by_key(|(merge, _)| merge.ns) {
-        Some((merge, Flaw::Revived(remove))) => object.revived(merge, remove),
-        Some((merge, Flaw::Sum { found, expected })) => {
-            Some(object.miscounted(merge, found, expected))
+    let Some((merge, flaw)) = flaws.min_by_key(|(merge, _)| merge.ns) else {
+        return object.reordered(tracer, &nodes);
+    };
+    let node = merge.node;
+    let finding = match flaw {
+        Flaw::Revived(remove) => {
+            object.show_update(tracer, remove.origin, remove);
+            let element = object.operation(remove)?.argument.clone();
+            Finding::Revived { node, element, remove: remove.operation }
         }
-        None => object.reordered(),
-    }
+        Flaw::Sum { found, expected } => {
+            let repeated = object.counted_twice(merge, found.saturating_sub(expected));
+            repeated.iter().for_each(|update| object.show_update(tracer, node, *update));
+            Finding::Miscounted { node, found, expected, repeated: repeated.map(|it| it.operation) }
+        }
+    };
+    let step = show_merge(tracer, merge)?;
+    Some(finding.blaming(step))
+}
+
+/// Shows a merge with the message that brought its updates, and returns the step in which the replica made it.
+fn show_merge(tracer: &mut Tracer<'_>, merge: &FactRecord) -> Option<super::flow::StepId> {
+    let step = tracer.show_record(merge)?;
+    let begun = tracer.flow.begun_by(step);
+    tracer.show_arrival(begun, None);
+    Some(step)
 }
 
 /// The merges of one key up to the anomaly.
 struct Object<'a> {
-    context: &'a AnomalyContext<'a>,
+    timeline: &'a Timeline<'a>,
+    until_ns: u64,
     key: &'a SmolStr,
     merges: Vec<&'a FactRecord>,
     /// When each replica first had each update, and the rank of that event among all.
@@ -71,8 +92,8 @@ fn sum_and_elements(value: &Value) -> (Option<i64>, Option<&[Value]>) {
 }
 
 impl<'a> Object<'a> {
-    fn new(context: &'a AnomalyContext<'a>, key: &'a SmolStr) -> Self {
-        let facts = context.facts(0..=context.at_ns).iter();
+    fn new(timeline: &'a Timeline<'a>, key: &'a SmolStr, until_ns: u64) -> Self {
+        let facts = timeline.facts.iter().take_while(|record| record.ns <= until_ns);
         let merges =
             Vec::from_iter(facts.filter(
                 |record| matches!(&record.fact, Fact::Delivered { key: of, .. } if of == key),
@@ -84,11 +105,11 @@ impl<'a> Object<'a> {
                 arrivals.entry((merge.node, *update)).or_insert((merge.ns, rank));
             }
         }
-        Self { context, key, merges, arrivals, shared: Vec::new() }
+        Self { timeline, until_ns, key, merges, arrivals, shared: Vec::new() }
     }
 
     fn value(&self, node: NodeIndex, ns: u64) -> Option<Value> {
-        let timeline = self.context.timeline;
+        let timeline = self.timeline;
         wrack_checkers::replica_value(&timeline.run.history, timeline.facts, node, self.key, ns)
     }
 
@@ -107,7 +128,7 @@ impl<'a> Object<'a> {
     }
 
     fn operation(&self, update: UpdateName) -> Option<&'a Operation> {
-        self.context.timeline.run.history.operation(update.operation)
+        self.timeline.run.history.operation(update.operation)
     }
 
     fn arrival_ns(&self, node: NodeIndex, update: UpdateName) -> Option<u64> {
@@ -170,89 +191,39 @@ impl<'a> Object<'a> {
         })
     }
 
-    /// The step of a merge with the message that led to it, and its clause: `n2 merged an update from n1`.
-    fn merged(&self, merge: &FactRecord) -> (Sentence, String) {
-        let context = self.context;
-        let operations = updates(merge).iter().filter_map(|update| self.operation(*update));
-        let hops = operations.flat_map(|operation| context.timeline.inner_path(operation));
-        let arrived = hops.filter(|hop| {
-            hop.to == merge.node && hop.arrived_ns.first().is_some_and(|ns| *ns <= merge.ns)
-        });
-        let hop = arrived.max_by_key(|hop| hop.arrived_ns[0]);
-        let from = hop.map(|hop| format!(" from {}", context.name(hop.from))).unwrap_or_default();
-        let clause = format!(
-            "{} merged changes to {}{from}",
-            context.name(merge.node),
-            text::label(self.key)
-        );
-        (Sentence::at(merge.ns, format!("{clause} at {}", moment(merge.ns))).hops(hop), clause)
-    }
-
-    fn applied(&self, node: NodeIndex, update: UpdateName) -> Option<Sentence> {
-        let ns = self.arrival_ns(node, update)?;
-        let operation = self.operation(update)?;
-        let what = request(operation);
-        let words = format!("{} applied {what} at {}", self.context.name(node), moment(ns));
-        let hop = self.context.arrival(operation, node).filter(|_| node != update.origin);
-        Some(Sentence::at(ns, words).hops(hop).state(node, format!("applies {what}")))
-    }
-
-    fn revived(&self, merge: &FactRecord, remove: UpdateName) -> Option<Explanation> {
-        let item = text::label(&self.operation(remove)?.argument.to_string());
-        let (merged, clause) = self.merged(merge);
-        let was_gone = self.arrival_ns(merge.node, remove)? < merge.ns;
-        let (verb, label) =
-            if was_gone { ("came back", "comes back") } else { ("survived", "survives") };
-        let removed = self.applied(remove.origin, remove)?;
-        let summary = format!(
-            "A removed item {verb} when {clause}, {} after {} had removed item {item}",
-            text::short_duration(merge.ns.saturating_sub(removed.ns?)),
-            self.context.name(remove.origin)
-        );
-        Some(Explanation::new(
-            summary,
-            [removed, merged.mistake(merge.node, format!("removed item {item} {label}"))],
-        ))
-    }
-
-    fn miscounted(&self, merge: &FactRecord, found: i64, expected: i64) -> Explanation {
-        let (merged, clause) = self.merged(merge);
-        let repeated = updates(merge)
-            .iter()
-            .filter(|update| self.arrival_ns(merge.node, **update) < Some(merge.ns));
-        let repeated = repeated.filter_map(|update| Some((*update, self.operation(*update)?)));
-        let mut repeated = repeated.filter(|(_, call)| call.function == "increment");
-        let surplus = repeated
-            .clone()
-            .filter_map(|(_, call)| call.argument.as_integer())
-            .fold(0, i64::saturating_add);
-        if let Some((update, call)) = repeated.next()
-            && expected.saturating_add(surplus) == found
-        {
-            let what = request(call);
-            let summary = format!(
-                "{} received {what} twice, and counted it both times",
-                self.context.name(merge.node)
-            );
-            let again = merged.mistake(merge.node, format!("counts {what} again"));
-            return Explanation::new(
-                summary,
-                self.applied(merge.node, update).into_iter().chain([again]),
-            );
+    /// Shows the merge in which a replica first had an update.
+    fn show_update(&self, tracer: &mut Tracer<'_>, node: NodeIndex, update: UpdateName) {
+        if let Some(merge) = self.first_merge(node, update) {
+            show_merge(tracer, merge);
         }
-        let summary = format!(
-            "A merge miscounted: when {clause}, its counter became {found}, although its increments add up to {expected}"
-        );
-        Explanation::new(
-            summary,
-            [merged.mistake(merge.node, format!("merge gives {found}, not {expected}"))],
-        )
+        if let Some(operation) = self.operation(update) {
+            tracer.include_operation(operation, tracer.flow.first_step_from(self.until_ns));
+        }
+    }
+
+    fn first_merge(&self, node: NodeIndex, update: UpdateName) -> Option<&'a FactRecord> {
+        self.merges
+            .iter()
+            .copied()
+            .find(|merge| merge.node == node && updates(merge).contains(&update))
+    }
+
+    /// An increment that the replica had before this merge, if such increments make up the whole surplus.
+    fn counted_twice(&self, merge: &FactRecord, surplus: i64) -> Option<UpdateName> {
+        let is_known =
+            |update: &&UpdateName| self.arrival_ns(merge.node, **update) < Some(merge.ns);
+        let known = updates(merge).iter().filter(is_known);
+        let known = known.filter_map(|update| Some((*update, self.operation(*update)?)));
+        let mut increments = known.filter(|(_, call)| call.function == "increment");
+        let amounts = increments.clone().filter_map(|(_, call)| call.argument.as_integer());
+        let (first, _) = increments.next()?;
+        (amounts.fold(0, i64::saturating_add) == surplus).then_some(first)
     }
 
     /// Two replicas with different values applied concurrent updates in opposite orders.
-    fn reordered(&self) -> Option<Explanation> {
-        let &[one, other] = &self.context.anomaly.nodes[..] else { return None };
-        let known = self.known(other, self.context.at_ns);
+    fn reordered(&self, tracer: &mut Tracer<'_>, nodes: &[NodeIndex]) -> Option<Conclusion> {
+        let &[one, other] = nodes else { return None };
+        let known = self.known(other, self.until_ns);
         let recent = known.iter().rev().take(RECENT_MAX);
         let pairs =
             recent.clone().flat_map(|late| recent.clone().map(move |early| (*early, *late)));
@@ -263,17 +234,16 @@ impl<'a> Object<'a> {
         let conflicting = swapped.clone().find(|((_, first), (_, second))| {
             first.function == second.function || first.argument == second.argument
         });
-        let ((early, first), (late, second)) = conflicting.or_else(|| swapped.next())?;
-        let summary = format!(
-            "{} applied {} and {} in opposite orders, and the result depends on the order",
-            self.context.names([one, other]),
-            request(first),
-            request(second)
-        );
-        let steps = [(other, early), (other, late), (one, late), (one, early)];
-        Some(Explanation::new(
-            summary,
-            steps.into_iter().filter_map(|(node, update)| self.applied(node, update)),
-        ))
+        let ((early, _), (late, _)) = conflicting.or_else(|| swapped.next())?;
+        for (node, update) in [(other, early), (other, late), (one, late), (one, early)] {
+            self.show_update(tracer, node, update);
+        }
+        // The replicas had the same updates only after the last of these merges.
+        let merges = [self.first_merge(other, late)?, self.first_merge(one, early)?];
+        let last = merges.into_iter().max_by_key(|merge| merge.ns)?;
+        let rival = if last.node == one { other } else { one };
+        let updates = [early.operation, late.operation];
+        let finding = Finding::OrderDependent { node: last.node, rival, updates };
+        Some(finding.blaming(show_merge(tracer, last)?))
     }
 }

@@ -1,0 +1,193 @@
+//! The causal slice of an anomaly: the few events that made a value wrong. `wrack-plain-text` has the words for it.
+//!
+//! Operations are given by their ids in the history.
+#![expect(missing_docs, reason = "the documentation of each variant explains its fields")]
+
+use crate::{Fact, FactRecord, NodeIndex, SmolStr, Value};
+
+/// What happened to the data of one anomaly.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Slice {
+    /// What the events amount to, if Wrack recognises it.
+    pub finding: Option<Finding>,
+    /// Whether the finding is a cause. Otherwise it is true, but the mistake may be somewhere else.
+    pub is_cause: bool,
+    /// In order of time.
+    pub events: Vec<Event>,
+    /// The indices of the faults that affected any step or message of the slice.
+    pub faults: Vec<usize>,
+}
+
+/// One thing that a node did, or that happened to it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Event {
+    pub ns: u64,
+    pub node: NodeIndex,
+    pub act: Act,
+    /// Whether the cause blames this step. At most one event of a slice has this mark.
+    pub is_mistake: bool,
+}
+
+/// The content of an [`Event`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Act {
+    /// The node reported a fact. Crashes, pauses and restarts are facts too.
+    Reported { fact: Fact, failpoint: Option<SmolStr> },
+    /// The node answered an operation, after it had heard from the `consulted` nodes. Another node may have sent the `request`.
+    Answered {
+        operation: u64,
+        consulted: Vec<NodeIndex>,
+        is_cached: bool,
+        request: Option<Transfer>,
+    },
+    /// A timer of the node fired.
+    TimedOut,
+    /// The node sent a message.
+    Sent(Transfer),
+    /// The node received a message, and `is_again` if the network had delivered it before.
+    Received { transfer: Transfer, is_again: bool },
+}
+
+/// A message of a slice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Transfer {
+    pub from: NodeIndex,
+    pub to: NodeIndex,
+    /// The design's name for the message, or for the call that it answers.
+    pub kind: SmolStr,
+    pub is_reply: bool,
+    /// The operation for which the slice follows it.
+    pub operation: Option<u64>,
+    /// Whether it asks for that operation, or answers such a call. Otherwise it only contains the change.
+    pub is_its_own: bool,
+    pub sent_ns: u64,
+    /// `None` if it never arrived.
+    pub arrived_ns: Option<u64>,
+}
+
+/// How a value went wrong. In each variant, `node` is where that happened.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Finding {
+    /// It answered in an exclusive role that the `successor` had taken over.
+    Deposed {
+        node: NodeIndex,
+        role: SmolStr,
+        successor: NodeIndex,
+        operation: u64,
+        is_alone: bool,
+        has_wrong_clock: bool,
+    },
+    /// It served a `former` holder of an exclusive role.
+    NotFenced { node: NodeIndex, former: NodeIndex, successor: NodeIndex, has_restarted: bool },
+    /// It took an exclusive role in the epoch of the `rival`.
+    SharedEpoch { node: NodeIndex, role: SmolStr, rival: NodeIndex },
+    /// It answered from a copy that the change had not reached. The change came later, or a message with it was lost.
+    Behind {
+        node: NodeIndex,
+        change: u64,
+        is_cached: bool,
+        was_lost: bool,
+        arrived_ns: Option<u64>,
+    },
+    /// It sent a read to a `copy` that the change had not reached.
+    Misrouted { node: NodeIndex, copy: NodeIndex, read: u64, change: u64 },
+    /// It had received the change, and its answer did not reflect it.
+    Ignored { node: NodeIndex, change: u64 },
+    /// It gave the change a place in the order that real time contradicts, while the clock of the `skewed` node was wrong.
+    WrongClock { node: NodeIndex, change: u64, skewed: NodeIndex },
+    /// It had the change, and then took the value of an `older` one from the `sender`.
+    Overwritten { node: NodeIndex, sender: NodeIndex, older: Option<u64>, change: u64 },
+    /// It read from the `store`, and wrote for the operation after the change had come in between.
+    BlindWrite { node: NodeIndex, store: NodeIndex, operation: Option<u64>, change: Option<u64> },
+    /// It confirmed the change before that was on its disk, and then crashed.
+    NotDurable { node: NodeIndex, change: u64, was_written: bool },
+    /// It had the change on its disk, and came back from a crash without it.
+    NotRecovered { node: NodeIndex, change: u64 },
+    /// It acknowledged the change before that had reached the `copy`, which may then have taken over a role.
+    AcknowledgedEarly { node: NodeIndex, change: u64, copy: NodeIndex, role: Option<SmolStr> },
+    /// It took an exclusive role although it lacked a change, or a log entry, that a majority had.
+    ElectedBehind { node: NodeIndex, role: SmolStr },
+    /// It returned a change that had not reached the nodes behind a later read.
+    ShownEarly { node: NodeIndex, change: u64 },
+    /// It went on with later messages from the `sender`, although the change had not come.
+    SkippedGap { node: NodeIndex, sender: NodeIndex, change: u64, has_restarted: bool },
+    /// It restarted before it had passed the change on, and did not fetch it from the `source` again.
+    Unresumed { node: NodeIndex, source: NodeIndex, change: u64 },
+    /// It had the change, and sent only later ones to the `receiver`.
+    PassedOver { node: NodeIndex, receiver: NodeIndex, change: u64 },
+    /// It sent the change to the `receiver`, where it was lost, and never sent it again.
+    NotRetried { node: NodeIndex, receiver: NodeIndex, change: u64, has_arrived: bool },
+    /// It crashed before it sent the message of this kind, which follows for other changes.
+    StoppedMidway { node: NodeIndex, change: u64, kind: SmolStr },
+    /// It had the change, and never sent the message of this kind, which follows for other changes.
+    NotPassedOn { node: NodeIndex, change: u64, kind: SmolStr },
+    /// It reported this fact about a change that had not got to its end.
+    Discarded { node: NodeIndex, fact: Fact },
+    /// It acknowledged the change, which never took effect.
+    NeverApplied { node: NodeIndex, change: u64 },
+    /// It sent the change to the `copy` before the change was refused.
+    Premature { node: NodeIndex, copy: NodeIndex, change: u64 },
+    /// It acted on a repeated request a second time. `first` did so the first time.
+    Duplicated {
+        node: NodeIndex,
+        first: NodeIndex,
+        operation: Option<u64>,
+        repeat: Option<Repeat>,
+        has_restarted: bool,
+    },
+    /// It repeated a request with another token, so that the `receiver` could not recognise it.
+    NewToken { node: NodeIndex, first: NodeIndex, receiver: NodeIndex, has_restarted: bool },
+    /// It applied a change before an `earlier` one.
+    Reordered { node: NodeIndex, change: u64, earlier: u64 },
+    /// It let the transaction commit, although the `other` one conflicts with it.
+    BothCommitted { node: NodeIndex, operation: u64, other: u64 },
+    /// It did without the call of this kind, which it makes for other such operations.
+    SkippedCall { node: NodeIndex, operation: u64, kind: SmolStr, callee: NodeIndex },
+    /// It committed or aborted its part of a transaction without a message from anyone.
+    DecidedAlone { node: NodeIndex, operation: u64, has_committed: bool },
+    /// It never told the `participant` how a transaction ended.
+    NeverDecided { node: NodeIndex, participant: NodeIndex, operation: u64, has_restarted: bool },
+    /// It asked the `receiver` to create something, and crashed soon afterwards.
+    Abandoned { node: NodeIndex, receiver: NodeIndex, kind: SmolStr },
+    /// It committed a log entry that only the `holders` had, which are no majority.
+    CommittedAlone { node: NodeIndex, index: u64, holders: u32, members: u32 },
+    /// It committed an entry of an earlier term by counting its copies.
+    CommittedOldTerm { node: NodeIndex, index: u64 },
+    /// It and the `rival` counted different members, so their majorities did not overlap.
+    DisjointMajorities { node: NodeIndex, rival: NodeIndex },
+    /// Its merge kept an element that the operation had removed.
+    Revived { node: NodeIndex, element: Value, remove: u64 },
+    /// Its merge gave a counter the wrong sum, perhaps because it counted a `repeated` increment again.
+    Miscounted { node: NodeIndex, found: i64, expected: i64, repeated: Option<u64> },
+    /// It and the `rival` applied two updates in opposite orders, and got different values.
+    OrderDependent { node: NodeIndex, rival: NodeIndex, updates: [u64; 2] },
+    /// It reported a fact that contradicts an `earlier` one, perhaps on a message that later ones had overtaken.
+    Contradicted {
+        node: NodeIndex,
+        fact: Fact,
+        earlier: Option<FactRecord>,
+        has_restarted: bool,
+        stale: Option<Transfer>,
+    },
+    /// It had more work than it could do while clients waited. They sent each request so many times, in tenths.
+    Overloaded { node: NodeIndex, queue_max: u64, attempts_tenths: u64 },
+    /// No node had this exclusive role while clients waited, or it moved so many times.
+    NoLeader { role: SmolStr, takeovers: u32 },
+    /// It sent the operation to a `receiver` that was behind so many times.
+    Retried { node: NodeIndex, receiver: NodeIndex, operation: u64, attempts: u32 },
+    /// It refused the operation without trying to serve it.
+    Refused { node: NodeIndex, operation: u64 },
+    /// The operation got this far, and no further.
+    Stuck { node: NodeIndex, operation: u64 },
+}
+
+/// Why a request arrived twice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Repeat {
+    /// The network delivered one message to this node twice.
+    Network(NodeIndex),
+    /// This node or client sent it again.
+    Resent(NodeIndex),
+    /// These two nodes each sent it.
+    TwoSenders(NodeIndex, NodeIndex),
+}

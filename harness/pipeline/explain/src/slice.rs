@@ -1,0 +1,139 @@
+//! The causal slice of an anomaly: the steps and messages through which its value went wrong.
+//!
+//! A checker hands over two events that cannot both be right. The slice follows the wrong value backwards (`visit`) and the
+//! expected value forwards (`spread`), until the two meet or one of them ends. The step at that point is the cause. Where
+//! several nodes could be at fault, the slice says what happened and blames no step.
+//!
+//! It reads messages, facts and disk writes. It knows no design, and never sees a correct variant.
+//!
+//! | the checker found | module |
+//! |---|---|
+//! | a read that misses a change | `missed`, `overwritten`, `behind`, `lineage` |
+//! | a read that shows what it must not | `unexpected` |
+//! | something that happened twice | `repeated` |
+//! | something that never happened | `unfinished` |
+//! | two facts that contradict each other | `conflicting`, `consensus` |
+//! | a transaction that its nodes settle differently, or never | `commit` |
+//! | two nodes that act in one exclusive role | `leaders` |
+//! | replicas that merge to a wrong value | `merges` |
+//! | transactions that cannot all have committed | `transactions` |
+//! | clients that waited in vain | `outage` |
+
+mod behind;
+mod commit;
+mod conflicting;
+mod consensus;
+mod content;
+mod flow;
+mod leaders;
+mod lineage;
+mod merges;
+mod missed;
+mod outage;
+mod overwritten;
+mod repeated;
+mod spread;
+mod tracer;
+mod transactions;
+mod unexpected;
+mod unfinished;
+mod visit;
+
+use wrack_checkers::explanation::is_excess;
+use wrack_history::conflict::{Conflict, Exhibit};
+use wrack_history::slice::Slice;
+use wrack_history::{Anomaly, Fact, Operation};
+
+pub(crate) use flow::Flow;
+use tracer::{Conclusion, Tracer};
+
+/// How many operations an anomaly without a conflict contributes to its slice.
+const OPERATIONS_MAX: usize = 3;
+
+/// The slice of an anomaly of the flow's run.
+pub(crate) fn derive(flow: &Flow<'_>, anomaly: &Anomaly, conflict: Option<&Conflict>) -> Slice {
+    let mut tracer = Tracer::new(flow, anomaly);
+    let conclusion = match conflict {
+        Some(conflict) => follow(&mut tracer, conflict),
+        None => follow_unknown(&mut tracer),
+    };
+    // What never happened is dated by the event that required it, and a later fault may have prevented it.
+    let is_event = conflict.is_some_and(|conflict| conflict.offending.is_some());
+    tracer.finish(conclusion, anomaly.at_ns.filter(|_| is_event).unwrap_or(u64::MAX))
+}
+
+fn follow(tracer: &mut Tracer<'_>, conflict: &Conflict) -> Option<Conclusion> {
+    let anomaly = tracer.anomaly;
+    let [offending, contradicted] =
+        [&conflict.offending, &conflict.contradicted].map(|exhibit| match exhibit.as_ref()? {
+            Exhibit::Operation(id) => tracer.operation(*id),
+            Exhibit::Fact(record) => tracer.operation(record.fact.operation()?),
+        });
+    if wrack_checkers::profile(&anomaly.code).is_liveness {
+        return outage::follow(tracer, contradicted.or(offending));
+    }
+    if let Some(conclusion) = merges::follow(tracer) {
+        return Some(conclusion);
+    }
+    if transactions::are_transactions(tracer) {
+        return transactions::follow(tracer, offending, contradicted);
+    }
+    let earlier = match &conflict.contradicted {
+        Some(Exhibit::Fact(record)) => Some(record),
+        _ => None,
+    };
+    match &conflict.offending {
+        Some(Exhibit::Operation(_)) => follow_answer(tracer, offending?, contradicted),
+        // This fact only shows that something is gone.
+        Some(Exhibit::Fact(record)) if matches!(record.fact, Fact::Recovered { .. }) => {
+            missed::follow_loss(tracer, record, contradicted?)
+        }
+        Some(Exhibit::Fact(record)) => conflicting::follow(tracer, record, earlier, contradicted),
+        None => unfinished::follow(tracer, contradicted, earlier),
+    }
+}
+
+/// Follows an answer that a client should not have got.
+fn follow_answer<'a>(
+    tracer: &mut Tracer<'a>,
+    answer: &'a Operation,
+    other: Option<&'a Operation>,
+) -> Option<Conclusion> {
+    let conclusion =
+        repeated::follow_excess(tracer, answer, other).or_else(|| lineage::follow(tracer, answer));
+    if conclusion.is_some() {
+        return conclusion;
+    }
+    let is_counter =
+        answer.function == "increment" || missed::increments(tracer, answer).next().is_some();
+    match other {
+        Some(other) if !unexpected::shows(tracer, answer, other) => {
+            missed::follow(tracer, answer, Some(other))
+        }
+        None if is_counter && !is_excess(tracer.anomaly) => missed::follow(tracer, answer, None),
+        _ => {
+            unexpected::follow(tracer, answer, other).or_else(|| commit::lost_promise(tracer, None))
+        }
+    }
+}
+
+/// A checker of a user names only operations and nodes, so the slice can show no more than what they did.
+fn follow_unknown(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
+    let (flow, anomaly) = (tracer.flow, tracer.anomaly);
+    for id in anomaly.operations.iter().rev().take(OPERATIONS_MAX) {
+        let Some(operation) = tracer.operation(*id) else { continue };
+        if let Some(source) = flow.visits(operation).last() {
+            tracer.show_answer(operation, source);
+            tracer.include_operation(operation, source.answered);
+        }
+    }
+    let ns = anomaly.at_ns?;
+    let then = flow.first_step_from(ns)..flow.first_step_from(ns.saturating_add(1));
+    for node in anomaly.nodes.iter().filter(|node| flow.is_server(**node)) {
+        if let Some((step, fact)) = flow.facts_of(*node, then.clone()).next_back() {
+            tracer.show_arrival(step, None);
+            tracer.show_fact(step, fact);
+        }
+    }
+    None
+}

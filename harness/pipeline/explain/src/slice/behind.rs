@@ -1,0 +1,284 @@
+//! A copy that a change had not reached: was the change acknowledged too early, or the read served too soon?
+
+use wrack_history::slice::Finding;
+use wrack_history::{Fact, NodeIndex, Operation};
+
+use super::flow::{MessageId, StepId};
+use super::missed::Miss;
+use super::tracer::{Conclude, Conclusion, Tracer};
+
+/// The number of healthy operations from which the usual way is learned.
+pub(super) const SAMPLES: usize = 40;
+
+/// A copy that is further behind than this has lost touch with its source.
+const OUT_OF_TOUCH_NS: u64 = wrack_history::duration::SECOND;
+
+impl<'a> Miss<'a> {
+    /// Explains why a node had not received the change by the step `until`.
+    pub fn why_behind(
+        &self,
+        tracer: &mut Tracer<'a>,
+        node: NodeIndex,
+        until: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let change = self.change.id;
+        tracer.include_silence(node, flow.first_step_from(self.change.invoke.ns), until);
+        let lost = self.spread.messages.iter().copied().find(|message| {
+            let message = &flow[*message];
+            message.to == node
+                && message.sent <= until
+                && message.arrival().is_none()
+                && flow.is_server(message.from)
+        });
+        let end = flow.first_step_from(u64::MAX);
+        let late = self.spread.arrival(node, end);
+        lost.iter().for_each(|lost| tracer.show_sending(*lost, Some(change)));
+
+        if let Some(conclusion) = self.acknowledged_early(tracer, node, until) {
+            return Some(conclusion);
+        }
+        if let Some(conclusion) = lost.and_then(|lost| self.skipped_gap(tracer, lost, until)) {
+            return Some(conclusion);
+        }
+        late.iter().for_each(|late| tracer.show_arrival(*late, Some(change)));
+        let read = self.read?;
+        let source = self.reads.last()?;
+        let is_cached = source.node == node && tracer.is_cached(read, source);
+        let arrived_ns = late.map(|step| flow[step].ns);
+        let behind =
+            Finding::Behind { node, change, is_cached, was_lost: lost.is_some(), arrived_ns };
+        // A node that asked others, or that another node failed to update, may have done all it could.
+        let was_updater_on_way =
+            lost.is_some_and(|lost| self.reads.iter().any(|visit| visit.node == flow[lost].from));
+        let has_asked = source.replies.iter().any(|reply| !flow.are_alike(flow[*reply].from, node));
+        if has_asked && source.answered == until {
+            return None;
+        }
+        if source.answered != until || was_updater_on_way {
+            return Some(behind.unverified());
+        }
+        Some(self.misrouted(tracer, read).unwrap_or(behind.blaming(until)))
+    }
+
+    /// The node that acknowledged the change should have waited for the copy, or lost the change.
+    fn acknowledged_early(
+        &self,
+        tracer: &mut Tracer<'a>,
+        copy: NodeIndex,
+        until: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let decider = self.writes.last()?;
+        if let Some(conclusion) = self.lost_in_takeover(tracer, until) {
+            return Some(conclusion);
+        }
+        let early = Finding::AcknowledgedEarly {
+            node: decider.node,
+            change: self.change.id,
+            copy,
+            role: None,
+        };
+        let healthy = healthy(tracer, self.change);
+        let takes_effect = |operation: &Operation| {
+            flow.noting(operation.id)
+                .any(|(step, fact)| matches!(fact, Fact::Effect { .. }) && flow[step].node == copy)
+        };
+        let has_no_effect = self.spread.effect().is_none_or(|effect| effect > decider.answered);
+        if has_no_effect && is_usual(&healthy, takes_effect) {
+            return Some(early.blaming(decider.answered));
+        }
+        let waits = |operation: &Operation| {
+            flow.all_visits(operation).iter().any(|visit| visit.node == copy)
+        };
+        let is_gateway = self.reads.first().is_some_and(|visit| visit.node == copy)
+            || flow.are_alike(copy, decider.node) && decider.calls.is_empty();
+        if !is_gateway && is_usual(&healthy, waits) {
+            let outermost = self
+                .writes
+                .iter()
+                .find(|visit| visit.calls.iter().any(|call| flow[*call].to == copy));
+            let visit = outermost.unwrap_or(decider);
+            tracer.show_answer(self.change, visit);
+            let early = Finding::AcknowledgedEarly {
+                node: visit.node,
+                change: self.change.id,
+                copy,
+                role: None,
+            };
+            return Some(early.blaming(visit.answered));
+        }
+        // The change is gone for good if the only node that had it lost it.
+        let end = flow.first_step_from(u64::MAX);
+        self.spread.arrival(copy, end).is_none().then_some(())?;
+        let has_left = self
+            .spread
+            .messages
+            .iter()
+            .any(|it| flow[*it].from == decider.node && flow[*it].arrival().is_some());
+        (!has_left).then_some(())?;
+        let lost =
+            flow.first(super::flow::Trigger::Crash, decider.node, decider.answered..until)?;
+        let written = flow
+            .steps_of(decider.node, decider.asked..=decider.answered)
+            .find(|step| flow[*step].has_written);
+        written
+            .and_then(|step| flow[step].synced_by)
+            .is_none_or(|step| step > lost)
+            .then_some(())?;
+        self.lost_in_crash(tracer, decider.node, until)
+    }
+
+    /// Another node took over the exclusive role of the one that had acknowledged the change, and did not have it.
+    pub fn lost_in_takeover(&self, tracer: &mut Tracer<'a>, until: StepId) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let timeline = flow.timeline;
+        let decider = self.writes.last()?;
+        let role = timeline.exclusive_role(decider.node, flow[decider.answered].ns)?;
+        let later = timeline.takeovers(role.since_ns..=flow[until].ns);
+        let mut successors =
+            later.filter(|other| other.name == role.name && other.epoch > role.epoch);
+        let lacks = |other: &crate::narrator::Role<'_>| {
+            let taken = flow.first_step_from(other.since_ns + 1);
+            other.node != decider.node && self.spread.arrival(other.node, taken).is_none()
+        };
+        let successor = successors.find(lacks)?;
+        // A successor may load the change later, for example from a store that all holders of the role share.
+        let is_from_elsewhere =
+            |step: StepId| flow[step].message().is_none_or(|it| flow[it].from != decider.node);
+        self.spread
+            .arrivals(successor.node, until)
+            .all(|step| !is_from_elsewhere(step))
+            .then_some(())?;
+        tracer.show_takeover(successor, decider.node);
+
+        let peers = Vec::from_iter(
+            (0..timeline.servers()).filter(|node| flow.are_alike(*node, decider.node)),
+        );
+        let holders =
+            peers.iter().filter(|node| self.spread.arrival(**node, decider.answered).is_some());
+        if 2 * holders.count() > peers.len() && !decider.replies.is_empty() {
+            let elected = flow.step_of(&timeline.role_record(successor))?;
+            return Some(super::consensus::elected_behind(tracer, elected, role.name));
+        }
+        let finding = Finding::AcknowledgedEarly {
+            node: decider.node,
+            change: self.change.id,
+            copy: successor.node,
+            role: Some(role.name.clone()),
+        };
+        Some(finding.blaming(decider.answered))
+    }
+
+    /// A message with the change was lost or overtaken, and its receiver went on with later ones as if nothing were missing.
+    pub fn skipped_gap(
+        &self,
+        tracer: &mut Tracer<'a>,
+        missing: MessageId,
+        until: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let message = &flow[missing];
+        let is_later = |(_, other): &(StepId, MessageId)| {
+            flow[*other].from == message.from
+                && flow[*other].kind == message.kind
+                && *other > missing
+        };
+        let (step, _) = flow.inbox(message.to, message.sent..until).find(is_later)?;
+        // A node that asks its source has noticed the gap, and so has one that reports no progress where it usually does.
+        let asks = flow[step].sent.iter().any(|it| flow[*it].call.is_none());
+        let is_progress =
+            |fact: &Fact| matches!(fact, Fact::Replicated { .. } | Fact::Derived { .. });
+        let waits = flow.facts_of(message.to, ..).any(|(_, fact)| is_progress(fact))
+            && !flow[step].facts.iter().any(|fact| is_progress(fact));
+        let is_resent = self
+            .spread
+            .messages
+            .iter()
+            .filter(|it| flow[**it].to == message.to && flow[**it].from == message.from)
+            .count()
+            > 1;
+        if asks || waits || is_resent || message.call.is_some() || !flow.is_server(message.from) {
+            return None;
+        }
+        tracer.show_arrival(step, None);
+        let finding = Finding::SkippedGap {
+            node: message.to,
+            sender: message.from,
+            change: self.change.id,
+            has_restarted: false,
+        };
+        Some(finding.blaming(step))
+    }
+
+    /// In this step, the node reported a position beyond the change, on a message about a single other one.
+    pub fn jumped_over(&self, tracer: &mut Tracer<'a>, step: StepId) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let node = flow[step].node;
+        let message = flow[step].message().filter(|it| flow[*it].operations.len() == 1)?;
+        let since = flow.first_step_from(self.change.invoke.ns);
+        let is_from_sender = |it: MessageId| flow[it].from == flow[message].from;
+        let has_received = flow
+            .inbox(node, since..=step)
+            .any(|(_, it)| is_from_sender(it) && self.spread.is_in(it));
+        let has_progressed =
+            flow[step].facts.iter().any(|fact| matches!(fact, Fact::Replicated { .. }));
+        (has_progressed && !has_received).then_some(())?;
+        tracer.include_silence(node, since, step);
+        tracer.show_arrival(step, flow[message].operations.first().copied());
+        let finding = Finding::SkippedGap {
+            node,
+            sender: flow[message].from,
+            change: self.change.id,
+            has_restarted: false,
+        };
+        Some(finding.blaming(step))
+    }
+
+    /// A gateway that sends changes to one kind of node has sent this read to another kind.
+    pub fn misrouted(&self, tracer: &mut Tracer<'a>, read: &Operation) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let [.., gateway, source] = &self.reads[..] else { return None };
+        let decider = self.writes.last().or(self.shown_by.as_ref())?;
+        if self.writes.iter().any(|visit| flow.are_alike(source.node, visit.node))
+            || !source.replies.is_empty()
+        {
+            return None;
+        }
+        // A gateway cannot see that a copy has lost touch with its source, so such a copy should refuse the read.
+        let end = flow.first_step_from(u64::MAX);
+        let update = self.spread.arrival(source.node, end).and_then(|step| flow[step].message());
+        let is_fed = update.is_some_and(|update| flow[update].from != gateway.node);
+        if is_fed && flow[source.answered].ns > flow[decider.answered].ns + OUT_OF_TOUCH_NS {
+            return None;
+        }
+        tracer.show_sending(source.request, Some(read.id));
+        let finding = Finding::Misrouted {
+            node: gateway.node,
+            copy: source.node,
+            read: read.id,
+            change: self.change.id,
+        };
+        Some(finding.blaming(flow[source.request].sent))
+    }
+}
+
+/// Successful operations like this one, from the traced part of the run.
+pub(super) fn healthy<'a>(tracer: &Tracer<'a>, operation: &Operation) -> Vec<&'a Operation> {
+    let flow = tracer.flow;
+    let is_alike = |other: &&Operation| {
+        other.function == operation.function
+            && other.is_ok()
+            && other.result != false.into()
+            && !tracer.anomaly.operations.contains(&other.id)
+            && other.id != operation.id
+            && flow.covers(other.invoke.ns, other.complete.ns)
+    };
+    flow.timeline.run.history.operations.iter().filter(is_alike).take(SAMPLES).collect()
+}
+
+/// Whether at least four in five healthy operations have a property.
+pub(super) fn is_usual(healthy: &[&Operation], holds: impl Fn(&Operation) -> bool) -> bool {
+    let count = healthy.iter().filter(|operation| holds(operation)).count();
+    count > 0 && 5 * count >= 4 * healthy.len()
+}

@@ -1,0 +1,161 @@
+//! A node reported a fact that contradicts an earlier one.
+
+use wrack_history::fact::Reported;
+use wrack_history::slice::{Finding, Transfer};
+use wrack_history::{Fact, FactRecord, Operation};
+
+use super::flow::{MessageId, StepId};
+use super::tracer::{Conclude, Conclusion, Tracer};
+use super::{commit, consensus, leaders, overwritten, repeated};
+
+/// `other` is the operation that the fact contradicts, or that the earlier fact is about.
+pub(super) fn follow<'a>(
+    tracer: &mut Tracer<'a>,
+    record: &FactRecord,
+    earlier: Option<&FactRecord>,
+    other: Option<&'a Operation>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let earlier_step = earlier.and_then(|earlier| tracer.show_record(earlier));
+    let step = tracer.show_record(record)?;
+    let operation = record.fact.operation().and_then(|id| tracer.operation(id));
+    for operation in operation.iter().chain(&other) {
+        tracer.include_operation(operation, step);
+    }
+    let node = record.node;
+    let pair = earlier.zip(earlier_step);
+    let specific = match (&record.fact, pair) {
+        (_, Some((earlier, first))) if is_repeat(&record.fact, &earlier.fact) => {
+            repeated::follow(tracer, [first, step], operation)
+        }
+        (Fact::Effect { .. }, Some((_, first))) if tracer.anomaly.code == "ORD" => {
+            return reordered(tracer, [first, step], [other?, operation?]);
+        }
+        (
+            Fact::Accepted { epoch, writer, .. },
+            Some((
+                FactRecord { fact: Fact::Accepted { epoch: newest, writer: rival, .. }, .. },
+                first,
+            )),
+        ) => {
+            let mut takeovers = flow.timeline.takeovers(0..=record.ns);
+            let taken =
+                takeovers.rfind(|role| epoch == newest && [*writer, *rival].contains(&role.node));
+            match taken {
+                Some(role) => leaders::shared_epoch(
+                    tracer,
+                    role,
+                    if role.node == *writer { *rival } else { *writer },
+                ),
+                None => Some(leaders::not_fenced(tracer, [first, step], [*writer, *rival])),
+            }
+        }
+        (Fact::Compared { .. }, _) => lost_update(tracer, step, operation?, earlier_step, other),
+        (Fact::Settled { .. }, _) => commit::settled(tracer, step, operation?, earlier_step),
+        (Fact::Booted { .. }, _) => return commit::lost_promise(tracer, other),
+        (Fact::AssertionFailed { .. }, _) => {
+            tracer.show_arrival(flow.begun_by(step), None);
+            return None;
+        }
+        _ => consensus::follow(tracer, record, step, pair),
+    };
+    if specific.is_some() {
+        return specific;
+    }
+    let begun = flow.begun_by(step);
+    tracer.show_arrival(begun, None);
+    let own = earlier_step.filter(|first| flow[*first].node == node);
+    let has_restarted = own.is_some_and(|first| tracer.show_restart(node, first, step).is_some());
+    let stale = overtaken(tracer, begun);
+    let finding = Finding::Contradicted {
+        node,
+        fact: record.fact.clone(),
+        earlier: earlier.cloned(),
+        has_restarted,
+        stale,
+    };
+    Some(match &record.fact {
+        Fact::Voted { .. } => finding.blaming(step),
+        Fact::Delivered { .. } if own.is_some() => finding.blaming(step),
+        // A node answers for what it does to its own state. An effect or a role may be the result of what others told it.
+        Fact::Truncated { .. }
+        | Fact::Installed { .. }
+        | Fact::Compacted { .. }
+        | Fact::Durable { .. }
+        | Fact::Custom { .. } => {
+            finding.blaming(if flow[begun].message().is_some() { begun } else { step })
+        }
+        Fact::Derived { key, .. } if tracer.anomaly.key.as_ref() == Some(key) || own.is_some() => {
+            finding.blaming(begun)
+        }
+        _ => finding.unverified(),
+    })
+}
+
+/// Whether both facts report the same thing being done.
+fn is_repeat(fact: &Fact, earlier: &Fact) -> bool {
+    match (Reported::of(fact), Reported::of(earlier)) {
+        (Some(Reported::Created { .. }), Some(Reported::Created { .. })) => true,
+        _ => {
+            let is_done = !matches!(fact, Fact::Settled { .. } | Fact::Compared { .. });
+            is_done
+                && fact.kind() == earlier.kind()
+                && fact.operation().is_some()
+                && fact.operation() == earlier.operation()
+        }
+    }
+}
+
+/// The message of a step, if the node had already received a later one from the same sender.
+fn overtaken(tracer: &mut Tracer<'_>, step: StepId) -> Option<Transfer> {
+    let flow = tracer.flow;
+    let message = flow[step].message()?;
+    let mut meanwhile = flow.inbox(flow[step].node, flow[message].sent..step);
+    let (newer, _) = meanwhile
+        .rfind(|(_, other)| flow[*other].from == flow[message].from && *other > message)?;
+    tracer.show_arrival(newer, None);
+    Some(tracer.transfer(message, Some(step), None))
+}
+
+/// Two changes took effect in the wrong order: `late` should have come before `early`.
+fn reordered(
+    tracer: &mut Tracer<'_>,
+    [first, second]: [StepId; 2],
+    [early, late]: [&Operation; 2],
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let arrival = |change: &Operation, step: StepId| {
+        let mut arrivals = flow.carrying(change.id).filter_map(|message| flow[message].arrival());
+        arrivals.rfind(|arrival| *arrival <= step && flow[*arrival].node == flow[step].node)
+    };
+    let arrivals = [arrival(early, first)?, arrival(late, second)?];
+    tracer.show_arrival(arrivals[0], Some(early.id));
+    tracer.show_arrival(arrivals[1], Some(late.id));
+    let node = flow[first].node;
+    let finding = Finding::Reordered { node, change: early.id, earlier: late.id };
+    // If the changes came by different ways, the node that split them may be at fault.
+    let [one, other] = arrivals
+        .map(|step| flow[step].message().map(|message| (flow[message].from, flow[message].to)));
+    Some(if one == other && arrivals[0] != arrivals[1] {
+        finding.blaming(first)
+    } else {
+        finding.unverified()
+    })
+}
+
+/// A store accepted a write that was based on an outdated version.
+fn lost_update(
+    tracer: &mut Tracer<'_>,
+    step: StepId,
+    update: &Operation,
+    changed: Option<StepId>,
+    change: Option<&Operation>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let store = flow[step].node;
+    let is_write = |it: &MessageId| {
+        flow[*it].to == store && flow[*it].arrival().is_some_and(|arrival| arrival <= step)
+    };
+    let write = flow.carrying(update.id).rfind(is_write)?;
+    overwritten::blind_write(tracer, write, changed.unwrap_or(step), change.map(|change| change.id))
+}

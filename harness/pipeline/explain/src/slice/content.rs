@@ -1,0 +1,102 @@
+//! Looks for keys and values in the content of messages.
+
+use wrack_history::Value;
+use wrack_history::term::{Field, Shape, Term};
+
+/// Parts of the names of fields whose numbers count something, and so equal a client's value only by chance.
+const COUNTERS: [&str; 22] = [
+    "_ns", "after", "as_of", "at_least", "ballot", "commit", "count", "epoch", "id", "index",
+    "length", "number", "offset", "position", "round", "sequence", "session", "slot", "stamp",
+    "term", "token", "version",
+];
+
+/// Parts of the names of fields that may change when the same request is sent again.
+const TRANSPORT: [&str; 10] = [
+    "_ns", "attempt", "commit", "epoch", "index", "length", "offset", "position", "term", "version",
+];
+
+fn is_counter(field: &Field) -> bool {
+    let is_named = |part: &&str| field.label.ends_with(part) || field.label.starts_with(part);
+    let is_map_key = field.label.starts_with('"');
+    !is_map_key && COUNTERS.iter().any(is_named)
+}
+
+/// Whether a message contains a value, under any key.
+pub(super) fn has_value(term: &Term, value: &Value) -> bool {
+    match (term, value) {
+        (_, Value::List(elements)) if !elements.is_empty() => {
+            elements.iter().all(|element| has_value(term, element))
+        }
+        (Term::Integer(found), Value::Integer(wanted)) => *found == i128::from(*wanted),
+        (Term::Text(found), Value::Text(wanted)) => found == wanted,
+        (Term::Name(name), Value::Bool(wanted)) => name.parse() == Ok(*wanted),
+        (Term::Name(name), Value::Nil | Value::List(_)) => name == "nil" || name == "None",
+        (Term::Compound(list), Value::Nil | Value::List(_)) if list.fields.is_empty() => {
+            list.shape == Shape::List
+        }
+        // A compare-and-set also names the value that it expects, which it does not bring along.
+        (Term::Compound(request), _) if request.shape == Shape::Request => {
+            let argument = request.fields.last().map(|field| &field.value);
+            argument
+                .is_some_and(|it| has_value(it.fields().last().map_or(it, |new| &new.value), value))
+        }
+        _ => term.fields().iter().any(|field| !is_counter(field) && has_value(&field.value, value)),
+    }
+}
+
+/// Whether a message contains a value beside this key, or under it in a map.
+pub(super) fn has_entry(term: &Term, key: &str, value: &Value) -> bool {
+    let is_key = |field: &Field| matches!(&field.value, Term::Text(text) if text == key);
+    if term.fields().iter().any(is_key) {
+        return has_value(term, value);
+    }
+    term.fields().iter().any(|field| {
+        if field.label.trim_matches('"') == key {
+            return has_value(&field.value, value);
+        }
+        has_entry(&field.value, key, value)
+    })
+}
+
+/// Whether a message has a field with this number whose name suggests a fencing token.
+pub(super) fn has_epoch(term: &Term, epoch: u64) -> bool {
+    term.fields().iter().any(|Field { label, value }| {
+        let is_named = ["epoch", "fence", "term", "token"].iter().any(|name| label.contains(name));
+        is_named && *value == Term::Integer(epoch.into()) || has_epoch(value, epoch)
+    })
+}
+
+/// Whether a call tells its receiver more than the request does, such as the version to return.
+pub(super) fn has_instructions(term: &Term) -> bool {
+    let is_request = matches!(term, Term::Compound(request) if request.shape == Shape::Request);
+    let names = [
+        "after", "as_of", "at_least", "index", "offset", "position", "snapshot", "stamp", "version",
+    ];
+    !is_request
+        && term.fields().iter().any(|field| names.iter().any(|name| field.label.contains(name)))
+}
+
+/// The part of a message that holds the request of an operation, such as one command of a batch with its key.
+pub(super) fn part_about(term: &Term, operation: u64) -> Option<&Term> {
+    let is_its_request = |field: &Field| {
+        field.value.fields().first().is_some_and(|tag| tag.value == Term::Operation(operation))
+    };
+    if term.fields().iter().any(is_its_request) {
+        return Some(term);
+    }
+    term.fields().iter().find_map(|field| part_about(&field.value, operation))
+}
+
+/// Whether two messages differ in more than the numbers that their transport gives to each attempt.
+pub(super) fn differ_in_substance(one: &Term, other: &Term) -> bool {
+    let (Term::Compound(compound), Term::Compound(_)) = (one, other) else { return one != other };
+    let is_of_transport = |label: &str| {
+        let is_of_request =
+            compound.shape == Shape::Request && ["client", "number"].contains(&label);
+        is_of_request || TRANSPORT.iter().any(|part| label.contains(part))
+    };
+    let mut pairs = one.fields().iter().zip(other.fields());
+    pairs.any(|(one, other)| {
+        !is_of_transport(&one.label) && differ_in_substance(&one.value, &other.value)
+    })
+}

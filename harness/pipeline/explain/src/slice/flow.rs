@@ -1,0 +1,267 @@
+//! A trace as a graph: the steps of its nodes, connected by messages, timers and syncs.
+
+mod build;
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::ops::{Bound, Index, RangeBounds};
+
+use wrack_history::term::Term;
+use wrack_history::typed_trace::MessageContent;
+use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
+
+use crate::narrator::Timeline;
+
+/// The position of a step in the run. A greater one happened later.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct StepId(usize);
+
+/// The position of a message in the order of sending.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct MessageId(usize);
+
+/// One callback of a node, or its crash or pause.
+pub(crate) struct Step<'a> {
+    pub node: NodeIndex,
+    pub ns: u64,
+    pub trigger: Trigger<'a>,
+    pub sent: Vec<MessageId>,
+    pub facts: Vec<&'a Fact>,
+    /// The steps of the same node that a timer or a sync of this step triggered.
+    pub continued_by: Vec<StepId>,
+    /// Whether it wrote to the disk.
+    pub has_written: bool,
+    /// The step in which a sync made those writes durable.
+    pub synced_by: Option<StepId>,
+    /// The indices of the faults that affected its clock, its disk or its controls.
+    pub faults: Vec<usize>,
+}
+
+/// Why a step ran.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Trigger<'a> {
+    Message(MessageId),
+    /// A timer that this step had armed.
+    Timer(Option<StepId>),
+    /// The end of a sync that this step had begun.
+    Synced(Option<StepId>),
+    /// The node started, for the first time or again.
+    Boot,
+    Crash,
+    Pause,
+    /// The end of a pause, which may have interrupted this step at a failpoint.
+    Resume(Option<StepId>),
+    /// A control of this name began or ended.
+    Control(&'a str),
+    /// The network answered for the node, or the trace lacks the trigger.
+    Unknown,
+}
+
+/// A message, with everything that happened to it.
+pub(crate) struct Message<'a> {
+    pub from: NodeIndex,
+    pub to: NodeIndex,
+    pub sent: StepId,
+    /// Empty if it never arrived; several steps if the network duplicated it.
+    pub received: Vec<StepId>,
+    pub kind: &'a SmolStr,
+    /// The operations whose tags it carries.
+    pub operations: &'a [u64],
+    pub content: &'a MessageContent,
+    /// The message that it answers.
+    pub call: Option<MessageId>,
+    /// The messages that answer it.
+    pub replies: Vec<MessageId>,
+    /// The indices of the faults that lost, delayed or duplicated it.
+    pub faults: Vec<usize>,
+    term: OnceCell<Term>,
+}
+
+/// The steps and messages of a run, within the time windows of its trace.
+pub(crate) struct Flow<'a> {
+    pub timeline: &'a Timeline<'a>,
+    /// Whether the trace has the writes and syncs of nodes. Only the simulator records them.
+    pub shows_disks: bool,
+    /// Empty for the whole run.
+    windows: &'a [(u64, u64)],
+    steps: Vec<Step<'a>>,
+    messages: Vec<Message<'a>>,
+    /// The steps of each node, in order.
+    by_node: Vec<Vec<StepId>>,
+    /// The messages that carry each operation, in order.
+    carrying: BTreeMap<u64, Vec<MessageId>>,
+    /// The facts about each operation, in order.
+    noting: BTreeMap<u64, Vec<(StepId, &'a Fact)>>,
+}
+
+impl<'a> Index<StepId> for Flow<'a> {
+    type Output = Step<'a>;
+
+    fn index(&self, step: StepId) -> &Step<'a> {
+        &self.steps[step.0]
+    }
+}
+
+impl<'a> Index<MessageId> for Flow<'a> {
+    type Output = Message<'a>;
+
+    fn index(&self, message: MessageId) -> &Message<'a> {
+        &self.messages[message.0]
+    }
+}
+
+impl<'a> Flow<'a> {
+    /// Whether the trace has every event between two times. Only then does it prove that something did not happen.
+    pub fn covers(&self, from_ns: u64, to_ns: u64) -> bool {
+        let to_ns = to_ns.min(self.timeline.run.phases.end_ns);
+        let is_within =
+            |(first_ns, last_ns): &(u64, u64)| *first_ns <= from_ns && to_ns <= *last_ns;
+        !self.messages.is_empty() && (self.windows.is_empty() || self.windows.iter().any(is_within))
+    }
+
+    /// The steps of a node within a range.
+    pub fn steps_of(
+        &self,
+        node: NodeIndex,
+        range: impl RangeBounds<StepId>,
+    ) -> impl DoubleEndedIterator<Item = StepId> + Clone {
+        let all = &self.by_node[usize::from(node)];
+        let from = match range.start_bound() {
+            Bound::Included(first) => all.partition_point(|step| step < first),
+            Bound::Excluded(before) => all.partition_point(|step| step <= before),
+            Bound::Unbounded => 0,
+        };
+        let to = match range.end_bound() {
+            Bound::Included(last) => all.partition_point(|step| step <= last),
+            Bound::Excluded(after) => all.partition_point(|step| step < after),
+            Bound::Unbounded => all.len(),
+        };
+        all[from..to.max(from)].iter().copied()
+    }
+
+    /// The first step at or after a time. If there is none, the result only serves as the bound of a range.
+    pub fn first_step_from(&self, ns: u64) -> StepId {
+        StepId(self.steps.partition_point(|step| step.ns < ns))
+    }
+
+    /// The messages that a node received within a range, each with its step.
+    pub fn inbox(
+        &self,
+        node: NodeIndex,
+        range: impl RangeBounds<StepId>,
+    ) -> impl DoubleEndedIterator<Item = (StepId, MessageId)> + Clone {
+        self.steps_of(node, range).filter_map(|step| Some((step, self[step].message()?)))
+    }
+
+    /// The messages that a node sent within a range.
+    pub fn outbox(
+        &self,
+        node: NodeIndex,
+        range: impl RangeBounds<StepId>,
+    ) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
+        self.steps_of(node, range).flat_map(|step| self[step].sent.iter().copied())
+    }
+
+    /// The facts that a node reported within a range, each with its step.
+    pub fn facts_of(
+        &self,
+        node: NodeIndex,
+        range: impl RangeBounds<StepId>,
+    ) -> impl DoubleEndedIterator<Item = (StepId, &'a Fact)> + Clone {
+        let facts = |step: StepId| self[step].facts.iter().map(move |fact| (step, *fact));
+        self.steps_of(node, range).flat_map(facts)
+    }
+
+    /// The messages that carry the tag of an operation.
+    pub fn carrying(&self, operation: u64) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
+        self.carrying.get(&operation).into_iter().flatten().copied()
+    }
+
+    /// The facts about an operation, each with its step.
+    pub fn noting(
+        &self,
+        operation: u64,
+    ) -> impl DoubleEndedIterator<Item = (StepId, &'a Fact)> + Clone {
+        self.noting.get(&operation).into_iter().flatten().copied()
+    }
+
+    /// The step that reported a fact.
+    pub fn step_of(&self, record: &FactRecord) -> Option<StepId> {
+        let then = self.first_step_from(record.ns)..self.first_step_from(record.ns + 1);
+        let mut facts = self.facts_of(record.node, then);
+        facts.find(|(_, fact)| **fact == record.fact).map(|(step, _)| step)
+    }
+
+    /// The first step of a node within a range that has this trigger, such as a crash.
+    pub fn first(
+        &self,
+        trigger: Trigger<'_>,
+        node: NodeIndex,
+        range: impl RangeBounds<StepId>,
+    ) -> Option<StepId> {
+        self.steps_of(node, range).find(|step| self[*step].trigger == trigger)
+    }
+
+    /// The step that set a step in motion: it goes back through syncs and pauses, but not through timers.
+    pub fn begun_by(&self, mut step: StepId) -> StepId {
+        while let Trigger::Synced(Some(earlier)) | Trigger::Resume(Some(earlier)) =
+            self[step].trigger
+        {
+            step = earlier;
+        }
+        step
+    }
+
+    /// The arrival of the message that a step acts on: the call that it answers, or else the one that set it in motion.
+    pub fn prompted_by(&self, step: StepId) -> Option<(StepId, MessageId)> {
+        let answered = self[step].sent.iter().find_map(|reply| self[*reply].call);
+        let message = self[step].message().or(answered).or(self[self.begun_by(step)].message())?;
+        Some((self[message].received.iter().copied().rfind(|arrival| *arrival <= step)?, message))
+    }
+
+    /// Whether a node is part of the system, and no client.
+    pub fn is_server(&self, node: NodeIndex) -> bool {
+        self.timeline.is_server(node)
+    }
+
+    /// Whether two nodes do the same job, as `db-1` and `db-2` do.
+    pub fn are_alike(&self, node: NodeIndex, other: NodeIndex) -> bool {
+        self.timeline.group(node) == self.timeline.group(other)
+    }
+}
+
+impl Message<'_> {
+    /// Its content as a tree.
+    pub fn term(&self) -> &Term {
+        self.term.get_or_init(|| self.content.term())
+    }
+
+    /// Its kind; for a request, the function that it calls.
+    pub fn name(&self) -> &SmolStr {
+        if let MessageContent::Request { function, .. } = self.content {
+            function
+        } else {
+            self.kind
+        }
+    }
+
+    /// The step in which it first arrived.
+    pub fn arrival(&self) -> Option<StepId> {
+        self.received.first().copied()
+    }
+}
+
+impl Step<'_> {
+    /// The message that triggered it.
+    pub fn message(&self) -> Option<MessageId> {
+        if let Trigger::Message(message) = self.trigger { Some(message) } else { None }
+    }
+
+    /// The earlier step of the same node whose timer or sync triggered it.
+    pub fn continues(&self) -> Option<StepId> {
+        match self.trigger {
+            Trigger::Timer(step) | Trigger::Synced(step) | Trigger::Resume(step) => step,
+            _ => None,
+        }
+    }
+}

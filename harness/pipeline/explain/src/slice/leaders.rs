@@ -1,0 +1,106 @@
+//! Two nodes that both acted in an exclusive role, such as leader or owner.
+
+use wrack_history::slice::Finding;
+use wrack_history::{NodeIndex, Operation};
+
+use super::content::has_epoch;
+use super::flow::StepId;
+use super::tracer::{Conclude, Conclusion, Tracer};
+use super::visit::Visit;
+use crate::narrator::Role;
+
+/// Checks whether the node of a visit had been replaced in its role when it answered.
+pub(super) fn deposed(
+    tracer: &mut Tracer<'_>,
+    operation: &Operation,
+    visit: &Visit,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let (node, ns) = (visit.node, flow[visit.answered].ns);
+    let role = flow.timeline.exclusive_role(node, ns)?;
+    let successor = flow.timeline.successor(role, ns)?;
+    tracer.show_answer(operation, visit);
+    if successor.epoch == role.epoch {
+        return shared_epoch(tracer, successor, node);
+    }
+    tracer.show_takeover(successor, node);
+    let finding = Finding::Deposed {
+        node,
+        role: role.name.clone(),
+        successor: successor.node,
+        operation: operation.id,
+        is_alone: visit.replies.is_empty(),
+        has_wrong_clock: flow.timeline.has_wrong_clock(node, ns),
+    };
+    let Some(reply) = visit.replies.last().map(|reply| &flow[*reply]) else {
+        return Some(finding.blaming(visit.answered));
+    };
+    let call = reply.call?;
+    let taken = flow.first_step_from(successor.since_ns);
+    let asked = flow[call].arrival()?;
+    // What a store or a majority accepted before the takeover was still legal.
+    if asked < taken || flow.are_alike(node, reply.from) {
+        return Some(finding.unverified());
+    }
+    tracer.show_sending(call, Some(operation.id));
+    if !has_epoch(flow[call].term(), role.epoch) {
+        return Some(finding.blaming(flow[call].sent));
+    }
+    let has_restarted = tracer.show_restart(reply.from, taken, asked).is_some();
+    tracer.show_arrival(asked, Some(operation.id));
+    Some(
+        Finding::NotFenced {
+            node: reply.from,
+            former: node,
+            successor: successor.node,
+            has_restarted,
+        }
+        .blaming(asked),
+    )
+}
+
+/// A node took an exclusive role in the epoch in which the `rival` had it.
+pub(super) fn shared_epoch(
+    tracer: &mut Tracer<'_>,
+    role: Role<'_>,
+    rival: NodeIndex,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    tracer.show_takeover(role, rival);
+    let taken = flow.step_of(&flow.timeline.role_record(role))?;
+    let finding = Finding::SharedEpoch { node: role.node, role: role.name.clone(), rival };
+    // If the node used its epoch before it took the role, it had got that epoch from a service.
+    let uses =
+        flow.outbox(role.node, ..=taken).filter(|it| has_epoch(flow[*it].term(), role.epoch));
+    let grant = uses.clone().next_back().and_then(|last| {
+        let first = uses
+            .clone()
+            .find(|it| (flow[*it].to, flow[*it].kind) == (flow[last].to, flow[last].kind))?;
+        let mut earlier = flow.inbox(role.node, ..=flow[first].sent).map(|(_, it)| it);
+        earlier.rfind(|it| flow.is_server(flow[*it].from) && flow[*it].from != flow[last].to)
+    });
+    let Some(grant) = grant.filter(|it| !flow.are_alike(flow[*it].from, role.node)) else {
+        return Some(finding.blaming(taken));
+    };
+    tracer.show_sending(grant, None);
+    Some(finding.blaming(flow[grant].sent))
+}
+
+/// A store accepted a write from the `former` holder of a role, after one from its successor.
+pub(super) fn not_fenced(
+    tracer: &mut Tracer<'_>,
+    [first, step]: [StepId; 2],
+    [former, successor]: [NodeIndex; 2],
+) -> Conclusion {
+    let flow = tracer.flow;
+    let node = flow[step].node;
+    let mut takeovers = flow.timeline.takeovers(0..=flow[first].ns);
+    if let Some(role) = takeovers.rfind(|role| role.node == successor) {
+        tracer.show_takeover(role, former);
+    }
+    let has_restarted = tracer.show_restart(node, first, step).is_some();
+    let write = flow.inbox(node, ..=step).rfind(|(_, message)| flow[*message].from == former);
+    let decided = write.filter(|_| node != former).map_or(step, |(arrival, _)| arrival);
+    tracer.show_arrival(decided, None);
+    Finding::NotFenced { node, former, successor, has_restarted }.blaming(decided)
+}

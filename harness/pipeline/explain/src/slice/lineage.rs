@@ -1,0 +1,68 @@
+//! A value that an update computed from an outdated one. No result shows which change it skipped, but the effects do.
+
+use wrack_history::{Fact, Operation, Value};
+
+use super::flow::{MessageId, StepId};
+use super::overwritten::blind_write;
+use super::tracer::{Conclusion, Tracer};
+
+/// A change that took effect.
+#[derive(Clone, Copy)]
+struct Version<'a> {
+    step: StepId,
+    fact: &'a Fact,
+    change: &'a Operation,
+    position: u64,
+    value: &'a Value,
+}
+
+impl Version<'_> {
+    /// Whether this is an update that cannot have started from the value before it.
+    fn skips(&self, before: &Self) -> bool {
+        if self.position <= before.position {
+            return false;
+        }
+        let argument = &self.change.argument;
+        match self.change.function.as_str() {
+            "increment" => {
+                let sum = argument.as_integer().zip(before.value.as_integer());
+                sum.is_some_and(|(amount, old)| amount.checked_add(old) != self.value.as_integer())
+            }
+            "cas" => argument
+                .as_pair()
+                .is_some_and(|(old, new)| new == self.value && old != before.value),
+            _ => false,
+        }
+    }
+}
+
+/// Finds the first update before an answer that did not continue the value before it, and the read that it relied on.
+pub(super) fn follow<'a>(tracer: &mut Tracer<'a>, answer: &'a Operation) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let source = flow.visits(answer).pop()?;
+    let version = |(step, fact): (StepId, &'a Fact)| {
+        let Fact::Effect { operation, key, value, position } = fact else { return None };
+        let change = tracer.operation(*operation).filter(|_| *key == answer.key)?;
+        Some(Version { step, fact, change, position: *position, value })
+    };
+    let versions =
+        Vec::from_iter(flow.facts_of(source.node, ..=source.answered).filter_map(version));
+    // A wrong sum stays in a counter, but the next write replaces a register's value.
+    let matters = |wrong: &Version<'_>| {
+        wrong.change.function == "increment" || tracer.anomaly.operations.contains(&wrong.change.id)
+    };
+    let mut pairs = versions.windows(2).map(|pair| (pair[0], pair[1]));
+    let (before, wrong) = pairs.find(|(before, next)| next.skips(before) && matters(next))?;
+    let is_write = |message: &MessageId| {
+        let message = &flow[*message];
+        message.to == source.node && message.arrival().is_some_and(|step| step <= wrong.step)
+    };
+    let write = flow.carrying(wrong.change.id).rfind(is_write)?;
+    let conclusion = blind_write(tracer, write, before.step, Some(before.change.id))?;
+    tracer.show_answer(answer, &source);
+    for version in [before, wrong] {
+        tracer.show_fact(version.step, version.fact);
+        tracer.include_operation(version.change, wrong.step);
+    }
+    Some(conclusion)
+}

@@ -1,0 +1,302 @@
+//! A read that misses a change: it follows the read back to the copy that served it, and asks why the change was not there.
+
+use wrack_history::slice::Finding;
+use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
+
+use super::content::has_instructions;
+use super::flow::{StepId, Trigger};
+use super::spread::{Spread, stored_value};
+use super::tracer::{Conclude, Conclusion, Tracer};
+use super::visit::Visit;
+
+/// How many copies the wrong value is followed through.
+pub(super) const COPIES_MAX: usize = 6;
+/// How many changes are examined to find the one that a counter lacks.
+const INCREMENTS_MAX: usize = 200;
+
+/// A change, and the answer that misses it.
+pub(super) struct Miss<'a> {
+    pub change: &'a Operation,
+    pub spread: Spread<'a>,
+    /// The way of the change's acknowledgement, from the outermost node to the deciding one.
+    pub writes: Vec<Visit>,
+    /// The operation that misses the change, unless a node reported the loss itself.
+    pub read: Option<&'a Operation>,
+    pub reads: Vec<Visit>,
+    /// The source of an earlier read that showed the change.
+    pub shown_by: Option<Visit>,
+}
+
+/// Explains why `read` does not reflect `other`, which is a change or an earlier read that showed one.
+pub(super) fn follow<'a>(
+    tracer: &mut Tracer<'a>,
+    read: &'a Operation,
+    other: Option<&'a Operation>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let reads = flow.visits(read);
+    let source = reads.last()?.clone();
+    tracer.show_answer(read, &source);
+    tracer.include_operation(read, source.answered);
+
+    let mut shown_by = None;
+    let mut change = other;
+    if let Some(other) = other.filter(|other| tracer.only_reads(other)) {
+        shown_by = flow.visits(other).pop();
+        shown_by.iter().for_each(|earlier| tracer.show_answer(other, earlier));
+        change = shown_change(tracer, other, read);
+    }
+    let change = change.or_else(|| missing_increment(tracer, read, &source))?;
+    let miss =
+        Miss { read: Some(read), reads, shown_by, ..Miss::new(tracer, change, source.answered) };
+    if !flow.covers(change.invoke.ns, read.complete.ns) {
+        return None;
+    }
+    let conclusion = miss.deposed(tracer).or_else(|| miss.follow_lost_update(tracer));
+    conclusion.or_else(|| miss.why_absent(tracer, source.node, source.answered, 0))
+}
+
+/// Explains why a node reported that it lacks a change.
+pub(super) fn follow_loss<'a>(
+    tracer: &mut Tracer<'a>,
+    report: &FactRecord,
+    change: &'a Operation,
+) -> Option<Conclusion> {
+    let step = tracer.flow.step_of(report)?;
+    let miss = Miss::new(tracer, change, step);
+    tracer.flow.covers(change.invoke.ns, report.ns).then_some(())?;
+    miss.deposed(tracer).or_else(|| miss.why_absent(tracer, report.node, step, 0))
+}
+
+/// The change that an earlier read showed, and that the later one lacks.
+fn shown_change<'a>(
+    tracer: &Tracer<'a>,
+    earlier: &Operation,
+    later: &Operation,
+) -> Option<&'a Operation> {
+    let contains = |read: &Operation, change: &Operation| {
+        let value = stored_value(change);
+        read.result == *value || read.result.as_list().is_some_and(|all| all.contains(value))
+    };
+    let mut changes = tracer.flow.timeline.run.history.operations.iter();
+    changes.rfind(|change| {
+        change.key == earlier.key
+            && !tracer.only_reads(change)
+            && change.invoke < earlier.complete
+            && contains(earlier, change)
+            && !contains(later, change)
+    })
+}
+
+/// The increments that were acknowledged before a read of their counter began.
+pub(super) fn increments<'a>(
+    tracer: &Tracer<'a>,
+    read: &Operation,
+) -> impl DoubleEndedIterator<Item = &'a Operation> {
+    let operations = tracer.flow.timeline.run.history.operations.iter();
+    operations.filter(|other| {
+        other.function == "increment"
+            && other.key == read.key
+            && other.is_ok()
+            && other.precedes(read)
+    })
+}
+
+/// The value of a counter does not say which increment it lacks. This is the first one that the source did not have.
+fn missing_increment<'a>(
+    tracer: &Tracer<'a>,
+    read: &Operation,
+    source: &Visit,
+) -> Option<&'a Operation> {
+    let flow = tracer.flow;
+    let latest = Vec::from_iter(increments(tracer, read).rev().take(INCREMENTS_MAX));
+    let is_missing = |increment: &&Operation| {
+        flow.covers(increment.invoke.ns, read.complete.ns)
+            && Spread::new(flow, increment).arrival(source.node, source.answered).is_none()
+    };
+    latest.into_iter().rev().find(is_missing)
+}
+
+impl<'a> Miss<'a> {
+    /// Shows how the change was acknowledged.
+    pub fn new(tracer: &mut Tracer<'a>, change: &'a Operation, until: StepId) -> Self {
+        let flow = tracer.flow;
+        let writes = if change.is_ok() { flow.visits(change) } else { Vec::new() };
+        if let Some(decider) = writes.last() {
+            tracer.show_answer(change, decider);
+        }
+        tracer.include_operation(change, until);
+        let spread = Spread::new(flow, change);
+        for message in spread.messages.iter().filter(|message| flow[**message].sent <= until) {
+            tracer.include_message(*message);
+        }
+        Self { change, spread, writes, read: None, reads: Vec::new(), shown_by: None }
+    }
+
+    /// A node that had been replaced in its exclusive role answered the read or acknowledged the change.
+    pub fn deposed(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+        let read = self.read.zip(self.reads.last());
+        // A former leader may pass a read on, as long as the answer comes from elsewhere.
+        let reads = read.into_iter().filter(|(read, _)| tracer.only_reads(read));
+        let updates = self
+            .read
+            .filter(|read| !tracer.only_reads(read))
+            .into_iter()
+            .flat_map(|update| self.reads.iter().map(move |visit| (update, visit)));
+        let writes = self.writes.iter().map(|visit| (self.change, visit));
+        let answers = Vec::from_iter(reads.chain(updates).chain(writes));
+        answers
+            .into_iter()
+            .find_map(|(operation, visit)| super::leaders::deposed(tracer, operation, visit))
+    }
+
+    /// Explains why a node's copy lacked the change in the step `until`.
+    pub fn why_absent(
+        &self,
+        tracer: &mut Tracer<'a>,
+        node: NodeIndex,
+        until: StepId,
+        depth: usize,
+    ) -> Option<Conclusion> {
+        let source = self.reads.last().filter(|source| source.answered == until);
+        let is_quorum = source
+            .is_some_and(|source| source.is_quorum(tracer.flow) && !source.replies.is_empty());
+        if let Some(earlier) = self.shown_by.as_ref().filter(|earlier| {
+            is_quorum && self.is_unacknowledged() && earlier.is_quorum(tracer.flow)
+        }) && tracer
+            .flow
+            .timeline
+            .exclusive_role(earlier.node, tracer.flow[earlier.answered].ns)
+            .is_none()
+        {
+            return Some(
+                Finding::ShownEarly { node: earlier.node, change: self.change.id }
+                    .blaming(earlier.answered),
+            );
+        }
+        if !is_quorum && let Some(conclusion) = self.follow_old_value(tracer, node, until, depth) {
+            return Some(conclusion);
+        }
+        let Some(first) = self.spread.arrival(node, until) else {
+            return self.why_behind(tracer, node, until);
+        };
+        let lost = self.lost_in_crash(tracer, node, until);
+        if let Some(conclusion) = lost.or_else(|| self.lost_in_takeover(tracer, until)) {
+            return Some(conclusion);
+        }
+        if let Some(conclusion) = self.jumped_over(tracer, first) {
+            return Some(conclusion);
+        }
+        let carrier = tracer.flow[first].message();
+        tracer.show_arrival(
+            first,
+            carrier.filter(|it| self.spread.is_in(*it)).map(|_| self.change.id),
+        );
+        if let Some(conclusion) =
+            self.wrong_clock(tracer).or_else(|| self.skipped_gap(tracer, carrier?, first))
+        {
+            return Some(conclusion);
+        }
+        let source = source?;
+        let finding = Finding::Ignored { node, change: self.change.id };
+        if has_instructions(tracer.flow[source.request].term()) {
+            return Some(self.misrouted(tracer, self.read?).unwrap_or(finding.unverified()));
+        }
+        let is_leader = tracer.flow.timeline.exclusive_role(node, tracer.flow[until].ns).is_some();
+        // The answer may rest on what other nodes said.
+        (source.replies.is_empty() || is_leader && is_quorum).then_some(())?;
+        // If the node had applied the change, something that the trace does not show may have replaced it since.
+        let is_applied = |(_, fact): (_, &Fact)| match fact {
+            Fact::Effect { operation, .. } => *operation == self.change.id,
+            Fact::Derived { .. } | Fact::Delivered { .. } => {
+                self.spread.is_shown_by(node, fact) && self.older_change(tracer).is_some()
+            }
+            _ => false,
+        };
+        let was_applied = tracer.flow.facts_of(node, first..=until).any(is_applied);
+        Some(if was_applied { finding.unverified() } else { finding.blaming(until) })
+    }
+
+    /// Whether the change was still in flight when the read began.
+    fn is_unacknowledged(&self) -> bool {
+        !self.change.is_ok() || self.read.is_some_and(|read| !self.change.precedes(read))
+    }
+
+    /// The node had the change, crashed, and did not get it again.
+    pub fn lost_in_crash(
+        &self,
+        tracer: &mut Tracer<'a>,
+        node: NodeIndex,
+        until: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let first = self.spread.arrival(node, until)?;
+        let last = self.spread.arrivals(node, until).next_back()?;
+        let crash = flow.first(Trigger::Crash, node, last..=until).filter(|_| flow.shows_disks)?;
+        let confirmation = self.confirmation(tracer, node, first, crash)?;
+        let written = flow.steps_of(node, first..crash).find(|step| flow[*step].has_written);
+        let synced = written.and_then(|step| flow[step].synced_by).filter(|step| *step < crash);
+        tracer.show_life(crash);
+        let change = self.change.id;
+        if synced.is_none_or(|step| step > confirmation) {
+            let finding = Finding::NotDurable { node, change, was_written: written.is_some() };
+            if self.writes.iter().all(|visit| visit.answered != confirmation) {
+                tracer.show_arrival(first, Some(change));
+                tracer.show_sending(*flow[confirmation].sent.first()?, Some(change));
+            }
+            return Some(finding.blaming(confirmation));
+        }
+        let boot = flow.first(Trigger::Boot, node, crash..=until)?;
+        tracer.show_life(boot);
+        Some(Finding::NotRecovered { node, change }.blaming(boot))
+    }
+
+    /// The step in which a node told another that it had the change.
+    fn confirmation(
+        &self,
+        tracer: &Tracer<'a>,
+        node: NodeIndex,
+        from: StepId,
+        to: StepId,
+    ) -> Option<StepId> {
+        let flow = tracer.flow;
+        if let Some(visit) = self.writes.last().filter(|visit| visit.node == node) {
+            return Some(visit.answered).filter(|step| *step < to);
+        }
+        // A node that only passed the acknowledgement on has promised nothing itself.
+        if self.writes.iter().any(|visit| visit.node == node) {
+            return None;
+        }
+        let reply = flow[flow[from].message()?].replies.first()?;
+        let awaited =
+            flow.all_visits(self.change).into_iter().find(|visit| visit.reply == *reply)?;
+        Some(awaited.answered).filter(|step| *step < to)
+    }
+
+    /// Two nodes accepted the change and the older one that won, and the clock of one of them was wrong.
+    fn wrong_clock(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let older = self.older_change(tracer)?;
+        let newer = self.writes.last()?;
+        let reads_wrong_clock = |step: &StepId| {
+            flow[*step].faults.iter().any(|fault| flow.timeline.is_clock_fault(*fault))
+        };
+        let visits = [Some(newer.clone()), flow.visits(older).pop()].into_iter().flatten();
+        let mut steps =
+            visits.flat_map(|visit| flow.steps_of(visit.node, visit.asked..=visit.answered));
+        let skewed = steps.find(reads_wrong_clock)?;
+        // Only a node that decides a change alone gives it a timestamp of its own.
+        let is_exclusive = flow.timeline.exclusive_role(newer.node, flow[newer.asked].ns).is_some();
+        (newer.replies.is_empty() && !is_exclusive).then_some(())?;
+        tracer.include_operation(older, newer.asked);
+        flow.visits(older).last().iter().for_each(|visit| tracer.show_answer(older, visit));
+        Some(
+            Finding::WrongClock {
+                node: newer.node,
+                change: self.change.id,
+                skewed: flow[skewed].node,
+            }
+            .blaming(newer.answered),
+        )
+    }
+}

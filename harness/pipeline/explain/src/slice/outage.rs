@@ -1,0 +1,174 @@
+//! Clients waited in vain: it follows one of their requests as far as it got.
+
+use wrack_history::duration::SECOND;
+use wrack_history::slice::Finding;
+use wrack_history::{NodeIndex, Operation};
+
+use super::flow::MessageId;
+use super::tracer::{Conclude, Conclusion, Tracer};
+
+/// So many takeovers during an outage leave no leader the time to work.
+const CHURN_MIN: usize = 3;
+
+pub(super) fn follow<'a>(
+    tracer: &mut Tracer<'a>,
+    due: Option<&'a Operation>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let run = flow.timeline.run;
+    let to_ns = crate::narrator::time_of(run, tracer.anomaly);
+    let has_failed = |operation: &&Operation| {
+        !operation.is_ok()
+            && operation.invoke.ns <= to_ns
+            && flow.carrying(operation.id).next().is_some()
+    };
+    // The last request shows the outage as it stayed, after the faults that began it.
+    let is_alike = |it: &&Operation| {
+        it.complete.ns <= to_ns
+            && due.is_none_or(|due| due.function == it.function && due.invoke <= it.invoke)
+    };
+    let operation = run
+        .history
+        .operations
+        .iter()
+        .filter(is_alike)
+        .rfind(has_failed)
+        .or(due.filter(has_failed))?;
+    let end = flow.first_step_from(to_ns.saturating_add(1));
+    tracer.include_operation(operation, end);
+
+    // The deepest hop is the first message of the last new kind.
+    let mut kinds = Vec::new();
+    let mut deepest = None;
+    for message in flow.carrying(operation.id).filter(|it| flow.is_server(flow[*it].to)) {
+        let kind = (flow.timeline.group(flow[message].to), flow[message].kind);
+        if !kinds.contains(&kind) {
+            kinds.push(kind);
+            deepest = Some(message);
+        }
+    }
+    let deepest = deepest?;
+    let node = flow[deepest].to;
+    tracer.show_sending(deepest, Some(operation.id));
+    // The outage may have outlasted the faults that began it, so everything that reached this node belongs to it.
+    tracer.include_silence(node, flow.first_step_from(0), end);
+
+    let from_ns = due.unwrap_or(operation).invoke.ns.min(to_ns.saturating_sub(SECOND));
+    if let Some(conclusion) = no_leader(tracer, from_ns, to_ns) {
+        return Some(conclusion);
+    }
+    if let Some(conclusion) = retried(tracer, operation, deepest) {
+        return Some(conclusion);
+    }
+    if let Some(conclusion) = overloaded(tracer, operation, from_ns, to_ns) {
+        return Some(conclusion);
+    }
+    if let Some(visit) = flow
+        .visits(operation)
+        .pop()
+        .filter(|visit| visit.asked == visit.answered && visit.calls.is_empty())
+    {
+        tracer.show_answer(operation, &visit);
+        let finding = Finding::Refused { node: visit.node, operation: operation.id };
+        // A node that refuses what it would otherwise pass on has decided so itself. The last node may just be full.
+        let passes_on = flow.outbox(visit.node, ..).any(|it| {
+            flow.is_server(flow[it].to)
+                && !flow[it].operations.is_empty()
+                && flow[it].call.is_none()
+        });
+        return Some(if passes_on {
+            finding.blaming(visit.answered)
+        } else {
+            finding.unverified()
+        });
+    }
+    flow[deepest].arrival()?;
+    Some(Finding::Stuck { node, operation: operation.id }.unverified())
+}
+
+/// No node had the exclusive role that one had before, or that role moved again and again.
+fn no_leader(tracer: &mut Tracer<'_>, from_ns: u64, to_ns: u64) -> Option<Conclusion> {
+    let timeline = tracer.flow.timeline;
+    let last = timeline.takeovers(0..=to_ns).next_back()?;
+    let during =
+        Vec::from_iter(timeline.takeovers(from_ns..=to_ns).filter(|role| role.name == last.name));
+    let leads = |node: NodeIndex| {
+        timeline.exclusive_role(node, to_ns).is_some_and(|role| role.name == last.name)
+    };
+    let is_vacant = during.is_empty() && !(0..timeline.servers()).any(leads);
+    if !is_vacant && during.len() < CHURN_MIN {
+        return None;
+    }
+    for role in during.iter().take(CHURN_MIN).chain(is_vacant.then_some(&last)) {
+        tracer.show_record(&timeline.role_record(*role));
+    }
+    Some(
+        Finding::NoLeader { role: last.name.clone(), takeovers: during.len() as u32 }
+            .without_step(),
+    )
+}
+
+/// A node sent the request again and again, although its receiver got every copy and was only slow to answer.
+fn retried(tracer: &mut Tracer<'_>, operation: &Operation, first: MessageId) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let (node, receiver) = (flow[first].from, flow[first].to);
+    flow.is_server(node).then_some(())?;
+    let is_attempt = |it: &MessageId| {
+        (flow[*it].from, flow[*it].to, flow[*it].kind) == (node, receiver, flow[first].kind)
+    };
+    let attempts = Vec::from_iter(flow.carrying(operation.id).filter(is_attempt));
+    let [_, second, ..] = attempts[..] else { return None };
+    let asked = flow.carrying(operation.id).filter(|it| flow[*it].to == node).count();
+    let (done, fact) =
+        flow.noting(operation.id).find(|(step, _)| flow[*step].node == receiver).unzip();
+    // The receiver is behind if it still gets to other requests.
+    let is_working = flow.outbox(receiver, flow[second].sent..).any(|it| flow[it].to == node);
+    let is_in_time =
+        |reply: &MessageId| flow[*reply].arrival().is_some_and(|step| step <= flow[second].sent);
+    let is_slow = flow[first].arrival().is_some() && !flow[first].replies.iter().any(is_in_time);
+    (attempts.len() > asked && is_working && is_slow).then_some(())?;
+    tracer.show_sending(second, Some(operation.id));
+    if let Some((done, fact)) = done.zip(fact) {
+        tracer.show_fact(done, fact);
+    }
+    let finding = Finding::Retried {
+        node,
+        receiver,
+        operation: operation.id,
+        attempts: attempts.len() as u32,
+    };
+    let timed_out = flow[flow[second].sent].continues().filter(|step| *step != flow[first].sent);
+    Some(finding.blaming(timed_out.unwrap_or(flow[second].sent)))
+}
+
+/// A node on the request's way had more work than its workers could do, for most of the time in which clients waited.
+fn overloaded(
+    tracer: &Tracer<'_>,
+    operation: &Operation,
+    from_ns: u64,
+    to_ns: u64,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let run = flow.timeline.run;
+    let to_ns = to_ns.min(run.phases.quiet_end_ns);
+    let way = flow.carrying(operation.id).map(|message| flow[message].to).rev();
+    let (node, overload) = way.into_iter().find_map(|node| {
+        let usage = run.usage.nodes.iter().find(|usage| usage.node == node)?;
+        let overload = usage.overloads.iter().find(|overload| {
+            let common_ns =
+                overload.to_ns().min(to_ns).saturating_sub(overload.from_ns.max(from_ns));
+            2 * common_ns > to_ns.saturating_sub(from_ns)
+        })?;
+        Some((node, overload))
+    })?;
+    let waiting =
+        run.history.operations.iter().filter(|it| (from_ns..to_ns).contains(&it.invoke.ns));
+    let attempts =
+        |it: &Operation| u64::from(it.details.as_ref().and_then(|it| it.attempts).unwrap_or(1));
+    let attempts_tenths =
+        10 * waiting.clone().map(attempts).sum::<u64>() / (waiting.count() as u64).max(1);
+    Some(
+        Finding::Overloaded { node, queue_max: overload.total.queue_max, attempts_tenths }
+            .without_step(),
+    )
+}

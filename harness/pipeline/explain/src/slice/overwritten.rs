@@ -1,0 +1,146 @@
+//! Follows the outdated value of a read backwards, to the message that brought it.
+
+use wrack_history::slice::Finding;
+use wrack_history::{Fact, NodeIndex, Operation};
+
+use super::flow::{MessageId, StepId};
+use super::missed::{COPIES_MAX, Miss};
+use super::spread::{Spread, stored_value};
+use super::tracer::{Conclude, Conclusion, Tracer};
+
+impl<'a> Miss<'a> {
+    /// The change whose value the read returned.
+    pub fn older_change(&self, tracer: &Tracer<'a>) -> Option<&'a Operation> {
+        let read = self.read?;
+        // A compare-and-set that succeeds has read the value that it expects.
+        let expected = read.argument.as_pair().filter(|_| read.result == true.into());
+        let seen = expected.map_or(&read.result, |(expected, _)| expected);
+        let mut operations = tracer.flow.timeline.run.history.operations.iter();
+        operations.rfind(|other| {
+            other.key == self.change.key
+                && other.id != self.change.id
+                && other.invoke < read.complete
+                && matches!(other.function.as_str(), "write" | "cas")
+                && stored_value(other) == seen
+        })
+    }
+
+    /// Explains a copy that got the old value after the change had taken effect.
+    pub fn follow_old_value(
+        &self,
+        tracer: &mut Tracer<'a>,
+        node: NodeIndex,
+        until: StepId,
+        depth: usize,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let older = self.older_change(tracer);
+        let old = older.map(|older| Spread::new(flow, older));
+        let since = flow.first_step_from(self.change.invoke.ns);
+        let had = self.spread.arrivals(node, until).next_back();
+        let brings_old = |(_, message): &(StepId, MessageId)| {
+            let has_old = match &old {
+                Some(old) => old.is_in(*message),
+                None => self.is_empty_fill(tracer, *message),
+            };
+            has_old && flow.is_server(flow[*message].from) && !self.spread.has_value_in(*message)
+        };
+        let (step, message) = flow.inbox(node, since..until).rfind(brings_old)?;
+        if had.is_some_and(|had| had > step) && self.spread.has_effect_at(node) {
+            return None;
+        }
+        let (sender, sent) = (flow[message].from, flow[message].sent);
+        let older = older.map(|older| older.id);
+        let was_acknowledged = self.writes.last().is_some_and(|visit| visit.answered < sent);
+        let Some(had) = self.spread.arrival(node, step).filter(|had| *had < step) else {
+            // The copy was filled from another one, which should have had the change by then.
+            (was_acknowledged && had.is_none() && depth < COPIES_MAX).then_some(())?;
+            let is_fetched = flow[message].call.is_some();
+            is_fetched.then_some(())?;
+            tracer.show_arrival(step, None);
+            return self.why_absent(tracer, sender, sent, depth + 1);
+        };
+        tracer.show_arrival(had, Some(self.change.id));
+        tracer.show_arrival(step, older.filter(|id| flow[message].operations.contains(id)));
+
+        // The announcement came too early: the source was asked afterwards, and did not have the change yet.
+        let asked = flow[message].call.map(|call| flow[call].sent);
+        if asked.is_some_and(|asked| asked > had)
+            && self.spread.effect().is_some_and(|effect| effect > sent)
+        {
+            let announcement = flow[had].message()?;
+            tracer.show_sending(announcement, Some(self.change.id));
+            let node = flow[announcement].from;
+            let finding =
+                Finding::Premature { node, copy: flow[announcement].to, change: self.change.id };
+            return Some(finding.blaming(flow[announcement].sent));
+        }
+        if let Some(conclusion) = blind_write(tracer, message, had, Some(self.change.id)) {
+            return Some(conclusion);
+        }
+        let finding = Finding::Overwritten { node, sender, older, change: self.change.id };
+        Some(finding.blaming(step))
+    }
+
+    /// Whether a message answers a call for the key, although the read found nothing.
+    fn is_empty_fill(&self, tracer: &Tracer<'a>, message: MessageId) -> bool {
+        let flow = tracer.flow;
+        let Some(read) = self.read.filter(|read| read.result.is_nil() && tracer.only_reads(read))
+        else {
+            return false;
+        };
+        let is_for_key = |call: MessageId| {
+            flow[call].term().contains_text(&read.key)
+                && !flow[call].operations.contains(&self.change.id)
+        };
+        flow[message].call.is_some_and(is_for_key)
+            && super::content::has_value(flow[message].term(), &read.result)
+            && !self.spread.has_effect_at(flow[message].to)
+    }
+
+    /// The change was decided on a value that another change had already replaced.
+    pub fn follow_lost_update(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let update = self.read.filter(|read| !tracer.only_reads(read))?;
+        let (stored, _) =
+            flow.noting(update.id).find(|(_, fact)| matches!(fact, Fact::Effect { .. }))?;
+        let store = flow[stored].node;
+        let write = flow.carrying(update.id).rfind(|it| {
+            flow[*it].to == store && flow[*it].arrival().is_some_and(|step| step <= stored)
+        })?;
+        let had = self.spread.arrivals(store, stored).next_back()?;
+        blind_write(tracer, write, had, Some(self.change.id))
+    }
+}
+
+/// Checks whether the sender of a write had read from its receiver before the step `changed`, and not since.
+pub(super) fn blind_write(
+    tracer: &mut Tracer<'_>,
+    write: MessageId,
+    changed: StepId,
+    change: Option<u64>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let (node, store, sent) = (flow[write].from, flow[write].to, flow[write].sent);
+    (flow[write].call.is_none() && flow.is_server(node)).then_some(())?;
+    // The reply that the writer worked with is the last one on the chain of steps that led to its write.
+    let mut step = Some(sent);
+    let mut replies = Vec::new();
+    while let Some(current) = step.filter(|_| replies.len() < COPIES_MAX) {
+        let reply = flow[current].message().filter(|reply| flow[*reply].call.is_some());
+        replies.extend(reply);
+        let caller = reply.and_then(|reply| flow[reply].call).map(|call| flow[call].sent);
+        step = caller.or(flow[current].continues()).filter(|earlier| flow[*earlier].node == node);
+    }
+    let is_read = |reply: &MessageId| {
+        let is_other_call =
+            flow[*reply].call.is_some_and(|call| flow[call].name() != flow[write].name());
+        flow[*reply].from == store && is_other_call && flow[*reply].sent < changed
+    };
+    let read = replies.into_iter().find(is_read)?;
+    let operation = flow[write].operations.first().copied();
+    tracer.show_sending(read, operation);
+    tracer.show_sending(write, operation);
+    tracer.show_arrival(changed, change);
+    Some(Finding::BlindWrite { node, store, operation, change }.blaming(sent))
+}

@@ -1,0 +1,220 @@
+//! Something happened twice: it follows both occurrences backwards, to where their ways part.
+
+use wrack_checkers::explanation::is_excess;
+use wrack_history::slice::{Finding, Repeat};
+use wrack_history::term::{Shape, Term};
+use wrack_history::{Fact, NodeIndex, Operation};
+
+use super::content::{differ_in_substance, part_about};
+use super::flow::{MessageId, StepId, Trigger};
+use super::tracer::{Conclude, Conclusion, Tracer};
+
+/// How many messages back the two ways are compared.
+const HOPS_MAX: usize = 8;
+
+/// Explains an answer that shows too much by a change that took effect twice.
+pub(super) fn follow_excess<'a>(
+    tracer: &mut Tracer<'a>,
+    answer: &'a Operation,
+    other: Option<&'a Operation>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let is_shown = other.is_some_and(|other| super::unexpected::shows(tracer, answer, other));
+    let operations = flow.timeline.run.history.operations.iter();
+    let on_key =
+        operations.filter(|change| change.key == answer.key && change.invoke < answer.complete);
+    // A write that is applied again brings its old value back.
+    let is_suspect = |change: &&Operation| {
+        is_excess(tracer.anomaly) || is_shown || super::unexpected::shows(tracer, answer, change)
+    };
+    let until = flow.first_step_from(answer.complete.ns);
+    let twice = |change| {
+        Some((change, two_effects(tracer, change).filter(|[_, second]| second.0 < until)?))
+    };
+    let Some((change, [first, second])) = on_key.clone().filter(is_suspect).find_map(twice) else {
+        return replayed(tracer, answer, on_key);
+    };
+    if let Some(source) = flow.visits(answer).last() {
+        tracer.show_answer(answer, source);
+    }
+    tracer.show_fact(first.0, first.1);
+    tracer.show_fact(second.0, second.1);
+    follow(tracer, [first.0, second.0], Some(change))
+}
+
+/// A node that reports no effects shows too much after a restart, when it had been fed a change for the second time.
+fn replayed<'a>(
+    tracer: &mut Tracer<'a>,
+    answer: &'a Operation,
+    changes: impl Iterator<Item = &'a Operation>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let source = flow.visits(answer).pop()?;
+    let node = source.node;
+    let mut changes = changes.filter(|change| {
+        change.function == "increment" || is_excess(tracer.anomaly) && !tracer.only_reads(change)
+    });
+    let (change, first, second) = changes.find_map(|change| {
+        let fed =
+            flow.carrying(change.id).filter(|it| flow[*it].to == node && flow[*it].call.is_some());
+        let mut arrivals =
+            fed.filter_map(|it| flow[it].arrival()).filter(|step| *step < source.answered);
+        let first = arrivals.find(|step| flow[*step].synced_by.is_some())?;
+        let boot = flow.first(Trigger::Boot, node, first..)?;
+        Some((change, first, arrivals.find(|step| *step > boot && flow[*step].has_written)?))
+    })?;
+    tracer.show_answer(answer, &source);
+    tracer.show_arrival(first, Some(change.id));
+    tracer.show_restart(node, first, second);
+    tracer.show_arrival(second, Some(change.id));
+    let finding = Finding::Duplicated {
+        node,
+        first: node,
+        operation: Some(change.id),
+        repeat: None,
+        has_restarted: true,
+    };
+    Some(finding.blaming(second))
+}
+
+/// The first effect of an operation, and another one at a different position in the same part.
+fn two_effects<'a>(tracer: &Tracer<'a>, change: &Operation) -> Option<[(StepId, &'a Fact); 2]> {
+    let flow = tracer.flow;
+    let effects = flow.noting(change.id).filter_map(|(step, fact)| {
+        let Fact::Effect { key, position, .. } = fact else { return None };
+        Some(((step, fact), (key, flow.timeline.group(flow[step].node)), *position))
+    });
+    let mut pairs =
+        effects.clone().flat_map(|first| effects.clone().map(move |second| (first, second)));
+    let (first, second) = pairs.find(|(first, second)| {
+        first.0.0 <= second.0.0 && first.1 == second.1 && first.2 != second.2
+    })?;
+    Some([first.0, second.0])
+}
+
+/// Explains the second of two steps that did the same.
+pub(super) fn follow(
+    tracer: &mut Tracer<'_>,
+    [first, second]: [StepId; 2],
+    operation: Option<&Operation>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let id = operation.map(|operation| operation.id);
+    operation.iter().for_each(|operation| tracer.include_operation(operation, second));
+    let node = flow[second].node;
+    let mut steps = [first, second];
+    let mut repeat = None;
+    let mut decided = second;
+    for hop in 0..HOPS_MAX {
+        let Some([(one, earlier), (other, later)]) = inputs(tracer, steps, id) else { break };
+        if hop == 0 {
+            decided = other;
+        }
+        if one == other {
+            let sender = flow[flow[later].sent].node;
+            repeat = repeat.or((hop > 0)
+                .then_some(Repeat::Resent(flow[steps[1]].node))
+                .filter(|_| sender != node));
+            break;
+        }
+        tracer.include_message(earlier);
+        if earlier == later {
+            tracer.show_arrival(one, id);
+            tracer.show_arrival(other, id);
+            repeat = Some(Repeat::Network(flow[later].to));
+            break;
+        }
+        let senders = [earlier, later].map(|message| flow[message].from);
+        if hop == 0 && has_new_token(tracer, [earlier, later], id) {
+            tracer.show_sending(earlier, id);
+            tracer.show_sending(later, id);
+            let has_restarted =
+                tracer.show_restart(senders[0], flow[earlier].sent, flow[later].sent).is_some();
+            let finding = Finding::NewToken {
+                node: senders[1],
+                first: senders[0],
+                receiver: node,
+                has_restarted,
+            };
+            // If a client's retry led to the second request, the sender went wrong when it took that retry for a new one.
+            let upstream = inputs(tracer, [earlier, later].map(|message| flow[message].sent), id);
+            let retry = upstream
+                .map(|[_, retry]| retry)
+                .filter(|(_, message)| !flow.is_server(flow[*message].from));
+            retry.iter().for_each(|(arrival, _)| tracer.show_arrival(*arrival, id));
+            return Some(finding.blaming(retry.map_or(flow[later].sent, |(arrival, _)| arrival)));
+        }
+        repeat = Some(if senders[0] == senders[1] {
+            Repeat::Resent(senders[1])
+        } else {
+            Repeat::TwoSenders(senders[0], senders[1])
+        });
+        let upstream = inputs(tracer, [earlier, later].map(|message| flow[message].sent), id);
+        if !flow.is_server(senders[1]) || upstream.is_none_or(|[one, other]| one.0 == other.0) {
+            tracer.show_sending(earlier, id);
+            let lost = flow[earlier].replies.iter().find(|reply| flow[**reply].arrival().is_none());
+            lost.iter().for_each(|reply| tracer.show_sending(**reply, id));
+            tracer.show_restart(senders[0], flow[earlier].sent, flow[later].sent);
+            tracer.show_restart(flow[earlier].to, flow[earlier].sent, flow[later].sent);
+            tracer.show_sending(later, id);
+            break;
+        }
+        steps = [earlier, later].map(|message| flow[message].sent);
+    }
+    let has_restarted = tracer.show_restart(node, first, second).is_some();
+    let installed = flow
+        .facts_of(node, first..second)
+        .rfind(|(_, fact)| matches!(fact, Fact::Installed { .. }));
+    installed.iter().for_each(|(step, fact)| tracer.show_fact(*step, fact));
+    let finding =
+        Finding::Duplicated { node, first: flow[first].node, operation: id, repeat, has_restarted };
+    // What a snapshot lacks was left out by the node that took it, at a time that the trace does not tie to this change.
+    if installed.is_some() {
+        return Some(finding.without_step());
+    }
+    let is_replicated =
+        flow.facts_of(node, second..=second).any(|(_, fact)| matches!(fact, Fact::Applied { .. }));
+    Some(finding.blaming(if is_replicated { second } else { decided }))
+}
+
+/// For each step, the last message with the operation that its node had received by then.
+fn inputs(
+    tracer: &Tracer<'_>,
+    steps: [StepId; 2],
+    operation: Option<u64>,
+) -> Option<[(StepId, MessageId); 2]> {
+    let flow = tracer.flow;
+    let input = |step: StepId, before: Option<StepId>| {
+        let node: NodeIndex = flow[step].node;
+        let Some(operation) = operation else { return flow.prompted_by(step) };
+        let arrivals = flow
+            .carrying(operation)
+            .flat_map(|message| flow[message].received.iter().map(move |step| (*step, message)));
+        let own = arrivals.filter(|(arrival, _)| flow[*arrival].node == node && *arrival <= step);
+        let earlier =
+            own.clone().filter(|(arrival, _)| before.is_none_or(|before| *arrival < before));
+        earlier.max().or(own.max())
+    };
+    let later = input(steps[1], None)?;
+    Some([input(steps[0], Some(later.0))?, later])
+}
+
+/// Whether two requests for the same thing differ in what their receiver could recognise them by.
+fn has_new_token(
+    tracer: &Tracer<'_>,
+    [earlier, later]: [MessageId; 2],
+    operation: Option<u64>,
+) -> bool {
+    let flow = tracer.flow;
+    let [earlier, later] = [&flow[earlier], &flow[later]];
+    let is_call =
+        later.call.is_none() && flow.is_server(later.from) && !flow.are_alike(later.from, later.to);
+    let parts =
+        operation.and_then(|id| part_about(earlier.term(), id).zip(part_about(later.term(), id)));
+    let whole = (earlier.operations == later.operations).then(|| (earlier.term(), later.term()));
+    let is_in_batch = |part: &Term| matches!(part, Term::Compound(it) if it.shape == Shape::List);
+    let compared = parts.filter(|(part, _)| !is_in_batch(part)).or(whole);
+    is_call
+        && earlier.name() == later.name()
+        && compared.is_some_and(|(old, new)| differ_in_substance(old, new))
+}

@@ -1,0 +1,177 @@
+//! Follows a change forwards, to every node that learned of it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wrack_history::{Fact, NodeIndex, Operation, Value};
+
+use super::content::{has_entry, has_value};
+use super::flow::{Flow, MessageId, StepId};
+
+/// How many syncs or timers a node may wait for before it announces a change.
+const DELAYS_MAX: usize = 2;
+
+/// Where a change went.
+pub(super) struct Spread<'a> {
+    flow: &'a Flow<'a>,
+    pub change: &'a Operation,
+    /// The value that it stores, if no other change to its key stores the same.
+    value: Option<&'a Value>,
+    /// The messages with its tag, and those that name its key and follow from them.
+    pub messages: BTreeSet<MessageId>,
+    /// The requests that their receivers only passed on.
+    relayed: Vec<MessageId>,
+    /// Its position in the order of each node that reported its effect.
+    positions: BTreeMap<NodeIndex, u64>,
+}
+
+/// The value that a change stores or adds.
+pub(super) fn stored_value(change: &Operation) -> &Value {
+    change.argument.as_pair().map_or(&change.argument, |(_, new)| new)
+}
+
+impl<'a> Spread<'a> {
+    pub fn new(flow: &'a Flow<'a>, change: &'a Operation) -> Self {
+        let run = flow.timeline.run;
+        let value = stored_value(change);
+        let is_rival = |other: &Operation| {
+            other.id != change.id && other.key == change.key && stored_value(other) == value
+        };
+        let is_unique = !value.is_nil() && !run.history.operations.iter().any(is_rival);
+        let effects = flow.noting(change.id).filter_map(|(step, fact)| {
+            let Fact::Effect { position, .. } = fact else { return None };
+            Some((flow[step].node, *position))
+        });
+        let mut way = flow.visits(change);
+        let decider = way.pop().map(|visit| visit.node);
+        let is_forwarded = |it: &MessageId| {
+            !flow.is_server(flow[*it].from) && decider.is_some_and(|node| node != flow[*it].to)
+        };
+        let forwarded = flow.carrying(change.id).filter(is_forwarded);
+        let mut spread = Self {
+            relayed: way.iter().map(|visit| visit.request).chain(forwarded).collect(),
+            flow,
+            change,
+            value: is_unique.then_some(value),
+            messages: flow.carrying(change.id).collect(),
+            positions: effects.collect(),
+        };
+        spread.add_announcements();
+        spread
+    }
+
+    /// Adds messages such as invalidations, which name only the key.
+    fn add_announcements(&mut self) {
+        let flow = self.flow;
+        let arrivals =
+            self.messages.iter().flat_map(|message| flow[*message].received.iter().copied());
+        let reports = flow.noting(self.change.id).map(|(step, _)| step);
+        let mut pending = Vec::from_iter(arrivals.chain(reports).map(|step| (step, 0)));
+        let mut seen = BTreeSet::new();
+        while let Some((step, delays)) = pending.pop() {
+            if !seen.insert(step) {
+                continue;
+            }
+            if delays < DELAYS_MAX {
+                pending.extend(flow[step].continued_by.iter().map(|later| (*later, delays + 1)));
+            }
+            for id in &flow[step].sent {
+                let message = &flow[*id];
+                let is_announcement = message.operations.is_empty()
+                    && message.call.is_none()
+                    && message.term().contains_text(&self.change.key);
+                // A node that forwards a request may first look the key up.
+                let is_lookup =
+                    message.replies.iter().any(|reply| !flow[*reply].term().fields().is_empty());
+                if is_announcement && !is_lookup && self.messages.insert(*id) {
+                    pending.extend(message.received.iter().map(|step| (*step, 0)));
+                }
+            }
+        }
+    }
+
+    /// Whether a message has the change's tag, announces it, or contains its value.
+    pub fn is_in(&self, message: MessageId) -> bool {
+        self.messages.contains(&message) || self.has_value_in(message)
+    }
+
+    /// Whether a message contains the change's value. A reply need not repeat the key of its call.
+    pub fn has_value_in(&self, message: MessageId) -> bool {
+        let Some(value) = self.value else { return false };
+        let message = &self.flow[message];
+        if self.flow[message.sent].ns < self.change.invoke.ns {
+            return false;
+        }
+        let key = &self.change.key;
+        let is_about_key = |call: MessageId| self.flow[call].term().contains_text(key);
+        has_entry(message.term(), key, value)
+            || message.call.is_some_and(is_about_key) && has_value(message.term(), value)
+    }
+
+    /// The steps of a node up to `until` in which it got the change into its copy.
+    ///
+    /// A node that reports what it applies has the change when it says so. For any other node, a message is all there is to
+    /// go by, unless the node only passed that message on to the one that decided the change.
+    pub fn arrivals(
+        &self,
+        node: NodeIndex,
+        until: StepId,
+    ) -> impl DoubleEndedIterator<Item = StepId> {
+        let flow = self.flow;
+        let reports_copy = flow.facts_of(node, ..).any(|(_, fact)| match fact {
+            Fact::Derived { .. } => self.value.is_some(),
+            Fact::Replicated { .. } => self.is_one_order(),
+            Fact::Delivered { .. } => true,
+            _ => false,
+        });
+        let steps = flow.steps_of(node, flow.first_step_from(self.change.invoke.ns)..=until);
+        steps.filter(move |step| {
+            let step = &flow[*step];
+            let brings_it = |message: MessageId| {
+                !reports_copy && !self.relayed.contains(&message) && self.is_in(message)
+            };
+            step.facts.iter().any(|fact| self.is_shown_by(node, fact))
+                || step.message().is_some_and(brings_it)
+        })
+    }
+
+    /// Whether a position means the same at all nodes. After a failover, it can belong to another change.
+    fn is_one_order(&self) -> bool {
+        self.positions.len() == 1 && !self.flow.timeline.has_takeover_after(self.change.invoke.ns)
+    }
+
+    /// The first of those steps.
+    pub fn arrival(&self, node: NodeIndex, until: StepId) -> Option<StepId> {
+        self.arrivals(node, until).next()
+    }
+
+    /// The step in which the change first took effect, at any node.
+    pub fn effect(&self) -> Option<StepId> {
+        let mut facts = self.flow.noting(self.change.id);
+        facts.find(|(_, fact)| matches!(fact, Fact::Effect { .. })).map(|(step, _)| step)
+    }
+
+    /// Whether a node reported the effect of the change.
+    pub fn has_effect_at(&self, node: NodeIndex) -> bool {
+        self.positions.contains_key(&node)
+    }
+
+    /// Whether a fact of a node says that it has the change.
+    pub fn is_shown_by(&self, node: NodeIndex, fact: &Fact) -> bool {
+        let timeline = self.flow.timeline;
+        let mut positions = self.positions.iter();
+        let own_part =
+            positions.find(|(other, _)| timeline.part_of(**other) == timeline.part_of(node));
+        match fact {
+            Fact::Derived { key, value, .. } => {
+                *key == self.change.key && Some(value) == self.value
+            }
+            Fact::Delivered { updates, .. } => {
+                updates.iter().any(|it| it.operation == self.change.id)
+            }
+            Fact::Replicated { position } | Fact::Installed { index: position, .. } => {
+                self.is_one_order() && own_part.is_some_and(|(_, own)| own <= position)
+            }
+            _ => fact.operation() == Some(self.change.id),
+        }
+    }
+}

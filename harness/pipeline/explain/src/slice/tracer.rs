@@ -1,0 +1,345 @@
+//! Collects the events of a slice, and finds the faults that touched them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wrack_history::duration::SECOND;
+use wrack_history::slice::{Act, Event, Finding, Slice, Transfer};
+use wrack_history::term::{Shape, Term};
+use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, Operation};
+use wrack_runner::fault_profile::FaultProfile;
+
+use super::flow::{Flow, MessageId, StepId, Trigger};
+use super::visit::Visit;
+use crate::narrator::Role;
+use crate::narrator::cause::stop::Stop;
+
+/// A takeover is put down to the faults that hit the former holder within this time before it.
+const TAKEOVER_NS: u64 = 5 * SECOND;
+
+/// What a search along the slice has found.
+pub(super) struct Conclusion {
+    finding: Finding,
+    is_cause: bool,
+    mistake: Option<StepId>,
+}
+
+/// How sure a finding is.
+pub(super) trait Conclude {
+    /// It is the cause, and this step went wrong.
+    fn blaming(self, step: StepId) -> Conclusion;
+    /// It is the cause, which lies in no single step.
+    fn without_step(self) -> Conclusion;
+    /// It is true, but the mistake may be elsewhere.
+    fn unverified(self) -> Conclusion;
+}
+
+impl Conclude for Finding {
+    fn blaming(self, step: StepId) -> Conclusion {
+        Conclusion { finding: self, is_cause: true, mistake: Some(step) }
+    }
+
+    fn without_step(self) -> Conclusion {
+        Conclusion { finding: self, is_cause: true, mistake: None }
+    }
+
+    fn unverified(self) -> Conclusion {
+        Conclusion { finding: self, is_cause: false, mistake: None }
+    }
+}
+
+/// A slice in the making.
+pub(super) struct Tracer<'a> {
+    pub flow: &'a Flow<'a>,
+    pub anomaly: &'a Anomaly,
+    /// By step, and within a step in the order of receiving, reporting and sending.
+    acts: BTreeMap<(StepId, u8), Vec<Act>>,
+    /// Facts from outside the windows of the trace.
+    untraced: Vec<FactRecord>,
+    /// The steps and messages that belong to the slice, whether or not it shows them.
+    steps: BTreeSet<StepId>,
+    messages: BTreeSet<MessageId>,
+}
+
+impl<'a> Tracer<'a> {
+    pub fn new(flow: &'a Flow<'a>, anomaly: &'a Anomaly) -> Self {
+        Self {
+            flow,
+            anomaly,
+            acts: BTreeMap::new(),
+            untraced: Vec::new(),
+            steps: BTreeSet::new(),
+            messages: BTreeSet::new(),
+        }
+    }
+
+    pub fn operation(&self, id: u64) -> Option<&'a Operation> {
+        self.flow.timeline.run.history.operation(id)
+    }
+
+    pub fn only_reads(&self, operation: &Operation) -> bool {
+        self.flow.timeline.run.functions.only_reads(operation)
+    }
+
+    fn show(&mut self, step: StepId, act: Act) {
+        let order = match act {
+            Act::Received { .. } | Act::TimedOut => 0,
+            Act::Reported { .. } => 1,
+            Act::Sent(_) | Act::Answered { .. } => 2,
+        };
+        self.steps.insert(step);
+        let acts = self.acts.entry((step, order)).or_default();
+        if !acts.contains(&act) {
+            acts.push(act);
+        }
+    }
+
+    pub fn show_fact(&mut self, step: StepId, fact: &Fact) {
+        let here = &self.flow[step];
+        let mut failpoints = self.flow.timeline.trace.failpoints.iter();
+        let reached = failpoints.find(|(ns, node, _)| (*ns, *node) == (here.ns, here.node));
+        let failpoint = reached.filter(|_| matches!(fact, Fact::Crashed | Fact::Paused));
+        self.show(
+            step,
+            Act::Reported { fact: fact.clone(), failpoint: failpoint.map(|it| it.2.clone()) },
+        );
+    }
+
+    /// Shows a fact, and returns its step if the trace has it.
+    pub fn show_record(&mut self, record: &FactRecord) -> Option<StepId> {
+        let step = self.flow.step_of(record);
+        match step {
+            Some(step) => self.show_fact(step, &record.fact),
+            None => self.untraced.push(record.clone()),
+        }
+        step
+    }
+
+    /// Shows a crash, a pause, a restart or the end of a pause.
+    pub fn show_life(&mut self, step: StepId) {
+        if let Some(fact) = self.flow[step].facts.first() {
+            self.show_fact(step, fact);
+        }
+    }
+
+    /// Shows the last crash of a node between two steps, and returns the step of its restart.
+    pub fn show_restart(&mut self, node: NodeIndex, from: StepId, to: StepId) -> Option<StepId> {
+        let flow = self.flow;
+        let boot = flow
+            .steps_of(node, from..=to)
+            .rfind(|step| *step != from && flow[*step].trigger == Trigger::Boot)?;
+        let crash =
+            flow.steps_of(node, ..boot).rfind(|step| flow[*step].trigger == Trigger::Crash)?;
+        self.show_life(crash);
+        self.steps.insert(boot);
+        Some(boot)
+    }
+
+    /// Shows that a node took a role, and follows what kept the former holder from stopping that.
+    pub fn show_takeover(&mut self, role: Role<'_>, former: NodeIndex) {
+        let flow = self.flow;
+        let fact = Fact::Role { role: role.name.clone(), epoch: role.epoch };
+        self.show_record(&FactRecord { ns: role.since_ns, node: role.node, fact });
+        let before = flow.first_step_from(role.since_ns.saturating_sub(TAKEOVER_NS));
+        let taken = flow.first_step_from(role.since_ns + 1);
+        let is_stop =
+            |step: &StepId| matches!(flow[*step].trigger, Trigger::Crash | Trigger::Pause);
+        let last = flow.steps_of(former, ..taken).next_back();
+        if let Some(stop) = last.filter(is_stop) {
+            return self.show_life(stop);
+        }
+        // The heartbeats or renewals of the former holder failed, from the last one that went through.
+        let sent =
+            flow.outbox(former, before..taken).rev().filter(|it| flow.is_server(flow[*it].to));
+        self.messages.extend(sent.flat_map(|it| flow[it].replies.iter().copied().chain([it])));
+        self.steps.extend(flow.steps_of(former, before..taken));
+        self.steps.extend(flow.steps_of(role.node, before..taken));
+    }
+
+    pub fn show_answer(&mut self, operation: &Operation, visit: &Visit) {
+        let consulted = visit.consulted(self.flow);
+        let is_cached = self.is_cached(operation, visit);
+        let request = self.transfer(visit.request, Some(visit.asked), Some(operation.id));
+        let request = self.flow.is_server(request.from).then_some(request);
+        self.show(
+            visit.answered,
+            Act::Answered { operation: operation.id, consulted, is_cached, request },
+        );
+        self.include_visit(visit);
+    }
+
+    /// Whether the node of a visit reported that its cache served the operation.
+    pub fn is_cached(&self, operation: &Operation, visit: &Visit) -> bool {
+        self.flow.noting(operation.id).any(|(step, fact)| {
+            matches!(fact, Fact::CacheRead { hit: true, .. }) && self.flow[step].node == visit.node
+        })
+    }
+
+    pub fn show_sending(&mut self, message: MessageId, operation: Option<u64>) {
+        let transfer = self.transfer(message, self.flow[message].arrival(), operation);
+        self.show(self.flow[message].sent, Act::Sent(transfer));
+        self.include_message(message);
+    }
+
+    /// Shows the message that triggered a step, if one did.
+    pub fn show_arrival(&mut self, step: StepId, operation: Option<u64>) {
+        let Some(message) = self.flow[step].message() else { return };
+        let transfer = self.transfer(message, Some(step), operation);
+        let is_again = self.flow[message].arrival() != Some(step);
+        self.show(step, Act::Received { transfer, is_again });
+        self.include_message(message);
+    }
+
+    pub fn transfer(
+        &self,
+        id: MessageId,
+        arrival: Option<StepId>,
+        operation: Option<u64>,
+    ) -> Transfer {
+        let flow = self.flow;
+        let message = &flow[id];
+        let is_reply = message.kind == "Response"
+            || matches!(message.term(), Term::Compound(it) if it.shape == Shape::Answer);
+        let named = message.call.filter(|_| is_reply).map_or(message, |call| &flow[call]);
+        let requested = named.operations.first().copied().filter(|_| named.kind == "Request");
+        let operation = operation.or(requested);
+        Transfer {
+            from: message.from,
+            to: message.to,
+            kind: named.name().clone(),
+            is_reply,
+            operation,
+            is_its_own: operation.is_some_and(|id| named.operations.contains(&id)),
+            sent_ns: flow[message.sent].ns,
+            arrived_ns: arrival.map(|step| flow[step].ns),
+        }
+    }
+
+    /// Counts a message and its replies to the slice without showing them.
+    pub fn include_message(&mut self, message: MessageId) {
+        self.messages.insert(message);
+        self.messages.extend(&self.flow[message].replies);
+    }
+
+    pub fn include_visit(&mut self, visit: &Visit) {
+        self.steps.extend([visit.asked, visit.answered]);
+        for message in visit.calls.iter().chain([&visit.request, &visit.reply]) {
+            self.include_message(*message);
+        }
+    }
+
+    /// Counts the messages and facts of an operation up to a step to the slice.
+    pub fn include_operation(&mut self, operation: &Operation, until: StepId) {
+        let flow = self.flow;
+        for message in flow.carrying(operation.id).filter(|it| flow[*it].sent <= until) {
+            self.include_message(message);
+        }
+        self.steps
+            .extend(flow.noting(operation.id).map(|(step, _)| step).filter(|it| *it <= until));
+        for visit in flow.all_visits(operation) {
+            self.include_visit(&visit);
+        }
+    }
+
+    /// Counts what a node did and what was sent to it between two steps to the slice. It explains why nothing arrived.
+    pub fn include_silence(&mut self, node: NodeIndex, from: StepId, to: StepId) {
+        let flow = self.flow;
+        self.steps.extend(flow.steps_of(node, from..=to));
+        for sender in 0..flow.timeline.servers() {
+            let is_link = |it: &MessageId| {
+                flow[*it].to == node || sender == node && flow.is_server(flow[*it].to)
+            };
+            self.messages.extend(flow.outbox(sender, from..=to).filter(is_link));
+        }
+    }
+
+    /// Faults that begin after `until_ns` do not count.
+    pub fn finish(mut self, conclusion: Option<Conclusion>, until_ns: u64) -> Slice {
+        let flow = self.flow;
+        // What a node sends at the end of a pause, it had decided before.
+        let decided = |step: StepId| {
+            if let Trigger::Resume(Some(earlier)) = flow[step].trigger { earlier } else { step }
+        };
+        let mistake = conclusion.as_ref().and_then(|it| it.mistake).map(decided);
+        if let Some(step) = mistake {
+            self.show_somehow(step);
+        }
+        let mut faults = self.faults();
+        faults.retain(|index| flow.timeline.run.faults[*index].injected_ns <= Some(until_ns));
+        let mut events = Vec::new();
+        let marked = self.acts.keys().rfind(|(step, _)| Some(*step) == mistake).copied();
+        for (place, acts) in self.acts {
+            let last = acts.len() - 1;
+            events.extend(acts.into_iter().enumerate().map(|(index, act)| Event {
+                ns: flow[place.0].ns,
+                node: flow[place.0].node,
+                act,
+                is_mistake: marked == Some(place) && index == last,
+            }));
+        }
+        for FactRecord { ns, node, fact } in self.untraced {
+            let act = Act::Reported { fact, failpoint: None };
+            let place = events.partition_point(|event| event.ns <= ns);
+            events.insert(place, Event { ns, node, act, is_mistake: false });
+        }
+        let is_cause = conclusion.as_ref().is_some_and(|it| it.is_cause);
+        Slice { finding: conclusion.map(|it| it.finding), is_cause, events, faults }
+    }
+
+    /// Gives a step an event, unless it has one.
+    fn show_somehow(&mut self, step: StepId) {
+        if self.acts.keys().any(|(shown, _)| *shown == step) {
+            return;
+        }
+        let here = &self.flow[step];
+        let fact = here.facts.iter().find(|fact| !matches!(fact, Fact::Sometimes { .. }));
+        match (here.message(), fact, here.sent.first()) {
+            (Some(_), ..) => self.show_arrival(step, None),
+            (None, Some(fact), _) => self.show_fact(step, fact),
+            (None, None, Some(message)) => self.show_sending(*message, None),
+            (None, None, None) => self.show(step, Act::TimedOut),
+        }
+    }
+
+    /// The faults that touched a message or a step, or stopped or changed its node while it had work from the slice.
+    fn faults(&self) -> Vec<usize> {
+        let flow = self.flow;
+        let run = flow.timeline.run;
+        let mut steps = self.steps.clone();
+        let mut faults = BTreeSet::new();
+        for message in self.messages.iter().map(|id| &flow[*id]) {
+            faults.extend(&message.faults);
+            steps.extend(message.received.iter().chain([&message.sent]));
+        }
+        let mut spans = BTreeMap::<NodeIndex, (u64, u64)>::new();
+        for step in steps.iter().map(|id| &flow[*id]) {
+            faults.extend(&step.faults);
+            faults.extend(step.continues().iter().flat_map(|earlier| &flow[*earlier].faults));
+            spans.entry(step.node).or_insert((step.ns, step.ns)).1 = step.ns;
+        }
+        // A stop matters up to the node's next step in the slice, or if it cuts the last one short.
+        let all = Vec::from_iter(0..run.faults.len());
+        for stop in Stop::all(flow.timeline, &all) {
+            let Some((first_ns, last_ns)) = spans.get(&stop.node) else { continue };
+            let stopped = flow.first_step_from(stop.ns + 1);
+            let back_ns =
+                flow.steps_of(stop.node, stopped..).next().map_or(u64::MAX, |it| flow[it].ns);
+            if *first_ns <= back_ns && stop.ns <= last_ns + SECOND / 10 {
+                faults.insert(stop.fault);
+            }
+        }
+        for (index, fault) in run.faults.iter().enumerate() {
+            let profile = FaultProfile::of(&fault.kind, &fault.settings);
+            let is_traced =
+                profile.is_transient || profile.loses_messages || profile.hit().is_some();
+            let changes_node = |(node, (_, last_ns)): (&NodeIndex, &(u64, u64))| {
+                fault.nodes.contains(&run.nodes[usize::from(*node)])
+                    && fault.injected_ns.is_some_and(|ns| ns <= *last_ns)
+            };
+            // Faults such as a restored disk or a deploy act before the steps that they affect.
+            if (!is_traced || !flow.shows_disks) && spans.iter().any(changes_node) {
+                faults.insert(index);
+            }
+        }
+        faults.into_iter().collect()
+    }
+}

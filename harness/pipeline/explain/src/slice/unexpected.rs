@@ -1,0 +1,95 @@
+//! A read that shows what it must not: it follows the value back to where it first appeared.
+
+use wrack_history::slice::Finding;
+use wrack_history::{Fact, Operation, Outcome};
+
+use super::content::has_entry;
+use super::missed::COPIES_MAX;
+use super::spread::{Spread, stored_value};
+use super::tracer::{Conclude, Conclusion, Tracer};
+
+/// Whether a read returned the value of a change.
+pub(super) fn shows(tracer: &Tracer<'_>, read: &Operation, change: &Operation) -> bool {
+    let value = stored_value(change);
+    let has_value =
+        read.result == *value || read.result.as_list().is_some_and(|all| all.contains(value));
+    let stores = matches!(change.function.as_str(), "write" | "cas" | "add" | "append");
+    has_value && stores && tracer.only_reads(read)
+}
+
+/// `change` is the operation whose value the read returned, if there is one.
+pub(super) fn follow<'a>(
+    tracer: &mut Tracer<'a>,
+    read: &'a Operation,
+    change: Option<&'a Operation>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let source = flow.visits(read).pop()?;
+    tracer.show_answer(read, &source);
+    tracer.include_operation(read, source.answered);
+    let mut writers = flow
+        .timeline
+        .run
+        .history
+        .operations
+        .iter()
+        .filter(|it| it.key == read.key && it.invoke < read.complete);
+    let is_refused = |it: &Operation| it.outcome == Outcome::Fail || it.result == false.into();
+    let Some(change) =
+        change.or_else(|| writers.rfind(|it| is_refused(it) && stored_value(it) == &read.result))
+    else {
+        return follow_foreign_value(tracer, read, source.node, source.answered);
+    };
+
+    tracer.include_operation(change, source.answered);
+    let arrival = Spread::new(flow, change).arrival(source.node, source.answered)?;
+    tracer.show_arrival(arrival, Some(change.id));
+    let decider = flow.visits(change).pop()?;
+    tracer.show_answer(change, &decider);
+    is_refused(change).then_some(())?;
+    // The first node that passed the change on towards the copy, without waiting for the decision.
+    let mut message = flow[arrival].message()?;
+    for _ in 0..COPIES_MAX {
+        let sender = flow[message].from;
+        let is_on_its_way = flow.visits(change).iter().any(|visit| visit.node == sender);
+        if is_on_its_way && flow[message].sent <= decider.answered {
+            tracer.show_sending(message, Some(change.id));
+            let finding =
+                Finding::Premature { node: sender, copy: flow[message].to, change: change.id };
+            return Some(finding.blaming(flow[message].sent));
+        }
+        let mut earlier = flow.carrying(change.id);
+        message = earlier.rfind(|it| {
+            flow[*it].to == sender
+                && flow[*it].arrival().is_some_and(|step| step <= flow[message].sent)
+        })?;
+    }
+    None
+}
+
+/// No client wrote the value, so some node made it up.
+fn follow_foreign_value(
+    tracer: &mut Tracer<'_>,
+    read: &Operation,
+    mut node: wrack_history::NodeIndex,
+    mut until: super::flow::StepId,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    (!read.result.is_nil() && read.result.as_list().is_none()).then_some(())?;
+    for _ in 0..COPIES_MAX {
+        let mut inbox = flow.inbox(node, ..until);
+        let Some((step, message)) =
+            inbox.find(|(_, it)| has_entry(flow[*it].term(), &read.key, &read.result))
+        else {
+            break;
+        };
+        tracer.show_arrival(step, None);
+        (node, until) = (flow[message].from, flow[message].sent);
+    }
+    let is_origin = |(_, fact): &(_, &Fact)| matches!(fact, Fact::Derived { key, value, .. } | Fact::Effect { key, value, .. } if *key == read.key && *value == read.result);
+    if let Some((step, fact)) = flow.facts_of(node, ..=until).find(is_origin) {
+        tracer.show_arrival(flow.begun_by(step), None);
+        tracer.show_fact(step, fact);
+    }
+    None
+}

@@ -1,0 +1,314 @@
+//! Something never happened: it follows the change forwards, beside healthy ones, to where its way ends.
+
+use std::collections::BTreeSet;
+
+use wrack_history::duration::SECOND;
+use wrack_history::fact::Reported;
+use wrack_history::slice::Finding;
+use wrack_history::{Fact, FactRecord, Operation};
+
+use super::behind::{healthy, is_usual};
+use super::flow::{Flow, MessageId, StepId, Trigger};
+use super::missed::Miss;
+use super::tracer::{Conclude, Conclusion, Tracer};
+
+/// A crash within this time of a step may have cut its work short.
+const SOON_NS: u64 = SECOND / 10;
+
+/// A kind of message between two kinds of nodes.
+type Hop<'a> = (&'a str, &'a str, &'a str);
+
+fn hop<'a>(flow: &Flow<'a>, message: MessageId) -> Hop<'a> {
+    let message = &flow[message];
+    (flow.timeline.group(message.from), flow.timeline.group(message.to), message.kind)
+}
+
+/// The messages between nodes that carried an operation and arrived.
+fn arrived(flow: &Flow<'_>, operation: &Operation) -> Vec<MessageId> {
+    let has_arrived =
+        |it: &MessageId| flow.is_server(flow[*it].from) && flow[*it].arrival().is_some();
+    flow.carrying(operation.id).filter(has_arrived).collect()
+}
+
+/// `due` is the fact that required what never happened.
+pub(super) fn follow<'a>(
+    tracer: &mut Tracer<'a>,
+    change: Option<&'a Operation>,
+    due: Option<&FactRecord>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let due_step = due.and_then(|due| tracer.show_record(due));
+    let Some(change) = change else { return follow_fact(tracer, due_step?) };
+    if let Some(prepared) =
+        due_step.filter(|_| due.is_some_and(|due| matches!(due.fact, Fact::Prepared { .. })))
+    {
+        return super::commit::blocked(tracer, prepared, change);
+    }
+    let end = flow.first_step_from(u64::MAX);
+    let miss = Miss::new(tracer, change, end);
+    flow.covers(change.invoke.ns, u64::MAX).then_some(())?;
+
+    let is_dead =
+        |(_, fact): &(_, &Fact)| matches!(Reported::of(fact), Some(Reported::DeadLettered(_)));
+    if let Some((step, fact)) = flow.noting(change.id).find(is_dead) {
+        tracer.show_fact(step, fact);
+        return Some(
+            Finding::Discarded { node: flow[step].node, fact: fact.clone() }.blaming(step),
+        );
+    }
+    if let Some(conclusion) = miss.deposed(tracer).or_else(|| miss.lost_in_takeover(tracer, end)) {
+        return Some(conclusion);
+    }
+    if let Some(conclusion) =
+        super::commit::lost_promise(tracer, Some(change)).or_else(|| unconfirmed(tracer, &miss))
+    {
+        return Some(conclusion);
+    }
+    let healthy = healthy(tracer, change);
+    let own =
+        BTreeSet::from_iter(arrived(flow, change).into_iter().map(|message| hop(flow, message)));
+    let usual = healthy.iter().take(3).flat_map(|other| arrived(flow, other));
+    let mut missing = usual.filter(|message| !own.contains(&hop(flow, *message)));
+    let takes = |example: MessageId, other: &Operation| {
+        arrived(flow, other).iter().any(|it| hop(flow, *it) == hop(flow, example))
+    };
+    // Where a bug loses most changes, a few healthy ones must do.
+    let is_common = |example: &MessageId| {
+        3 * healthy.iter().filter(|other| takes(*example, other)).count() >= healthy.len()
+    };
+    let Some(example) = missing.find(is_common) else {
+        return follow_last_holder(tracer, &miss, &healthy);
+    };
+    follow_missing_hop(tracer, &miss, example)
+}
+
+/// A fact without an operation, such as a resource that nobody deletes: shows who asked for it and what became of that node.
+fn follow_fact(tracer: &mut Tracer<'_>, due: StepId) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let (_, request) = flow.prompted_by(due)?;
+    tracer.show_sending(request, None);
+    let (node, sent) = (flow[request].from, flow[request].sent);
+    let soon = flow.first_step_from(flow[due].ns + SOON_NS);
+    tracer.include_silence(node, sent, soon);
+    let crash = flow.first(Trigger::Crash, node, sent..soon)?;
+    tracer.show_life(crash);
+    Some(
+        Finding::Abandoned { node, receiver: flow[request].to, kind: flow[request].name().clone() }
+            .blaming(sent),
+    )
+}
+
+/// The last node that was sent the change never confirmed it and did nothing with it, so its sender should have tried again.
+fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let change = miss.change.id;
+    let last = flow
+        .carrying(change)
+        .next_back()
+        .filter(|it| flow.is_server(flow[*it].from) && flow[*it].call.is_none())?;
+    let (node, receiver, sent) = (flow[last].from, flow[last].to, flow[last].sent);
+    let is_confirmed =
+        flow.carrying(change).any(|it| flow[it].to == receiver && !flow[it].replies.is_empty());
+    if is_confirmed || flow.noting(change).any(|(step, _)| flow[step].node == receiver) {
+        return None;
+    }
+    let arrival = flow[last].arrival();
+    if let Some(arrival) = arrival {
+        let soon = flow.first_step_from(flow[arrival].ns + SOON_NS);
+        let is_hit =
+            |step: &StepId| flow[*step].trigger == Trigger::Crash || !flow[*step].faults.is_empty();
+        let hit = flow.steps_of(receiver, arrival..soon).find(is_hit);
+        tracer.include_silence(receiver, arrival, soon);
+        hit.or(flow[last].faults.first().map(|_| arrival))?;
+        flow.first(Trigger::Crash, receiver, arrival..soon)
+            .iter()
+            .for_each(|crash| tracer.show_life(*crash));
+    }
+    tracer.show_sending(last, Some(change));
+    // A node that fetches its work, and restarts before it is done, should fetch the same work again.
+    let (_, source) =
+        flow.inbox(node, ..=sent).rfind(|(_, it)| flow[*it].operations.contains(&change)).unzip();
+    let boot = flow.first(
+        Trigger::Boot,
+        node,
+        sent..flow.first_step_from(flow[sent].ns + 10 * SOON_NS + SECOND),
+    );
+    if let Some((source, boot)) = source.filter(|it| flow[*it].call.is_some()).zip(boot) {
+        tracer.show_restart(node, sent, boot);
+        tracer.show_life(boot);
+        return Some(Finding::Unresumed { node, source: flow[source].from, change }.blaming(boot));
+    }
+    let confirms_it =
+        flow.noting(change).any(|(step, fact)| step > sent && matches!(fact, Fact::Taken { .. }));
+    if confirms_it && let Some(conclusion) = discarded(tracer, miss.change, sent) {
+        return Some(conclusion);
+    }
+    Some(
+        Finding::NotRetried { node, receiver, change, has_arrived: arrival.is_some() }
+            .blaming(sent),
+    )
+}
+
+/// The change did not take a hop that healthy changes take, such as `example`.
+fn follow_missing_hop<'a>(
+    tracer: &mut Tracer<'a>,
+    miss: &Miss<'a>,
+    example: MessageId,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let change = miss.change;
+    let kind = flow[example].name().clone();
+    let wanted = hop(flow, example);
+    let attempt = flow.carrying(change.id).rfind(|message| hop(flow, *message) == wanted);
+    let sender = match attempt {
+        Some(attempt) => flow[attempt].from,
+        None => {
+            let mut holders = flow
+                .carrying(change.id)
+                .filter(|it| flow[*it].arrival().is_some())
+                .map(|it| flow[it].to);
+            holders.rfind(|node| flow.are_alike(*node, flow[example].from))?
+        }
+    };
+    let end = flow.first_step_from(u64::MAX);
+    let got = miss.spread.arrivals(sender, attempt.map_or(end, |it| flow[it].sent)).next_back()?;
+    if let Some(conclusion) = discarded(tracer, change, got) {
+        return Some(conclusion);
+    }
+    if let Some(attempt) = attempt.filter(|attempt| flow[*attempt].call.is_none()) {
+        tracer.show_sending(attempt, Some(change.id));
+        let receiver = flow[attempt].to;
+        let finding =
+            Finding::NotRetried { node: sender, receiver, change: change.id, has_arrived: false };
+        return Some(finding.blaming(flow[attempt].sent));
+    }
+    tracer.show_arrival(miss.spread.arrival(sender, got)?, Some(change.id));
+    if flow[example].call.is_some() || flow[example].operations.len() > 1 {
+        return passed_over(tracer, miss, wanted, got);
+    }
+    let next = flow.steps_of(sender, got..).find(|step| flow[*step].ns > flow[got].ns + SOON_NS);
+    if let Some(crash) = flow.first(Trigger::Crash, sender, got..next.unwrap_or(end)) {
+        tracer.show_life(crash);
+        let last = flow.steps_of(sender, got..crash).next_back()?;
+        let is_own = last == got || flow[last].ns == flow[crash].ns;
+        let finding = Finding::StoppedMidway { node: sender, change: change.id, kind };
+        return Some(finding.blaming(if is_own { last } else { got }));
+    }
+    if let Some(visit) =
+        flow.all_visits(change).iter().find(|visit| visit.node == sender && visit.calls.is_empty())
+    {
+        tracer.show_answer(change, visit);
+        return Some(
+            Finding::NotPassedOn { node: sender, change: change.id, kind }.blaming(visit.answered),
+        );
+    }
+    Some(Finding::NotPassedOn { node: sender, change: change.id, kind }.unverified())
+}
+
+/// A node took the change out of a queue, although it had not got to its end.
+fn discarded(tracer: &mut Tracer<'_>, change: &Operation, since: StepId) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let mut facts = flow.noting(change.id);
+    let (step, fact) = facts.rfind(|(_, fact)| matches!(fact, Fact::Taken { .. }))?;
+    tracer.show_fact(step, fact);
+    let begun = flow.begun_by(step);
+    let mut told = flow.inbox(flow[step].node, ..=step).map(|(_, it)| it);
+    let order = told.rfind(|it| flow[*it].arrival() == Some(begun)).filter(|it| {
+        flow[*it].call.is_none()
+            && flow[*it].sent >= since
+            && flow[*it].operations.contains(&change.id)
+    });
+    if let Some(order) = order {
+        tracer.show_sending(order, Some(change.id));
+        return Some(
+            Finding::Discarded { node: flow[step].node, fact: fact.clone() }
+                .blaming(flow[order].sent),
+        );
+    }
+    Some(Finding::Discarded { node: flow[step].node, fact: fact.clone() }.blaming(begun))
+}
+
+/// The hop is a feed of many changes, and the feed went on without this one.
+fn passed_over<'a>(
+    tracer: &mut Tracer<'a>,
+    miss: &Miss<'a>,
+    wanted: Hop<'a>,
+    got: StepId,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let change = miss.change.id;
+    let sender = flow[got].node;
+    let since = miss.spread.arrival(sender, got)?;
+    let came_later = |operation: &u64| {
+        let mut arrivals = flow
+            .carrying(*operation)
+            .filter(|it| flow[*it].to == sender)
+            .filter_map(|it| flow[it].arrival());
+        arrivals.next().is_some_and(|step| step > since)
+    };
+    let skipping = flow.outbox(sender, since..).find(|it| {
+        hop(flow, *it) == wanted
+            && flow[*it].arrival().is_some()
+            && flow[*it].operations.iter().any(came_later)
+    })?;
+    let receiver = flow[skipping].to;
+    let arrival = flow[skipping].arrival()?;
+    tracer.show_sending(skipping, None);
+    tracer.include_silence(receiver, since, arrival);
+    let last_contact = flow.inbox(receiver, ..since).rfind(|(_, it)| flow[*it].from == sender);
+    if let Some(boot) =
+        tracer.show_restart(receiver, last_contact.map_or(since, |it| it.0), arrival)
+    {
+        tracer.show_life(boot);
+        return Some(
+            Finding::SkippedGap { node: receiver, sender, change, has_restarted: true }
+                .blaming(boot),
+        );
+    }
+    let acknowledged = miss.writes.last().map(|visit| visit.answered);
+    let ready = miss
+        .spread
+        .effect()
+        .or(acknowledged)
+        .filter(|step| flow[*step].node == sender)
+        .unwrap_or(since);
+    if ready > flow[skipping].sent {
+        tracer.show_arrival(arrival, None);
+        return Some(
+            Finding::SkippedGap { node: receiver, sender, change, has_restarted: false }
+                .blaming(arrival),
+        );
+    }
+    Some(Finding::PassedOver { node: sender, receiver, change }.blaming(flow[skipping].sent))
+}
+
+/// The change took every usual hop, so it ended at the last node that received it.
+fn follow_last_holder<'a>(
+    tracer: &mut Tracer<'a>,
+    miss: &Miss<'a>,
+    healthy: &[&Operation],
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let change = miss.change;
+    let end = flow.first_step_from(u64::MAX);
+    let last = flow.carrying(change.id).rfind(|it| flow[*it].arrival().is_some())?;
+    let node = flow[last].to;
+    let got = *flow[last].received.last()?;
+    tracer.show_arrival(got, Some(change.id));
+    let reports = |operation: &Operation| {
+        flow.noting(operation.id).any(|(step, _)| flow.are_alike(flow[step].node, node))
+    };
+    if let Some(conclusion) = miss.lost_in_crash(tracer, node, end) {
+        return Some(conclusion);
+    }
+    if reports(change) || !is_usual(healthy, reports) {
+        return None;
+    }
+    // A node that was told about the change may have been right to refuse it.
+    let finding = Finding::NeverApplied { node, change: change.id };
+    Some(if miss.writes.last().is_some_and(|visit| visit.node == node) {
+        finding.blaming(got)
+    } else {
+        finding.unverified()
+    })
+}

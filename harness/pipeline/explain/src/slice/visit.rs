@@ -1,0 +1,161 @@
+//! Follows an answer backwards, from its client to the node that produced it.
+
+use std::collections::BTreeSet;
+
+use wrack_history::{Fact, NodeIndex, Operation};
+
+use super::content::has_value;
+use super::flow::{Flow, MessageId, StepId};
+
+/// No system is expected to pass an answer through more nodes.
+const DEPTH_MAX: usize = 12;
+
+/// One node's part in an operation, from the request to the answer.
+#[derive(Clone)]
+pub(super) struct Visit {
+    pub node: NodeIndex,
+    /// The message that brought the operation to the node.
+    pub request: MessageId,
+    pub asked: StepId,
+    pub reply: MessageId,
+    pub answered: StepId,
+    /// What the node sent to other nodes for the operation in between.
+    pub calls: Vec<MessageId>,
+    /// The replies to those calls that came before the answer, in order of arrival.
+    pub replies: Vec<MessageId>,
+}
+
+impl Visit {
+    /// The nodes that it heard from before it answered.
+    pub fn consulted(&self, flow: &Flow<'_>) -> Vec<NodeIndex> {
+        Vec::from_iter(self.replies.iter().map(|reply| flow[*reply].from).collect::<BTreeSet<_>>())
+    }
+
+    /// Whether it combined the replies of several nodes, as a quorum read does.
+    pub fn is_quorum(&self, flow: &Flow<'_>) -> bool {
+        self.calls.iter().any(|call| self.has_fanned_out(flow, *call))
+    }
+
+    /// Whether it asked several nodes the same thing at once, and so decided the result itself.
+    pub fn has_fanned_out(&self, flow: &Flow<'_>, call: MessageId) -> bool {
+        let is_twin = |other: &MessageId| {
+            *other != call
+                && flow[*other].sent == flow[call].sent
+                && flow[*other].kind == flow[call].kind
+        };
+        self.calls.iter().any(is_twin)
+    }
+}
+
+impl Flow<'_> {
+    /// The visits through which an operation got its result, from the outermost one to its source.
+    pub(super) fn visits(&self, operation: &Operation) -> Vec<Visit> {
+        let first = self.response(operation).and_then(|reply| self.visit(operation, reply));
+        let inner = |outer: &Visit| self.visit(operation, self.passed_on(operation, outer)?);
+        std::iter::successors(first, inner).take(DEPTH_MAX).collect()
+    }
+
+    /// Every visit that an operation waited for, in no particular order.
+    pub(super) fn all_visits(&self, operation: &Operation) -> Vec<Visit> {
+        let mut replies = Vec::from_iter(self.response(operation));
+        let mut visits = Vec::new();
+        while let Some(reply) = replies.pop() {
+            let Some(visit) = self.visit(operation, reply) else { continue };
+            replies.extend(visit.replies.iter().filter(|inner| **inner < reply));
+            visits.push(visit);
+            if visits.len() > DEPTH_MAX * DEPTH_MAX {
+                break;
+            }
+        }
+        visits
+    }
+
+    /// The response with which the client completed an operation.
+    fn response(&self, operation: &Operation) -> Option<MessageId> {
+        let requests = self.carrying(operation.id).filter(|it| !self.is_server(self[*it].from));
+        let mut responses = requests.flat_map(|request| self[request].replies.iter().copied());
+        let completes = |step: &StepId| self[*step].ns == operation.complete.ns;
+        responses.find(|response| self[*response].received.iter().any(completes))
+    }
+
+    /// The visit that ended with this reply.
+    pub(super) fn visit(&self, operation: &Operation, reply: MessageId) -> Option<Visit> {
+        let node = self[reply].from;
+        let answered = self[reply].sent;
+        let arrival = |request: MessageId| {
+            let mut steps = self[request].received.iter().copied();
+            Some((request, steps.rfind(|step| *step <= answered && self[*step].node == node)?))
+        };
+        let forwarded = || self.carrying(operation.id).rev().find_map(arrival);
+        let (request, asked) = self[reply].call.and_then(arrival).or_else(forwarded)?;
+
+        let mut visit =
+            Visit { node, request, asked, reply, answered, calls: Vec::new(), replies: Vec::new() };
+        let mut own_steps = BTreeSet::from([asked]);
+        for id in self.steps_of(node, asked..=answered) {
+            let step = &self[id];
+            let is_own_reply = |message: &MessageId| {
+                let awaited = id == answered && id != asked && self.is_server(self[*message].from);
+                self[*message].call.is_some_and(|call| awaited || visit.calls.contains(&call))
+            };
+            let own_reply = step.message().filter(is_own_reply);
+            visit.replies.extend(own_reply);
+            if own_reply.is_some()
+                || step.continues().is_some_and(|earlier| own_steps.contains(&earlier))
+            {
+                own_steps.insert(id);
+            }
+            let is_call = |message: &&MessageId| {
+                let message = &self[**message];
+                let is_untagged = message.operations.is_empty() && own_steps.contains(&id);
+                let is_for_it = is_untagged || message.operations.contains(&operation.id);
+                is_for_it && message.call.is_none() && self.is_server(message.to)
+            };
+            visit.calls.extend(step.sent.iter().filter(is_call));
+        }
+        Some(visit)
+    }
+
+    /// The reply whose result a node only passed on.
+    fn passed_on(&self, operation: &Operation, visit: &Visit) -> Option<MessageId> {
+        let has_decided = self.noting(operation.id).any(|(step, fact)| {
+            let is_decision = matches!(fact, Fact::Effect { .. } | Fact::Acknowledged { .. });
+            is_decision && self[step].node == visit.node && step <= visit.answered
+        });
+        if has_decided {
+            return None;
+        }
+        let mut single = visit.replies.iter().copied().filter(|reply| {
+            self[*reply].call.is_some_and(|call| !visit.has_fanned_out(self, call))
+        });
+        let is_tagged = |reply: &MessageId| {
+            self[*reply].call.is_some_and(|call| self[call].operations.contains(&operation.id))
+        };
+        if self.timeline.run.functions.only_reads(operation) {
+            let has_result = |reply: &MessageId| has_value(self[*reply].term(), &operation.result);
+            // A cache that misses also returns nothing, so the last such reply counts.
+            let is_empty = operation.result.is_nil();
+            let mut sources = single.clone().filter(has_result);
+            let source = if is_empty { sources.rfind(is_tagged) } else { sources.next() };
+            if source.is_some() {
+                return source;
+            }
+        } else {
+            let has_effect = |reply: &MessageId| {
+                let mut facts = self.noting(operation.id);
+                facts.any(|(step, fact)| {
+                    matches!(fact, Fact::Effect { .. }) && self[step].node == self[*reply].from
+                })
+            };
+            if let Some(store) = single.clone().rfind(has_effect) {
+                return Some(store);
+            }
+        }
+        let last =
+            single.next_back().filter(|reply| self[visit.answered].message() == Some(*reply))?;
+        let is_leader = self.timeline.exclusive_role(visit.node, self[visit.answered].ns).is_some();
+        let is_replication = is_leader && self.are_alike(visit.node, self[last].from);
+        let is_read = self.timeline.run.functions.only_reads(operation);
+        (!is_replication && (is_tagged(&last) || !is_read)).then_some(last)
+    }
+}

@@ -1,0 +1,555 @@
+//! A causal slice in words: one sentence for its finding, and one for each event.
+
+mod events;
+
+use wrack_history::action::own_role;
+use wrack_history::slice::{Finding, Repeat, Slice};
+use wrack_history::value::short;
+use wrack_history::{FactRecord, NodeIndex, Run, SmolStr};
+
+use crate::fact::{self, Tense};
+use crate::operation;
+use crate::text::{self, moment, short_duration};
+
+/// Words for the slices of one run.
+#[derive(Clone, Copy)]
+pub struct Words<'a>(pub &'a Run);
+
+/// A finding as a sentence without its full stop, and as a label for the step that went wrong.
+struct Worded {
+    sentence: String,
+    label: String,
+}
+
+impl Words<'_> {
+    /// What a slice amounts to, without a full stop.
+    pub fn summary(self, slice: &Slice) -> Option<String> {
+        Some(self.finding(slice.finding.as_ref()?).sentence)
+    }
+
+    fn node(self, node: NodeIndex) -> String {
+        text::node(self.0, node)
+    }
+
+    fn request(self, id: u64) -> String {
+        self.0.history.operation(id).map_or_else(|| format!("operation {id}"), operation::request)
+    }
+
+    fn only_reads(self, id: u64) -> bool {
+        self.0.history.operation(id).is_some_and(|it| self.0.functions.only_reads(it))
+    }
+
+    fn fact(self, node: NodeIndex, fact: &wrack_history::Fact, tense: Tense) -> String {
+        fact::brief(&FactRecord { ns: 0, node, fact: fact.clone() }, self.0, tense)
+    }
+
+    #[expect(clippy::too_many_lines, reason = "one arm for each finding")]
+    fn finding(self, finding: &Finding) -> Worded {
+        let worded = |sentence: String, label: &str| Worded { sentence, label: label.into() };
+        let name = |node: &NodeIndex| self.node(*node);
+        let what = |id: &u64| self.request(*id);
+        let title = |role: &SmolStr| text::label(own_role(role));
+        let restarted = |has: &bool| if *has { ", which had restarted in between," } else { "" };
+        match finding {
+            Finding::Deposed { node, role, successor, operation, is_alone, has_wrong_clock } => {
+                let deed = if !is_alone {
+                    format!("went on with {}", what(operation))
+                } else if self.only_reads(*operation) {
+                    "answered from its own copy".into()
+                } else {
+                    format!("acknowledged {} on its own", what(operation))
+                };
+                let clock = if *has_wrong_clock { ". Its clock was wrong" } else { "" };
+                let (node, successor, role) = (name(node), name(successor), title(role));
+                worded(
+                    format!(
+                        "{node} {deed}, although {successor} had already replaced it as {role}{clock}"
+                    ),
+                    &format!("still acts as the {role}"),
+                )
+            }
+            Finding::NotFenced { node, former, successor, .. } if node == former => worded(
+                format!(
+                    "{} kept accepting writes after {} had taken over",
+                    name(node),
+                    name(successor)
+                ),
+                "still accepts writes",
+            ),
+            Finding::NotFenced { node, former, successor, has_restarted } => {
+                let reason = if former == successor {
+                    "that came from an earlier epoch".into()
+                } else {
+                    format!("after {} had taken over", name(successor))
+                };
+                worded(
+                    format!(
+                        "{}{} accepted a request from {} {reason}",
+                        name(node),
+                        restarted(has_restarted),
+                        name(former)
+                    ),
+                    &format!("does not fence off {}", name(former)),
+                )
+            }
+            Finding::SharedEpoch { node, role, rival } => worded(
+                format!(
+                    "{} became {} in the same epoch as {}, so both acted in that role",
+                    name(node),
+                    title(role),
+                    name(rival)
+                ),
+                &format!("makes a second {} in one epoch", title(role)),
+            ),
+            Finding::Behind { node, change, is_cached, was_lost, arrived_ns } => {
+                let copy = if *is_cached { "its cache" } else { "its own copy" };
+                let fate = match arrived_ns {
+                    Some(ns) => format!("which {} reached only at {}", what(change), moment(*ns)),
+                    None => format!("which {} had not reached", what(change)),
+                };
+                let loss =
+                    if *was_lost { ". A message with that change had been lost" } else { "" };
+                worded(
+                    format!("{} answered from {copy}, {fate}{loss}", name(node)),
+                    &format!("answers without {}", what(change)),
+                )
+            }
+            Finding::Misrouted { node, copy, read, change } => worded(
+                format!(
+                    "{} relied on {} for {}, although that copy did not reflect {} yet",
+                    name(node),
+                    name(copy),
+                    what(read),
+                    what(change)
+                ),
+                &format!("asks {}, which is behind", name(copy)),
+            ),
+            Finding::Ignored { node, change } => worded(
+                format!(
+                    "{} had received {}, but its answer did not reflect that change",
+                    name(node),
+                    what(change)
+                ),
+                &format!("answers without {}", what(change)),
+            ),
+            Finding::WrongClock { node, change, skewed } => worded(
+                format!(
+                    "The clock of {} was wrong, so the order of timestamps differed from the real order around {} at {}",
+                    name(skewed),
+                    what(change),
+                    name(node)
+                ),
+                "relies on the clock for the order",
+            ),
+            Finding::Overwritten { node, sender, older, change } => {
+                let older = older.as_ref().map_or("an older value".into(), |older| {
+                    format!("the older value of {}", what(older))
+                });
+                worded(
+                    format!(
+                        "{} already knew of {}, but then accepted {older} from {}",
+                        name(node),
+                        what(change),
+                        name(sender)
+                    ),
+                    "goes back to an older value",
+                )
+            }
+            Finding::BlindWrite { node, store, operation, change } => {
+                let purpose =
+                    operation.as_ref().map(|id| format!(" for {}", what(id))).unwrap_or_default();
+                let change = change.as_ref().map_or("another change".into(), what);
+                worded(
+                    format!(
+                        "A race: {} read from {}{purpose}, and wrote back without noticing that {change} had come in between",
+                        name(node),
+                        name(store)
+                    ),
+                    "writes on an outdated read",
+                )
+            }
+            Finding::NotDurable { node, change, was_written: true } => worded(
+                format!(
+                    "{} confirmed {} before it was safely on disk, and then crashed",
+                    name(node),
+                    what(change)
+                ),
+                "confirms before syncing",
+            ),
+            Finding::NotDurable { node, change, was_written: false } => worded(
+                format!(
+                    "{} confirmed {} without writing it to disk, and then crashed",
+                    name(node),
+                    what(change)
+                ),
+                "confirms without writing to disk",
+            ),
+            Finding::NotRecovered { node, change } => worded(
+                format!(
+                    "{} had synced its disk after {}, but restarted without that change",
+                    name(node),
+                    what(change)
+                ),
+                &format!("restarts without {}", what(change)),
+            ),
+            Finding::AcknowledgedEarly { node, change, copy, role } => {
+                let copy = name(copy);
+                let takeover = role
+                    .as_ref()
+                    .map(|role| format!(", and {copy} then took over as {}", title(role)));
+                worded(
+                    format!(
+                        "{} acknowledged {} before {copy} had it{}",
+                        name(node),
+                        what(change),
+                        takeover.unwrap_or_default()
+                    ),
+                    &format!("does not wait for {copy}"),
+                )
+            }
+            Finding::ElectedBehind { node, role } => worded(
+                format!(
+                    "{} became {} although it lacked a change that a majority had",
+                    name(node),
+                    title(role)
+                ),
+                "is elected although it is behind",
+            ),
+            Finding::ShownEarly { node, change } => worded(
+                format!(
+                    "{} returned the value of {} before that write had reached the nodes behind a later read",
+                    name(node),
+                    what(change)
+                ),
+                "returns a value that too few nodes have",
+            ),
+            Finding::SkippedGap { node, sender, change, has_restarted } => {
+                let when = if *has_restarted { "restarted, and " } else { "" };
+                worded(
+                    format!(
+                        "{} {when}went on with later changes from {}, although it had never received {}",
+                        name(node),
+                        name(sender),
+                        what(change)
+                    ),
+                    &format!("skips {}", what(change)),
+                )
+            }
+            Finding::Unresumed { node, source, change } => worded(
+                format!(
+                    "{} crashed before it had passed {} on, and did not fetch it from {} again after its restart",
+                    name(node),
+                    what(change),
+                    name(source)
+                ),
+                &format!("restarts after {}", what(change)),
+            ),
+            Finding::PassedOver { node, receiver, change } => worded(
+                format!(
+                    "{} had {}, but sent only later changes to {}",
+                    name(node),
+                    what(change),
+                    name(receiver)
+                ),
+                &format!("leaves out {}", what(change)),
+            ),
+            Finding::NotRetried { node, receiver, change, has_arrived } => {
+                let fate = if *has_arrived {
+                    format!("{} lost it without having confirmed it", name(receiver))
+                } else {
+                    "the message was lost".into()
+                };
+                worded(
+                    format!(
+                        "{} sent {} to {}, {fate}, and no node sent it again",
+                        name(node),
+                        what(change),
+                        name(receiver)
+                    ),
+                    "never sends it again",
+                )
+            }
+            Finding::StoppedMidway { node, change, kind } => worded(
+                format!(
+                    "{} crashed before it had sent {} for {}, and no node completed that step afterwards",
+                    name(node),
+                    text::label(kind),
+                    what(change)
+                ),
+                &format!("has yet to send {}", text::label(kind)),
+            ),
+            Finding::NotPassedOn { node, change, kind } => worded(
+                format!(
+                    "{} had {}, but never sent {} for it, as it did for other changes",
+                    name(node),
+                    what(change),
+                    text::label(kind)
+                ),
+                &format!("sends no {}", text::label(kind)),
+            ),
+            Finding::Discarded { node, fact } => worded(
+                format!(
+                    "{} {} before that change had been delivered",
+                    name(node),
+                    self.fact(*node, fact, Tense::Past)
+                ),
+                "gives up on the change",
+            ),
+            Finding::NeverApplied { node, change } => worded(
+                format!("{} received {}, but never applied it", name(node), what(change)),
+                &format!("ignores {}", what(change)),
+            ),
+            Finding::Premature { node, copy, change } => worded(
+                format!(
+                    "{} told {} about {} before that change was committed",
+                    name(node),
+                    name(copy),
+                    what(change)
+                ),
+                "does not wait for the commit",
+            ),
+            Finding::Duplicated { node, first, operation, repeat, has_restarted } => {
+                let request = operation.as_ref().map_or("the request".into(), what);
+                let lapse = if node == first {
+                    format!(
+                        "{}{} did not recognise the duplicate",
+                        name(node),
+                        restarted(has_restarted)
+                    )
+                } else {
+                    format!("{} acted on it although {} already had", name(node), name(first))
+                };
+                let sentence = match repeat {
+                    Some(Repeat::Network(to)) => format!(
+                        "The network delivered {request} to {} twice, and {lapse}",
+                        name(to)
+                    ),
+                    Some(Repeat::Resent(by)) => {
+                        format!("{} sent {request} again, and {lapse}", name(by))
+                    }
+                    Some(Repeat::TwoSenders(one, other)) => format!(
+                        "Both {} and {} sent {request}, and {lapse}",
+                        name(one),
+                        name(other)
+                    ),
+                    None => format!("{request} was processed a second time: {lapse}"),
+                };
+                worded(sentence, "does not recognise the duplicate")
+            }
+            Finding::NewToken { node, first, receiver, has_restarted } => {
+                let whose = if node == first {
+                    "its request".into()
+                } else {
+                    format!("the request of {}", name(first))
+                };
+                worded(
+                    format!(
+                        "{}{} repeated {whose} with a different idempotency key, so {} took it for a new one",
+                        name(node),
+                        restarted(has_restarted),
+                        name(receiver)
+                    ),
+                    "uses a new idempotency key",
+                )
+            }
+            Finding::Reordered { node, change, earlier } => worded(
+                format!(
+                    "{} applied {} without waiting for the earlier {}",
+                    name(node),
+                    what(change),
+                    what(earlier)
+                ),
+                &format!("does not wait for {}", what(earlier)),
+            ),
+            Finding::BothCommitted { node, operation, other } => worded(
+                format!(
+                    "{} let {} commit, although {} had committed a conflicting change",
+                    name(node),
+                    what(operation),
+                    what(other)
+                ),
+                &format!("misses the conflict with {}", what(other)),
+            ),
+            Finding::SkippedCall { node, operation, kind, callee } => worded(
+                format!(
+                    "{} served {} without sending {} to {}, as it does for most others",
+                    name(node),
+                    what(operation),
+                    text::label(kind),
+                    name(callee)
+                ),
+                &format!("leaves out {}", text::label(kind)),
+            ),
+            Finding::DecidedAlone { node, operation, has_committed } => {
+                let verb = if *has_committed { "committed" } else { "aborted" };
+                worded(
+                    format!(
+                        "{} {verb} its part of {} on its own, instead of waiting for the decision",
+                        name(node),
+                        what(operation)
+                    ),
+                    "decides on its own",
+                )
+            }
+            Finding::NeverDecided { node, participant, operation, has_restarted } => worded(
+                format!(
+                    "{}{} never told {} whether {} had committed",
+                    name(node),
+                    restarted(has_restarted),
+                    name(participant),
+                    what(operation)
+                ),
+                "gives no decision",
+            ),
+            Finding::Abandoned { node, receiver, kind } => worded(
+                format!(
+                    "{} sent {} to {} and then crashed, and no node cleaned up after that request",
+                    name(node),
+                    text::label(kind),
+                    name(receiver)
+                ),
+                "leaves a request that nobody cleans up",
+            ),
+            Finding::CommittedAlone { node, index, holders, members } => worded(
+                format!(
+                    "{} committed entry {index} when only {holders} of {members} nodes had it",
+                    name(node)
+                ),
+                "commits without a majority",
+            ),
+            Finding::CommittedOldTerm { node, index } => worded(
+                format!(
+                    "{} committed entry {index} from an earlier term, although another leader can overwrite such an entry until one from the current term is committed",
+                    name(node)
+                ),
+                "commits an entry of an earlier term",
+            ),
+            Finding::DisjointMajorities { node, rival } => worded(
+                format!(
+                    "{} and {} used different cluster memberships, so their majorities did not overlap",
+                    name(node),
+                    name(rival)
+                ),
+                "changes the membership too early",
+            ),
+            Finding::Revived { node, element, remove } => {
+                let item = text::label(&short(element));
+                worded(
+                    format!(
+                        "A removed item survived: {} still had item {item} after it had merged {}",
+                        name(node),
+                        what(remove)
+                    ),
+                    &format!("keeps the removed item {item}"),
+                )
+            }
+            Finding::Miscounted { node, repeated: Some(repeated), .. } => worded(
+                format!(
+                    "{} received {} twice, and counted it both times",
+                    name(node),
+                    what(repeated)
+                ),
+                &format!("counts {} again", what(repeated)),
+            ),
+            Finding::Miscounted { node, found, expected, .. } => worded(
+                format!(
+                    "A merge miscounted: the counter of {} became {found}, although its increments add up to {expected}",
+                    name(node)
+                ),
+                &format!("merges to {found}, not {expected}"),
+            ),
+            Finding::OrderDependent { node, rival, updates: [one, other] } => worded(
+                format!(
+                    "{} and {} applied {} and {} in opposite orders, and the result depends on the order",
+                    name(rival),
+                    name(node),
+                    what(one),
+                    what(other)
+                ),
+                "merges to another value",
+            ),
+            Finding::Contradicted { node, fact, earlier, has_restarted, stale } => {
+                let basis = stale.as_ref().map(|message| {
+                    let age = short_duration(
+                        message.arrived_ns.unwrap_or(message.sent_ns) - message.sent_ns,
+                    );
+                    format!(
+                        " acted on a message ({}) that was {age} old and had been overtaken, and",
+                        self.message(message)
+                    )
+                });
+                let deed = self.fact(*node, fact, Tense::Past);
+                let deed = format!(
+                    "{}{}{} {deed}",
+                    name(node),
+                    restarted(has_restarted),
+                    basis.unwrap_or_default()
+                );
+                let earlier = earlier.as_ref().map(|earlier| {
+                    let who = if earlier.node == *node { "it".into() } else { name(&earlier.node) };
+                    format!(
+                        ", although {who} {} at {}",
+                        fact::brief(earlier, self.0, Tense::Past),
+                        moment(earlier.ns)
+                    )
+                });
+                let label = if stale.is_some() {
+                    "acts on an outdated message".into()
+                } else {
+                    self.fact(*node, fact, Tense::Present)
+                };
+                Worded { sentence: deed + &earlier.unwrap_or_default(), label }
+            }
+            Finding::Overloaded { node, queue_max, attempts_tenths } => {
+                let queued = text::counted(*queue_max, "messages");
+                let mut sentence = format!(
+                    "{} was overloaded while clients waited, with up to {queued} in its queue",
+                    name(node)
+                );
+                if *attempts_tenths >= 12 {
+                    let attempts = *attempts_tenths as f64 / 10.0;
+                    sentence += &format!(
+                        ". Retries added to the load: clients sent each request {attempts:.1} times on average"
+                    );
+                }
+                worded(sentence, "is overloaded")
+            }
+            Finding::NoLeader { role, takeovers: 0 } => worded(
+                format!(
+                    "No node took over as {}, so there was none to serve the requests",
+                    title(role)
+                ),
+                "",
+            ),
+            Finding::NoLeader { role, takeovers } => worded(
+                format!("A new {} took over {takeovers} times while clients waited", title(role)),
+                "",
+            ),
+            Finding::Retried { node, receiver, operation, attempts } => worded(
+                format!(
+                    "{} was behind with its work, and retries added to it: {} sent {} {attempts} times",
+                    name(receiver),
+                    name(node),
+                    what(operation)
+                ),
+                "retries while the callee is behind",
+            ),
+            Finding::Refused { node, operation } => worded(
+                format!(
+                    "{} turned requests such as {} away at once, without trying to serve them",
+                    name(node),
+                    what(operation)
+                ),
+                "refuses without trying",
+            ),
+            Finding::Stuck { node, operation } => worded(
+                format!(
+                    "Requests such as {} got as far as {}, and no further",
+                    what(operation),
+                    name(node)
+                ),
+                "",
+            ),
+        }
+    }
+}
