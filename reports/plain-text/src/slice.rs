@@ -114,16 +114,22 @@ impl Words<'_> {
                     &format!("answers without {}", what(change)),
                 )
             }
-            Finding::Misrouted { node, copy, read, change } => worded(
-                format!(
-                    "{} relied on {} for {}, although that copy did not reflect {} yet",
-                    name(node),
-                    name(copy),
-                    what(read),
-                    what(change)
-                ),
-                &format!("asks {}, which is behind", name(copy)),
-            ),
+            Finding::Misrouted { node, copy, read, change, is_updated } => {
+                let reason = if *is_updated {
+                    format!("that copy did not reflect {} yet", what(change))
+                } else {
+                    format!("no message had told that copy about {}", what(change))
+                };
+                worded(
+                    format!(
+                        "{} relied on {} for {}, although {reason}",
+                        name(node),
+                        name(copy),
+                        what(read)
+                    ),
+                    &format!("asks {}, which is behind", name(copy)),
+                )
+            }
             Finding::Ignored { node, change } => worded(
                 format!(
                     "{} had received {}, but its answer did not reflect that change",
@@ -155,19 +161,36 @@ impl Words<'_> {
                     "goes back to an older value",
                 )
             }
-            Finding::BlindWrite { node, store, operation, change } => {
+            Finding::BlindWrite { node, source, store, operation, change } => {
                 let purpose =
                     operation.as_ref().map(|id| format!(" for {}", what(id))).unwrap_or_default();
-                let change = change.as_ref().map_or("another change".into(), what);
+                let target =
+                    if source == store { "back".into() } else { format!("to {}", name(store)) };
+                let change = match (change, operation) {
+                    (Some(change), Some(own)) if what(change) == what(own) => {
+                        format!("another {}", what(change))
+                    }
+                    (Some(change), _) => what(change),
+                    (None, _) => "another change".into(),
+                };
+                let [node, source] = [node, source].map(name);
                 worded(
                     format!(
-                        "A race: {} read from {}{purpose}, and wrote back without noticing that {change} had come in between",
-                        name(node),
-                        name(store)
+                        "A race: {node} read from {source}{purpose}, and wrote {target} without noticing that {change} had come in between"
                     ),
                     "writes on an outdated read",
                 )
             }
+            Finding::HalfDone { node, operation, done, failed } => worded(
+                format!(
+                    "{} had already changed {} for {} when its call to {} did not succeed, and nothing undid that change",
+                    name(node),
+                    name(done),
+                    what(operation),
+                    name(failed)
+                ),
+                "leaves the request half done",
+            ),
             Finding::NotDurable { node, change, was_written: true } => worded(
                 format!(
                     "{} confirmed {} before it was safely on disk, and then crashed",
@@ -213,7 +236,7 @@ impl Words<'_> {
                     name(node),
                     title(role)
                 ),
-                "is elected although it is behind",
+                "votes for a node that is behind",
             ),
             Finding::ShownEarly { node, change } => worded(
                 format!(

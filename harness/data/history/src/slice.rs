@@ -40,6 +40,8 @@ pub enum Act {
         is_cached: bool,
         request: Option<Transfer>,
     },
+    /// A partition began that dropped the messages of the node.
+    CutOff,
     /// A timer of the node fired.
     TimedOut,
     /// The node sent a message.
@@ -89,16 +91,22 @@ pub enum Finding {
         was_lost: bool,
         arrived_ns: Option<u64>,
     },
-    /// It sent a read to a `copy` that the change had not reached.
-    Misrouted { node: NodeIndex, copy: NodeIndex, read: u64, change: u64 },
+    /// It sent a read to a `copy` that did not reflect the change. `is_updated` if any message tells that copy of the change.
+    Misrouted { node: NodeIndex, copy: NodeIndex, read: u64, change: u64, is_updated: bool },
     /// It had received the change, and its answer did not reflect it.
     Ignored { node: NodeIndex, change: u64 },
     /// It gave the change a place in the order that real time contradicts, while the clock of the `skewed` node was wrong.
     WrongClock { node: NodeIndex, change: u64, skewed: NodeIndex },
     /// It had the change, and then took the value of an `older` one from the `sender`.
     Overwritten { node: NodeIndex, sender: NodeIndex, older: Option<u64>, change: u64 },
-    /// It read from the `store`, and wrote for the operation after the change had come in between.
-    BlindWrite { node: NodeIndex, store: NodeIndex, operation: Option<u64>, change: Option<u64> },
+    /// It read from the `source`, and wrote to the `store` for the operation after the change had come in between.
+    BlindWrite {
+        node: NodeIndex,
+        source: NodeIndex,
+        store: NodeIndex,
+        operation: Option<u64>,
+        change: Option<u64>,
+    },
     /// It confirmed the change before that was on its disk, and then crashed.
     NotDurable { node: NodeIndex, change: u64, was_written: bool },
     /// It had the change on its disk, and came back from a crash without it.
@@ -147,6 +155,8 @@ pub enum Finding {
     DecidedAlone { node: NodeIndex, operation: u64, has_committed: bool },
     /// It never told the `participant` how a transaction ended.
     NeverDecided { node: NodeIndex, participant: NodeIndex, operation: u64, has_restarted: bool },
+    /// It had changed the node `done` for the operation when its call to `failed` did not succeed.
+    HalfDone { node: NodeIndex, operation: u64, done: NodeIndex, failed: NodeIndex },
     /// It asked the `receiver` to create something, and crashed soon afterwards.
     Abandoned { node: NodeIndex, receiver: NodeIndex, kind: SmolStr },
     /// It committed a log entry that only the `holders` had, which are no majority.

@@ -50,12 +50,21 @@ impl Words<'_> {
                 )
             }
             Act::Answered { operation, consulted, is_cached, request } => {
-                let basis = self.basis(consulted, *is_cached);
+                let is_lone_read = event.is_mistake
+                    && consulted.is_empty()
+                    && !is_cached
+                    && self.only_reads(*operation);
+                let basis = if is_lone_read {
+                    " without asking another node".into()
+                } else {
+                    self.basis(consulted, *is_cached)
+                };
                 (
                     format!("{name} {} at {at}{basis}", self.answer(*operation)),
                     request.iter().map(arrow).collect(),
                 )
             }
+            Act::CutOff => (format!("{name} was cut off at {at}"), Vec::new()),
             Act::TimedOut => (format!("A timer of {name} ran out at {at}"), Vec::new()),
             Act::Sent(transfer) => {
                 let fate = if transfer.arrived_ns.is_none() { ". It never arrived" } else { "" };

@@ -38,6 +38,9 @@ impl<'a> Miss<'a> {
         if let Some(conclusion) = self.acknowledged_early(tracer, node, until) {
             return Some(conclusion);
         }
+        if let Some(conclusion) = super::missed::broken_promise(tracer, self.change, until) {
+            return Some(conclusion);
+        }
         if let Some(conclusion) = lost.and_then(|lost| self.skipped_gap(tracer, lost, until)) {
             return Some(conclusion);
         }
@@ -70,7 +73,7 @@ impl<'a> Miss<'a> {
     ) -> Option<Conclusion> {
         let flow = tracer.flow;
         let decider = self.writes.last()?;
-        if let Some(conclusion) = self.lost_in_takeover(tracer, until) {
+        if let Some(conclusion) = self.lost_in_takeover(tracer, flow[until].ns) {
             return Some(conclusion);
         }
         let early = Finding::AcknowledgedEarly {
@@ -130,12 +133,13 @@ impl<'a> Miss<'a> {
     }
 
     /// Another node took over the exclusive role of the one that had acknowledged the change, and did not have it.
-    pub fn lost_in_takeover(&self, tracer: &mut Tracer<'a>, until: StepId) -> Option<Conclusion> {
+    pub fn lost_in_takeover(&self, tracer: &mut Tracer<'a>, until_ns: u64) -> Option<Conclusion> {
         let flow = tracer.flow;
+        let until = flow.first_step_from(until_ns.saturating_add(1));
         let timeline = flow.timeline;
         let decider = self.writes.last()?;
         let role = timeline.exclusive_role(decider.node, flow[decider.answered].ns)?;
-        let later = timeline.takeovers(role.since_ns..=flow[until].ns);
+        let later = timeline.takeovers(role.since_ns..=until_ns);
         let mut successors =
             later.filter(|other| other.name == role.name && other.epoch > role.epoch);
         let lacks = |other: &crate::narrator::Role<'_>| {
@@ -159,7 +163,8 @@ impl<'a> Miss<'a> {
             peers.iter().filter(|node| self.spread.arrival(**node, decider.answered).is_some());
         if 2 * holders.count() > peers.len() && !decider.replies.is_empty() {
             let elected = flow.step_of(&timeline.role_record(successor))?;
-            return Some(super::consensus::elected_behind(tracer, elected, role.name));
+            let has_it = |step: StepId| self.spread.arrival(flow[step].node, step).is_some();
+            return Some(super::consensus::elected_behind(tracer, elected, successor, has_it));
         }
         let finding = Finding::AcknowledgedEarly {
             node: decider.node,
@@ -253,11 +258,15 @@ impl<'a> Miss<'a> {
             return None;
         }
         tracer.show_sending(source.request, Some(read.id));
+        let is_updated = self.spread.arrival(source.node, source.answered).is_some()
+            || is_fed
+            || self.spread.messages.iter().any(|it| flow[*it].to == source.node);
         let finding = Finding::Misrouted {
             node: gateway.node,
             copy: source.node,
             read: read.id,
             change: self.change.id,
+            is_updated,
         };
         Some(finding.blaming(flow[source.request].sent))
     }

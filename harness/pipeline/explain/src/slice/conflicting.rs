@@ -6,7 +6,7 @@ use wrack_history::{Fact, FactRecord, Operation};
 
 use super::flow::{MessageId, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
-use super::{commit, consensus, leaders, overwritten, repeated};
+use super::{commit, consensus, leaders, missed, overwritten, repeated, unfinished};
 
 /// `other` is the operation that the fact contradicts, or that the earlier fact is about.
 pub(super) fn follow<'a>(
@@ -57,6 +57,15 @@ pub(super) fn follow<'a>(
             tracer.show_arrival(flow.begun_by(step), None);
             return None;
         }
+        (Fact::Effect { .. }, None) if operation.is_some() && operation == other => {
+            half_done(tracer, step, operation?)
+        }
+        (Fact::Effect { .. }, Some(_)) => {
+            other.and_then(|other| missed::broken_promise(tracer, other, step))
+        }
+        (Fact::Custom { .. }, Some((FactRecord { fact: Fact::Role { .. }, .. }, _))) => {
+            answered_in_role(tracer, step)
+        }
         _ => consensus::follow(tracer, record, step, pair),
     };
     if specific.is_some() {
@@ -89,6 +98,45 @@ pub(super) fn follow<'a>(
             finding.blaming(begun)
         }
         _ => finding.unverified(),
+    })
+}
+
+/// An operation had an effect in this step, although the rest of it failed or was lost.
+fn half_done<'a>(
+    tracer: &mut Tracer<'a>,
+    effect: StepId,
+    operation: &'a Operation,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    if operation.is_ok() {
+        return unfinished::follow(tracer, Some(operation), None);
+    }
+    let done = flow[effect].node;
+    let request = flow
+        .carrying(operation.id)
+        .find(|it| flow[*it].to == done && flow.is_server(flow[*it].from))?;
+    let node = flow[request].from;
+    let is_next = |it: &MessageId| {
+        flow[*it].from == node
+            && flow[*it].sent > effect
+            && !flow.are_alike(flow[*it].to, done)
+            && flow[*it].call.is_none()
+    };
+    let next = flow.carrying(operation.id).rfind(is_next)?;
+    let failed = flow[next].to;
+    let has_succeeded =
+        flow.noting(operation.id).any(|(step, _)| flow.are_alike(flow[step].node, failed));
+    (!has_succeeded).then_some(())?;
+    tracer.show_sending(next, Some(operation.id));
+    Some(Finding::HalfDone { node, operation: operation.id, done, failed }.without_step())
+}
+
+/// A node reported in this step that it relies on its role, which another node had taken.
+fn answered_in_role(tracer: &mut Tracer<'_>, step: StepId) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    flow[step].sent.iter().find_map(|reply| {
+        let operation = tracer.operation(*flow[flow[*reply].call?].operations.first()?)?;
+        leaders::deposed(tracer, operation, &flow.visit(operation, *reply)?)
     })
 }
 

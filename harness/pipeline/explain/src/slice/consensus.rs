@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use wrack_history::slice::Finding;
-use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
+use wrack_history::{Fact, FactRecord, NodeIndex};
 
 use super::flow::{Flow, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
+use crate::narrator::Role;
 
 pub(super) fn follow(
     tracer: &mut Tracer<'_>,
@@ -29,7 +30,7 @@ pub(super) fn follow(
         }
         return Some(conclusion);
     }
-    let Fact::Role { role, .. } = &record.fact else { return None };
+    matches!(record.fact, Fact::Role { .. }).then_some(())?;
     let successor = flow.timeline.exclusive_role(record.node, record.ns)?;
     tracer.show_takeover(successor, flow[commit].node);
     let [old, new] = [commit, step].map(|step| members(flow, step));
@@ -51,19 +52,36 @@ pub(super) fn follow(
             None => finding.without_step(),
         });
     }
-    Some(elected_behind(tracer, step, role))
+    let has_entry = |vote: StepId| {
+        let mut facts = flow.facts_of(flow[vote].node, ..vote);
+        facts.any(|(_, fact)| matches!(fact, Fact::Appended { index: own, .. } if *own >= index))
+    };
+    Some(elected_behind(tracer, step, successor, has_entry))
 }
 
-/// A node won an election although a majority had more than it. A voter that had more should have refused.
+/// A node won an election although it lacked what a majority had. A voter that had it should have refused.
 pub(super) fn elected_behind(
     tracer: &mut Tracer<'_>,
     elected: StepId,
-    role: &SmolStr,
+    role: Role<'_>,
+    has_it: impl Fn(StepId) -> bool,
 ) -> Conclusion {
     let flow = tracer.flow;
-    let node = flow[elected].node;
-    tracer.show_arrival(elected, None);
-    Finding::ElectedBehind { node, role: role.clone() }.unverified()
+    let finding = Finding::ElectedBehind { node: role.node, role: role.name.clone() };
+    let wanted = Fact::Voted { term: role.epoch, candidate: role.node };
+    let votes = flow
+        .timeline
+        .facts
+        .iter()
+        .filter(|record| record.fact == wanted && record.node != role.node);
+    let mut votes = votes.filter_map(|record| flow.step_of(record));
+    let Some(vote) = votes.find(|step| *step < elected && has_it(*step)) else {
+        return finding.unverified();
+    };
+    let (asked, _) = flow.prompted_by(vote).unzip();
+    asked.iter().for_each(|asked| tracer.show_arrival(*asked, None));
+    tracer.show_fact(vote, &wanted);
+    finding.blaming(asked.unwrap_or(vote))
 }
 
 /// The step in which the first node considered the entry at this index committed.

@@ -4,7 +4,7 @@ use wrack_history::slice::Finding;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
 
 use super::content::has_instructions;
-use super::flow::{StepId, Trigger};
+use super::flow::{MessageId, StepId, Trigger};
 use super::spread::{Spread, stored_value};
 use super::tracer::{Conclude, Conclusion, Tracer};
 use super::visit::Visit;
@@ -181,7 +181,9 @@ impl<'a> Miss<'a> {
             return self.why_behind(tracer, node, until);
         };
         let lost = self.lost_in_crash(tracer, node, until);
-        if let Some(conclusion) = lost.or_else(|| self.lost_in_takeover(tracer, until)) {
+        if let Some(conclusion) =
+            lost.or_else(|| self.lost_in_takeover(tracer, tracer.flow[until].ns))
+        {
             return Some(conclusion);
         }
         if let Some(conclusion) = self.jumped_over(tracer, first) {
@@ -299,4 +301,40 @@ impl<'a> Miss<'a> {
             .blaming(newer.answered),
         )
     }
+}
+
+/// A peer that the change waited for had confirmed it before it was on its disk, and lost it in a crash before `until`.
+pub(super) fn broken_promise(
+    tracer: &mut Tracer<'_>,
+    change: &Operation,
+    until: StepId,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let to_peer =
+        |it: &MessageId| flow.are_alike(flow[*it].from, flow[*it].to) && flow[*it].call.is_none();
+    let mut calls = flow.carrying(change.id).filter(|_| flow.shows_disks).filter(to_peer);
+    calls.find_map(|call| {
+        let visit = flow.visit(change, *flow[call].replies.first()?)?;
+        let is_awaited = flow.all_visits(change).iter().any(|awaited| awaited.reply == visit.reply);
+        let crash =
+            flow.first(Trigger::Crash, visit.node, visit.answered..until).filter(|_| is_awaited)?;
+        let written = flow
+            .steps_of(visit.node, visit.asked..=visit.answered)
+            .find(|step| flow[*step].has_written);
+        // A peer that wrote nothing may have had the change before, unless it never writes at all.
+        let is_lost = match written {
+            Some(step) => flow[step].synced_by.is_none_or(|synced| synced > crash),
+            None => !flow.steps_of(visit.node, ..crash).any(|step| flow[step].has_written),
+        };
+        (is_lost && visit.calls.is_empty()).then_some(())?;
+        tracer.show_arrival(visit.asked, Some(change.id));
+        tracer.show_sending(visit.reply, Some(change.id));
+        tracer.show_life(crash);
+        let finding = Finding::NotDurable {
+            node: visit.node,
+            change: change.id,
+            was_written: written.is_some(),
+        };
+        Some(finding.blaming(visit.answered))
+    })
 }

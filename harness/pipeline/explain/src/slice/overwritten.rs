@@ -3,10 +3,12 @@
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, NodeIndex, Operation};
 
+use super::content::has_value;
 use super::flow::{MessageId, StepId};
 use super::missed::{COPIES_MAX, Miss};
 use super::spread::{Spread, stored_value};
 use super::tracer::{Conclude, Conclusion, Tracer};
+use super::unexpected::stores_value;
 
 impl<'a> Miss<'a> {
     /// The change whose value the read returned.
@@ -20,7 +22,7 @@ impl<'a> Miss<'a> {
             other.key == self.change.key
                 && other.id != self.change.id
                 && other.invoke < read.complete
-                && matches!(other.function.as_str(), "write" | "cas")
+                && stores_value(tracer, other)
                 && stored_value(other) == seen
         })
     }
@@ -63,10 +65,13 @@ impl<'a> Miss<'a> {
         tracer.show_arrival(had, Some(self.change.id));
         tracer.show_arrival(step, older.filter(|id| flow[message].operations.contains(id)));
 
-        // The announcement came too early: the source was asked afterwards, and did not have the change yet.
-        let asked = flow[message].call.map(|call| flow[call].sent);
-        if asked.is_some_and(|asked| asked > had)
-            && self.spread.effect().is_some_and(|effect| effect > sent)
+        // The announcement came too early, so the old value that the node then got was still the current one.
+        let is_early =
+            self.spread.effect().is_some_and(|effect| effect > had && flow[effect].node != node);
+        if is_early
+            && flow[had].message().is_some_and(|it| {
+                flow.is_server(flow[it].from) && !flow.are_alike(flow[it].from, node)
+            })
         {
             let announcement = flow[had].message()?;
             tracer.show_sending(announcement, Some(self.change.id));
@@ -82,20 +87,26 @@ impl<'a> Miss<'a> {
         Some(finding.blaming(step))
     }
 
-    /// Whether a message answers a call for the key, although the read found nothing.
+    /// Whether a message says that the key has no value, as the read did: a reply to a lookup, or the fill of a cache.
     fn is_empty_fill(&self, tracer: &Tracer<'a>, message: MessageId) -> bool {
         let flow = tracer.flow;
         let Some(read) = self.read.filter(|read| read.result.is_nil() && tracer.only_reads(read))
         else {
             return false;
         };
-        let is_for_key = |call: MessageId| {
-            flow[call].term().contains_text(&read.key)
-                && !flow[call].operations.contains(&self.change.id)
-        };
-        flow[message].call.is_some_and(is_for_key)
-            && super::content::has_value(flow[message].term(), &read.result)
-            && !self.spread.has_effect_at(flow[message].to)
+        let message = &flow[message];
+        if self.spread.has_effect_at(message.to) || !has_value(message.term(), &read.result) {
+            return false;
+        }
+        let asked = message.call.map_or(message, |call| &flow[call]);
+        let is_other_call =
+            self.reads.last().is_some_and(|source| flow[source.request].name() != asked.name());
+        let is_fill = message.call.is_some()
+            || is_other_call
+                && flow[message.sent].message().is_some_and(|it| flow[it].call.is_some());
+        is_fill
+            && asked.term().contains_text(&read.key)
+            && !asked.operations.contains(&self.change.id)
     }
 
     /// The change was decided on a value that another change had already replaced.
@@ -137,10 +148,15 @@ pub(super) fn blind_write(
             flow[*reply].call.is_some_and(|call| flow[call].name() != flow[write].name());
         flow[*reply].from == store && is_other_call && flow[*reply].sent < changed
     };
-    let read = replies.into_iter().find(is_read)?;
+    replies.iter().copied().find(is_read)?;
+    // A cache is filled with what its source returned after the miss.
+    let read = replies.into_iter().find(|reply| flow[*reply].sent < changed)?;
     let operation = flow[write].operations.first().copied();
     tracer.show_sending(read, operation);
     tracer.show_sending(write, operation);
     tracer.show_arrival(changed, change);
-    Some(Finding::BlindWrite { node, store, operation, change }.blaming(sent))
+    Some(
+        Finding::BlindWrite { node, source: flow[read].from, store, operation, change }
+            .blaming(sent),
+    )
 }

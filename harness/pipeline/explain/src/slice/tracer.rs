@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::duration::SECOND;
 use wrack_history::slice::{Act, Event, Finding, Slice, Transfer};
 use wrack_history::term::{Shape, Term};
-use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, Operation};
+use wrack_history::{Anomaly, Fact, FactRecord, FaultKind, NodeIndex, Operation};
 use wrack_runner::fault_profile::FaultProfile;
 
 use super::flow::{Flow, MessageId, StepId, Trigger};
@@ -53,8 +53,8 @@ pub(super) struct Tracer<'a> {
     pub anomaly: &'a Anomaly,
     /// By step, and within a step in the order of receiving, reporting and sending.
     acts: BTreeMap<(StepId, u8), Vec<Act>>,
-    /// Facts from outside the windows of the trace.
-    untraced: Vec<FactRecord>,
+    /// Events without a step: faults, and facts from outside the windows of the trace.
+    untraced: Vec<Event>,
     /// The steps and messages that belong to the slice, whether or not it shows them.
     steps: BTreeSet<StepId>,
     messages: BTreeSet<MessageId>,
@@ -82,7 +82,7 @@ impl<'a> Tracer<'a> {
 
     fn show(&mut self, step: StepId, act: Act) {
         let order = match act {
-            Act::Received { .. } | Act::TimedOut => 0,
+            Act::Received { .. } | Act::TimedOut | Act::CutOff => 0,
             Act::Reported { .. } => 1,
             Act::Sent(_) | Act::Answered { .. } => 2,
         };
@@ -104,12 +104,23 @@ impl<'a> Tracer<'a> {
         );
     }
 
+    fn show_untraced(&mut self, ns: u64, node: NodeIndex, act: Act) {
+        let event = Event { ns, node, act, is_mistake: false };
+        if !self.untraced.contains(&event) {
+            self.untraced.push(event);
+        }
+    }
+
     /// Shows a fact, and returns its step if the trace has it.
     pub fn show_record(&mut self, record: &FactRecord) -> Option<StepId> {
         let step = self.flow.step_of(record);
         match step {
             Some(step) => self.show_fact(step, &record.fact),
-            None => self.untraced.push(record.clone()),
+            None => self.show_untraced(
+                record.ns,
+                record.node,
+                Act::Reported { fact: record.fact.clone(), failpoint: None },
+            ),
         }
         step
     }
@@ -150,6 +161,19 @@ impl<'a> Tracer<'a> {
         // The heartbeats or renewals of the former holder failed, from the last one that went through.
         let sent =
             flow.outbox(former, before..taken).rev().filter(|it| flow.is_server(flow[*it].to));
+        let run = flow.timeline.run;
+        let cuts = sent
+            .clone()
+            .filter(|it| flow[*it].arrival().is_none_or(|step| step >= taken))
+            .flat_map(|it| &flow[it].faults);
+        let mut partitions = cuts.map(|index| &run.faults[*index]).filter(|fault| {
+            fault.kind == FaultKind::Partition
+                && fault.nodes.contains(&run.nodes[usize::from(former)])
+                && fault.healed_ns.is_none_or(|ns| ns >= role.since_ns)
+        });
+        if let Some(ns) = partitions.next().and_then(|partition| partition.injected_ns) {
+            self.show_untraced(ns, former, Act::CutOff);
+        }
         self.messages.extend(sent.flat_map(|it| flow[it].replies.iter().copied().chain([it])));
         self.steps.extend(flow.steps_of(former, before..taken));
         self.steps.extend(flow.steps_of(role.node, before..taken));
@@ -276,10 +300,8 @@ impl<'a> Tracer<'a> {
                 is_mistake: marked == Some(place) && index == last,
             }));
         }
-        for FactRecord { ns, node, fact } in self.untraced {
-            let act = Act::Reported { fact, failpoint: None };
-            let place = events.partition_point(|event| event.ns <= ns);
-            events.insert(place, Event { ns, node, act, is_mistake: false });
+        for event in self.untraced {
+            events.insert(events.partition_point(|other| other.ns <= event.ns), event);
         }
         let is_cause = conclusion.as_ref().is_some_and(|it| it.is_cause);
         Slice { finding: conclusion.map(|it| it.finding), is_cause, events, faults }

@@ -13,8 +13,13 @@ pub(super) fn shows(tracer: &Tracer<'_>, read: &Operation, change: &Operation) -
     let value = stored_value(change);
     let has_value =
         read.result == *value || read.result.as_list().is_some_and(|all| all.contains(value));
-    let stores = matches!(change.function.as_str(), "write" | "cas" | "add" | "append");
-    has_value && stores && tracer.only_reads(read)
+    has_value && stores_value(tracer, change) && tracer.only_reads(read)
+}
+
+/// Whether an operation stores its argument. In an architecture, every change does, whatever its endpoint is called.
+pub(super) fn stores_value(tracer: &Tracer<'_>, change: &Operation) -> bool {
+    let is_endpoint = tracer.flow.timeline.run.service_map.is_some() && !tracer.only_reads(change);
+    is_endpoint || matches!(change.function.as_str(), "write" | "cas" | "add" | "append")
 }
 
 /// `change` is the operation whose value the read returned, if there is one.

@@ -56,7 +56,9 @@ pub(super) fn follow<'a>(
             Finding::Discarded { node: flow[step].node, fact: fact.clone() }.blaming(step),
         );
     }
-    if let Some(conclusion) = miss.deposed(tracer).or_else(|| miss.lost_in_takeover(tracer, end)) {
+    if let Some(conclusion) =
+        miss.deposed(tracer).or_else(|| miss.lost_in_takeover(tracer, u64::MAX))
+    {
         return Some(conclusion);
     }
     if let Some(conclusion) =
