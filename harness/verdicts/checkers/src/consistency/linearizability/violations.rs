@@ -13,7 +13,7 @@ use super::{decide, earliest};
 use crate::Evidence;
 use crate::consistency::staleness::overwritten_reads;
 use crate::extent::census;
-use crate::support::register::is_ok_read;
+use crate::support::register::{is_ok_read, left};
 
 /// Limits the rounds of the search: their number times the operations of all invalid keys.
 const EFFORT_MAX: usize = 60_000;
@@ -45,7 +45,7 @@ pub(crate) fn note_all(evidence: &Evidence<'_>, judgement: &Judgement) {
 }
 
 /// The read that dates an anomaly whose proof has a later result. That read is known to be the stale one,
-/// so the later result must not be counted in its place.
+/// so the later result must not be counted in its place. A read that missed no acknowledged change is left to the search.
 fn proven_later<'a>(anomaly: &Anomaly, operations: &[&'a Operation]) -> Option<&'a Operation> {
     let at_ns = anomaly.at_ns?;
     let mut named = operations
@@ -53,7 +53,11 @@ fn proven_later<'a>(anomaly: &Anomaly, operations: &[&'a Operation]) -> Option<&
         .copied()
         .filter(|one| one.is_ok() && anomaly.operations.contains(&one.id));
     named.clone().find(|later| later.complete.ns > at_ns)?;
-    named.find(|read| is_ok_read(read) && read.complete.ns == at_ns)
+    let read = named.clone().find(|read| is_ok_read(read) && read.complete.ns == at_ns)?;
+    let is_missed = |change: &Operation| {
+        !is_ok_read(change) && change.precedes(read) && left(change) != Some(&read.result)
+    };
+    named.any(is_missed).then_some(read)
 }
 
 /// The stale reads of all keys. Whether a read is stale does not depend on operations that begin after it has ended.
