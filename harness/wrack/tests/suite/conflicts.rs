@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use wrack::Catalogue;
 use wrack_checkers::{Evidence, by_code};
 use wrack_history::{
-    Anomaly, Conflict, Exhibit, Fact, History, Operation, Run, Settings, SmolStr, Value, Verdict,
+    Anomaly, Conflict, Exhibit, Fact, History, Operation, Outcome, Run, Settings, SmolStr, Value,
+    Verdict,
 };
 use wrack_runner::{Case, parallel};
 use wrack_scenario::Scenario;
@@ -277,4 +278,83 @@ fn the_diagram_and_the_count_mark_the_stale_read_and_not_the_correct_one() {
     );
     let marks = run.picture.extents.iter().flat_map(|extent| &extent.marks);
     assert_eq!(Vec::from_iter(marks.map(|mark| mark.operation)), [Some(stale.id)]);
+}
+
+/// Overlapping transactions on two keys, some of whose reads return an older state.
+fn transactions(model: &str, seed: u64) -> History {
+    let mut state = seed;
+    let mut below = |bound: u64| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (state >> 33) % bound
+    };
+    let is_list = model == "list-append";
+    let mut versions = [Vec::<Value>::new(), Vec::new()];
+    let mut history = History::default();
+    for id in 0..10 {
+        let mut steps = Vec::new();
+        for (key, written) in (0_i64..).zip(&mut versions) {
+            if below(2) == 0 {
+                let seen = &written[..written.len().saturating_sub(usize::from(below(5) == 0))];
+                let last = seen.last().cloned().unwrap_or_default();
+                let found = if is_list { Value::list(seen.to_vec()) } else { last };
+                steps.push(Value::list(["r".into(), key.into(), found]));
+            }
+            if below(3) == 0 {
+                let value = Value::from(id as i64 + 1);
+                written.push(value.clone());
+                let function = if is_list { "append" } else { "w" };
+                steps.push(Value::list([function.into(), key.into(), value]));
+            }
+        }
+        let moment = |index| wrack_history::Moment { index, ns: index };
+        history.operations.push(Operation {
+            id,
+            process: id as u32,
+            session: id as u32,
+            key: SmolStr::default(),
+            function: "txn".into(),
+            argument: Value::list(steps.clone()),
+            result: Value::list(steps),
+            outcome: Outcome::Ok,
+            invoke: moment(10 * id),
+            complete: moment(10 * id + 1 + 11 * below(3)),
+            details: None,
+        });
+    }
+    history
+}
+
+#[test]
+fn transactions_cut_off_at_the_time_of_an_anomaly_still_violate_the_level() {
+    let mut blamed_reads = 0;
+    for (model, seed) in (0..1_000).flat_map(|seed| [("rw-register", seed), ("list-append", seed)])
+    {
+        let history = transactions(model, seed);
+        for (_, code) in wrack_checkers::level_names() {
+            let judge = |history: &History| {
+                by_code(code)
+                    .unwrap()
+                    .judge(&Evidence::of_history(history, model), &Settings::default())
+            };
+            let (judgement, conflicts) = wrack_checkers::conflicts::collect(|| judge(&history));
+            for anomaly in &judgement.anomalies {
+                let Some(at_ns) = anomaly.at_ns else { continue };
+                let mut cut = history.clone();
+                cut.operations.retain(|operation| operation.invoke.ns <= at_ns);
+                for open in cut.operations.iter_mut().filter(|one| one.complete.ns > at_ns) {
+                    open.outcome = Outcome::Info;
+                    open.result = Value::Nil;
+                    open.complete = wrack_history::Moment::NEVER;
+                }
+                assert_eq!(judge(&cut).verdict, Verdict::Invalid, "{model} {seed}: {anomaly:?}");
+                if anomaly.explanation.contains("had overwritten it") {
+                    let reader = history.operations.iter().find(|one| one.complete.ns == at_ns);
+                    let conflict = conflicts.get(&judgement, anomaly).unwrap();
+                    assert_eq!(conflict.offending, reader.map(Exhibit::from));
+                    blamed_reads += 1;
+                }
+            }
+        }
+    }
+    assert!(blamed_reads > 0);
 }

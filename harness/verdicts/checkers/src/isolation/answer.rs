@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashSet;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Judgement, SmolStr, Verdict, certificate};
+use wrack_history::{Judgement, Operation, SmolStr, Verdict, certificate};
 
+use super::dating::{later_proof, postpone};
 use super::decide::{Decision, Order, cycle, decide};
-use super::describe::{anomaly, conflict, describe};
+use super::describe::{anomaly, completed_ns, conflict, describe};
 use super::finding::Finding;
 use super::level::Level;
 use super::observed::Observed;
@@ -154,8 +155,13 @@ impl Answer {
         }
     }
 
-    /// One judgement per level.
-    pub fn judgements(mut self, history: &Transactions<'_>, levels: &[Level]) -> Vec<Judgement> {
+    /// One judgement per level. `violates` decides a level for an earlier state of the history.
+    pub fn judgements(
+        mut self,
+        history: &Transactions<'_>,
+        levels: &[Level],
+        violates: &dyn Fn(&[Operation], Level) -> Option<bool>,
+    ) -> Vec<Judgement> {
         self.findings.order_by(|finding| finding.breaks.weakest());
         let (mut circles, mut sentences) = (Vec::new(), FxHashSet::default());
         self.findings.retain(|finding| {
@@ -185,10 +191,8 @@ impl Answer {
                         .map(|(place, _)| place)
                         .collect();
                     let new = breaking.iter().filter(|place| !reported.contains(place));
-                    for place in new {
-                        let finding = &self.findings[*place];
-                        judgement.keep_first(anomaly(history, finding), conflict(history, finding));
-                    }
+                    let new = Vec::from_iter(new.map(|place| &self.findings[*place]));
+                    add_anomalies(&mut judgement, history, &new, |part| violates(part, *level));
                     if judgement.verdict != Verdict::Invalid {
                         judgement.verdict = Verdict::Invalid;
                         let first = breaking.first().map(|place| &self.findings[*place]);
@@ -206,6 +210,24 @@ impl Answer {
             judgements.push(judgement);
         }
         judgements
+    }
+}
+
+fn add_anomalies(
+    judgement: &mut Judgement,
+    history: &Transactions<'_>,
+    findings: &[&Finding],
+    violates: impl Fn(&[Operation]) -> Option<bool>,
+) {
+    let first_ns = findings.iter().filter_map(|finding| completed_ns(history, finding)).min();
+    let proof = first_ns.and_then(|at_ns| later_proof(history.operations, at_ns, violates));
+    for finding in findings {
+        let mut anomaly = anomaly(history, finding);
+        let mut conflict = conflict(history, finding);
+        if let Some(proof) = proof {
+            postpone(history, finding, proof, &mut anomaly, &mut conflict);
+        }
+        judgement.keep_first(anomaly, conflict);
     }
 }
 

@@ -188,15 +188,23 @@ pub fn anomaly(history: &Transactions<'_>, finding: &Finding) -> Anomaly {
         cycle: finding.steps.iter().map(link).collect(),
         ..Counterexample::default()
     };
-    let done = finding.operations.iter().map(operation).filter(|one| one.is_ok());
     Anomaly {
         explanation: finding.words.clone(),
         operations: finding.operations.iter().map(operation).map(|one| one.id).collect(),
         key: finding.key.clone(),
-        at_ns: done.map(|one| one.complete.ns).max().filter(|_| history.real_time),
+        at_ns: completed_ns(history, finding),
         counterexample: (!finding.operations.is_empty()).then_some(counterexample),
         ..Anomaly::default()
     }
+}
+
+/// When the last transaction of a finding completed, if the history has real-time order.
+pub fn completed_ns(history: &Transactions<'_>, finding: &Finding) -> Option<u64> {
+    if !history.real_time {
+        return None;
+    }
+    let operations = finding.operations.iter().map(|place| &history.operations[*place as usize]);
+    operations.filter(|one| one.is_ok()).map(|one| one.complete.ns).max()
 }
 
 /// The transaction that read wrongly, and the transaction whose write it missed or should not have seen.

@@ -24,11 +24,12 @@
 //! * `nearly` decides levels without real time for histories that contradict it in few places, each
 //!   of which is a `part` of the history;
 //! * `answer` combines the decisions for all requested levels; `kinds` names the anomalies, and
-//!   `describe` and `words` describe them;
+//!   `describe` and `words` describe them; `dating` finds the later read that a cycle needs;
 //! * `names` knows what other tools call the levels.
 
 pub mod anomalies;
 mod answer;
+mod dating;
 mod decide;
 mod describe;
 mod execute;
@@ -54,7 +55,7 @@ mod zones;
 mod tests;
 
 use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::{Judgement, certificate};
+use wrack_history::{Judgement, Operation, certificate};
 
 use crate::{Evidence, Guarantee, Judge};
 use answer::{Answer, shown};
@@ -151,6 +152,12 @@ fn judge_levels(evidence: &Evidence<'_>, levels: &[Level], ignored: &[&str]) -> 
         return refused(&reason);
     };
     let own_writes_count = !ignored.contains(&"internal");
+    let violates = |operations: &[Operation], level: Level| {
+        let mut observed = observe(operations, style, evidence.initial, own_writes_count).ok()?;
+        observed.findings.retain(|finding| !ignored.contains(&finding.kind.as_str()));
+        let holds = Answer::of(&observed, &[level], ignored).verdicts.remove(&level)?.ok()?;
+        Some(!holds)
+    };
     match observe(&evidence.history.operations, style, evidence.initial, own_writes_count) {
         Err(reason) => refused(&reason),
         Ok(mut observed) => {
@@ -161,7 +168,7 @@ fn judge_levels(evidence: &Evidence<'_>, levels: &[Level], ignored: &[&str]) -> 
             let orders = std::mem::take(&mut answer.orders);
             Levels {
                 orders: orders.into_iter().map(|(of, order)| shown(history, &of, &order)).collect(),
-                judgements: answer.judgements(history, levels),
+                judgements: answer.judgements(history, levels, &violates),
             }
         }
     }

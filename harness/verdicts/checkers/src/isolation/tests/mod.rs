@@ -108,7 +108,7 @@ proptest! {
         for style in [Style::ListAppend, Style::Register] {
             let operations = random::history(seed, style);
             let observed = observe(&operations, style, &Value::Nil, true).unwrap();
-            let judge = |level| Answer::of(&observed, &[level], &[]).judgements(&observed.transactions, &[level]).remove(0);
+            let judge = |level| Answer::of(&observed, &[level], &[]).judgements(&observed.transactions, &[level], &|_, _| None).remove(0);
             let judgements: Vec<_> = ALL.iter().map(|info| judge(info.level)).collect();
             for anomaly in judgements.iter().flat_map(|judgement| &judgement.anomalies) {
                 let level = violated_by(&super::anomalies::name_in(&anomaly.explanation));
