@@ -225,6 +225,10 @@ fn scenarios(
             "the file has no faults, so each seed draws its own, and only the promises are judged"
         );
         placed = search.read(&placement, &sources, designs)?;
+        // Under the file's own name, the gate would compare these runs with runs without faults.
+        for scenario in placed.iter_mut().flat_map(|(_, scenarios)| scenarios) {
+            scenario.name += "/random-faults";
+        }
         settings = search;
     }
     for (designs, scenarios) in &mut placed {

@@ -47,6 +47,21 @@ fn a_sweep_draws_faults_for_an_architecture_that_has_none() {
     assert_eq!(calm.code, 0, "{calm}");
     let search = run_in(&folder, &["sweep", "pay.toml", "--seeds", "0..10"]);
     assert!(search.code == 1 && search.out.contains("no-duplicate-effects"), "{search}");
+    write(folder.path(), "none.toml", format!("fault = []\n{retries}"));
+    run_in(&folder, &["sweep", "none.toml", "--seeds", "0..10", "--out", "none"]).exits(0);
+}
+
+#[test]
+fn the_gate_does_not_compare_random_faults_with_the_file_as_written() {
+    let folder = tempfile::tempdir().unwrap();
+    write(&folder, "a.toml", "workload.rate = '20/s'\nservice.api = { time = '5ms' }");
+    let run = |line: &str| run_in(&folder, &Vec::from_iter(line.split(' ')));
+    run("sweep a.toml --seeds 0..3 --out swept").exits(0).prints("a/random-faults");
+    run("gate swept --out g1 --write-baseline swept.json").exits(0);
+    run("gate swept --out g2 --baseline swept.json").exits(0);
+    run("gate a.toml --seeds 0..3 --out g3 --write-baseline live.json").exits(0);
+    run("gate a.toml --seeds 0..3 --out g4 --baseline swept.json").exits(2);
+    run("gate swept --out g5 --baseline live.json").exits(2);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use toml::de::DeTable;
 use wrack_history::comparison::ComparedKey;
 use wrack_plain_text::text;
 use wrack_runner::{Case, Catalogue};
@@ -57,6 +58,7 @@ impl Settings {
         let [scenario] = &scenarios[..] else { return None };
         let has_faults = !scenario.faults.is_empty()
             || scenario.swarm.is_some()
+            || DeTable::parse_recoverable(&scenario.source).0.get_ref().get("fault").is_some()
             || self.fixed.iter().any(|one| one.section() == "fault");
         if scenario.architecture.is_none() || has_faults || scenario.seed.is_some() {
             return None;
