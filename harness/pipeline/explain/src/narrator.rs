@@ -15,7 +15,6 @@ pub mod cause;
 mod diagram;
 pub(crate) mod messages;
 mod observed;
-mod paths;
 pub mod replay;
 mod step;
 pub mod story;
@@ -28,13 +27,12 @@ use wrack_history::action::own_role;
 use wrack_history::event::Event;
 use wrack_history::fact::is_exclusive;
 use wrack_history::{
-    Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, TraceKind, TypedTrace,
+    Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, TraceEvent, TraceKind,
+    TypedTrace,
 };
 use wrack_plain_text::text;
 use wrack_runner::excerpt::SHOWN_MAX;
 use wrack_runner::fault_profile::FaultProfile;
-
-use paths::Paths;
 
 /// The record of a run, and the questions that can be asked about it.
 pub struct Timeline<'a> {
@@ -43,11 +41,10 @@ pub struct Timeline<'a> {
     pub(crate) trace: &'a TypedTrace,
     /// The facts by which nodes took a role, or lost it by a crash.
     role_changes: Vec<&'a FactRecord>,
-    /// The node whose message completed an operation, by time and client.
-    traced_responders: BTreeMap<(u64, NodeIndex), NodeIndex>,
     /// The node that a client saw answer, by operation.
     observed_responders: BTreeMap<u64, NodeIndex>,
-    paths: Paths<'a>,
+    /// When each message was sent, by its number.
+    sends: BTreeMap<u64, u64>,
 }
 
 /// The role that a node considers itself to have.
@@ -82,19 +79,25 @@ impl<'a> Timeline<'a> {
         let changes_role =
             |one: &&FactRecord| matches!(one.fact, Fact::Role { .. } | Fact::Crashed);
         let responder = |event: &Event| Some((event.answered()?, event.node));
+        let sends = trace.events.iter().filter(|event| event.kind == TraceKind::Send);
         Self {
             run,
             facts,
             trace,
             role_changes: facts.iter().filter(changes_role).collect(),
-            traced_responders: responders(trace),
             observed_responders: run.events.iter().filter_map(responder).collect(),
-            paths: Paths::from_trace(trace),
+            sends: sends.map(|event| (event.detail, event.ns)).collect(),
         }
     }
 
     fn name(&self, node: NodeIndex) -> String {
         text::node(self.run, node)
+    }
+
+    fn events(&self, time: RangeInclusive<u64>) -> &'a [TraceEvent] {
+        let events = &self.trace.events;
+        let end = events.partition_point(|event| event.ns <= *time.end());
+        &events[events[..end].partition_point(|event| event.ns < *time.start())..end]
     }
 
     /// The name without its number. A scenario names the nodes of one group so, and they do the same.
@@ -177,21 +180,6 @@ impl<'a> Timeline<'a> {
         let taken = self.role_changes.iter().filter_map(|record| Role::from_fact(record));
         taken.filter(move |role| role.is_exclusive() && time.contains(&role.since_ns))
     }
-}
-
-fn responders(trace: &TypedTrace) -> BTreeMap<(u64, NodeIndex), NodeIndex> {
-    let (mut last_delivery, mut responders) = (BTreeMap::new(), BTreeMap::new());
-    for event in &trace.events {
-        match event.kind {
-            TraceKind::Deliver => drop(last_delivery.insert(event.node, event)),
-            TraceKind::Complete => {
-                let response = last_delivery.get(&event.node).filter(|one| one.ns == event.ns);
-                responders.extend(response.map(|one| ((one.ns, one.node), one.peer)));
-            }
-            _ => {}
-        }
-    }
-    responders
 }
 
 /// The operations of an anomaly.

@@ -1,16 +1,51 @@
-//! Repeats a run with fewer faults. Causes of anomalies and of missed SLOs both test their claims this way.
+//! Repeats a run with its trace, or with fewer faults. Causes of anomalies and of missed SLOs both test their claims this way.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use wrack_history::call_graph::TaskSpan;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Branch, NodeIndex, Run, ScheduledFault, When};
-use wrack_runner::Case;
+use wrack_runner::{Case, RunRequest, Sampling};
 use wrack_scenario::Scenario;
+use wrack_sim::{TraceLevel, TypedRecording};
 
 use crate::narrator::Timeline;
 use crate::narrator::cause::targets;
 use crate::resolve;
+
+/// A run with the contents of its events.
+pub(crate) struct Traced {
+    pub recording: TypedRecording,
+    /// The times that the trace covers; empty for the whole run.
+    pub windows: Vec<(u64, u64)>,
+    /// The waits inside the nodes, by the request that they served; `None` outside an architecture.
+    pub tasks: Option<Vec<TaskSpan>>,
+}
+
+impl Traced {
+    /// `None` if the rerun differs from the run.
+    pub fn record(case: Case<'_>, run: &Run, windows: Vec<(u64, u64)>) -> Option<Self> {
+        let sampling =
+            Sampling { windows: windows.clone(), step_ns: run.phases.end_ns, is_monitored: false };
+        let sampling = (!windows.is_empty()).then_some(&sampling);
+        let request =
+            RunRequest { trace: TraceLevel::Texts, sampling, ..RunRequest::repeating(case, run) };
+        let record = request.execute();
+        let mut tasks = record.call_graph.map(|graph| graph.spans);
+        if let Some(tasks) = &mut tasks {
+            tasks.order_by(|task| task.served);
+        }
+        let recording = record.recording;
+        let is_same = format!("{:016x}", recording.trace_hash) == run.trace_hash;
+        is_same.then_some(Self { recording, windows, tasks })
+    }
+
+    pub fn timeline<'a>(&'a self, run: &'a Run) -> Timeline<'a> {
+        Timeline::new(run, &self.recording.facts, &self.recording.trace)
+    }
+}
 
 /// What a rerun keeps of the original run. It has the same seed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

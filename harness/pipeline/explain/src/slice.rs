@@ -24,7 +24,7 @@ mod commit;
 mod conflicting;
 mod consensus;
 mod content;
-mod flow;
+pub(crate) mod flow;
 mod leaders;
 mod lineage;
 mod merges;

@@ -180,7 +180,7 @@ fn causes_in(flow: &Flow<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
         }
         let mut cause = account::tell(&context, explanation, &blame);
         cause.anomalies.push(place);
-        cause.diagram = super::diagram::draw(timeline, listed, &cause);
+        cause.diagram = super::diagram::draw(flow, listed, &cause);
         causes.push((key, cause));
     }
     causes.into_iter().map(|(_, cause)| cause).collect()

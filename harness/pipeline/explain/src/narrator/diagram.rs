@@ -22,9 +22,11 @@ use wrack_plain_text::diagram::{self, Draft, Priority, Stage, operations};
 use wrack_plain_text::text;
 
 use super::{Timeline, time_of};
+use crate::slice::Flow;
 
 /// A diagram in the making.
 struct Builder<'a> {
+    flow: &'a Flow<'a>,
     timeline: &'a Timeline<'a>,
     anomaly: &'a Anomaly,
     /// When the anomaly became visible.
@@ -35,10 +37,12 @@ struct Builder<'a> {
 }
 
 /// Draws the cause of an anomaly.
-pub(super) fn draw(timeline: &Timeline<'_>, anomaly: &Anomaly, cause: &Cause) -> Diagram {
+pub(super) fn draw(flow: &Flow<'_>, anomaly: &Anomaly, cause: &Cause) -> Diagram {
+    let timeline = flow.timeline;
     let run = timeline.run;
     let anchors = Vec::from_iter(cause.account.steps.iter().flat_map(|step| &step.anchors));
     let mut builder = Builder {
+        flow,
         timeline,
         anomaly,
         at_ns: time_of(run, anomaly),
@@ -56,7 +60,7 @@ pub(super) fn draw(timeline: &Timeline<'_>, anomaly: &Anomaly, cause: &Cause) ->
         builder.add_trail();
     }
     operations::add(&mut builder.draft, run, anomaly, |operation| {
-        routes::exchange(timeline, operation)
+        routes::exchange(flow, operation)
     });
     diagram::add_missing_violation(&mut builder.draft, run, anomaly);
     for number in &cause.faults {
@@ -91,8 +95,9 @@ impl<'a> Builder<'a> {
                 self.add_labelled_arrow(Priority::High, arrow, anchor.label.clone());
             }
             _ if anchor.label.is_empty() => {}
-            AnchorKind::State => self.draft.add_distinct(Priority::High, Stage::State, note),
-            AnchorKind::Answer { .. } => self.draft.add(Priority::Medium, Stage::State, note),
+            AnchorKind::State | AnchorKind::Answer { .. } => {
+                self.draft.add_distinct(Priority::High, Stage::State, note)
+            }
             AnchorKind::Mistake => {
                 let note = note.with_tone(Tone::Mistake);
                 self.draft.add_distinct(Priority::Essential, Stage::State, note);

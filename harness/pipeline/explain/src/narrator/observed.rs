@@ -1,16 +1,27 @@
 //! What the record of a running system shows. Its messages do not name operations, so only their times tie them to one.
 
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{EventKind, LogEntry, LogLine, LostChange, ShortWrite};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::typed_trace::EventContent;
-use wrack_history::{FaultKind, NodeIndex, Operation, TraceKind};
+use wrack_history::{FaultKind, NodeIndex, Operation, TraceEvent, TraceKind};
 
 use super::Timeline;
-use super::paths::Answer;
 
 /// A member stands still at a failpoint for at most this time, until Wrack sees it and carries out the fault.
 pub(super) const NOTICED_NS: u64 = 20 * MILLISECOND;
+
+/// A node's part in an answer.
+#[derive(Clone, Copy)]
+pub(super) struct Answer {
+    pub node: NodeIndex,
+    pub caller: NodeIndex,
+    pub asked_ns: u64,
+    pub sent_ns: u64,
+}
 
 impl<'a> Timeline<'a> {
     /// Whether it is that of a running system.
@@ -35,12 +46,41 @@ impl<'a> Timeline<'a> {
         let node = self.observed_responders.get(&operation.id).copied().or_else(reached)?;
         let request = delivered.clone().find(|one| (one.node, one.peer) == (node, caller));
         let answer = delivered.clone().rfind(|one| (one.node, one.peer) == (caller, node));
+        let sent_ns = |one: &TraceEvent| self.sends.get(&one.detail).copied().unwrap_or(one.ns);
         Some(Answer {
             node,
             caller,
             asked_ns: request.map_or(from_ns, |one| one.ns),
-            sent_ns: answer.map_or(to_ns, |one| self.sent_ns(one)),
+            sent_ns: answer.map_or(to_ns, sent_ns),
         })
+    }
+
+    /// Whether the trace records messages. Without them, as on madsim, silence proves nothing.
+    pub(super) fn has_messages(&self) -> bool {
+        self.trace.events.iter().any(|one| matches!(one.kind, TraceKind::Send | TraceKind::Deliver))
+    }
+
+    /// The messages that a node received from other nodes of the design.
+    pub(super) fn heard(
+        &self,
+        node: NodeIndex,
+        time: RangeInclusive<u64>,
+    ) -> impl DoubleEndedIterator<Item = &'a TraceEvent> + Clone {
+        self.events(time).iter().filter(move |one| {
+            (one.kind, one.node) == (TraceKind::Deliver, node) && self.is_server(one.peer)
+        })
+    }
+
+    /// The members that a member asked after a request, and from which it then heard before its answer.
+    pub(super) fn consulted(&self, answer: &Answer) -> BTreeSet<NodeIndex> {
+        let is_answered_question = |asked: &&TraceEvent| {
+            let mut heard = self.heard(answer.node, asked.ns + 1..=answer.sent_ns);
+            (asked.kind, asked.node) == (TraceKind::Send, answer.node)
+                && asked.peer != answer.caller
+                && heard.any(|one| one.peer == asked.peer)
+        };
+        let meanwhile = self.events(answer.asked_ns..=answer.sent_ns).iter();
+        meanwhile.filter(is_answered_question).map(|asked| asked.peer).collect()
     }
 
     /// Whether the trace shows that a member answered without hearing from another member.

@@ -196,8 +196,10 @@ impl<'a> Timeline<'a> {
             operation.complete.ns,
             self.servers() + operation.client(self.run.clients) as NodeIndex,
         );
-        let traced = self.traced_responders.get(&(ns, client));
-        let node = *traced.or(self.observed_responders.get(&operation.id))?;
+        let then = self.events(ns..=ns).iter().rev().filter(|event| event.node == client);
+        let mut earlier = then.skip_while(|event| event.kind != TraceKind::Complete);
+        let traced = earlier.find(|event| event.kind == TraceKind::Deliver).map(|event| event.peer);
+        let node = traced.or(self.observed_responders.get(&operation.id).copied())?;
         // A node that is only observed is asked for its role now and then, so its last one may be outdated.
         let role = traced.and_then(|_| self.role(node, ns));
         let successor = role.filter(Role::is_exclusive).and_then(|own| {

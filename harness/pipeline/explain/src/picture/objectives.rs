@@ -19,7 +19,7 @@ use wrack_scenario::Objective;
 
 use harm::Harm;
 use mechanism::Miss;
-use path::Paths;
+use path::{Paths, Sample};
 use reach::Reach;
 use trials::Trials;
 
@@ -73,7 +73,10 @@ fn explain(
     };
     let blame = chart.blame;
     harm.narrow(blame);
-    let paths = if profile == Profile::Alerting { None } else { Paths::trace(case, run, &harm) };
+    let has_paths = profile != Profile::Alerting && case.is_cheap_to_repeat();
+    let sample = if has_paths { Sample::trace(case, run, &harm) } else { None };
+    let timeline = sample.as_ref().map(|sample| sample.traced.timeline(run));
+    let paths = sample.as_ref().and_then(|sample| Paths::follow(sample, timeline.as_ref()?, &harm));
     let paths = paths.as_ref();
     let reach = Reach::new(run, facts, &run.faults, mechanism::group(run, slo, paths));
     let miss = Miss {
@@ -85,7 +88,7 @@ fn explain(
         profile,
         objective,
         blame,
-        harm,
+        harm: &harm,
         paths,
         reach,
         trials,

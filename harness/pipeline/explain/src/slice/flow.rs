@@ -4,7 +4,7 @@ mod build;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::ops::{Bound, Index, RangeBounds};
+use std::ops::{Bound, Index, Range, RangeBounds};
 
 use wrack_history::term::Term;
 use wrack_history::typed_trace::MessageContent;
@@ -25,6 +25,8 @@ pub(crate) struct Step<'a> {
     pub node: NodeIndex,
     pub ns: u64,
     pub trigger: Trigger<'a>,
+    /// The node whose message triggered it, even if that was sent before the trace began.
+    pub sender: Option<NodeIndex>,
     pub sent: Vec<MessageId>,
     pub facts: Vec<&'a Fact>,
     /// The steps of the same node that a timer or a sync of this step triggered.
@@ -33,6 +35,8 @@ pub(crate) struct Step<'a> {
     pub has_written: bool,
     /// The step in which a sync made those writes durable.
     pub synced_by: Option<StepId>,
+    /// If it began a sync, when that ended, or else when its node crashed or its window of the trace ended.
+    pub syncs_until_ns: Option<u64>,
     /// The indices of the faults that affected its clock, its disk or its controls.
     pub faults: Vec<usize>,
 }
@@ -64,6 +68,8 @@ pub(crate) struct Message<'a> {
     pub sent: StepId,
     /// Empty if it never arrived; several steps if the network duplicated it.
     pub received: Vec<StepId>,
+    /// When the network or the receiver dropped it.
+    pub dropped_ns: Option<u64>,
     pub kind: &'a SmolStr,
     /// The operations whose tags it carries.
     pub operations: &'a [u64],
@@ -144,6 +150,18 @@ impl<'a> Flow<'a> {
         StepId(self.steps.partition_point(|step| step.ns < ns))
     }
 
+    /// The steps between two times, including both.
+    pub fn between(&self, from_ns: u64, to_ns: u64) -> Range<StepId> {
+        self.first_step_from(from_ns)..self.first_step_from(to_ns.saturating_add(1))
+    }
+
+    /// The facts that all nodes reported at one time, each with its step.
+    pub fn facts_at(&self, ns: u64) -> impl Iterator<Item = (StepId, &'a Fact)> {
+        let Range { start, end } = self.between(ns, ns);
+        let facts = |step: StepId| self[step].facts.iter().map(move |fact| (step, *fact));
+        (start.0..end.0).map(StepId).flat_map(facts)
+    }
+
     /// The messages that a node received within a range, each with its step.
     pub fn inbox(
         &self,
@@ -172,6 +190,10 @@ impl<'a> Flow<'a> {
         self.steps_of(node, range).flat_map(facts)
     }
 
+    pub fn sent_ns(&self, message: MessageId) -> u64 {
+        self[self[message].sent].ns
+    }
+
     /// The messages that carry the tag of an operation.
     pub fn carrying(&self, operation: u64) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
         self.carrying.get(&operation).into_iter().flatten().copied()
@@ -187,8 +209,7 @@ impl<'a> Flow<'a> {
 
     /// The step that reported a fact.
     pub fn step_of(&self, record: &FactRecord) -> Option<StepId> {
-        let then = self.first_step_from(record.ns)..self.first_step_from(record.ns + 1);
-        let mut facts = self.facts_of(record.node, then);
+        let mut facts = self.facts_of(record.node, self.between(record.ns, record.ns));
         facts.find(|(_, fact)| **fact == record.fact).map(|(step, _)| step)
     }
 
@@ -245,6 +266,11 @@ impl Message<'_> {
         }
     }
 
+    /// The number of a call or of its answer, and whether it is the answer.
+    pub fn call_number(&self) -> Option<(u64, bool)> {
+        call_number(self.content)
+    }
+
     /// The step in which it first arrived.
     pub fn arrival(&self) -> Option<StepId> {
         self.received.first().copied()
@@ -263,5 +289,22 @@ impl Step<'_> {
             Trigger::Timer(step) | Trigger::Synced(step) | Trigger::Resume(step) => step,
             _ => None,
         }
+    }
+}
+
+/// The operations that a fact is about.
+pub(crate) fn operations_of(fact: &Fact) -> Vec<u64> {
+    match fact {
+        Fact::Delivered { updates, .. } => updates.iter().map(|update| update.operation).collect(),
+        _ => Vec::from_iter(fact.operation()),
+    }
+}
+
+fn call_number(content: &MessageContent) -> Option<(u64, bool)> {
+    match *content {
+        MessageContent::Request { number, .. } => Some((number, false)),
+        MessageContent::Response { number, .. } => Some((number, true)),
+        MessageContent::Call { number, is_answer, .. } => Some((number, is_answer)),
+        MessageContent::Data(_) | MessageContent::Text(_) => None,
     }
 }

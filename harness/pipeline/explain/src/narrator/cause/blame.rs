@@ -64,9 +64,9 @@ pub(super) fn remarks(
     let list = list(context, &named);
     let words = match blame {
         // The trigger says all there is to say.
-_ if run.faults.is_empty() => return (Vec::new(), named),
-Blame::None { .. } | Blame::EarlierStart => return (Vec::new(), named),
-Blame::Tried(shown) => return (tried(context, shown), shown.needed.clone()),
+        _ if run.faults.is_empty() => return (Vec::new(), named),
+        Blame::None { .. } | Blame::EarlierStart => return (Vec::new(), named),
+        Blame::Tried(shown) => return (tried(context, shown), shown.needed.clone()),
         Blame::Suspected(_) => format!("Wrack did not test whether it needs {list}"),
         Blame::Each { is_complete, breaks_anyway, .. } => {
             let others = match (all.len() - named.len(), is_complete) {

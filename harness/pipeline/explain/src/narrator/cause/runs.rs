@@ -4,10 +4,10 @@ use wrack_history::conflict::Exhibit;
 use wrack_history::duration::SECOND;
 use wrack_history::{Run, TraceKind};
 use wrack_plain_text::summary;
-use wrack_runner::{Case, RunRequest, Sampling, excerpt};
-use wrack_sim::{TraceLevel, TypedRecording};
+use wrack_runner::{Case, excerpt};
 
 use crate::narrator::time_of;
+use crate::rerun::Traced;
 
 /// The memory for the trace. A run that would need more is traced only around its anomalies.
 const BYTES_MAX: u64 = 300 << 20;
@@ -21,44 +21,28 @@ const SAMPLED_ONE_IN: u64 = 20;
 /// How long before its first event the trace of an anomaly begins, if there is room.
 const BEFORE_NS: u64 = 10 * SECOND;
 
-/// A run with the contents of its events.
-pub(super) struct Traced {
-    pub recording: TypedRecording,
-    /// The times that the trace covers; empty for the whole run.
-    pub windows: Vec<(u64, u64)>,
-}
-
 /// `None` if the rerun differs from the run.
 pub(super) fn again(case: Case<'_>, run: &Run) -> Option<Traced> {
-    let execute = |windows: &[(u64, u64)]| {
-        let sampling =
-            Sampling { windows: windows.into(), step_ns: run.phases.end_ns, is_monitored: false };
-        let sampling = (!windows.is_empty()).then_some(&sampling);
-        let request =
-            RunRequest { trace: TraceLevel::Texts, sampling, ..RunRequest::repeating(case, run) };
-        request.execute().recording
-    };
-    let bytes = if run.messages < SMALL_MESSAGES { 0 } else { estimated_bytes(run, execute) };
+    let bytes = if run.messages < SMALL_MESSAGES { 0 } else { estimated_bytes(case, run)? };
     let mut windows = Vec::new();
     if bytes > BYTES_MAX {
         let room_ns = u128::from(run.phases.end_ns) * u128::from(BYTES_MAX) / u128::from(bytes);
         windows = around_anomalies(run, room_ns as u64);
     }
-    let recording = execute(&windows);
-    (format!("{:016x}", recording.trace_hash) == run.trace_hash)
-        .then_some(Traced { recording, windows })
+    Traced::record(case, run, windows)
 }
 
-fn estimated_bytes(run: &Run, execute: impl Fn(&[(u64, u64)]) -> TypedRecording) -> u64 {
+fn estimated_bytes(case: Case<'_>, run: &Run) -> Option<u64> {
     let every_ns = run.phases.end_ns / WINDOWS;
     // A long run gets a smaller sample, so that the sample itself fits.
     let one_in = SAMPLED_ONE_IN.max(run.messages / SMALL_MESSAGES);
     let ends = (1..=WINDOWS).map(|number| number * every_ns);
-    let sample = execute(&Vec::from_iter(ends.map(|ns| (ns - every_ns / one_in, ns)))).trace;
+    let windows = ends.map(|ns| (ns - every_ns / one_in, ns)).collect();
+    let sample = Traced::record(case, run, windows)?.recording.trace;
     // All events of a message share its content.
     let sent = sample.with_contents().filter(|(event, _)| event.kind == TraceKind::Send);
     let of_messages: usize = sent.filter_map(|(_, content)| Some(content.message()?.bytes())).sum();
-    (of_messages as u64 + sample.events.len() as u64 * EVENT_BYTES) * one_in
+    Some((of_messages as u64 + sample.events.len() as u64 * EVENT_BYTES) * one_in)
 }
 
 /// Windows around the anomalies, in the order in which they are reported, that together last about `room_ns` at most.

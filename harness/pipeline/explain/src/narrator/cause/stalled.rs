@@ -18,7 +18,7 @@ use super::bisection::{self, Logged, NeededStall};
 use super::context::AnomalyContext;
 use super::rerun::{Runner, Seen, Trial};
 use super::stop::Stop;
-use crate::narrator::paths::Answer;
+use crate::narrator::observed::Answer;
 
 /// The number of stalls that are tested.
 const TRIALS_MAX: usize = 3;

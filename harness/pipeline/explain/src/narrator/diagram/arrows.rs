@@ -95,7 +95,8 @@ impl Builder<'_> {
             .min_by_key(|event| (event.kind != TraceKind::Send, self.relevant(event).is_empty()))?;
         let operations = self.relevant(event);
         if let Some(operation) = operations.first().filter(|_| !timeline.is_server(arrow.from)) {
-            let is_retry = timeline.path(operation).any(|hop| hop.sent_ns < arrow.sent_ns);
+            let flow = self.flow;
+            let is_retry = flow.carrying(operation.id).any(|one| flow.sent_ns(one) < arrow.sent_ns);
             let retry = if is_retry { "retry: " } else { "" };
             return Some(format!("{retry}{}", phrase::request(operation)));
         }

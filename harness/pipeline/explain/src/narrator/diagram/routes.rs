@@ -1,42 +1,59 @@
 //! The way of an anomaly's operations through the nodes.
 
-use wrack_history::Operation;
 use wrack_history::diagram::{Lane, Row, Shape};
+use wrack_history::{NodeIndex, Operation};
 use wrack_plain_text::diagram::operations::{Exchange, Leg};
 use wrack_plain_text::diagram::{Priority, Stage};
 use wrack_plain_text::{text, trail};
 
 use super::Builder;
-use crate::narrator::Timeline;
-use crate::narrator::paths::Hop;
+use crate::slice::flow::{Flow, MessageId};
 
 /// The request and the response of an operation, as precisely as the record has them.
-pub(super) fn exchange(timeline: &Timeline<'_>, operation: &Operation) -> Exchange {
-    let Some(first) = timeline.path(operation).next() else {
+pub(super) fn exchange(flow: &Flow<'_>, operation: &Operation) -> Exchange {
+    let timeline = flow.timeline;
+    let responder = timeline.responder(operation).map(|responder| responder.node);
+    let with_server = |server: Option<NodeIndex>| {
+        Exchange::with_server(operation, server.map_or(Lane::System, Lane::Node))
+    };
+    let Some(first) = flow.carrying(operation.id).next() else {
         let served = timeline.served(operation).map(|answer| answer.node);
-        let responder = timeline.responder(operation).map(|responder| responder.node);
-        let server = responder.or(served).or((timeline.servers() == 1).then_some(0));
-        return Exchange::with_server(operation, server.map_or(Lane::System, Lane::Node));
+        return with_server(responder.or(served).or((timeline.servers() == 1).then_some(0)));
     };
-    let answer = timeline.answer(operation).filter(|_| !operation.is_info());
-    let is_answered = |hop: &&Hop<'_>| {
-        hop.from == first.from
-            && !hop.arrived_ns.is_empty()
-            && answer.is_some_and(|answer| hop.sent_ns <= answer.asked_ns)
+    let client = flow[first].from;
+    let leg = |server, message| Leg {
+        server: Lane::Node(server),
+        ns: flow.sent_ns(message),
+        stage: Stage::Send,
     };
-    let hop = timeline.path(operation).rfind(is_answered).unwrap_or(first);
-    let request = Leg { server: Lane::Node(hop.to), ns: hop.sent_ns, stage: Stage::Send };
-    let response = match answer {
-        Some(answer) => {
-            Some(Leg { server: Lane::Node(answer.node), ns: answer.sent_ns, stage: Stage::Send })
-        }
-        None => {
-            let responder = timeline.responder(operation);
-            let server = responder.map_or(Lane::System, |responder| Lane::Node(responder.node));
-            Exchange::with_server(operation, server).response
-        }
+    let Some((answer, asked_ns)) = answer(flow, operation, client).filter(|_| !operation.is_info())
+    else {
+        return Exchange { request: leg(flow[first].to, first), ..with_server(responder) };
     };
-    Exchange { request, response }
+    let is_answered = |one: &MessageId| {
+        flow[*one].from == client
+            && flow[*one].arrival().is_some()
+            && flow.sent_ns(*one) <= asked_ns
+    };
+    let request = flow.carrying(operation.id).rfind(is_answered).unwrap_or(first);
+    Exchange {
+        request: leg(flow[request].to, request),
+        response: Some(leg(flow[answer].from, answer)),
+    }
+}
+
+/// The message that completed an operation, and when the operation had reached its sender.
+fn answer(flow: &Flow<'_>, operation: &Operation, client: NodeIndex) -> Option<(MessageId, u64)> {
+    let ns = operation.complete.ns;
+    flow.inbox(client, flow.between(ns, ns)).rev().find_map(|(_, answer)| {
+        // A client may be answered by another node than the one that it asked.
+        let calls = flow.carrying(operation.id).filter(|call| flow[*call].to == flow[answer].from);
+        let arrivals = calls.flat_map(|call| {
+            flow[call].received.iter().map(move |step| (flow[call].from == client, flow[*step].ns))
+        });
+        let (_, asked_ns) = arrivals.filter(|(_, ns)| *ns <= flow.sent_ns(answer)).max()?;
+        Some((answer, asked_ns))
+    })
 }
 
 impl Builder<'_> {

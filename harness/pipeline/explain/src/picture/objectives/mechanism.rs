@@ -39,7 +39,7 @@ pub(super) struct Miss<'a> {
     pub profile: Profile,
     pub objective: &'a Sampled,
     pub blame: Option<Blame>,
-    pub harm: Harm<'a>,
+    pub harm: &'a Harm<'a>,
     pub paths: Option<&'a Paths<'a>>,
     pub reach: Reach,
     pub trials: &'a Trials<'a>,
@@ -158,7 +158,8 @@ impl Miss<'_> {
         let behind = |wait: &Wait| match wait.kind {
             _ if is_overload(wait) => {
                 let period = Period { from_ns: paths.typical.from_ns, to_ns: paths.typical.to_ns };
-                let held = load::workers_held(&paths.tracer, wait.node, period);
+                let held =
+                    load::workers_held(paths.tracer.run, paths.tracer.tasks, wait.node, period);
                 Vec::from_iter(self.overload(wait.node).into_iter().chain(held))
             }
             WaitKind::Pool | WaitKind::Failed(CallError::Limit) => {
@@ -297,7 +298,8 @@ impl Miss<'_> {
 fn earlier_calls(paths: &Paths<'_>, wait: &Wait, must_have_failed: bool) -> Vec<Mechanism> {
     let Some((call, fate)) = paths.earlier_call(wait, must_have_failed) else { return Vec::new() };
     let period = Period { from_ns: call.from_ns, to_ns: call.to_ns };
-    let held = load::workers_held(&paths.tracer, fate.node, period).filter(|_| is_overload(&fate));
+    let held = load::workers_held(paths.tracer.run, paths.tracer.tasks, fate.node, period)
+        .filter(|_| is_overload(&fate));
     let is_check = call.served == NO_REQUEST && wait.kind == WaitKind::Failed(CallError::NoReplica);
     let first =
         if is_check { Mechanism::HealthChecks(fate) } else { Mechanism::EarlierCalls(fate) };

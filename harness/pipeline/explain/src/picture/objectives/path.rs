@@ -16,12 +16,15 @@ use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::mechanism::{PathSummary, TimeSpent};
 use wrack_history::sort::OrderBy;
 use wrack_history::waterfall::{Span, Subject, Wait, WaitKind, Waterfall};
-use wrack_history::{NodeIndex, Run, TraceKind, answer};
+use wrack_history::{NodeIndex, Run, answer};
 use wrack_metrics::{Contributor, ContributorKind};
 use wrack_runner::{Case, excerpt};
 
 use super::harm::{Harm, Period};
-pub(super) use tracer::Tracer;
+use crate::narrator::Timeline;
+use crate::rerun::Traced;
+use crate::slice::flow::operations_of;
+use tracer::Tracer;
 
 const BAD_SAMPLES: usize = 11;
 const GOOD_SAMPLES: usize = 3;
@@ -31,6 +34,13 @@ const MESSAGES_MAX: u64 = 200_000;
 const MARGIN_NS_MAX: u64 = 2 * SECOND;
 /// A request that failed sooner than this was refused, whatever it waited for before.
 const LONG_WAIT_NS: u64 = 100 * MILLISECOND;
+
+/// A few bad requests or changes, some good ones for contrast, and the trace around them.
+pub(super) struct Sample<'a> {
+    bad: Vec<&'a Contributor>,
+    good: Vec<&'a Contributor>,
+    pub traced: Traced,
+}
 
 /// The paths that bad requests or changes took.
 pub(super) struct Paths<'a> {
@@ -55,9 +65,9 @@ struct Frame {
     period: Period,
 }
 
-impl<'a> Paths<'a> {
+impl<'a> Sample<'a> {
     /// `None` if no bad request or change could be traced.
-    pub fn trace(case: Case<'_>, run: &'a Run, harm: &Harm<'_>) -> Option<Self> {
+    pub fn trace(case: Case<'_>, run: &Run, harm: &'a Harm<'_>) -> Option<Self> {
         let mut bad = spread(&Vec::from_iter(&harm.bad), BAD_SAMPLES);
         let mut good = contrast(run, harm, &bad);
         let affordable_ns = (run.phases.end_ns / run.messages.max(1)).saturating_mul(MESSAGES_MAX);
@@ -80,12 +90,24 @@ impl<'a> Paths<'a> {
         bad.retain(&mut fits);
         bad.first()?;
         good.retain(&mut fits);
-        let tracer = Tracer::record(case, run, &windows)?;
-        let follow = |all: Vec<&Contributor>| {
-            Vec::from_iter(all.into_iter().filter_map(|one| Walk::follow(&tracer, harm, one)))
+        Some(Self { bad, good, traced: Traced::record(case, run, windows)? })
+    }
+}
+
+impl<'a> Paths<'a> {
+    /// The timeline is that of the sample's trace. `None` if no bad request or change could be followed.
+    pub fn follow(
+        sample: &'a Sample<'_>,
+        timeline: &'a Timeline<'a>,
+        harm: &Harm<'_>,
+    ) -> Option<Self> {
+        let run = timeline.run;
+        let tracer = Tracer::new(&sample.traced, timeline);
+        let follow = |all: &[&Contributor]| {
+            Vec::from_iter(all.iter().filter_map(|one| Walk::follow(&tracer, harm, one)))
         };
-        let good = follow(good);
-        let bad = follow(bad);
+        let good = follow(&sample.good);
+        let bad = follow(&sample.bad);
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for waterfall in &bad {
             let summary = summarise(run, waterfall, &good);
@@ -197,20 +219,15 @@ impl<'a> Walk<'a> {
         frame: Frame,
     ) -> Option<()> {
         let tracer = self.tracer;
-        let facts_at = |ns| {
-            let events = &tracer.trace.events;
-            let later = events.partition_point(|event| event.ns < ns)..events.len();
-            let instant = later.take_while(move |event| events[*event].ns == ns);
-            instant.filter(|event| events[*event].kind == TraceKind::Note)
-        };
-        let origin = tracer.event(facts_at(frame.period.from_ns).next()?).node;
-        self.operation =
-            facts_at(frame.period.from_ns).flat_map(|fact| tracer.operations(fact)).next();
+        let flow = &tracer.flow;
+        let first_facts = || flow.facts_at(frame.period.from_ns);
+        let origin = flow[first_facts().next()?.0].node;
+        self.operation = first_facts().flat_map(|(_, fact)| operations_of(fact)).next();
         if has_arrived {
-            let mut arrivals = facts_at(frame.period.to_ns);
-            let arrival = arrivals
-                .find(|fact| replica.is_none_or(|node| node == tracer.event(*fact).node))?;
-            self.back_from(arrival, frame);
+            let mut arrivals = flow.facts_at(frame.period.to_ns).map(|(step, _)| step);
+            let arrival =
+                arrivals.find(|step| replica.is_none_or(|node| node == flow[*step].node))?;
+            self.back_from((arrival, None), frame);
             return Some(());
         }
         let stopped = replica.filter(|node| tracer.stopped(*node, frame.period).is_some());

@@ -1,13 +1,13 @@
 //! Reads the events of a trace into a [`Flow`].
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use wrack_history::typed_trace::{Aside, EventContent, MessageContent};
 use wrack_history::{Fact, NodeIndex, TraceEvent, TraceKind};
 use wrack_sim::record::FaultEffect;
 
-use super::{Flow, Message, MessageId, Step, StepId, Trigger};
+use super::{Flow, Message, MessageId, Step, StepId, Trigger, call_number, operations_of};
 use crate::narrator::Timeline;
 
 /// A reply may follow its call after this many timers or syncs. A longer chain is periodic work.
@@ -21,11 +21,16 @@ struct Builder<'a> {
     /// The requests and calls by their caller and their number.
     calls: BTreeMap<(NodeIndex, u64), Vec<MessageId>>,
     timers: BTreeMap<(NodeIndex, u64), StepId>,
-    /// Each sync with the step that began it, and the steps whose writes it covers.
-    syncs: BTreeMap<(NodeIndex, u64), (StepId, Vec<StepId>)>,
+    /// The open syncs by their node and their tag. A disk completes them in order.
+    syncs: BTreeMap<(NodeIndex, u64), VecDeque<OpenSync>>,
     /// The steps of each node whose writes no sync covers yet.
     unsynced: BTreeMap<NodeIndex, Vec<StepId>>,
+    /// When the current window of the trace ends.
+    window_end_ns: u64,
 }
+
+/// The step that began a sync, and the steps whose writes the sync covers.
+type OpenSync = (StepId, Vec<StepId>);
 
 impl<'a> Flow<'a> {
     /// The flow of a trace that has its contents. The asides of the trace refer to the `effects` of faults.
@@ -59,9 +64,17 @@ impl<'a> Flow<'a> {
             timers: BTreeMap::new(),
             syncs: BTreeMap::new(),
             unsynced: BTreeMap::new(),
+            window_end_ns: timeline.run.phases.end_ns,
         };
         let mut asides = trace.asides.iter().peekable();
+        let mut windows = windows.iter().peekable();
         for (index, (event, content)) in trace.with_contents().enumerate() {
+            while let Some((_, to_ns)) = windows.next_if(|(from_ns, _)| *from_ns <= event.ns) {
+                // These may have ended between the windows.
+                builder.timers.clear();
+                builder.syncs.clear();
+                builder.window_end_ns = *to_ns;
+            }
             builder.add_event(event, content);
             while let Some((_, aside)) = asides.next_if(|(before, _)| *before <= index + 1) {
                 builder.add_aside(*aside);
@@ -84,9 +97,18 @@ impl<'a> Builder<'a> {
                 .get(&event.detail)
                 .copied()
                 .map_or(Trigger::Unknown, Trigger::Message),
+            (TraceKind::Drop, _) => {
+                if let Some(message) = self.by_number.get(&event.detail) {
+                    self.flow.messages[message.0].dropped_ns.get_or_insert(event.ns);
+                }
+                return;
+            }
             (TraceKind::Timer, _) => Trigger::Timer(self.timers.remove(&own)),
             (TraceKind::Synced, _) => {
-                let sync = self.syncs.remove(&own);
+                let sync = self.syncs.get_mut(&own).and_then(VecDeque::pop_front);
+                if let Some((begun, _)) = sync {
+                    self.flow.steps[begun.0].syncs_until_ns = Some(event.ns);
+                }
                 if *content == EventContent::Sync(Ok(())) {
                     for written in sync.iter().flat_map(|(_, covered)| covered) {
                         self.flow.steps[written.0].synced_by = Some(StepId(self.flow.steps.len()));
@@ -97,6 +119,10 @@ impl<'a> Builder<'a> {
             (TraceKind::Boot, _) => Trigger::Boot,
             (TraceKind::Crash, _) => {
                 self.unsynced.remove(&event.node);
+                let lost = self.syncs.extract_if(.., |(node, _), _| *node == event.node);
+                for (begun, _) in lost.flat_map(|(_, syncs)| syncs) {
+                    self.flow.steps[begun.0].syncs_until_ns = Some(event.ns);
+                }
                 Trigger::Crash
             }
             (TraceKind::Pause, _) => Trigger::Pause,
@@ -120,11 +146,13 @@ impl<'a> Builder<'a> {
             node: event.node,
             ns: event.ns,
             trigger,
+            sender: (event.kind == TraceKind::Deliver).then_some(event.peer),
             sent: Vec::new(),
             facts: Vec::new(),
             continued_by: Vec::new(),
             has_written: false,
             synced_by: None,
+            syncs_until_ns: None,
             faults: Vec::new(),
         };
         if let Some(earlier) = step.continues() {
@@ -151,11 +179,7 @@ impl<'a> Builder<'a> {
     fn add_fact(&mut self, event: &TraceEvent, fact: &'a Fact) {
         let step = self.current(event);
         self.flow.steps[step.0].facts.push(fact);
-        let operations = match fact {
-            Fact::Delivered { updates, .. } => updates.iter().map(|it| it.operation).collect(),
-            _ => Vec::from_iter(fact.operation()),
-        };
-        for operation in operations {
+        for operation in operations_of(fact) {
             self.flow.noting.entry(operation).or_default().push((step, fact));
         }
     }
@@ -164,17 +188,13 @@ impl<'a> Builder<'a> {
         let Some(about) = self.flow.timeline.trace.message(event) else { return };
         let sent = self.current(event);
         let id = MessageId(self.flow.messages.len());
-        let call = match *content {
-            MessageContent::Request { number, .. }
-            | MessageContent::Call { number, is_answer: false, .. } => {
+        let call = match call_number(content) {
+            Some((number, false)) => {
                 self.calls.entry((event.node, number)).or_default().push(id);
                 None
             }
-            MessageContent::Response { number, .. }
-            | MessageContent::Call { number, is_answer: true, .. } => {
-                self.numbered_call(event, number)
-            }
-            MessageContent::Data(_) | MessageContent::Text(_) => self.inferred_call(event, sent),
+            Some((number, true)) => self.numbered_call(event, number),
+            None => self.inferred_call(event, sent),
         };
         let flow = &mut self.flow;
         if let Some(call) = call {
@@ -192,6 +212,7 @@ impl<'a> Builder<'a> {
             to: event.peer,
             sent,
             received: Vec::new(),
+            dropped_ns: None,
             kind: &about.kind,
             operations: &about.operations,
             content,
@@ -235,7 +256,8 @@ impl<'a> Builder<'a> {
             }
             Aside::BeganSync(tag) => {
                 let covered = self.unsynced.remove(&step.node).unwrap_or_default();
-                self.syncs.insert((step.node, tag), (StepId(last), covered));
+                self.syncs.entry((step.node, tag)).or_default().push_back((StepId(last), covered));
+                step.syncs_until_ns = Some(self.window_end_ns);
             }
             Aside::Armed(timer) => {
                 self.timers.insert((step.node, timer), StepId(last));

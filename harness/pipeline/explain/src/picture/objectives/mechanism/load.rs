@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::call_graph::CallLog;
+use wrack_history::call_graph::{CallLog, TaskSpan};
 use wrack_history::capacity::Overload;
 use wrack_history::duration::SECOND;
 use wrack_history::mechanism::{Mechanism, RetryLayer};
 use wrack_history::served::due;
 use wrack_history::waterfall::WaitKind;
-use wrack_history::{Fact, NodeIndex, TraceKind};
+use wrack_history::{Fact, NodeIndex, Run, TraceKind};
 
 use super::{Miss, is_overload};
 use crate::picture::objectives::harm::Period;
-use crate::picture::objectives::path::Tracer;
+use crate::rerun::Traced;
 
 /// A smaller backlog can be a random burst.
 const BACKLOG_MIN: usize = 20;
@@ -49,10 +49,11 @@ impl Miss<'_> {
         })];
         if self.run.call_graph.is_some()
             && let Some(middle) = self.harm.periods.get(self.harm.periods.len() / 2)
-            && let Some(tracer) =
-                Tracer::record(self.case, self.run, &[(middle.from_ns, middle.to_ns + SECOND)])
+            && self.case.is_cheap_to_repeat()
+            && let Some(Traced { tasks: Some(tasks), .. }) =
+                Traced::record(self.case, self.run, vec![(middle.from_ns, middle.to_ns + SECOND)])
         {
-            found.extend(workers_held(&tracer, node, *middle));
+            found.extend(workers_held(self.run, &tasks, node, *middle));
         }
         found
     }
@@ -97,7 +98,7 @@ impl Miss<'_> {
 
     /// Other nodes sent the same message about one request to this node again and again.
     fn internal_retries(&self, node: NodeIndex) -> Option<Mechanism> {
-        let trace = &self.paths?.tracer.trace;
+        let trace = self.paths?.tracer.flow.timeline.trace;
         let span = self.harm.span()?;
         let mut copies = BTreeMap::<_, u32>::new();
         for event in trace.events.iter().filter(|event| event.kind == TraceKind::Send) {
@@ -142,14 +143,15 @@ impl Miss<'_> {
 
 /// The call for which the workers of an architecture's node waited most of the time around this period.
 pub(super) fn workers_held(
-    tracer: &Tracer<'_>,
+    run: &Run,
+    tasks: &[TaskSpan],
     node: NodeIndex,
     period: Period,
 ) -> Option<Mechanism> {
-    let parts = &tracer.run.call_graph.as_ref()?.parts;
+    let parts = &run.call_graph.as_ref()?.parts;
     let period = Period { to_ns: period.to_ns + SECOND, ..period };
     let mut totals = BTreeMap::new();
-    for task in tracer.tasks.iter().filter(|task| task.wait.node == node) {
+    for task in tasks.iter().filter(|task| task.wait.node == node) {
         if task.wait.kind != WaitKind::Queue {
             let callee = parts.iter().position(|part| part.nodes.contains(&task.wait.peer));
             let (_, total_ns) = totals.entry(callee).or_insert((&task.wait, 0));

@@ -2,14 +2,15 @@
 
 use std::cmp::Reverse;
 
+use wrack_history::NodeIndex;
 use wrack_history::call_graph::{CallError, RequestId, TaskSpan};
 use wrack_history::term::Term;
 use wrack_history::typed_trace::MessageContent;
 use wrack_history::waterfall::WaitKind;
-use wrack_history::{NodeIndex, TraceEvent, TraceKind};
 
 use super::{Frame, Walk, margin_ns};
 use crate::picture::objectives::harm::Period;
+use crate::slice::flow::{Message, MessageId};
 
 impl Walk<'_> {
     /// Adds the attempts of a client, and the pauses between them.
@@ -18,14 +19,14 @@ impl Walk<'_> {
         let sends =
             Vec::from_iter(tracer.sends(client, frame.period).filter(|send| self.is_own(*send)));
         for (position, send) in sends.iter().enumerate() {
-            let TraceEvent { ns, peer, .. } = tracer.event(*send);
-            let next_ns = sends.get(position + 1).map(|next| tracer.event(*next).ns);
+            let ns = tracer.flow.sent_ns(*send);
+            let next_ns = sends.get(position + 1).map(|next| tracer.flow.sent_ns(*next));
             let expiry_ns = ns.saturating_add(timeout_ns);
             let until_ns = next_ns.map_or(frame.period.to_ns, |next_ns| next_ns.min(expiry_ns));
             let answered_ns = self.attempt(*send, frame.clip(ns, until_ns));
             if answered_ns.is_none() && until_ns >= expiry_ns {
                 self.fail(
-                    WaitKind::Failed(CallError::Timeout).between(client, peer),
+                    WaitKind::Failed(CallError::Timeout).between(client, tracer.flow[*send].to),
                     frame.inside(),
                     until_ns,
                 );
@@ -37,12 +38,12 @@ impl Walk<'_> {
     }
 
     /// Adds one attempt, which its caller gives up at the end of the frame. Returns when the answer arrived, if it did.
-    fn attempt(&mut self, send: usize, frame: Frame) -> Option<u64> {
+    fn attempt(&mut self, send: MessageId, frame: Frame) -> Option<u64> {
         let tracer = self.tracer;
-        let TraceEvent { node: caller, peer: callee, ns, .. } = tracer.event(send);
-        let MessageContent::Request { number, function, .. } = tracer.content(send)? else {
-            return None;
-        };
+        let flow = &tracer.flow;
+        let Message { from: caller, to: callee, content, dropped_ns, .. } = flow[send];
+        let MessageContent::Request { number, function, .. } = content else { return None };
+        let ns = flow.sent_ns(send);
         let until_ns = frame.period.to_ns;
         // An answer that comes too late still shows where the time went.
         let answer = tracer.answer(send, until_ns + margin_ns(frame.period));
@@ -50,9 +51,8 @@ impl Walk<'_> {
         let frame = frame.clip(ns, answered_ns.unwrap_or(until_ns));
         self.push(WaitKind::Call(function.clone()).between(caller, callee), frame, frame.period);
         let frame = frame.inside();
-        let time_of = |event: Option<usize>| event.map(|event| tracer.event(event).ns);
-        let refused_ns = time_of(tracer.same_message(send, TraceKind::Drop));
-        let refused_ns = refused_ns.filter(|ns| time_of(answer) == Some(*ns));
+        let replied_ns = answer.map(|answer| flow.sent_ns(answer));
+        let refused_ns = dropped_ns.filter(|ns| replied_ns == Some(*ns));
         let Some(arrived_ns) = tracer.delivered_ns(send, until_ns).or(refused_ns) else {
             self.push(tracer.undelivered(send, until_ns), frame, frame.period);
             return answered_ns;
@@ -64,15 +64,15 @@ impl Walk<'_> {
         };
         self.push(hop, frame, way_there);
         let served = (caller, *number);
-        let at_callee = frame.clip(arrived_ns, time_of(answer).unwrap_or(until_ns));
+        let at_callee = frame.clip(arrived_ns, replied_ns.unwrap_or(until_ns));
         let rest = at_callee.clip(self.tasks(served, callee, at_callee), u64::MAX);
         match answer {
             _ if rest.period.length_ns() == 0 => {}
-            Some(answer) => self.back_from(answer, rest),
+            Some(answer) => self.back_from((flow[answer].sent, Some(answer)), rest),
             None => self.idle(WaitKind::Held.at(callee), None, rest, rest.period),
         }
         let answer = answer?;
-        let way_back = frame.period.clip(tracer.event(answer).ns, u64::MAX);
+        let way_back = frame.period.clip(flow.sent_ns(answer), u64::MAX);
         let Some(answered_ns) = answered_ns else {
             self.push(tracer.undelivered(answer, until_ns), frame, way_back);
             return None;
@@ -82,7 +82,7 @@ impl Walk<'_> {
         let mut tasks = tracer.tasks_of(served).iter();
         let is_passed_on =
             tasks.any(|task| task.wait.kind.is_failure() && task.to_ns == way_back.from_ns);
-        if let Some(refusal) = tracer.content(answer).and_then(refusal).filter(|_| !is_passed_on) {
+        if let Some(refusal) = refusal(flow[answer].content).filter(|_| !is_passed_on) {
             self.fail(refusal.at(callee), frame, answered_ns);
         }
         Some(answered_ns)
@@ -139,7 +139,7 @@ impl Walk<'_> {
         }
         let mut sends = tracer.sends(node, frame.period.clip(0, task.from_ns));
         self.attempt(
-            sends.find(|send| tracer.call_number(*send) == Some((task.number, false)))?,
+            sends.find(|send| tracer.flow[*send].call_number() == Some((task.number, false)))?,
             frame,
         )
     }

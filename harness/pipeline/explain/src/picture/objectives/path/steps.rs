@@ -2,148 +2,130 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_history::NodeIndex;
 use wrack_history::waterfall::{Wait, WaitKind};
-use wrack_history::{NodeIndex, TraceEvent, TraceKind};
 
 use super::{Frame, Walk};
 use crate::picture::objectives::harm::Period;
+use crate::slice::flow::{Message, MessageId, Step, StepId, Trigger, operations_of};
 
 /// An unanswered call is followed through this many nodes.
 const HOPS_MAX: u8 = 3;
 
+/// A step on a path, and the message by which the path leaves it.
+type Point = (StepId, Option<MessageId>);
+
 impl Walk<'_> {
-    /// Accounts for the time before an event, by what each step waited for last. That can be work for other requests.
-    pub(super) fn back_from(&mut self, mut event: usize, frame: Frame) {
-        while self.tracer.event(event).ns > frame.period.from_ns {
-            let Some(earlier) = self.step_back(event, frame) else { return };
-            event = earlier;
+    /// Accounts for the time before a point, by what each step waited for last. That can be work for other requests.
+    pub(super) fn back_from(&mut self, mut point: Point, frame: Frame) {
+        while self.tracer.flow[point.0].ns > frame.period.from_ns {
+            let Some(earlier) = self.step_back(point, frame) else { return };
+            point = earlier;
         }
     }
 
-    fn step_back(&mut self, event: usize, frame: Frame) -> Option<usize> {
+    fn step_back(&mut self, (step, send): Point, frame: Frame) -> Option<Point> {
         let tracer = self.tracer;
-        let TraceEvent { node, ns, kind, .. } = tracer.event(event);
+        let flow = &tracer.flow;
+        let Step { node, ns, trigger, sender, .. } = flow[step];
         let floor_ns = frame.period.from_ns;
         let since = |from_ns| Period { from_ns, to_ns: ns };
-        let step = self.step_of(event).unwrap_or(event);
-        let trigger = tracer.event(step);
-        if trigger.kind == TraceKind::Deliver && tracer.reach.is_server(trigger.peer) {
-            let send = tracer.same_message(step, TraceKind::Send);
-            let period = since(send.map_or(floor_ns, |send| tracer.event(send).ns));
-            self.push(tracer.hop(trigger.peer, node, period), frame, period);
-            return send;
+        if let Some(sender) = sender.filter(|sender| flow.is_server(*sender)) {
+            let message = flow[step].message();
+            let period = since(message.map_or(floor_ns, |message| flow.sent_ns(message)));
+            self.push(tracer.hop(sender, node, period), frame, period);
+            return Some((flow[message?].sent, message));
         }
-        let work = tracer.work.get(&(node, ns)).filter(|_| trigger.kind == TraceKind::Timer);
-        let (kind_of_wait, from_ns) = match (trigger.kind, work) {
-            (TraceKind::Synced, _) => {
+        let before = |from_ns| flow.steps_of(node, flow.first_step_from(from_ns)..step);
+        let (kind, from_ns) = match (trigger, tracer.work.get(&(node, ns))) {
+            (Trigger::Synced(began), _) => {
                 // If the trace lacks its start, the sync began before the window, or else with the one before it.
-                let earlier = || {
-                    tracer
-                        .events(node, since(floor_ns))
-                        .rfind(|one| *one < step && tracer.syncs.contains_key(one))
-                };
-                let began = tracer.starts.get(&step).copied().or_else(earlier);
-                (WaitKind::Disk, began.map_or(floor_ns, |began| tracer.event(began).ns))
+                let earlier = || before(floor_ns).rfind(|one| flow[*one].syncs_until_ns.is_some());
+                (WaitKind::Disk, began.or_else(earlier).map_or(floor_ns, |began| flow[began].ns))
             }
-            (_, Some(from_ns)) => (WaitKind::Work, *from_ns),
-            _ => {
-                return self.back_to_anchor(
-                    step,
-                    (kind == TraceKind::Send).then_some(event),
-                    frame,
-                );
-            }
+            (Trigger::Timer(_), Some(from_ns)) => (WaitKind::Work, *from_ns),
+            _ => return self.back_to_anchor((step, send), frame),
         };
         let stop = tracer.stopped(node, since(from_ns));
-        self.push(stop.map_or(kind_of_wait, WaitKind::Stopped).at(node), frame, since(from_ns));
-        tracer.events(node, Period { from_ns, to_ns: from_ns }).rfind(|earlier| *earlier < step)
+        self.push(stop.map_or(kind, WaitKind::Stopped).at(node), frame, since(from_ns));
+        let then = before(from_ns).take_while(|one| flow[*one].ns == from_ns);
+        let earlier = then.filter(|one| flow[*one].trigger != Trigger::Pause).last()?;
+        Some((earlier, flow[earlier].sent.last().copied()))
     }
 
     /// Accounts for the time that a node sat on a request, until a timer or anything else made it go on and perhaps `send`.
-    fn back_to_anchor(&mut self, step: usize, send: Option<usize>, frame: Frame) -> Option<usize> {
-        let tracer = self.tracer;
-        let TraceEvent { node, ns, kind, .. } = tracer.event(step);
-        let peer = send.map(|send| tracer.event(send).peer);
-        let before = || {
-            let period = Period { from_ns: frame.period.from_ns, to_ns: ns };
-            tracer.events(node, period).rev().filter(move |earlier| *earlier < step)
-        };
-        let is_delivery = |event: usize| {
-            let TraceEvent { kind, peer: from, .. } = tracer.event(event);
-            kind == TraceKind::Deliver && peer.map_or(tracer.reach.is_server(from), |to| to == from)
+    fn back_to_anchor(&mut self, (step, send): Point, frame: Frame) -> Option<Point> {
+        let flow = &self.tracer.flow;
+        let Step { node, ns, trigger, .. } = flow[step];
+        let peer = send.map(|send| flow[send].to);
+        let before = || flow.steps_of(node, flow.first_step_from(frame.period.from_ns)..step).rev();
+        let is_delivery = |step: &StepId| {
+            flow[*step]
+                .sender
+                .is_some_and(|from| peer.map_or(flow.is_server(from), |to| to == from))
         };
         let answered =
-            send.and_then(|send| tracer.call_number(send)).filter(|(_, is_answer)| *is_answer);
+            send.and_then(|send| flow[send].call_number()).filter(|(_, is_answer)| *is_answer);
         let call = answered.and_then(|(number, _)| {
-            before()
-                .find(|one| is_delivery(*one) && tracer.call_number(*one) == Some((number, false)))
+            let is_call = |message: MessageId| flow[message].call_number() == Some((number, false));
+            before().find(|one| is_delivery(one) && flow[*one].message().is_some_and(is_call))
         });
-        let own =
-            before().find(|one| tracer.event(*one).kind != TraceKind::Send && self.is_own(*one));
-        let is_towards_server = peer.is_some_and(|peer| tracer.reach.is_server(peer));
+        let has_received = |step: StepId| flow[step].message().is_some_and(|one| self.is_own(one));
+        let own = before().find(|one| has_received(*one) || self.has_own_outcome(*one));
+        let is_own_delivery =
+            own.is_some_and(|own| is_delivery(&own) && !self.has_own_outcome(own));
+        let is_towards_server = peer.is_some_and(|peer| flow.is_server(peer));
         // A node that polls or sends heartbeats was last held up by its peer, if it has heard from that peer since.
         let anchor = match own {
             _ if answered.is_some() => call,
-            Some(own) if !is_towards_server || is_delivery(own) => Some(own),
-            _ => own.max(before().find(|one| is_delivery(*one))),
+            Some(own) if !is_towards_server || is_own_delivery => Some(own),
+            _ => own.max(before().find(is_delivery)),
         };
-        let from_ns = anchor.map_or(frame.period.from_ns, |anchor| tracer.event(anchor).ns);
-        let is_processing = answered.is_some() || send.is_none() && own.is_some_and(is_delivery);
-        let usual = match kind {
-            TraceKind::Timer if is_processing => WaitKind::Work,
-            TraceKind::Timer => WaitKind::Timer,
+        let from_ns = anchor.map_or(frame.period.from_ns, |anchor| flow[anchor].ns);
+        let is_processing = answered.is_some() || send.is_none() && is_own_delivery;
+        let usual = match trigger {
+            Trigger::Timer(_) if is_processing => WaitKind::Work,
+            Trigger::Timer(_) => WaitKind::Timer,
             _ => WaitKind::Held,
         };
         let next = send.filter(|_| is_towards_server && answered.is_none());
         if let Some((call, wait, expired_ns)) = self.expired_call(step, from_ns) {
-            self.push(wait, frame, Period { from_ns: tracer.event(call).ns, to_ns: expired_ns });
+            self.push(wait, frame, Period { from_ns: flow.sent_ns(call), to_ns: expired_ns });
             self.push(usual.at(node), frame, Period { from_ns: expired_ns, to_ns: ns });
-            return Some(call);
+            return Some((flow[call].sent, Some(call)));
         }
         self.idle(usual.at(node), next, frame, Period { from_ns, to_ns: ns });
-        anchor
+        Some((anchor?, None))
     }
 
-    /// A call since this time whose timeout led to this step, directly or through further timers: its event, what it
+    /// A call since this time whose timeout led to this step, directly or through further timers: its message, what it
     /// waited for, and when it timed out.
-    fn expired_call(&self, mut step: usize, since_ns: u64) -> Option<(usize, Wait, u64)> {
+    fn expired_call(&self, mut step: StepId, since_ns: u64) -> Option<(MessageId, Wait, u64)> {
         let tracer = self.tracer;
-        while tracer.event(step).kind == TraceKind::Timer {
-            let TraceEvent { node, ns, .. } = tracer.event(step);
-            let armed =
-                *tracer.starts.get(&step).filter(|armed| tracer.event(**armed).ns >= since_ns)?;
-            let period = Period { from_ns: tracer.event(armed).ns, to_ns: ns };
-            if tracer.stopped(node, period).is_some() {
+        let flow = &tracer.flow;
+        while let Step { node, ns, trigger: Trigger::Timer(Some(armed)), .. } = flow[step] {
+            let period = Period { from_ns: flow[armed].ns, to_ns: ns };
+            if period.from_ns < since_ns || tracer.stopped(node, period).is_some() {
                 return None;
             }
             let sends = tracer.sends(node, period.clip(0, period.from_ns));
-            for call in sends.filter(|send| matches!(tracer.call_number(*send), Some((_, false)))) {
+            for call in sends.filter(|send| matches!(flow[*send].call_number(), Some((_, false)))) {
                 if let Some((wait, _)) = self.obstacle_on_link(&[call], Some(call), period)
                     && wait.kind != WaitKind::Resending
                 {
                     return Some((call, wait, ns));
                 }
             }
-            step = self.step_of(armed).filter(|earlier| *earlier < step)?;
+            step = armed;
         }
         None
-    }
-
-    /// The event that made a node take the step to which this event belongs.
-    fn step_of(&self, event: usize) -> Option<usize> {
-        use TraceKind::{Boot, Control, Deliver, Resume, Synced, Timer};
-        let TraceEvent { node, ns, .. } = self.tracer.event(event);
-        self.tracer.events(node, Period { from_ns: ns, to_ns: ns }).rfind(|other| {
-            let kind = self.tracer.event(*other).kind;
-            *other <= event && matches!(kind, Boot | Control | Deliver | Resume | Synced | Timer)
-        })
     }
 
     /// Accounts for a period at one node. It is the `usual` wait, until something kept the node from going on.
     pub(super) fn idle(
         &mut self,
         mut usual: Wait,
-        next: Option<usize>,
+        next: Option<MessageId>,
         frame: Frame,
         period: Period,
     ) {
@@ -166,7 +148,7 @@ impl Walk<'_> {
     fn obstacle(
         &self,
         node: NodeIndex,
-        next: Option<usize>,
+        next: Option<MessageId>,
         period: Period,
         needs_own: bool,
         hops_left: u8,
@@ -178,9 +160,9 @@ impl Walk<'_> {
         if next.is_none() && !needs_own && self.has_long_sync(node, period) {
             return Some((WaitKind::Disk.at(node), period.from_ns));
         }
-        let peer_of = |send: usize| tracer.event(send).peer;
+        let peer_of = |send: MessageId| tracer.flow[send].to;
         let mut sends = Vec::from_iter(tracer.sends(node, period).filter(|send| {
-            tracer.event(*send).ns < period.to_ns
+            tracer.flow.sent_ns(*send) < period.to_ns
                 && tracer.reach.is_server(peer_of(*send))
                 && next.is_none_or(|next| peer_of(next) == peer_of(*send))
         }));
@@ -203,24 +185,24 @@ impl Walk<'_> {
     /// What went wrong with at least half of the messages to one peer, from the first such message on.
     fn obstacle_on_link(
         &self,
-        sends: &[usize],
-        next: Option<usize>,
+        sends: &[MessageId],
+        next: Option<MessageId>,
         period: Period,
     ) -> Option<(Wait, u64)> {
         let tracer = self.tracer;
         let until_ns = period.to_ns;
-        let trouble = |send: &usize| {
+        let trouble = |send: &MessageId| {
             let is_related = next.is_some() || self.is_own(*send);
             if tracer.delivered_ns(*send, until_ns).is_none() {
                 let wait = tracer.undelivered(*send, until_ns);
                 let is_on_its_way = matches!(wait.kind, WaitKind::Network | WaitKind::Work);
                 return (!is_on_its_way || self.is_own(*send)).then_some(wait);
             }
-            let (_, false) = tracer.call_number(*send)? else { return None };
+            let (_, false) = tracer.flow[*send].call_number()? else { return None };
             match tracer.answer(*send, until_ns) {
-                None => is_related.then(|| WaitKind::Held.at(tracer.event(*send).peer)),
+                None => is_related.then(|| WaitKind::Held.at(tracer.flow[*send].to)),
                 Some(answer) => {
-                    tracer.same_message(answer, TraceKind::Drop)?;
+                    tracer.flow[answer].dropped_ns?;
                     Some(tracer.undelivered(answer, until_ns))
                 }
             }
@@ -232,25 +214,39 @@ impl Walk<'_> {
             && 2 * counts.values().sum::<usize>() >= sends.len() - first
             && let Some((wait, _)) = counts.into_iter().max_by_key(|(_, count)| *count)
         {
-            return Some((wait.clone(), tracer.event(sends[first]).ns));
+            return Some((wait.clone(), tracer.flow.sent_ns(sends[first])));
         }
         let mut own = sends.iter().copied().chain(next).filter(|send| self.is_own(*send));
-        let TraceEvent { node, peer, ns, .. } = tracer.event(own.next()?);
-        own.next().map(|_| (WaitKind::Resending.between(node, peer), ns))
+        let first = own.next()?;
+        let Message { from, to, .. } = tracer.flow[first];
+        own.next().map(|_| (WaitKind::Resending.between(from, to), tracer.flow.sent_ns(first)))
     }
 
     /// Whether one sync took at least half of a period.
     fn has_long_sync(&self, node: NodeIndex, period: Period) -> bool {
         let tracer = self.tracer;
         let earliest_ns = period.from_ns.saturating_sub(period.length_ns());
-        tracer.events(node, Period { from_ns: earliest_ns, ..period }).any(|event| {
-            let Some(&to_ns) = tracer.syncs.get(&event) else { return false };
-            2 * period.clip(tracer.event(event).ns, to_ns).length_ns() >= period.length_ns()
+        tracer.steps(node, Period { from_ns: earliest_ns, ..period }).any(|step| {
+            let Step { ns, syncs_until_ns: Some(to_ns), .. } = tracer.flow[step] else {
+                return false;
+            };
+            2 * period.clip(ns, to_ns).length_ns() >= period.length_ns()
         })
     }
 
-    /// Whether a message or a fact concerns the operation that is followed.
-    pub(super) fn is_own(&self, event: usize) -> bool {
-        self.operation.is_some_and(|operation| self.tracer.operations(event).contains(&operation))
+    /// Whether a message carries the operation that is followed.
+    pub(super) fn is_own(&self, message: MessageId) -> bool {
+        self.operation.is_some_and(|own| self.tracer.flow[message].operations.contains(&own))
+    }
+
+    /// Whether a step reported a fact about the operation that is followed, or sent it in a message that was dropped.
+    fn has_own_outcome(&self, step: StepId) -> bool {
+        let flow = &self.tracer.flow;
+        let mut noted = flow[step].facts.iter().copied().flat_map(operations_of);
+        noted.any(|operation| self.operation == Some(operation))
+            || flow[step]
+                .sent
+                .iter()
+                .any(|one| self.is_own(*one) && flow[*one].dropped_ns.is_some())
     }
 }

@@ -10,7 +10,7 @@ use super::super::{Explanation, explanation};
 use super::split;
 use crate::narrator::Role;
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
-use crate::narrator::paths::Answer;
+use crate::narrator::observed::Answer;
 use crate::narrator::step::is_active;
 
 /// The two operations, and the members that served them.

@@ -8,7 +8,7 @@ use wrack_plain_text::operation::{answer, result, whole};
 use wrack_plain_text::text::moment;
 
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
-use crate::narrator::paths::Answer;
+use crate::narrator::observed::Answer;
 
 /// What became of an operation, at the time of its answer; without one, at that of its invocation.
 pub fn step(context: &AnomalyContext<'_>, one: &Operation) -> Sentence {

@@ -12,7 +12,7 @@ use super::super::{Explanation, members};
 use super::missed::MissedChange;
 use super::outcome;
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
-use crate::narrator::paths::Answer;
+use crate::narrator::observed::Answer;
 
 /// The member that acknowledged an `add` still has it, so the element was not lost on its way there.
 pub fn unshared_add(context: &AnomalyContext<'_>) -> Option<Explanation> {
