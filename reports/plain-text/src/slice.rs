@@ -269,7 +269,7 @@ impl Words<'_> {
             ),
             Finding::PassedOver { node, receiver, change } => worded(
                 format!(
-                    "{} had {}, but sent only later changes to {}",
+                    "{} still had {}, but went on to send only other changes to {}",
                     name(node),
                     what(change),
                     name(receiver)

@@ -66,6 +66,7 @@ pub(super) fn follow<'a>(
         (Fact::Custom { .. }, Some((FactRecord { fact: Fact::Role { .. }, .. }, _))) => {
             answered_in_role(tracer, step)
         }
+        (Fact::Derived { .. }, _) => other.and_then(|change| skipped(tracer, step, change)),
         _ => consensus::follow(tracer, record, step, pair),
     };
     if specific.is_some() {
@@ -99,6 +100,27 @@ pub(super) fn follow<'a>(
         }
         _ => finding.unverified(),
     })
+}
+
+/// A copy went past a change in this step, without ever having received it.
+fn skipped(tracer: &mut Tracer<'_>, step: StepId, change: &Operation) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let (arrival, message) = flow.prompted_by(step)?;
+    let (node, sender) = (flow[step].node, flow[message].from);
+    let attempts = Vec::from_iter(
+        flow.carrying(change.id).filter(|it| (flow[*it].from, flow[*it].to) == (sender, node)),
+    );
+    let has_received =
+        attempts.iter().any(|it| flow[*it].arrival().is_some_and(|other| other <= step));
+    let is_streamed =
+        flow[message].operations.len() == 1 && flow.covers(change.invoke.ns, flow[step].ns);
+    (is_streamed && !has_received).then_some(())?;
+    attempts.first().iter().for_each(|lost| tracer.show_sending(**lost, Some(change.id)));
+    tracer.show_arrival(arrival, flow[message].operations.first().copied());
+    Some(
+        Finding::SkippedGap { node, sender, change: change.id, has_restarted: false }
+            .blaming(arrival),
+    )
 }
 
 /// An operation had an effect in this step, although the rest of it failed or was lost.

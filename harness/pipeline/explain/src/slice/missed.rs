@@ -3,10 +3,12 @@
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
 
+use super::behind::{healthy, is_usual};
 use super::content::has_instructions;
 use super::flow::{MessageId, StepId, Trigger};
 use super::spread::{Spread, stored_value};
 use super::tracer::{Conclude, Conclusion, Tracer};
+use super::unfinished::SOON_NS;
 use super::visit::Visit;
 
 /// How many copies the wrong value is followed through.
@@ -158,6 +160,9 @@ impl<'a> Miss<'a> {
         until: StepId,
         depth: usize,
     ) -> Option<Conclusion> {
+        if let Some(conclusion) = self.never_applied(tracer) {
+            return Some(conclusion);
+        }
         let source = self.reads.last().filter(|source| source.answered == until);
         let is_quorum = source
             .is_some_and(|source| source.is_quorum(tracer.flow) && !source.replies.is_empty());
@@ -201,6 +206,10 @@ impl<'a> Miss<'a> {
         }
         let source = source?;
         let finding = Finding::Ignored { node, change: self.change.id };
+        // A cache that has been told of a change and still has the old value has been filled with that value again.
+        if self.read.is_some_and(|read| tracer.is_cached(read, source)) {
+            return Some(self.announced_early(tracer, first).unwrap_or(finding.unverified()));
+        }
         if has_instructions(tracer.flow[source.request].term()) {
             return Some(self.misrouted(tracer, self.read?).unwrap_or(finding.unverified()));
         }
@@ -217,6 +226,46 @@ impl<'a> Miss<'a> {
         };
         let was_applied = tracer.flow.facts_of(node, first..=until).any(is_applied);
         Some(if was_applied { finding.unverified() } else { finding.blaming(until) })
+    }
+
+    /// The change was acknowledged and never took effect, although other changes do so at a node behind the one that answers.
+    pub fn never_applied(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let decider = self.writes.last().filter(|_| {
+            self.spread.effect().is_none() && flow.covers(self.change.invoke.ns, u64::MAX)
+        })?;
+        let healthy = healthy(tracer, self.change);
+        let store = |change: &Operation| {
+            let mut facts = flow.noting(change.id);
+            facts
+                .find(|(_, fact)| matches!(fact, Fact::Effect { .. }))
+                .map(|(step, _)| flow[step].node)
+        };
+        let copy = healthy
+            .iter()
+            .find_map(|change| store(change))
+            .filter(|copy| !flow.are_alike(*copy, decider.node))?;
+        let has_reached = self.spread.arrival(copy, decider.answered).is_some();
+        (!has_reached && is_usual(&healthy, |change| store(change).is_some())).then_some(())?;
+        let end = flow.first_step_from(u64::MAX);
+        let mut sent = flow
+            .carrying(self.change.id)
+            .filter(|it| flow[*it].from == decider.node && flow[*it].call.is_none());
+        sent.next_back().iter().for_each(|last| tracer.show_sending(*last, Some(self.change.id)));
+        let soon = flow.first_step_from(flow[decider.answered].ns + SOON_NS).min(end);
+        tracer.include_silence(decider.node, decider.asked, soon);
+        flow.first(Trigger::Crash, decider.node, decider.answered..soon)
+            .iter()
+            .for_each(|crash| tracer.show_life(*crash));
+        Some(
+            Finding::AcknowledgedEarly {
+                node: decider.node,
+                change: self.change.id,
+                copy,
+                role: None,
+            }
+            .blaming(decider.answered),
+        )
     }
 
     /// Whether the change was still in flight when the read began.
@@ -283,7 +332,10 @@ impl<'a> Miss<'a> {
         let reads_wrong_clock = |step: &StepId| {
             flow[*step].faults.iter().any(|fault| flow.timeline.is_clock_fault(*fault))
         };
-        let visits = [Some(newer.clone()), flow.visits(older).pop()].into_iter().flatten();
+        let earlier = flow.visits(older).pop();
+        // One node orders its own changes without a clock.
+        earlier.as_ref().is_none_or(|earlier| earlier.node != newer.node).then_some(())?;
+        let visits = [Some(newer.clone()), earlier].into_iter().flatten();
         let mut steps =
             visits.flat_map(|visit| flow.steps_of(visit.node, visit.asked..=visit.answered));
         let skewed = steps.find(reads_wrong_clock)?;

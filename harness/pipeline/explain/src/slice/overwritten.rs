@@ -65,26 +65,26 @@ impl<'a> Miss<'a> {
         tracer.show_arrival(had, Some(self.change.id));
         tracer.show_arrival(step, older.filter(|id| flow[message].operations.contains(id)));
 
-        // The announcement came too early, so the old value that the node then got was still the current one.
-        let is_early =
-            self.spread.effect().is_some_and(|effect| effect > had && flow[effect].node != node);
-        if is_early
-            && flow[had].message().is_some_and(|it| {
-                flow.is_server(flow[it].from) && !flow.are_alike(flow[it].from, node)
-            })
-        {
-            let announcement = flow[had].message()?;
-            tracer.show_sending(announcement, Some(self.change.id));
-            let node = flow[announcement].from;
-            let finding =
-                Finding::Premature { node, copy: flow[announcement].to, change: self.change.id };
-            return Some(finding.blaming(flow[announcement].sent));
+        if let Some(conclusion) = self.announced_early(tracer, had) {
+            return Some(conclusion);
         }
         if let Some(conclusion) = blind_write(tracer, message, had, Some(self.change.id)) {
             return Some(conclusion);
         }
         let finding = Finding::Overwritten { node, sender, older, change: self.change.id };
         Some(finding.blaming(step))
+    }
+
+    /// The message of this step announced the change before it took effect, when the old value was still the current one.
+    pub fn announced_early(&self, tracer: &mut Tracer<'a>, told: StepId) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let announcement = flow[told].message()?;
+        let (node, copy, sent) =
+            (flow[announcement].from, flow[announcement].to, flow[announcement].sent);
+        let effect = self.spread.effect().filter(|effect| flow[*effect].node != copy)?;
+        (sent < effect && flow.is_server(node) && !flow.are_alike(node, copy)).then_some(())?;
+        tracer.show_sending(announcement, Some(self.change.id));
+        Some(Finding::Premature { node, copy, change: self.change.id }.blaming(sent))
     }
 
     /// Whether a message says that the key has no value, as the read did: a reply to a lookup, or the fill of a cache.

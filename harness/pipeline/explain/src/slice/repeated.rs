@@ -104,12 +104,10 @@ pub(super) fn follow(
     let node = flow[second].node;
     let mut steps = [first, second];
     let mut repeat = None;
-    let mut decided = second;
+
     for hop in 0..HOPS_MAX {
         let Some([(one, earlier), (other, later)]) = inputs(tracer, steps, id) else { break };
-        if hop == 0 {
-            decided = other;
-        }
+
         if one == other {
             let sender = flow[flow[later].sent].node;
             repeat = repeat.or((hop > 0)
@@ -168,13 +166,40 @@ pub(super) fn follow(
     installed.iter().for_each(|(step, fact)| tracer.show_fact(*step, fact));
     let finding =
         Finding::Duplicated { node, first: flow[first].node, operation: id, repeat, has_restarted };
-    // What a snapshot lacks was left out by the node that took it, at a time that the trace does not tie to this change.
-    if installed.is_some() {
+    // A node that recognises other duplicates has lost its record of this one: in a snapshot, a restart or a handover. The
+    // trace does not show which step left the record out.
+    let own_effects = id
+        .into_iter()
+        .flat_map(|id| flow.noting(id))
+        .filter(|(step, _)| flow[*step].node == node && *step < second);
+    let is_handed_over = flow[first].node != node && own_effects.count() == 0;
+    if installed.is_some()
+        || (has_restarted || is_handed_over) && recognises_duplicates(tracer, node)
+    {
         return Some(finding.without_step());
     }
-    let is_replicated =
-        flow.facts_of(node, second..=second).any(|(_, fact)| matches!(fact, Fact::Applied { .. }));
-    Some(finding.blaming(if is_replicated { second } else { decided }))
+    Some(finding.blaming(second))
+}
+
+/// Whether a node like this one has applied some change once, although the change reached it again afterwards.
+fn recognises_duplicates(tracer: &Tracer<'_>, node: NodeIndex) -> bool {
+    let flow = tracer.flow;
+    flow.timeline.run.history.operations.iter().any(|change| {
+        let is_effect = |(step, fact): &(StepId, &Fact)| {
+            matches!(fact, Fact::Effect { .. }) && flow.are_alike(flow[*step].node, node)
+        };
+        let [(effect, _)] = Vec::from_iter(flow.noting(change.id).filter(is_effect))[..] else {
+            return false;
+        };
+        let mut later = flow.carrying(change.id).flat_map(|it| &flow[it].received);
+        // The node must have got to the end of that later step, which a reply shows.
+        later.any(|step| {
+            *step > effect
+                && flow[*step].node == flow[effect].node
+                && !flow[*step].sent.is_empty()
+                && flow[*step].message().is_some_and(|it| flow[it].call.is_none())
+        })
+    })
 }
 
 /// For each step, the last message with the operation that its node had received by then.

@@ -43,10 +43,19 @@ impl<'a> Spread<'a> {
         });
         let mut way = flow.visits(change);
         let decider = way.pop().map(|visit| visit.node);
-        let is_forwarded = |it: &MessageId| {
-            !flow.is_server(flow[*it].from) && decider.is_some_and(|node| node != flow[*it].to)
+        let is_relay = |node: NodeIndex| {
+            let is_decider = decider.is_some_and(|decider| flow.are_alike(decider, node));
+            !is_decider && way.iter().any(|visit| flow.are_alike(visit.node, node))
         };
-        let forwarded = flow.carrying(change.id).filter(is_forwarded);
+        // Earlier attempts may have gone to other relays, and a node may forward a request without ever answering it.
+        let is_relayed = |it: &MessageId| {
+            let message = &flow[*it];
+            let is_forwarded =
+                !flow.is_server(message.from) && decider.is_some_and(|node| node != message.to);
+            is_forwarded
+                || message.call.is_none() && is_relay(message.to) && !message.replies.is_empty()
+        };
+        let forwarded = flow.carrying(change.id).filter(is_relayed);
         let mut spread = Self {
             relayed: way.iter().map(|visit| visit.request).chain(forwarded).collect(),
             flow,

@@ -13,7 +13,7 @@ use super::missed::Miss;
 use super::tracer::{Conclude, Conclusion, Tracer};
 
 /// A crash within this time of a step may have cut its work short.
-const SOON_NS: u64 = SECOND / 10;
+pub(super) const SOON_NS: u64 = SECOND / 10;
 
 /// A kind of message between two kinds of nodes.
 type Hop<'a> = (&'a str, &'a str, &'a str);
@@ -61,9 +61,9 @@ pub(super) fn follow<'a>(
     {
         return Some(conclusion);
     }
-    if let Some(conclusion) =
-        super::commit::lost_promise(tracer, Some(change)).or_else(|| unconfirmed(tracer, &miss))
-    {
+    let conclusion =
+        super::commit::lost_promise(tracer, Some(change)).or_else(|| still_queued(tracer, change));
+    if let Some(conclusion) = conclusion.or_else(|| unconfirmed(tracer, &miss)) {
         return Some(conclusion);
     }
     let healthy = healthy(tracer, change);
@@ -97,6 +97,38 @@ fn follow_fact(tracer: &mut Tracer<'_>, due: StepId) -> Option<Conclusion> {
     Some(
         Finding::Abandoned { node, receiver: flow[request].to, kind: flow[request].name().clone() }
             .blaming(sent),
+    )
+}
+
+/// A queue that removes what has been confirmed still holds the change, and hands out only other ones.
+fn still_queued(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let (queued, fact) =
+        flow.noting(change.id).rfind(|(_, fact)| matches!(fact, Fact::Queued { .. }))?;
+    let node = flow[queued].node;
+    let is_taken = |fact: &Fact| matches!(fact, Fact::Taken { .. });
+    let has_left = flow.noting(change.id).any(|(step, fact)| step > queued && is_taken(fact));
+    (!has_left && flow.facts_of(node, queued..).any(|(_, fact)| is_taken(fact))).then_some(())?;
+    let handed =
+        flow.carrying(change.id).rfind(|it| flow[*it].from == node && flow[*it].sent >= queued)?;
+    let is_next = |it: &MessageId| {
+        *it > handed && flow[*it].kind == flow[handed].kind && !flow[*it].operations.is_empty()
+    };
+    let last = flow.outbox(node, queued..).rfind(is_next)?;
+    let receiver = flow[handed].to;
+    tracer.show_fact(queued, fact);
+    tracer.show_sending(handed, Some(change.id));
+    tracer.include_silence(
+        receiver,
+        flow[handed].sent,
+        flow.first_step_from(flow[flow[handed].sent].ns + SECOND),
+    );
+    let crash = flow.first(Trigger::Crash, receiver, flow[handed].sent..flow[last].sent);
+    crash.iter().for_each(|crash| tracer.show_life(*crash));
+    tracer.show_sending(last, None);
+    Some(
+        Finding::PassedOver { node, receiver: flow[last].to, change: change.id }
+            .blaming(flow[last].sent),
     )
 }
 
