@@ -130,6 +130,18 @@ impl Words<'_> {
                     &format!("asks {}, which is behind", name(copy)),
                 )
             }
+            Finding::HeldUp { node, change, copy, is_paused } => {
+                let state = if *is_paused { "paused" } else { "down" };
+                worded(
+                    format!(
+                        "{} had not reached {} yet, because {}, which passes such changes on, was {state}",
+                        what(change),
+                        name(copy),
+                        name(node)
+                    ),
+                    "",
+                )
+            }
             Finding::Ignored { node, change } => worded(
                 format!(
                     "{} had received {}, but its answer did not reflect that change",
@@ -277,20 +289,15 @@ impl Words<'_> {
                 &format!("leaves out {}", what(change)),
             ),
             Finding::NotRetried { node, receiver, change, has_arrived } => {
-                let fate = if *has_arrived {
-                    format!("{} lost it without having confirmed it", name(receiver))
-                } else {
-                    "the message was lost".into()
-                };
-                worded(
+                let (node, receiver, change) = (name(node), name(receiver), what(change));
+                let loss = if *has_arrived {
                     format!(
-                        "{} sent {} to {}, {fate}, and no node sent it again",
-                        name(node),
-                        what(change),
-                        name(receiver)
-                    ),
-                    "never sends it again",
-                )
+                        "{receiver} lost the message about {change} that {node} had sent it, without confirming it"
+                    )
+                } else {
+                    format!("The message from {node} to {receiver} about {change} was lost")
+                };
+                worded(format!("{loss}, and no node sent it again"), "never sends it again")
             }
             Finding::StoppedMidway { node, change, kind } => worded(
                 format!(

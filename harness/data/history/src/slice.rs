@@ -93,6 +93,8 @@ pub enum Finding {
     },
     /// It sent a read to a `copy` that did not reflect the change. `is_updated` if any message tells that copy of the change.
     Misrouted { node: NodeIndex, copy: NodeIndex, read: u64, change: u64, is_updated: bool },
+    /// The change had not reached the `copy`, because this node was down or paused on its way.
+    HeldUp { node: NodeIndex, change: u64, copy: NodeIndex, is_paused: bool },
     /// It had received the change, and its answer did not reflect it.
     Ignored { node: NodeIndex, change: u64 },
     /// It gave the change a place in the order that real time contradicts, while the clock of the `skewed` node was wrong.

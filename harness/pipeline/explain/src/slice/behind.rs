@@ -3,7 +3,7 @@
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, NodeIndex, Operation};
 
-use super::flow::{MessageId, StepId};
+use super::flow::{MessageId, StepId, Trigger};
 use super::missed::Miss;
 use super::tracer::{Conclude, Conclusion, Tracer};
 
@@ -35,7 +35,10 @@ impl<'a> Miss<'a> {
         let late = self.spread.arrival(node, end);
         lost.iter().for_each(|lost| tracer.show_sending(*lost, Some(change)));
 
-        if let Some(conclusion) = self.acknowledged_early(tracer, node, until) {
+        if let Some(conclusion) = self
+            .held_up(tracer, node, until)
+            .or_else(|| self.acknowledged_early(tracer, node, until))
+        {
             return Some(conclusion);
         }
         if let Some(conclusion) = super::missed::broken_promise(tracer, self.change, until) {
@@ -43,6 +46,19 @@ impl<'a> Miss<'a> {
         }
         if let Some(conclusion) = lost.and_then(|lost| self.skipped_gap(tracer, lost, until)) {
             return Some(conclusion);
+        }
+        let is_unanswered = |lost: &MessageId| {
+            flow[*lost].call_number().is_some()
+                && self.writes.iter().any(|visit| visit.calls.contains(lost))
+        };
+        if let Some(lost) = lost.filter(is_unanswered).filter(|_| late.is_none()) {
+            let finding = Finding::NotRetried {
+                node: flow[lost].from,
+                receiver: node,
+                change,
+                has_arrived: false,
+            };
+            return Some(finding.blaming(flow[lost].sent));
         }
         late.iter().for_each(|late| tracer.show_arrival(*late, Some(change)));
         let read = self.read?;
@@ -58,10 +74,58 @@ impl<'a> Miss<'a> {
         if has_asked && source.answered == until {
             return None;
         }
-        if source.answered != until || was_updater_on_way {
+        // The node at which the change first takes effect is the right one to ask.
+        let is_authority = self.spread.effect().is_some_and(|step| flow[step].node == node);
+        if source.answered != until
+            || is_authority
+            || was_updater_on_way
+            || self.has_two_owners(tracer, node)
+        {
             return Some(behind.unverified());
         }
         Some(self.misrouted(tracer, read).unwrap_or(behind.blaming(until)))
+    }
+
+    /// The change reached the copy late, through a node that was stopped for most of the time until the read.
+    fn held_up(
+        &self,
+        tracer: &mut Tracer<'a>,
+        copy: NodeIndex,
+        until: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let acknowledged = self.writes.last()?.answered;
+        let mut deliveries = flow.carrying(self.change.id).filter(|it| flow[*it].to == copy);
+        let (node, arrival) =
+            deliveries.find_map(|it| Some((flow[it].from, flow[it].arrival()?)))?;
+        (flow.is_server(node) && self.writes.iter().all(|visit| visit.node != node))
+            .then_some(())?;
+        let middle = flow.first_step_from(flow[acknowledged].ns.midpoint(flow[until].ns));
+        let stop = flow.steps_of(node, ..until).next_back().filter(|step| *step < middle)?;
+        let is_paused = flow[stop].trigger == Trigger::Pause;
+        (is_paused || flow[stop].trigger == Trigger::Crash).then_some(())?;
+        tracer.show_life(stop);
+        tracer.show_arrival(arrival, Some(self.change.id));
+        Some(Finding::HeldUp { node, change: self.change.id, copy, is_paused }.without_step())
+    }
+
+    /// Whether this node and the one that decided the change both act as the key's owner. The trace does not say which may.
+    pub fn has_two_owners(&self, tracer: &Tracer<'a>, node: NodeIndex) -> bool {
+        let flow = tracer.flow;
+        let Some(decider) = self.writes.last() else { return false };
+        let is_own_change = |(step, fact): (StepId, &Fact)| {
+            let Fact::Effect { key, operation, .. } = fact else { return false };
+            let decides =
+                |change| flow.visits(change).last().is_some_and(|visit| visit.node == node);
+            *key == self.change.key
+                && flow[step].node == node
+                && tracer.operation(*operation).is_some_and(decides)
+        };
+        decider.node != node
+            && flow.are_alike(decider.node, node)
+            && decider.calls.is_empty()
+            && self.spread.has_effect_at(decider.node)
+            && flow.facts_of(node, ..).any(is_own_change)
     }
 
     /// The node that acknowledged the change should have waited for the copy, or lost the change.
@@ -88,7 +152,9 @@ impl<'a> Miss<'a> {
                 .any(|(step, fact)| matches!(fact, Fact::Effect { .. }) && flow[step].node == copy)
         };
         let has_no_effect = self.spread.effect().is_none_or(|effect| effect > decider.answered);
-        if has_no_effect && is_usual(&healthy, takes_effect) {
+        // A bound on staleness allows a change to take effect after its acknowledgement.
+        let allows_lag = matches!(tracer.anomaly.code.as_str(), "STALE" | "DELTA" | "KST" | "TIER");
+        if has_no_effect && !allows_lag && is_usual(&healthy, takes_effect) {
             return Some(early.blaming(decider.answered));
         }
         let waits = |operation: &Operation| {
@@ -120,8 +186,7 @@ impl<'a> Miss<'a> {
             .iter()
             .any(|it| flow[*it].from == decider.node && flow[*it].arrival().is_some());
         (!has_left).then_some(())?;
-        let lost =
-            flow.first(super::flow::Trigger::Crash, decider.node, decider.answered..until)?;
+        let lost = flow.first(Trigger::Crash, decider.node, decider.answered..until)?;
         let written = flow
             .steps_of(decider.node, decider.asked..=decider.answered)
             .find(|step| flow[*step].has_written);
@@ -186,7 +251,7 @@ impl<'a> Miss<'a> {
         let message = &flow[missing];
         let is_later = |(_, other): &(StepId, MessageId)| {
             flow[*other].from == message.from
-                && flow[*other].kind == message.kind
+                && flow[*other].name() == message.name()
                 && *other > missing
         };
         let (step, _) = flow.inbox(message.to, message.sent..until).find(is_later)?;
@@ -203,7 +268,14 @@ impl<'a> Miss<'a> {
             .filter(|it| flow[**it].to == message.to && flow[**it].from == message.from)
             .count()
             > 1;
-        if asks || waits || is_resent || message.call.is_some() || !flow.is_server(message.from) {
+        // A call stands on its own, so its receiver cannot tell that one is missing.
+        if asks
+            || waits
+            || is_resent
+            || message.call.is_some()
+            || message.call_number().is_some()
+            || !flow.is_server(message.from)
+        {
             return None;
         }
         tracer.show_arrival(step, None);
@@ -241,7 +313,7 @@ impl<'a> Miss<'a> {
     }
 
     /// A gateway that sends changes to one kind of node has sent this read to another kind.
-    pub fn misrouted(&self, tracer: &mut Tracer<'a>, read: &Operation) -> Option<Conclusion> {
+    fn misrouted(&self, tracer: &mut Tracer<'a>, read: &Operation) -> Option<Conclusion> {
         let flow = tracer.flow;
         let [.., gateway, source] = &self.reads[..] else { return None };
         let decider = self.writes.last().or(self.shown_by.as_ref())?;
@@ -258,9 +330,8 @@ impl<'a> Miss<'a> {
             return None;
         }
         tracer.show_sending(source.request, Some(read.id));
-        let is_updated = self.spread.arrival(source.node, source.answered).is_some()
-            || is_fed
-            || self.spread.messages.iter().any(|it| flow[*it].to == source.node);
+        let is_updated =
+            is_fed || self.spread.messages.iter().any(|it| flow[*it].to == source.node);
         let finding = Finding::Misrouted {
             node: gateway.node,
             copy: source.node,

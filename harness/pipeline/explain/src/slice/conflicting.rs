@@ -6,7 +6,7 @@ use wrack_history::{Fact, FactRecord, Operation};
 
 use super::flow::{MessageId, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
-use super::{commit, consensus, leaders, missed, overwritten, repeated, unfinished};
+use super::{commit, consensus, leaders, missed, overwritten, repeated, unexpected, unfinished};
 
 /// `other` is the operation that the fact contradicts, or that the earlier fact is about.
 pub(super) fn follow<'a>(
@@ -130,6 +130,16 @@ fn half_done<'a>(
     operation: &'a Operation,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
+    if operation.is_ok() && unfinished::is_refused(operation) {
+        let late = unfinished::follow_refused(tracer, effect, operation);
+        let mut inbox = flow.inbox(flow[effect].node, ..=effect);
+        let (arrival, message) =
+            inbox.rfind(|(_, it)| flow[*it].operations.contains(&operation.id))?;
+        // A change that a node fetched from a feed was published before it was decided.
+        return late.or_else(|| {
+            flow[message].call.and_then(|_| unexpected::published_early(tracer, arrival, operation))
+        });
+    }
     if operation.is_ok() {
         return unfinished::follow(tracer, Some(operation), None);
     }

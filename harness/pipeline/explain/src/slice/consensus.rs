@@ -39,18 +39,7 @@ pub(super) fn follow(
             tracer.show_fact(step, fact);
         }
         let finding = Finding::DisjointMajorities { node: flow[commit].node, rival: record.node };
-        // The change of the membership that went too far is the last one that either leader made.
-        let changes = [commit, step].into_iter().filter_map(|step| {
-            let mut facts = flow.facts_of(flow[step].node, ..=step);
-            facts.rfind(|(step, fact)| {
-                fact.is_named("members")
-                    && flow.timeline.exclusive_role(flow[*step].node, flow[*step].ns).is_some()
-            })
-        });
-        return Some(match changes.map(|(step, _)| step).max() {
-            Some(change) => finding.blaming(change),
-            None => finding.without_step(),
-        });
+        return Some(finding.without_step());
     }
     let has_entry = |vote: StepId| {
         let mut facts = flow.facts_of(flow[vote].node, ..vote);

@@ -210,8 +210,9 @@ impl<'a> Miss<'a> {
         if self.read.is_some_and(|read| tracer.is_cached(read, source)) {
             return Some(self.announced_early(tracer, first).unwrap_or(finding.unverified()));
         }
-        if has_instructions(tracer.flow[source.request].term()) {
-            return Some(self.misrouted(tracer, self.read?).unwrap_or(finding.unverified()));
+        if has_instructions(tracer.flow[source.request].term()) || self.has_two_owners(tracer, node)
+        {
+            return Some(finding.unverified());
         }
         let is_leader = tracer.flow.timeline.exclusive_role(node, tracer.flow[until].ns).is_some();
         // The answer may rest on what other nodes said.

@@ -104,6 +104,8 @@ pub(super) fn follow(
     let node = flow[second].node;
     let mut steps = [first, second];
     let mut repeat = None;
+    let mut repeated = None;
+    let mut has_relay_restarted = false;
 
     for hop in 0..HOPS_MAX {
         let Some([(one, earlier), (other, later)]) = inputs(tracer, steps, id) else { break };
@@ -116,6 +118,8 @@ pub(super) fn follow(
             break;
         }
         tracer.include_message(earlier);
+        repeated = Some(later);
+        has_relay_restarted |= flow.first(Trigger::Boot, flow[later].to, first..other).is_some();
         if earlier == later {
             tracer.show_arrival(one, id);
             tracer.show_arrival(other, id);
@@ -173,32 +177,34 @@ pub(super) fn follow(
         .flat_map(|id| flow.noting(id))
         .filter(|(step, _)| flow[*step].node == node && *step < second);
     let is_handed_over = flow[first].node != node && own_effects.count() == 0;
+    let may_have_forgotten = has_restarted || has_relay_restarted || is_handed_over;
     if installed.is_some()
-        || (has_restarted || is_handed_over) && recognises_duplicates(tracer, node)
+        || may_have_forgotten && repeated.is_some_and(|it| recognises_duplicates(tracer, it))
     {
         return Some(finding.without_step());
     }
     Some(finding.blaming(second))
 }
 
-/// Whether a node like this one has applied some change once, although the change reached it again afterwards.
-fn recognises_duplicates(tracer: &Tracer<'_>, node: NodeIndex) -> bool {
+/// Whether some other change took effect only once, although a message like this one brought it again afterwards.
+fn recognises_duplicates(tracer: &Tracer<'_>, repeated: MessageId) -> bool {
     let flow = tracer.flow;
+    let example = &flow[repeated];
     flow.timeline.run.history.operations.iter().any(|change| {
-        let is_effect = |(step, fact): &(StepId, &Fact)| {
-            matches!(fact, Fact::Effect { .. }) && flow.are_alike(flow[*step].node, node)
+        let effects = flow.noting(change.id).filter_map(|(step, fact)| {
+            let Fact::Effect { position, .. } = fact else { return None };
+            Some((step, (flow.timeline.group(flow[step].node), *position)))
+        });
+        let Some((effect, place)) = effects.clone().next() else { return false };
+        // The receiver must have got to the end of its work, which a reply shows.
+        let is_handled_again = |it: MessageId| {
+            let message = &flow[it];
+            let is_alike = message.kind == example.kind && flow.are_alike(message.to, example.to);
+            is_alike && message.sent > effect && !message.replies.is_empty()
         };
-        let [(effect, _)] = Vec::from_iter(flow.noting(change.id).filter(is_effect))[..] else {
-            return false;
-        };
-        let mut later = flow.carrying(change.id).flat_map(|it| &flow[it].received);
-        // The node must have got to the end of that later step, which a reply shows.
-        later.any(|step| {
-            *step > effect
-                && flow[*step].node == flow[effect].node
-                && !flow[*step].sent.is_empty()
-                && flow[*step].message().is_some_and(|it| flow[it].call.is_none())
-        })
+        change.is_ok()
+            && flow.carrying(change.id).any(is_handled_again)
+            && effects.clone().all(|(_, other)| other == place)
     })
 }
 

@@ -1,12 +1,14 @@
 //! A read that shows what it must not: it follows the value back to where it first appeared.
 
 use wrack_history::slice::Finding;
-use wrack_history::{Fact, Operation, Outcome};
+use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::content::has_entry;
+use super::flow::StepId;
 use super::missed::COPIES_MAX;
 use super::spread::{Spread, stored_value};
 use super::tracer::{Conclude, Conclusion, Tracer};
+use super::unfinished::is_refused;
 
 /// Whether a read returned the value of a change.
 pub(super) fn shows(tracer: &Tracer<'_>, read: &Operation, change: &Operation) -> bool {
@@ -39,7 +41,7 @@ pub(super) fn follow<'a>(
         .operations
         .iter()
         .filter(|it| it.key == read.key && it.invoke < read.complete);
-    let is_refused = |it: &Operation| it.outcome == Outcome::Fail || it.result == false.into();
+
     let Some(change) =
         change.or_else(|| writers.rfind(|it| is_refused(it) && stored_value(it) == &read.result))
     else {
@@ -49,6 +51,16 @@ pub(super) fn follow<'a>(
     tracer.include_operation(change, source.answered);
     let arrival = Spread::new(flow, change).arrival(source.node, source.answered)?;
     tracer.show_arrival(arrival, Some(change.id));
+    published_early(tracer, arrival, change)
+}
+
+/// A change that was refused reached a node in this step. Finds the node that passed it on before the decision.
+pub(super) fn published_early(
+    tracer: &mut Tracer<'_>,
+    arrival: StepId,
+    change: &Operation,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
     let decider = flow.visits(change).pop()?;
     tracer.show_answer(change, &decider);
     is_refused(change).then_some(())?;
@@ -57,7 +69,12 @@ pub(super) fn follow<'a>(
     for _ in 0..COPIES_MAX {
         let sender = flow[message].from;
         let is_on_its_way = flow.visits(change).iter().any(|visit| visit.node == sender);
-        if is_on_its_way && flow[message].sent <= decider.answered {
+        // A node that waits for the reply has not announced anything: it asks the receiver to take part.
+        let is_awaited = flow[message]
+            .replies
+            .iter()
+            .any(|reply| flow[*reply].arrival() == Some(decider.answered));
+        if is_on_its_way && flow[message].sent <= decider.answered && !is_awaited {
             tracer.show_sending(message, Some(change.id));
             let finding =
                 Finding::Premature { node: sender, copy: flow[message].to, change: change.id };
@@ -76,8 +93,8 @@ pub(super) fn follow<'a>(
 fn follow_foreign_value(
     tracer: &mut Tracer<'_>,
     read: &Operation,
-    mut node: wrack_history::NodeIndex,
-    mut until: super::flow::StepId,
+    mut node: NodeIndex,
+    mut until: StepId,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
     (!read.result.is_nil() && read.result.as_list().is_none()).then_some(())?;

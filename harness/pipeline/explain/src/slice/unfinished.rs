@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::duration::SECOND;
 use wrack_history::fact::Reported;
 use wrack_history::slice::Finding;
-use wrack_history::{Fact, FactRecord, Operation};
+use wrack_history::{Fact, FactRecord, Operation, Outcome};
 
 use super::behind::{healthy, is_usual};
 use super::flow::{Flow, MessageId, StepId, Trigger};
@@ -43,6 +43,9 @@ pub(super) fn follow<'a>(
         due_step.filter(|_| due.is_some_and(|due| matches!(due.fact, Fact::Prepared { .. })))
     {
         return super::commit::blocked(tracer, prepared, change);
+    }
+    if is_refused(change) {
+        return follow_refused(tracer, due_step?, change);
     }
     let end = flow.first_step_from(u64::MAX);
     let miss = Miss::new(tracer, change, end);
@@ -159,6 +162,9 @@ fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusio
             .for_each(|crash| tracer.show_life(*crash));
     }
     tracer.show_sending(last, Some(change));
+    if let Some(conclusion) = discarded(tracer, miss.change) {
+        return Some(conclusion);
+    }
     // A node that fetches its work, and restarts before it is done, should fetch the same work again.
     let (_, source) =
         flow.inbox(node, ..=sent).rfind(|(_, it)| flow[*it].operations.contains(&change)).unzip();
@@ -171,11 +177,6 @@ fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusio
         tracer.show_restart(node, sent, boot);
         tracer.show_life(boot);
         return Some(Finding::Unresumed { node, source: flow[source].from, change }.blaming(boot));
-    }
-    let confirms_it =
-        flow.noting(change).any(|(step, fact)| step > sent && matches!(fact, Fact::Taken { .. }));
-    if confirms_it && let Some(conclusion) = discarded(tracer, miss.change, sent) {
-        return Some(conclusion);
     }
     Some(
         Finding::NotRetried { node, receiver, change, has_arrived: arrival.is_some() }
@@ -206,7 +207,7 @@ fn follow_missing_hop<'a>(
     };
     let end = flow.first_step_from(u64::MAX);
     let got = miss.spread.arrivals(sender, attempt.map_or(end, |it| flow[it].sent)).next_back()?;
-    if let Some(conclusion) = discarded(tracer, change, got) {
+    if let Some(conclusion) = discarded(tracer, change) {
         return Some(conclusion);
     }
     if let Some(attempt) = attempt.filter(|attempt| flow[*attempt].call.is_none()) {
@@ -239,27 +240,53 @@ fn follow_missing_hop<'a>(
     Some(Finding::NotPassedOn { node: sender, change: change.id, kind }.unverified())
 }
 
-/// A node took the change out of a queue, although it had not got to its end.
-fn discarded(tracer: &mut Tracer<'_>, change: &Operation, since: StepId) -> Option<Conclusion> {
+/// A node took the change out of a queue, although it had not got to its end. Another node may have told it to.
+fn discarded(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
-    let mut facts = flow.noting(change.id);
-    let (step, fact) = facts.rfind(|(_, fact)| matches!(fact, Fact::Taken { .. }))?;
+    let (step, fact) =
+        flow.noting(change.id).rfind(|(_, fact)| matches!(fact, Fact::Taken { .. }))?;
     tracer.show_fact(step, fact);
-    let begun = flow.begun_by(step);
-    let mut told = flow.inbox(flow[step].node, ..=step).map(|(_, it)| it);
-    let order = told.rfind(|it| flow[*it].arrival() == Some(begun)).filter(|it| {
-        flow[*it].call.is_none()
-            && flow[*it].sent >= since
-            && flow[*it].operations.contains(&change.id)
-    });
-    if let Some(order) = order {
-        tracer.show_sending(order, Some(change.id));
-        return Some(
-            Finding::Discarded { node: flow[step].node, fact: fact.clone() }
-                .blaming(flow[order].sent),
-        );
-    }
-    Some(Finding::Discarded { node: flow[step].node, fact: fact.clone() }.blaming(begun))
+    Some(Finding::Discarded { node: flow[step].node, fact: fact.clone() }.without_step())
+}
+
+/// The operation failed or was refused, and yet a node acted on it in this step.
+pub(super) fn follow_refused(
+    tracer: &mut Tracer<'_>,
+    effect: StepId,
+    refused: &Operation,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let decider = flow.visits(refused).into_iter().next()?;
+    tracer.show_answer(refused, &decider);
+    tracer.include_operation(refused, effect);
+    let node = flow[effect].node;
+    let mut inbox =
+        flow.inbox(node, ..=effect).filter(|(_, it)| flow[*it].operations.contains(&refused.id));
+    let (arrival, message) = inbox.next_back()?;
+    tracer.show_arrival(arrival, Some(refused.id));
+    // A later message about the operation, such as its cancellation, may have overtaken this one.
+    let is_newer = |(_, other): &(StepId, MessageId)| {
+        *other > message && flow[*other].name() != flow[message].name()
+    };
+    let (newer, _) = inbox.rfind(is_newer)?;
+    tracer.show_arrival(newer, Some(refused.id));
+    let fact = flow[effect].facts.iter().find(|fact| fact.operation() == Some(refused.id))?;
+    let stale = Some(tracer.transfer(message, Some(arrival), Some(refused.id)));
+    Some(
+        Finding::Contradicted {
+            node,
+            fact: (*fact).clone(),
+            earlier: None,
+            has_restarted: false,
+            stale,
+        }
+        .blaming(arrival),
+    )
+}
+
+/// Whether an operation ended with the answer that it had no effect.
+pub(super) fn is_refused(operation: &Operation) -> bool {
+    operation.outcome == Outcome::Fail || operation.result == false.into()
 }
 
 /// The hop is a feed of many changes, and the feed went on without this one.

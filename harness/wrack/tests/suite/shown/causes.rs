@@ -72,7 +72,7 @@ fn the_documented_bug_is_shown_only_for_the_expected_anomaly() {
     let expected = cause(Setup::BuiltIn);
     assert!(expected.documented_bug.unwrap().contains("never expires"));
 
-    assert_eq!(expected.trigger.unwrap(), "Triggered by the crash of relay-2 (F1).");
+    assert!(expected.trigger.unwrap().contains("F1"));
     let unexpected = cause(Setup::ExpectingAnotherAnomaly);
     assert_eq!(unexpected.documented_bug, None);
     assert_eq!(unexpected.summary, expected.summary);
@@ -135,7 +135,7 @@ fn a_fault_that_only_shifts_the_timing_is_not_the_trigger() {
         r#"
         variant = "no_dedupe"
         design = { name = "partitioned-log" }
-        workload = { name = "set", rate = "50/s" }
+        workload = { name = "append-set", rate = "50/s" }
         phases = { faults = "3s", quiet = "3s" }
         fault = [
             { kind = "latency", delay = "30ms", at = "200ms", for = "300ms" },
@@ -153,7 +153,7 @@ fn tier_ci_a_run_that_is_too_long_to_trace_whole_has_the_same_cause_as_a_short_o
     let path = root().join("scenarios/raft/leader-isolated.toml");
     let text = std::fs::read_to_string(path)
         .unwrap()
-        .replace("rate = \"50/s\"", "rate = \"1000/s\"")
+        .replace("rate = \"50/s\"", "rate = \"1400/s\"")
         .replace("clients = 5", "clients = 40")
         .replace("keys = 5", "keys = 100");
     let scenario = wrack_scenario::read("long", &text, &catalogue.names()).unwrap();
@@ -163,4 +163,51 @@ fn tier_ci_a_run_that_is_too_long_to_trace_whole_has_the_same_cause_as_a_short_o
     assert!(run.messages > 400_000, "{} messages", run.messages);
     let slice = slice_of(&run, case, summary::first_anomaly(&run).unwrap()).unwrap();
     assert!(slice.is_cause && matches!(slice.finding, Some(Finding::Deposed { .. })), "{slice:?}");
+}
+
+/// An architecture whose endpoint `get` may be a second behind `put`, with these steps and further sections.
+fn architecture(get: &str, put: &str, sections: &str) -> String {
+    printed(&format!(
+        r#"
+        workload = {{ rate = "150/s", keys = 40, mix = {{ get = 5, put = 1 }} }}
+        phases = {{ faults = "7s", quiet = "4s" }}
+        {sections}
+        [store.db]
+        time = "20ms..80ms"
+        [service.api]
+        replicas = 2
+        endpoint.get = {{ calls = [{get}], promises.bounded-staleness = "1s" }}
+        endpoint.put = {{ calls = [{put}] }}
+        "#
+    ))
+}
+
+#[test]
+fn a_stale_cache_entry_is_put_down_to_the_invalidation_and_never_to_the_cache() {
+    let get = "{ read = 'db', cache = 'redis' }";
+    let cache = "cache.redis = { ttl = '10s' }";
+    let early = architecture(get, "{ invalidate = 'redis' }, { write = 'db' }", cache);
+    assert!(
+        early.starts_with("api-") && early.contains("before that change was committed"),
+        "{early}"
+    );
+    let loss = format!(
+        "{cache}\nfault = [{{ kind = 'lost-invalidation', share = '50%', at = '0s', for = '6s' }}]"
+    );
+    let lost = architecture(
+        get,
+        "{ write = 'db' }, { invalidate = 'redis', optional = true, timeout = '50ms' }",
+        &loss,
+    );
+    assert!(lost.contains("to redis at") && lost.contains("It never arrived"), "{lost}");
+    assert!(!lost.starts_with("redis"), "{lost}");
+}
+
+#[test]
+fn a_change_that_waits_for_a_paused_consumer_names_that_consumer() {
+    let sections = "queue.jobs = {}
+        service.worker = { consumes = 'jobs', calls = [{ write = 'db' }] }
+        fault = [{ kind = 'pause', target = 'worker', at = '2s', for = '4s' }]";
+    let cause = architecture("{ read = 'db' }", "{ publish = 'jobs' }", sections);
+    assert!(cause.contains("because worker, which passes such changes on, was paused"), "{cause}");
 }

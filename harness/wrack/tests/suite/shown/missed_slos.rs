@@ -347,3 +347,16 @@ fn every_metric_has_a_profile_and_its_miss_gets_a_mechanism() {
         );
     }
 }
+
+#[test]
+fn the_time_that_a_consumer_spends_on_other_events_is_a_wait_in_the_queue() {
+    let miss = missed(&["workload = { rate = '20/s' }
+        slo = [{ metric = 'event-lag', service = 'jobs', at_most = '1s' }]
+        fault = [{ kind = 'latency', call = 'worker -> mail', delay = '100ms', at = '2s', for = '5s' }]
+        service.api = { calls = [{ publish = 'jobs' }] }
+        queue.jobs = {}
+        service.worker = { consumes = 'jobs', concurrency = 1, calls = ['mail'] }
+        external.mail = { time = '10ms' }
+        "]);
+    assert_eq!(miss.longest_wait(), (WaitKind::Queue, "worker", "worker"));
+}

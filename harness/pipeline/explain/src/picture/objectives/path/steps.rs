@@ -11,6 +11,8 @@ use crate::slice::flow::{Message, MessageId, Step, StepId, Trigger, operations_o
 
 /// An unanswered call is followed through this many nodes.
 const HOPS_MAX: u8 = 3;
+/// An event that was handed out after this many others has waited in a queue.
+const AHEAD_MIN: usize = 3;
 
 /// A step on a path, and the message by which the path leaves it.
 type Point = (StepId, Option<MessageId>);
@@ -30,6 +32,10 @@ impl Walk<'_> {
         let Step { node, ns, trigger, sender, .. } = flow[step];
         let floor_ns = frame.period.from_ns;
         let since = |from_ns| Period { from_ns, to_ns: ns };
+        if let Some((queued, consumer)) = send.and_then(|send| self.queued_behind_others(send)) {
+            self.push(WaitKind::Queue.at(consumer), frame, since(flow[queued].ns));
+            return Some((queued, None));
+        }
         if let Some(sender) = sender.filter(|sender| flow.is_server(*sender)) {
             let message = flow[step].message();
             let period = since(message.map_or(floor_ns, |message| flow.sent_ns(message)));
@@ -51,6 +57,29 @@ impl Walk<'_> {
         let then = before(from_ns).take_while(|one| flow[*one].ns == from_ns);
         let earlier = then.filter(|one| flow[*one].trigger != Trigger::Pause).last()?;
         Some((earlier, flow[earlier].sent.last().copied()))
+    }
+
+    /// Checks whether an architecture's queue handed out the followed event with this message only after several others. The
+    /// consumer's time for those is then this event's wait. Returns the step in which the event arrived, and the consumer.
+    fn queued_behind_others(&self, send: MessageId) -> Option<(StepId, NodeIndex)> {
+        let flow = &self.tracer.flow;
+        let Message { from, to, sent, kind, .. } = flow[send];
+        (self.tracer.run.service_map.is_some()
+            && self.is_own(send)
+            && flow[send].call_number().is_none())
+        .then_some(())?;
+        let (queued, _) = flow
+            .noting(self.operation?)
+            .find(|(step, _)| flow[*step].node == from && *step < sent)?;
+        let is_other_event = |one: &MessageId| {
+            flow[*one].kind == kind && !flow[*one].operations.is_empty() && !self.is_own(*one)
+        };
+        let ahead = flow.outbox(from, queued..sent).filter(is_other_event).count();
+        let is_running = self
+            .tracer
+            .stopped(to, Period { from_ns: flow[queued].ns, to_ns: flow[sent].ns })
+            .is_none();
+        (kind == "Events" && ahead >= AHEAD_MIN && is_running).then_some((queued, to))
     }
 
     /// Accounts for the time that a node sat on a request, until a timer or anything else made it go on and perhaps `send`.
