@@ -130,6 +130,16 @@ impl Words<'_> {
                     &format!("asks {}, which is behind", name(copy)),
                 )
             }
+            Finding::Refilled { node, cache, copy, change } => worded(
+                format!(
+                    "{} filled {} from {}, which {} had not reached yet, so the old value was cached again",
+                    name(node),
+                    name(cache),
+                    name(copy),
+                    what(change)
+                ),
+                "caches the old value",
+            ),
             Finding::HeldUp { node, change, copy, is_paused } => {
                 let state = if *is_paused { "paused" } else { "down" };
                 worded(
@@ -319,12 +329,32 @@ impl Words<'_> {
             ),
             Finding::Discarded { node, fact } => worded(
                 format!(
-                    "{} {} before that change had been delivered",
+                    "{} {} before that change had been processed",
                     name(node),
                     self.fact(*node, fact, Tense::Past)
                 ),
                 "gives up on the change",
             ),
+            Finding::ReleasedEarly { node, source, change } => worded(
+                format!(
+                    "{} confirmed {} to {} before it had passed that change on, so the change was never delivered again",
+                    name(node),
+                    what(change),
+                    name(source)
+                ),
+                "confirms before it is done",
+            ),
+            Finding::Invented { node, key, value } => {
+                let value = text::label(&short(value));
+                worded(
+                    format!(
+                        "No client wrote the value {value} to {}. That value first appeared at {}",
+                        text::label(key),
+                        name(node)
+                    ),
+                    &format!("produces {value}"),
+                )
+            }
             Finding::NeverApplied { node, change } => worded(
                 format!("{} received {}, but never applied it", name(node), what(change)),
                 &format!("ignores {}", what(change)),

@@ -14,6 +14,8 @@ pub struct Conflict {
     pub contradicted: Option<Exhibit>,
     /// Whether the checker cannot tell which event is the wrong one. The later event then counts as offending.
     pub is_mutual: bool,
+    /// In an architecture, the name of the part whose data is wrong. A request may pass through many others.
+    pub part: Option<SmolStr>,
 }
 
 /// An event that a checker has read.
@@ -36,7 +38,7 @@ impl Conflict {
         Self {
             offending: Some(offending.into()),
             contradicted: contradicted.map(Into::into),
-            is_mutual: false,
+            ..Self::default()
         }
     }
 

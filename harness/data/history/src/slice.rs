@@ -93,6 +93,8 @@ pub enum Finding {
     },
     /// It sent a read to a `copy` that did not reflect the change. `is_updated` if any message tells that copy of the change.
     Misrouted { node: NodeIndex, copy: NodeIndex, read: u64, change: u64, is_updated: bool },
+    /// It filled the `cache` from a `copy` that the change had not reached.
+    Refilled { node: NodeIndex, cache: NodeIndex, copy: NodeIndex, change: u64 },
     /// The change had not reached the `copy`, because this node was down or paused on its way.
     HeldUp { node: NodeIndex, change: u64, copy: NodeIndex, is_paused: bool },
     /// It had received the change, and its answer did not reflect it.
@@ -133,6 +135,10 @@ pub enum Finding {
     NotPassedOn { node: NodeIndex, change: u64, kind: SmolStr },
     /// It reported this fact about a change that had not got to its end.
     Discarded { node: NodeIndex, fact: Fact },
+    /// It told the `source` that it was done with the change, before the change had got to its end.
+    ReleasedEarly { node: NodeIndex, source: NodeIndex, change: u64 },
+    /// It was the first to have the value that a read returned, and which no client had written.
+    Invented { node: NodeIndex, key: SmolStr, value: Value },
     /// It acknowledged the change, which never took effect.
     NeverApplied { node: NodeIndex, change: u64 },
     /// It sent the change to the `copy` before the change was refused.

@@ -24,6 +24,7 @@ use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
 use wrack_history::action::own_role;
+use wrack_history::call_graph::PartType;
 use wrack_history::event::Event;
 use wrack_history::fact::is_exclusive;
 use wrack_history::{
@@ -117,6 +118,12 @@ impl<'a> Timeline<'a> {
     /// The position of a node's part; `None` outside an architecture.
     pub(crate) fn part_of(&self, node: NodeIndex) -> Option<usize> {
         self.run.service_map.as_ref()?.part_of(node)
+    }
+
+    /// Whether a node belongs to a cache of an architecture.
+    pub(crate) fn is_cache(&self, node: NodeIndex) -> bool {
+        let part = self.run.service_map.as_ref().zip(self.part_of(node));
+        part.is_some_and(|(map, part)| map.parts[part].summary.kind == PartType::Cache)
     }
 
     /// The number of nodes that are not clients.

@@ -51,7 +51,8 @@ use tracer::{Conclusion, Tracer};
 const OPERATIONS_MAX: usize = 3;
 
 /// The slice of an anomaly of the flow's run.
-pub(crate) fn derive(flow: &Flow<'_>, anomaly: &Anomaly, conflict: Option<&Conflict>) -> Slice {
+pub(crate) fn derive(flow: &mut Flow<'_>, anomaly: &Anomaly, conflict: Option<&Conflict>) -> Slice {
+    flow.focus_on(conflict.and_then(|conflict| conflict.part.as_deref()));
     let mut tracer = Tracer::new(flow, anomaly);
     let conclusion = match conflict {
         Some(conflict) => follow(&mut tracer, conflict),
@@ -59,7 +60,9 @@ pub(crate) fn derive(flow: &Flow<'_>, anomaly: &Anomaly, conflict: Option<&Confl
     };
     // What never happened is dated by the event that required it, and a later fault may have prevented it.
     let is_event = conflict.is_some_and(|conflict| conflict.offending.is_some());
-    tracer.finish(conclusion, anomaly.at_ns.filter(|_| is_event).unwrap_or(u64::MAX))
+    let slice = tracer.finish(conclusion, anomaly.at_ns.filter(|_| is_event).unwrap_or(u64::MAX));
+    flow.focus_on(None);
+    slice
 }
 
 fn follow(tracer: &mut Tracer<'_>, conflict: &Conflict) -> Option<Conclusion> {

@@ -4,6 +4,7 @@
 
 mod actions;
 mod architectures;
+mod causes;
 mod counts;
 mod gate;
 mod generated_architecture;

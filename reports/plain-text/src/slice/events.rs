@@ -2,7 +2,7 @@
 
 use wrack_history::picture::{Anchor, AnchorKind, CauseStep};
 use wrack_history::slice::{Act, Event, Slice, Transfer};
-use wrack_history::{Fact, NodeIndex};
+use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::Words;
 use crate::fact::Tense;
@@ -127,8 +127,12 @@ impl Words<'_> {
     pub(super) fn message(self, transfer: &Transfer) -> String {
         let operation = transfer.operation.and_then(|id| self.0.history.operation(id));
         let kind = text::label(&transfer.kind);
+        // These names add nothing to the operation.
+        let is_plain = |operation: &Operation| {
+            operation.function == transfer.kind || ["call", "Events"].contains(&&*kind)
+        };
         let what = match operation {
-            Some(operation) if transfer.is_its_own && operation.function == transfer.kind => {
+            Some(operation) if transfer.is_its_own && is_plain(operation) => {
                 operation::request(operation)
             }
             Some(operation) if transfer.is_its_own => {

@@ -69,8 +69,8 @@ pub fn find_all(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Vec<Ca
     let Some(traced) = runs::again(case, run) else { return untested(&Timeline::from_run(run)) };
     let recording = &traced.recording;
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
-    let flow = Flow::new(&timeline, &recording.effects, &traced.windows);
-    let mut causes = causes_in(&flow, &mut Needed::new(case, &timeline));
+    let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
+    let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline));
     for cause in &mut causes {
         let anomaly = run.anomalies().nth(cause.anomalies[0] as usize);
         cause.account.documented_bug =
@@ -84,8 +84,8 @@ pub fn slice_of(run: &Run, case: Case<'_>, anomaly: &Anomaly) -> Option<Slice> {
     let traced = runs::again(case, run)?;
     let recording = &traced.recording;
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
-    let flow = Flow::new(&timeline, &recording.effects, &traced.windows);
-    Some(slice::derive(&flow, anomaly, run.conflict(anomaly)))
+    let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
+    Some(slice::derive(&mut flow, anomaly, run.conflict(anomaly)))
 }
 
 /// The description of a broken variant, if its scenario expects this anomaly of it. The cause itself never uses it.
@@ -134,11 +134,11 @@ impl Reruns for NoReruns<'_> {
 
 /// The causes that the run's own trace shows.
 fn causes(timeline: &Timeline<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
-    causes_in(&Flow::new(timeline, &[], &[]), reruns)
+    causes_in(&mut Flow::new(timeline, &[], &[]), reruns)
 }
 
 /// Anomalies of one guarantee share a cause if they have the same kind of finding, the same faults, and no trails of their own.
-fn causes_in(flow: &Flow<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
+fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
     let timeline = flow.timeline;
     let run = timeline.run;
     let is_observed = timeline.is_observed();

@@ -83,7 +83,17 @@ impl<'a> Miss<'a> {
         {
             return Some(behind.unverified());
         }
-        Some(self.misrouted(tracer, read).unwrap_or(behind.blaming(until)))
+        if let Some(conclusion) = self.misrouted(tracer, read) {
+            return Some(conclusion);
+        }
+        // A copy that may lag does no wrong by answering. If no node had pushed the change to it, its updates may be too rare.
+        let was_sent = |it: &MessageId| {
+            flow[*it].to == node && flow[*it].sent <= until && flow[*it].call.is_none()
+        };
+        if allows_lag(tracer) && !is_cached && !self.spread.messages.iter().any(was_sent) {
+            return Some(behind.without_step());
+        }
+        Some(behind.blaming(until))
     }
 
     /// The change reached the copy late, through a node that was stopped for most of the time until the read.
@@ -152,9 +162,8 @@ impl<'a> Miss<'a> {
                 .any(|(step, fact)| matches!(fact, Fact::Effect { .. }) && flow[step].node == copy)
         };
         let has_no_effect = self.spread.effect().is_none_or(|effect| effect > decider.answered);
-        // A bound on staleness allows a change to take effect after its acknowledgement.
-        let allows_lag = matches!(tracer.anomaly.code.as_str(), "STALE" | "DELTA" | "KST" | "TIER");
-        if has_no_effect && !allows_lag && is_usual(&healthy, takes_effect) {
+
+        if has_no_effect && !allows_lag(tracer) && is_usual(&healthy, takes_effect) {
             return Some(early.blaming(decider.answered));
         }
         let waits = |operation: &Operation| {
@@ -285,7 +294,9 @@ impl<'a> Miss<'a> {
             change: self.change.id,
             has_restarted: false,
         };
-        Some(finding.blaming(step))
+        // Unless the receiver reports its progress, it may be the sender's job to send the message again.
+        let has_progressed = flow[step].facts.iter().any(|fact| is_progress(fact));
+        Some(if has_progressed { finding.blaming(step) } else { finding.without_step() })
     }
 
     /// In this step, the node reported a position beyond the change, on a message about a single other one.
@@ -313,7 +324,7 @@ impl<'a> Miss<'a> {
     }
 
     /// A gateway that sends changes to one kind of node has sent this read to another kind.
-    fn misrouted(&self, tracer: &mut Tracer<'a>, read: &Operation) -> Option<Conclusion> {
+    pub fn misrouted(&self, tracer: &mut Tracer<'a>, read: &Operation) -> Option<Conclusion> {
         let flow = tracer.flow;
         let [.., gateway, source] = &self.reads[..] else { return None };
         let decider = self.writes.last().or(self.shown_by.as_ref())?;
@@ -341,6 +352,11 @@ impl<'a> Miss<'a> {
         };
         Some(finding.blaming(flow[source.request].sent))
     }
+}
+
+/// Whether the broken guarantee is a bound on staleness, which allows a change to arrive after its acknowledgement.
+fn allows_lag(tracer: &Tracer<'_>) -> bool {
+    matches!(tracer.anomaly.code.as_str(), "STALE" | "DELTA" | "KST" | "TIER")
 }
 
 /// Successful operations like this one, from the traced part of the run.

@@ -53,6 +53,9 @@ pub(super) fn follow<'a>(
         (Fact::Compared { .. }, _) => lost_update(tracer, step, operation?, earlier_step, other),
         (Fact::Settled { .. }, _) => commit::settled(tracer, step, operation?, earlier_step),
         (Fact::Booted { .. }, _) => return commit::lost_promise(tracer, other),
+        (fact, _) if matches!(Reported::of(fact), Some(Reported::DeadLettered(_))) => {
+            other.and_then(|change| unfinished::dead_letter(tracer, change))
+        }
         (Fact::AssertionFailed { .. }, _) => {
             tracer.show_arrival(flow.begun_by(step), None);
             return None;
@@ -144,9 +147,11 @@ fn half_done<'a>(
         return unfinished::follow(tracer, Some(operation), None);
     }
     let done = flow[effect].node;
-    let request = flow
-        .carrying(operation.id)
-        .find(|it| flow[*it].to == done && flow.is_server(flow[*it].from))?;
+    let is_request = |it: &MessageId| {
+        flow[*it].operations.contains(&operation.id) && flow.is_server(flow[*it].from)
+    };
+    let since = flow.first_step_from(operation.invoke.ns);
+    let request = flow.inbox(done, since..=effect).map(|(_, it)| it).find(is_request)?;
     let node = flow[request].from;
     let is_next = |it: &MessageId| {
         flow[*it].from == node
@@ -160,6 +165,9 @@ fn half_done<'a>(
         flow.noting(operation.id).any(|(step, _)| flow.are_alike(flow[step].node, failed));
     (!has_succeeded).then_some(())?;
     tracer.show_sending(next, Some(operation.id));
+    let given_up = flow.first_step_from(operation.complete.ns);
+    tracer.include_silence(failed, flow[next].sent, given_up);
+    tracer.show_stop(failed, given_up);
     Some(Finding::HalfDone { node, operation: operation.id, done, failed }.without_step())
 }
 
@@ -177,7 +185,10 @@ fn is_repeat(fact: &Fact, earlier: &Fact) -> bool {
     match (Reported::of(fact), Reported::of(earlier)) {
         (Some(Reported::Created { .. }), Some(Reported::Created { .. })) => true,
         _ => {
-            let is_done = !matches!(fact, Fact::Settled { .. } | Fact::Compared { .. });
+            let is_done = match (fact, earlier) {
+                (Fact::Posted { book, .. }, Fact::Posted { book: other, .. }) => book == other,
+                _ => !matches!(fact, Fact::Settled { .. } | Fact::Compared { .. }),
+            };
             is_done
                 && fact.kind() == earlier.kind()
                 && fact.operation().is_some()
@@ -213,10 +224,12 @@ fn reordered(
     tracer.show_arrival(arrivals[1], Some(late.id));
     let node = flow[first].node;
     let finding = Finding::Reordered { node, change: early.id, earlier: late.id };
-    // If the changes came by different ways, the node that split them may be at fault.
-    let [one, other] = arrivals
-        .map(|step| flow[step].message().map(|message| (flow[message].from, flow[message].to)));
-    Some(if one == other && arrivals[0] != arrivals[1] {
+    // The node can restore only the order in which one sender sent them. Otherwise a node before it may be at fault.
+    let (ahead, behind) = (flow[arrivals[0]].message()?, flow[arrivals[1]].message()?);
+    let is_one_link = (flow[ahead].from, flow[ahead].to) == (flow[behind].from, flow[behind].to);
+    let was_sent_first =
+        |it: MessageId| it < ahead && flow[it].from == flow[ahead].from && flow[it].to == node;
+    Some(if is_one_link && flow.carrying(late.id).any(was_sent_first) {
         finding.blaming(first)
     } else {
         finding.unverified()

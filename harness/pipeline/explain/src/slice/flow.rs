@@ -1,6 +1,7 @@
 //! A trace as a graph: the steps of its nodes, connected by messages, timers and syncs.
 
 mod build;
+mod focus;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -11,6 +12,7 @@ use wrack_history::typed_trace::MessageContent;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 
 use crate::narrator::Timeline;
+use focus::Focus;
 
 /// The position of a step in the run. A greater one happened later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -98,6 +100,8 @@ pub(crate) struct Flow<'a> {
     carrying: BTreeMap<u64, Vec<MessageId>>,
     /// The facts about each operation, in order.
     noting: BTreeMap<u64, Vec<(StepId, &'a Fact)>>,
+    /// The part of an architecture that the current anomaly is about.
+    focus: Option<Focus>,
 }
 
 impl<'a> Index<StepId> for Flow<'a> {
@@ -194,17 +198,19 @@ impl<'a> Flow<'a> {
         self[self[message].sent].ns
     }
 
-    /// The messages that carry the tag of an operation.
+    /// The messages that carry the tag of an operation, except those to and from unrelated parts.
     pub fn carrying(&self, operation: u64) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
-        self.carrying.get(&operation).into_iter().flatten().copied()
+        let messages = self.carrying.get(&operation).into_iter().flatten().copied();
+        messages.filter(|it| self.is_related(self[*it].from) && self.is_related(self[*it].to))
     }
 
-    /// The facts about an operation, each with its step.
+    /// The facts about an operation, each with its step. Those of unrelated parts are left out.
     pub fn noting(
         &self,
         operation: u64,
     ) -> impl DoubleEndedIterator<Item = (StepId, &'a Fact)> + Clone {
-        self.noting.get(&operation).into_iter().flatten().copied()
+        let facts = self.noting.get(&operation).into_iter().flatten().copied();
+        facts.filter(|(step, _)| self.is_related(self[*step].node))
     }
 
     /// The step that reported a fact.

@@ -82,6 +82,15 @@ pub(super) fn shared_epoch(
     let Some(grant) = grant.filter(|it| !flow.are_alike(flow[*it].from, role.node)) else {
         return Some(finding.blaming(taken));
     };
+    // A grant from before the rival took the role cannot have been the mistake.
+    let rival_ns = flow
+        .timeline
+        .takeovers(0..=role.since_ns)
+        .rfind(|it| it.node == rival)
+        .map(|it| it.since_ns);
+    if Some(flow.sent_ns(grant)) <= rival_ns {
+        return Some(finding.without_step());
+    }
     tracer.show_sending(grant, None);
     Some(finding.blaming(flow[grant].sent))
 }

@@ -191,6 +191,18 @@ impl<'a> Miss<'a> {
         {
             return Some(conclusion);
         }
+        // A copy that promised nothing may start again from an older state. It is then as far behind as one that never had the change.
+        let last = self.spread.arrivals(node, until).next_back()?;
+        if !is_quorum
+            && self.writes.iter().all(|visit| visit.node != node)
+            && let Some(boot) = tracer.show_restart(node, last, until)
+        {
+            tracer.show_arrival(last, Some(self.change.id));
+            tracer.show_life(boot);
+            if let Some(conclusion) = self.read.and_then(|read| self.misrouted(tracer, read)) {
+                return Some(conclusion);
+            }
+        }
         if let Some(conclusion) = self.jumped_over(tracer, first) {
             return Some(conclusion);
         }
@@ -210,13 +222,22 @@ impl<'a> Miss<'a> {
         if self.read.is_some_and(|read| tracer.is_cached(read, source)) {
             return Some(self.announced_early(tracer, first).unwrap_or(finding.unverified()));
         }
-        if has_instructions(tracer.flow[source.request].term()) || self.has_two_owners(tracer, node)
+        // A node that was asked to decide the change may have refused, or answered too late.
+        let was_asked = self.writes.last().is_some_and(|decider| {
+            carrier.is_some_and(|it| {
+                decider.calls.contains(&it) && tracer.flow[it].call_number().is_some()
+            }) && !decider.consulted(tracer.flow).contains(&node)
+        });
+        if has_instructions(tracer.flow[source.request].term())
+            || self.has_two_owners(tracer, node)
+            || was_asked
         {
             return Some(finding.unverified());
         }
         let is_leader = tracer.flow.timeline.exclusive_role(node, tracer.flow[until].ns).is_some();
-        // The answer may rest on what other nodes said.
-        (source.replies.is_empty() || is_leader && is_quorum).then_some(())?;
+        // The answer may rest on what other nodes said, unless they said what the answer lacks.
+        let was_told = !is_quorum && source.replies.iter().any(|it| self.spread.has_value_in(*it));
+        (source.replies.is_empty() || was_told || is_leader && is_quorum).then_some(())?;
         // If the node had applied the change, something that the trace does not show may have replaced it since.
         let is_applied = |(_, fact): (_, &Fact)| match fact {
             Fact::Effect { operation, .. } => *operation == self.change.id,
@@ -253,11 +274,20 @@ impl<'a> Miss<'a> {
             .carrying(self.change.id)
             .filter(|it| flow[*it].from == decider.node && flow[*it].call.is_none());
         sent.next_back().iter().for_each(|last| tracer.show_sending(*last, Some(self.change.id)));
-        let soon = flow.first_step_from(flow[decider.answered].ns + SOON_NS).min(end);
-        tracer.include_silence(decider.node, decider.asked, soon);
-        flow.first(Trigger::Crash, decider.node, decider.answered..soon)
-            .iter()
-            .for_each(|crash| tracer.show_life(*crash));
+        // The change was on its way until the copy applied a later one.
+        let is_later = |(_, fact): &(StepId, &Fact)| {
+            let Fact::Effect { operation, .. } = fact else { return false };
+            tracer.operation(*operation).is_some_and(|other| self.change.precedes(other))
+        };
+        let overtaken =
+            flow.facts_of(copy, decider.answered..).find(is_later).map_or(end, |(step, _)| step);
+        let soon = flow.first_step_from(flow[decider.answered].ns + SOON_NS).max(overtaken);
+        for node in [decider.node, copy] {
+            tracer.include_silence(node, decider.asked, soon);
+            if let Some(crash) = flow.first(Trigger::Crash, node, decider.answered..soon) {
+                tracer.show_life(crash);
+            }
+        }
         Some(
             Finding::AcknowledgedEarly {
                 node: decider.node,

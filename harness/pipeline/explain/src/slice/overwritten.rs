@@ -53,6 +53,11 @@ impl<'a> Miss<'a> {
         }
         let (sender, sent) = (flow[message].from, flow[message].sent);
         let older = older.map(|older| older.id);
+        if had.is_none_or(|had| had < step)
+            && let Some(conclusion) = self.refilled(tracer, message, step)
+        {
+            return Some(conclusion);
+        }
         let was_acknowledged = self.writes.last().is_some_and(|visit| visit.answered < sent);
         let Some(had) = self.spread.arrival(node, step).filter(|had| *had < step) else {
             // The copy was filled from another one, which should have had the change by then.
@@ -73,6 +78,37 @@ impl<'a> Miss<'a> {
         }
         let finding = Finding::Overwritten { node, sender, older, change: self.change.id };
         Some(finding.blaming(step))
+    }
+
+    /// The sender of a `fill` had just read the old value from a copy that was behind the node which decided the change.
+    fn refilled(
+        &self,
+        tracer: &mut Tracer<'a>,
+        fill: MessageId,
+        filled: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let (node, cache) = (flow[fill].from, flow[fill].to);
+        let lookup = flow[flow[fill].sent].message().filter(|_| flow[fill].call.is_none())?;
+        let (copy, answered) = (flow[lookup].from, flow[lookup].sent);
+        let decider = self.writes.last()?;
+        let is_replica = copy != decider.node
+            && flow.are_alike(copy, decider.node)
+            && !flow.are_alike(copy, node);
+        let is_behind =
+            decider.answered < answered && self.spread.arrival(copy, answered).is_none();
+        (flow[lookup].call.is_some() && is_replica && is_behind).then_some(())?;
+        if let Some(told) = self.spread.arrival(cache, filled) {
+            tracer.show_arrival(told, Some(self.change.id));
+        }
+        tracer.show_sending(lookup, None);
+        tracer.show_sending(fill, None);
+        if let Some(late) = self.spread.arrival(copy, flow.first_step_from(u64::MAX)) {
+            tracer.show_arrival(late, Some(self.change.id));
+        }
+        tracer.include_silence(copy, decider.asked, answered);
+        let finding = Finding::Refilled { node, cache, copy, change: self.change.id };
+        Some(finding.blaming(flow[fill].sent))
     }
 
     /// The message of this step announced the change before it took effect, when the old value was still the current one.

@@ -106,6 +106,7 @@ pub(super) fn follow(
     let mut repeat = None;
     let mut repeated = None;
     let mut has_relay_restarted = false;
+    let mut is_reloaded = false;
 
     for hop in 0..HOPS_MAX {
         let Some([(one, earlier), (other, later)]) = inputs(tracer, steps, id) else { break };
@@ -144,7 +145,21 @@ pub(super) fn follow(
                 .map(|[_, retry]| retry)
                 .filter(|(_, message)| !flow.is_server(flow[*message].from));
             retry.iter().for_each(|(arrival, _)| tracer.show_arrival(*arrival, id));
-            return Some(finding.blaming(retry.map_or(flow[later].sent, |(arrival, _)| arrival)));
+            // The sender may have needed several attempts with the new token.
+            let is_attempt = |it: &MessageId| {
+                *it > earlier
+                    && (flow[*it].from, flow[*it].to) == (senders[1], node)
+                    && !has_new_token(tracer, [*it, later], id)
+                    && flow[*it].kind == flow[later].kind
+            };
+            let attempts = id.into_iter().flat_map(|id| flow.carrying(id));
+            let attempt = attempts.into_iter().find(is_attempt).unwrap_or(later);
+            return Some(finding.blaming(retry.map_or(flow[attempt].sent, |(arrival, _)| arrival)));
+        }
+        // A node that loads an old change from another one has not been asked to repeat it.
+        if flow[earlier].call.is_some() != flow[later].call.is_some() {
+            is_reloaded = true;
+            break;
         }
         repeat = Some(if senders[0] == senders[1] {
             Repeat::Resent(senders[1])
@@ -177,8 +192,10 @@ pub(super) fn follow(
         .flat_map(|id| flow.noting(id))
         .filter(|(step, _)| flow[*step].node == node && *step < second);
     let is_handed_over = flow[first].node != node && own_effects.count() == 0;
-    let may_have_forgotten = has_restarted || has_relay_restarted || is_handed_over;
+    let may_have_forgotten = has_restarted || has_relay_restarted;
     if installed.is_some()
+        || is_handed_over
+        || is_reloaded
         || may_have_forgotten && repeated.is_some_and(|it| recognises_duplicates(tracer, it))
     {
         return Some(finding.without_step());

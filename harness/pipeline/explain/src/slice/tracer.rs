@@ -132,6 +132,19 @@ impl<'a> Tracer<'a> {
         }
     }
 
+    /// Shows the crash or the pause of a node that was stopped during a step of another node.
+    pub fn show_stop(&mut self, node: NodeIndex, during: StepId) {
+        let flow = self.flow;
+        let is_stop =
+            |step: &StepId| matches!(flow[*step].trigger, Trigger::Crash | Trigger::Pause);
+        let is_start =
+            |step: &StepId| matches!(flow[*step].trigger, Trigger::Boot | Trigger::Resume(_));
+        let last = flow.steps_of(node, ..during).rfind(|step| is_stop(step) || is_start(step));
+        if let Some(stop) = last.filter(is_stop) {
+            self.show_life(stop);
+        }
+    }
+
     /// Shows the last crash of a node between two steps, and returns the step of its restart.
     pub fn show_restart(&mut self, node: NodeIndex, from: StepId, to: StepId) -> Option<StepId> {
         let flow = self.flow;
@@ -276,7 +289,7 @@ impl<'a> Tracer<'a> {
         }
     }
 
-    /// Faults that begin after `until_ns` do not count.
+    /// Faults that begin after `until_ns`, and after the last event of the slice, do not count.
     pub fn finish(mut self, conclusion: Option<Conclusion>, until_ns: u64) -> Slice {
         let flow = self.flow;
         // What a node sends at the end of a pause, it had decided before.
@@ -288,7 +301,6 @@ impl<'a> Tracer<'a> {
             self.show_somehow(step);
         }
         let mut faults = self.faults();
-        faults.retain(|index| flow.timeline.run.faults[*index].injected_ns <= Some(until_ns));
         let mut events = Vec::new();
         let marked = self.acts.keys().rfind(|(step, _)| Some(*step) == mistake).copied();
         for (place, acts) in self.acts {
@@ -303,6 +315,8 @@ impl<'a> Tracer<'a> {
         for event in self.untraced {
             events.insert(events.partition_point(|other| other.ns <= event.ns), event);
         }
+        let until_ns = events.last().map_or(until_ns, |last| last.ns.max(until_ns));
+        faults.retain(|index| flow.timeline.run.faults[*index].injected_ns <= Some(until_ns));
         let is_cause = conclusion.as_ref().is_some_and(|it| it.is_cause);
         Slice { finding: conclusion.map(|it| it.finding), is_cause, events, faults }
     }

@@ -2,6 +2,7 @@
 
 use wrack_checkers::phrase::is_transaction;
 use wrack_history::Operation;
+use wrack_history::fault::ResolvedFault;
 use wrack_history::slice::Finding;
 
 use super::behind::healthy;
@@ -49,7 +50,18 @@ pub(super) fn follow<'a>(
     tracer.show_answer(other, first);
     tracer.show_answer(last, second);
     let finding = Finding::BothCommitted { node: second.node, operation: last.id, other: other.id };
-    (first.node == second.node && !other.precedes(last)).then(|| finding.blaming(second.answered))
+    (first.node == second.node && !other.precedes(last)).then_some(())?;
+    // The store may have relied on timestamps that other nodes took from their clocks.
+    let had_wrong_clock = |(index, fault): (usize, &ResolvedFault)| {
+        flow.timeline.is_clock_fault(index)
+            && fault.injected_ns.is_some_and(|ns| ns <= last.complete.ns)
+    };
+    if tracer.anomaly.code == "SSER"
+        && flow.timeline.run.faults.iter().enumerate().any(had_wrong_clock)
+    {
+        return Some(finding.unverified());
+    }
+    Some(finding.blaming(second.answered))
 }
 
 /// A transaction did not see one that had completed before it began.

@@ -113,5 +113,13 @@ fn follow_foreign_value(
         tracer.show_arrival(flow.begun_by(step), None);
         tracer.show_fact(step, fact);
     }
-    None
+    // The value of a counter is always computed.
+    let may_explain = |change: &Operation| {
+        let is_change = change.key == read.key && !tracer.only_reads(change);
+        is_change && (!stores_value(tracer, change) || *stored_value(change) == read.result)
+    };
+    let is_foreign = !flow.timeline.run.history.operations.iter().any(may_explain);
+    (is_foreign && flow.covers(0, read.complete.ns)).then_some(())?;
+    // The node may have computed the value from a wrong input, so its step is not blamed.
+    Some(Finding::Invented { node, key: read.key.clone(), value: read.result.clone() }.unverified())
 }

@@ -51,13 +51,8 @@ pub(super) fn follow<'a>(
     let miss = Miss::new(tracer, change, end);
     flow.covers(change.invoke.ns, u64::MAX).then_some(())?;
 
-    let is_dead =
-        |(_, fact): &(_, &Fact)| matches!(Reported::of(fact), Some(Reported::DeadLettered(_)));
-    if let Some((step, fact)) = flow.noting(change.id).find(is_dead) {
-        tracer.show_fact(step, fact);
-        return Some(
-            Finding::Discarded { node: flow[step].node, fact: fact.clone() }.blaming(step),
-        );
+    if let Some(conclusion) = dead_letter(tracer, change) {
+        return Some(conclusion);
     }
     if let Some(conclusion) =
         miss.deposed(tracer).or_else(|| miss.lost_in_takeover(tracer, u64::MAX))
@@ -85,6 +80,31 @@ pub(super) fn follow<'a>(
         return follow_last_holder(tracer, &miss, &healthy);
     };
     follow_missing_hop(tracer, &miss, example)
+}
+
+/// A queue gave up on the change. Shows the last attempt to process it, and the call at which that attempt ended.
+pub(super) fn dead_letter(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let is_dead =
+        |(_, fact): &(_, &Fact)| matches!(Reported::of(fact), Some(Reported::DeadLettered(_)));
+    let (step, fact) = flow.noting(change.id).find(is_dead)?;
+    let node = flow[step].node;
+    let earlier = flow.carrying(change.id).filter(|it| flow[*it].sent < step);
+    if let Some(delivery) =
+        earlier.clone().rfind(|it| flow[*it].from == node && flow[*it].replies.is_empty())
+    {
+        tracer.show_sending(delivery, Some(change.id));
+        let consumer = flow[delivery].to;
+        let is_call =
+            |it: &MessageId| *it > delivery && flow[*it].from == consumer && flow[*it].to != node;
+        if let Some(call) = earlier.clone().rfind(is_call) {
+            tracer.show_sending(call, Some(change.id));
+            tracer.show_stop(flow[call].to, flow[call].sent);
+        }
+        tracer.include_silence(consumer, flow[delivery].sent, step);
+    }
+    tracer.show_fact(step, fact);
+    Some(Finding::Discarded { node, fact: fact.clone() }.blaming(step))
 }
 
 /// A fact without an operation, such as a resource that nobody deletes: shows who asked for it and what became of that node.
@@ -129,10 +149,10 @@ fn still_queued(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusio
     let crash = flow.first(Trigger::Crash, receiver, flow[handed].sent..flow[last].sent);
     crash.iter().for_each(|crash| tracer.show_life(*crash));
     tracer.show_sending(last, None);
-    Some(
-        Finding::PassedOver { node, receiver: flow[last].to, change: change.id }
-            .blaming(flow[last].sent),
-    )
+    let finding = Finding::PassedOver { node, receiver: flow[last].to, change: change.id };
+    // Unless the queue was asked for work, it could have sent the change again at any time, so no single step is at fault.
+    let was_asked = flow[last].call.is_some();
+    Some(if was_asked { finding.blaming(flow[last].sent) } else { finding.without_step() })
 }
 
 /// The last node that was sent the change never confirmed it and did nothing with it, so its sender should have tried again.
@@ -246,7 +266,47 @@ fn discarded(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> 
     let (step, fact) =
         flow.noting(change.id).rfind(|(_, fact)| matches!(fact, Fact::Taken { .. }))?;
     tracer.show_fact(step, fact);
-    Some(Finding::Discarded { node: flow[step].node, fact: fact.clone() }.without_step())
+    let finding = Finding::Discarded { node: flow[step].node, fact: fact.clone() };
+    released_early(tracer, change, step).or(Some(finding.without_step()))
+}
+
+/// A node had fetched the change from a queue, and its confirmation made the queue remove the change in the step `removed`.
+fn released_early(
+    tracer: &mut Tracer<'_>,
+    change: &Operation,
+    removed: StepId,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let source = flow[removed].node;
+    let deliveries =
+        flow.carrying(change.id).filter(|it| flow[*it].from == source && flow[*it].sent < removed);
+    let fetched = deliveries
+        .filter_map(|it| flow[it].arrival())
+        .rfind(|step| flow.is_server(flow[*step].node))?;
+    let node = flow[fetched].node;
+    // The queue may report the removal later, but the confirmations that lead to removals are all of one kind.
+    let mut removals =
+        flow.facts_of(source, ..).filter(|(_, fact)| matches!(fact, Fact::Taken { .. }));
+    let example = removals.find_map(|(step, _)| flow[flow.begun_by(step)].message())?;
+    let is_confirmation =
+        |it: &MessageId| flow[*it].to == source && flow[*it].kind == flow[example].kind;
+    let confirmation = flow.outbox(node, fetched..removed).find(is_confirmation)?;
+    let sent = flow[confirmation].sent;
+    // A node that first tried to pass the change on may have had a reason to give up.
+    let is_attempt = |it: MessageId| {
+        flow[it].from == node && flow[it].to != source && (fetched..sent).contains(&flow[it].sent)
+    };
+    let is_interrupted = flow.first(Trigger::Crash, node, fetched..sent).is_some();
+    let has_arrived = flow[confirmation].arrival().is_some_and(|step| step <= removed);
+    (has_arrived && !is_interrupted && !flow.carrying(change.id).any(is_attempt)).then_some(())?;
+    tracer.show_arrival(fetched, Some(change.id));
+    tracer.show_sending(confirmation, None);
+    let soon = flow.first_step_from(flow[sent].ns + SECOND);
+    tracer.include_silence(node, fetched, soon);
+    if let Some(crash) = flow.first(Trigger::Crash, node, sent..soon) {
+        tracer.show_life(crash);
+    }
+    Some(Finding::ReleasedEarly { node, source, change: change.id }.blaming(sent))
 }
 
 /// The operation failed or was refused, and yet a node acted on it in this step.

@@ -95,7 +95,11 @@ impl Flow<'_> {
         for id in self.steps_of(node, asked..=answered) {
             let step = &self[id];
             let is_own_reply = |message: &MessageId| {
-                let awaited = id == answered && id != asked && self.is_server(self[*message].from);
+                let sender = self[*message].from;
+                let awaited = id == answered
+                    && id != asked
+                    && self.is_server(sender)
+                    && self.is_related(sender);
                 self[*message].call.is_some_and(|call| awaited || visit.calls.contains(&call))
             };
             let own_reply = step.message().filter(is_own_reply);
@@ -109,7 +113,10 @@ impl Flow<'_> {
                 let message = &self[**message];
                 let is_untagged = message.operations.is_empty() && own_steps.contains(&id);
                 let is_for_it = is_untagged || message.operations.contains(&operation.id);
-                is_for_it && message.call.is_none() && self.is_server(message.to)
+                is_for_it
+                    && message.call.is_none()
+                    && self.is_server(message.to)
+                    && self.is_related(message.to)
             };
             visit.calls.extend(step.sent.iter().filter(is_call));
         }
@@ -150,6 +157,14 @@ impl Flow<'_> {
             if let Some(store) = single.clone().rfind(has_effect) {
                 return Some(store);
             }
+        }
+        // The service of an architecture only passes data on, whatever else it does before it answers.
+        let is_service = self.timeline.part_of(visit.node).is_some()
+            && single.clone().any(|reply| {
+                self.timeline.part_of(self[reply].from) != self.timeline.part_of(visit.node)
+            });
+        if is_service && !self.timeline.run.functions.only_reads(operation) {
+            return single.rfind(|reply| !self.timeline.is_cache(self[*reply].from));
         }
         let last =
             single.next_back().filter(|reply| self[visit.answered].message() == Some(*reply))?;

@@ -60,7 +60,9 @@ pub(super) fn judge(
                 at_ns: Some(effect.ns),
                 ..Anomaly::default()
             };
-            conflicts::contradict(&mut judgement, anomaly, Conflict::between(effect, request));
+            let part = Some(store.name.clone());
+            let conflict = Conflict { part, ..Conflict::between(effect, request) };
+            conflicts::contradict(&mut judgement, anomaly, conflict);
         }
     }
     judgement.examine("operations", evidence.history.operations.len() as u64);

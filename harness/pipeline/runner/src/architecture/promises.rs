@@ -106,6 +106,7 @@ pub(super) fn judge_part(
         if anomaly.code != "ORPH" {
             explanation::extend_headline(&mut anomaly.explanation, &format!(", at {place}"));
         }
+        conflict.part.get_or_insert_with(|| part.name.clone());
         anomaly.nodes.iter_mut().for_each(|node| *node += part.nodes.start);
         for exhibit in conflict.offending.iter_mut().chain(&mut conflict.contradicted) {
             if let Exhibit::Fact(record) = exhibit {

@@ -108,7 +108,7 @@ fn torn(
         let conflict = Conflict {
             offending: settled(node, ns, !committed),
             contradicted: settled(node, first_ns, committed),
-            is_mutual: false,
+            ..Conflict::default()
         };
         return Some((anomaly(operation, ns, explanation), conflict));
     }
@@ -134,10 +134,12 @@ fn torn(
     };
     let conflict = match settled(other, ns, false) {
         Some(abort) if ns < done_ns => {
-            Conflict { offending: commit, contradicted: Some(abort), is_mutual: true }
+            Conflict { offending: commit, ..Conflict::unmet(abort) }.mutual()
         }
-        None => Conflict { offending: restart(), contradicted: commit, is_mutual: false },
-        abort => Conflict { offending: abort, contradicted: commit, is_mutual: true },
+        None => Conflict { offending: restart(), contradicted: commit, ..Conflict::default() },
+        abort => {
+            Conflict { offending: abort, contradicted: commit, ..Conflict::default() }.mutual()
+        }
     };
     Some((anomaly(operation, ns.max(done_ns), explanation), conflict))
 }

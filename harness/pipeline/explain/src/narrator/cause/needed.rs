@@ -31,7 +31,7 @@ pub(super) enum Blame {
     Each { faults: Vec<usize>, is_complete: bool, breaks_anyway: bool },
     /// It needs faults, but no single one. This one is enough.
     Several { enough: Option<usize> },
-    /// It needs faults, but none that touched its slice.
+    /// It needs faults, but no single one of those that touched its slice.
     Remote,
     /// What a few repetitions of a costly run have shown.
     Tried(Shown),
@@ -151,8 +151,17 @@ impl<'a> Needed<'a> {
                 let suffices = |place: &usize| {
                     self.with(|other| other == *place).is_some_and(|shown| this.is_among(shown))
                 };
-                let enough = suspects.into_iter().take(SPECIFIC_MAX).find(suffices);
-                Some(Blame::Several { enough: enough.map(|place| self.injected[place].0) })
+                let enough = suspects.iter().copied().take(SPECIFIC_MAX).find(suffices);
+                if let Some(place) = enough {
+                    return Some(Blame::Several { enough: Some(self.injected[place].0) });
+                }
+                // To say that no single fault is needed, the other faults must be tested too.
+                for place in (0..count).filter(|place| !suspects.contains(place)) {
+                    if !this.is_among(self.without(place, place + 1)?) {
+                        return Some(Blame::Remote);
+                    }
+                }
+                Some(Blame::Several { enough: None })
             }
         }
     }

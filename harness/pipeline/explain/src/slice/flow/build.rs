@@ -49,6 +49,7 @@ impl<'a> Flow<'a> {
             by_node: vec![Vec::new(); timeline.run.nodes.len()],
             carrying: BTreeMap::new(),
             noting: BTreeMap::new(),
+            focus: None,
         };
         // A fault does not know its handle, but it has the times of that handle's first and last effect.
         let owners = |effect: &FaultEffect| {
