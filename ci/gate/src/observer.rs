@@ -9,7 +9,7 @@ use wrack_history::setting::percent_beside;
 use wrack_history::{Seed, Verdict};
 use wrack_runs::group::{Group, ObjectiveSummary};
 use wrack_runs::pipeline::PlannedGroup;
-use wrack_runs::tally::{RunRecord, Tally};
+use wrack_runs::tally::{PAIRED_SEEDS_MAX, RunRecord, Tally};
 use wrack_scenario::regression::Notice;
 
 use crate::figures::Figures;
@@ -118,9 +118,11 @@ impl Observer {
             return;
         };
         self.figures.add(record, traffic);
-        let mut alone = Figures::new();
-        alone.add(record, traffic);
-        self.observed.by_seed.push(alone.by_name());
+        if self.observed.by_seed.len() < PAIRED_SEEDS_MAX {
+            let mut alone = Figures::new();
+            alone.add(record, traffic);
+            self.observed.by_seed.push(alone.by_name());
+        }
         let traces =
             format!("{} {} {}", self.observed.traces, record.seed.first, record.trace_hash);
         self.observed.traces = blake3::hash(traces.as_bytes()).to_hex()[..16].into();

@@ -10,18 +10,18 @@ mod provenance;
 mod shards;
 mod summary;
 pub mod system;
+mod union;
 mod view;
 
-use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, BufWriter, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use wrack_history::shell;
-use wrack_runs::pipeline::PlannedGroup;
+
 use wrack_runs::tally::{RunRecord, Tally};
 
-use crate::exit::{Exit, Failure};
+use crate::exit::Failure;
 use crate::output::{self, Kind, read_text};
 use crate::results;
 pub use coverage::keep_listings;
@@ -31,6 +31,7 @@ pub use plan::{Plan, SeedOrder};
 use provenance::Recorder;
 pub use provenance::{verify_current, warn_if_outdated};
 pub use summary::{finish, write_report};
+pub use union::Union;
 pub use view::View;
 
 /// The file name of the plan.
@@ -93,7 +94,7 @@ impl Log {
         orders: &mut [SeedOrder],
     ) -> Result<(), Failure> {
         let path = self.folder.join(RUNS);
-        let complete = read_records(&path, plan, |record| {
+        let complete = read_records(&path, plan, |record, _| {
             let group = record.group as usize;
             if orders[group].restore(&record) {
                 tallies[group].add(&record);
@@ -122,8 +123,7 @@ impl Log {
                 output::write_json(&self.folder.join(PLAN), Kind::SweepPlan, &self.plan)?;
             }
         }
-        let line = serde_json::to_string(record).expect("a record is plain data");
-        self.failing(|to| writeln!(to, "{line}"))
+        self.failing(|to| writeln!(to, "{}", record.to_json()))
     }
 
     /// Writes all added runs to the file. Fails if the file was deleted, because further runs would be lost.
@@ -136,8 +136,7 @@ impl Log {
         &mut self,
         write: impl FnOnce(&mut BufWriter<File>) -> std::io::Result<()>,
     ) -> Result<(), Failure> {
-        let path = self.folder.join(RUNS);
-        write(&mut self.to).map_err(|error| Failure::file(path.display(), error))
+        write(&mut self.to).map_err(|error| Failure::file(self.folder.join(RUNS).display(), error))
     }
 }
 
@@ -152,7 +151,7 @@ impl Stored {
     pub fn read(folder: &Path) -> Result<Self, Failure> {
         let plan = read_plan(folder)?;
         let mut tallies = plan.tallies();
-        read_records(&folder.join(RUNS), &plan, |record| {
+        read_records(&folder.join(RUNS), &plan, |record, _| {
             tallies[record.group as usize].add(&record);
             Ok(())
         })?;
@@ -184,7 +183,7 @@ pub fn read_plan(folder: &Path) -> Result<Plan, Failure> {
 fn read_records(
     path: &Path,
     plan: &Plan,
-    mut take: impl FnMut(RunRecord) -> Result<(), Failure>,
+    mut take: impl FnMut(RunRecord, &str) -> Result<(), Failure>,
 ) -> Result<u64, Failure> {
     let failed = |error: std::io::Error| Failure::file(path.display(), error);
     let mut lines = BufReader::new(File::open(path).map_err(failed)?);
@@ -200,60 +199,13 @@ fn read_records(
         let bad = |column: usize, what: String| {
             Failure::input(format!("{}:{number}:{column}: {what}", path.display()))
         };
-        let record: RunRecord =
-            serde_json::from_str(&line).map_err(|error| bad(error.column(), error.to_string()))?;
+        let record =
+            RunRecord::from_json(&line).map_err(|error| bad(error.column(), error.to_string()))?;
         if record.group as usize >= plan.groups.len() {
             return Err(bad(1, format!("the plan has no group {}", record.group)));
         }
-        take(record)?;
+        take(record, &line)?;
     }
-}
-
-/// The runs of several shards without duplicates, sorted by group and seed.
-///
-/// Errors: the plans differ in more than the shard, the shards have tested different programs, or two shards contain different results for the same run.
-pub fn union(folders: &[PathBuf]) -> Result<(Plan, Vec<RunRecord>), Failure> {
-    let mut whole: Option<Plan> = None;
-    let mut records: Vec<RunRecord> = Vec::new();
-    let mut shards = BTreeSet::new();
-    for folder in folders {
-        let plan = read_plan(folder)?;
-        let own_shards = plan.shards();
-        let plan = plan.of_all_shards();
-        if let Some(whole) = &mut whole {
-            whole.join(&plan).map_err(|reason| {
-                Failure::input(format!(
-                    "{} is not a shard of the same sweep as {}: {reason}; run all shards with the same build and options",
-                    folder.display(),
-                    folders[0].display()
-                ))
-            })?;
-        }
-        let bytes = read_records(&folder.join(RUNS), &plan, |record| {
-            records.push(record);
-            Ok(())
-        })?;
-        // A shard that ended before its first run has contributed nothing.
-        if bytes > 0 {
-            shards.extend(own_shards);
-        }
-        whole.get_or_insert(plan);
-    }
-    let whole = whole.ok_or_else(|| Failure::usage("name at least one folder of a sweep"))?;
-    records.sort_by(|one, other| (one.group, &one.seed).cmp(&(other.group, &other.seed)));
-    records.dedup();
-    if let Some(pair) = records
-        .windows(2)
-        .find(|pair| (pair[0].group, &pair[0].seed) == (pair[1].group, &pair[1].seed))
-    {
-        let PlannedGroup { scenario, variant, .. } = &whole.groups[pair[0].group as usize];
-        let message = format!(
-            "{scenario} {variant} has two different results with seed {}: the run is not deterministic",
-            pair[0].seed
-        );
-        return Err(Failure::new(Exit::NotAsExpected, message));
-    }
-    Ok((whole.merged_from(shards), records))
 }
 
 /// Copies a fully stored run from the first folder that contains it.

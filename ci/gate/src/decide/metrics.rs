@@ -15,6 +15,8 @@ use self::values::Values;
 use super::{Known, plain};
 use crate::baseline::BaselineGroup;
 use crate::figures::METRICS;
+use wrack_runs::tally::PAIRED_SEEDS_MAX;
+
 use crate::noise::{Change, Samples, median};
 use crate::observed::Observed;
 use crate::problem::Problem;
@@ -226,6 +228,13 @@ impl<'a> Comparison<'a> {
             let numbers = samples.iter().flatten().copied();
             if overall.now.higher_is_better { numbers.min() } else { numbers.max() }
         };
+        // Of very many seeds, only the first are known one by one.
+        if [self.baseline.seeds, self.group.seeds]
+            .iter()
+            .any(|seeds| *seeds > PAIRED_SEEDS_MAX as u64)
+        {
+            return overall;
+        }
         let of_median = overall.with(median(before), median(now), " in the median seed");
         let of_worst = overall.with(worst(before), worst(now), " in the worst seed");
         // The worst of more seeds is worse even if nothing has changed.

@@ -38,6 +38,7 @@ use crate::tally::recoveries::LateRecoveries;
 pub use caveats::Caveat;
 use comparison::Verdicts;
 use figures::Figures;
+pub use figures::PAIRED_SEEDS_MAX;
 pub use findings::{Finding, Sightings};
 use kinds::Kinds;
 pub use kinds::Signature;

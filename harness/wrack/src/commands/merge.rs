@@ -8,7 +8,7 @@ use wrack_runs::tally;
 use crate::cli::Format;
 use crate::exit::{Exit, Failure};
 use crate::output::lock_folder;
-use crate::sweeps::{self, Log, View};
+use crate::sweeps::{self, Log, Union, View};
 
 /// Merges the sweeps in these folders into one.
 pub fn merge(
@@ -24,17 +24,19 @@ pub fn merge(
         let message = format!("no sweep in {}: nothing was merged", names.join(", "));
         return Err(Failure::new(Exit::Unknown, message));
     }
-    let (plan, records) = sweeps::union(folders)?;
-    if records.is_empty() {
+    let union = Union::read(folders)?;
+    let plan = &union.plan;
+    if union.is_empty() {
         let message = "the sweeps contain no runs: nothing was merged".to_owned();
         return Err(Failure::new(Exit::Unknown, message));
     }
-    sweeps::warn_if_outdated(&plan, &folders[0]);
+    sweeps::warn_if_outdated(plan, &folders[0]);
     let mut tallies = plan.tallies();
     lock_folder(out)?;
-    let mut log = Log::open(out, &plan, false)?;
+    let mut log = Log::open(out, plan, false)?;
     let mut first_misses = Vec::new();
-    for record in &records {
+    for record in union.records() {
+        let record = &record?;
         log.add(record)?;
         let tally = &tallies[record.group as usize];
         if sweeps::findings::is_first_miss(tally, record) {
@@ -63,5 +65,5 @@ pub fn merge(
         plan.systems.get(&group.summary.scenario)?.caveats(group.summary.seeds)
     };
     let view = View { format, is_verbose, advice: &advice, before_summary: &|| {} };
-    sweeps::finish(out, &plan, &tallies, &view)
+    sweeps::finish(out, plan, &tallies, &view)
 }

@@ -262,6 +262,17 @@ fn guarantees(run: &Run) -> BTreeMap<SmolStr, Verdict> {
 }
 
 impl RunRecord {
+    /// Reads a line of a sweep's file of runs.
+    ///
+    /// Errors: the line is no record.
+    pub fn from_json(line: &str) -> Result<Self, serde_json::Error> {
+        serde_json::from_str(line)
+    }
+
+    /// The line for a sweep's file of runs, without its line break.
+    pub fn to_json(&self) -> String {
+        serde_json::to_string(self).expect("a record is plain data")
+    }
     /// The part of the record that follows from the result of the run.
     pub(crate) fn new(run: &Run, scenario: &Scenario, purpose: Purpose) -> Self {
         // Sightings need a timeline of the run, and only searches use them.

@@ -1,6 +1,7 @@
 //! The groups of a stored sweep, or of its shards. Only the failing seeds of the general search of a system run again,
 //! for their causes, so that findings have the same names as in the gate's own search.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use wrack_gate::{Context, Observed, Observer};
@@ -20,8 +21,8 @@ use crate::commands::sweep::with_logs_in;
 use crate::commands::system::{again, started};
 use crate::commands::work::{Terms, Work};
 use crate::exit::Failure;
-use crate::sweeps::Plan;
 use crate::sweeps::system::SweptSystem;
+use crate::sweeps::{Plan, Union};
 use crate::{results, sweeps};
 
 impl Job<'_> {
@@ -35,26 +36,30 @@ impl Job<'_> {
         if folders.is_empty() {
             return Ok(Vec::new());
         }
-        let (plan, all) = sweeps::union(folders)?;
+        let union = Union::read(folders)?;
+        let plan = &union.plan;
         if plan.grid.is_some() {
             let message = "the gate cannot judge a comparison: sweep one of its points";
             return Err(Failure::usage(format!("{}: {message}", folders[0].display())));
         }
         if self.options.scenarios.paths == folders {
-            given.map_or(Ok(()), |given| verify_system(&plan, given, &folders[0]))?;
+            given.map_or(Ok(()), |given| verify_system(plan, given, &folders[0]))?;
             self.swept_seeds = Some(plan.seeds.clone());
         }
         let given_scenario = given.map(|given| &given.scenario);
-        let unverified = sweeps::verify_current(&plan, &folders[0], given_scenario, designs)?;
+        let unverified = sweeps::verify_current(plan, &folders[0], given_scenario, designs)?;
         errln!("not checked for a stored sweep: determinism");
         let mut observed = Vec::new();
+        let mut examples = examples_of_searches(&union, folders)?;
+        let mut all = union.records().peekable();
         for (index, group) in plan.groups.iter().enumerate() {
             let context = plan.contexts.get(index);
-            let may_be_search = context.is_none_or(|context| context.is_search);
-            let own = Vec::from_iter(all.iter().filter(|record| record.group as usize == index));
-            let mut failing =
-                own.iter().filter(|record| may_be_search && !record.foreign.is_empty());
-            let example = failing.find_map(|record| example(folders, group, record));
+            let may_be_search = may_be_search(plan, index);
+            let is_own = |record: &Result<RunRecord, _>| {
+                record.as_ref().map_or(true, |record| record.group as usize == index)
+            };
+            let mut own = std::iter::from_fn(|| all.next_if(is_own));
+            let example = examples.remove(&index);
             let given =
                 given.filter(|search| may_be_search && search.scenario.name == group.scenario);
             let stored = example.filter(|_| given.is_none()).map(|run| search_of(&run, designs));
@@ -69,10 +74,10 @@ impl Job<'_> {
             // A gate never passes a sweep that was itself unknown.
             observer.tally = observer.tally.requiring_coverage().guided(plan.is_guided());
             match search {
-                Some(search) => self.explain_all(&mut observer, &own, search.case())?,
-                None => own
-                    .iter()
-                    .try_for_each(|record| self.copy(&mut observer, group, record, folders))?,
+                Some(search) => self.explain_all(&mut observer, own, search.case())?,
+                None => {
+                    own.try_for_each(|record| self.copy(&mut observer, group, record?, folders))?
+                }
             }
             let now = search.and_then(|search| SweptSystem::of(&search.scenario));
             if may_be_search
@@ -104,10 +109,9 @@ impl Job<'_> {
         &self,
         observer: &mut Observer,
         group: &PlannedGroup,
-        record: &RunRecord,
+        mut record: RunRecord,
         folders: &[PathBuf],
     ) -> Result<(), Failure> {
-        let mut record = record.clone();
         // Earlier releases stored explanations and paths only with complete results.
         if record.unexpected.len() < record.foreign.len()
             && let Some(run) = example(folders, group, &record)
@@ -130,13 +134,17 @@ impl Job<'_> {
     fn explain_all(
         &mut self,
         observer: &mut Observer,
-        all: &[&RunRecord],
+        all: impl Iterator<Item = Result<RunRecord, Failure>>,
         case: Case<'_>,
     ) -> Result<(), Failure> {
-        let (passing, failing): (Vec<_>, Vec<_>) =
-            all.iter().copied().partition(|one| one.foreign.is_empty());
-        for record in passing {
-            observer.add(record);
+        let mut failing = Vec::new();
+        for record in all {
+            let record = record?;
+            if record.foreign.is_empty() {
+                observer.add(&record);
+            } else {
+                failing.push(record);
+            }
         }
         let runs = Some(failing.len() as u64);
         let mut work =
@@ -144,13 +152,41 @@ impl Job<'_> {
         let scenario = &with_logs_in(Path::new(""), case.scenario);
         let mut plan = pipeline::Plan::new(Case { scenario, ..case }, self.seeds());
         plan.purpose = Purpose::Trace(TraceLevel::Texts);
-        let tasks = failing.into_iter().cloned().map(|record| {
+        let tasks = failing.into_iter().map(|record| {
             let case = plan.case.clone();
             plan.task(record.seed.clone(), move |again| explain(case.get(), record, again))
         });
         let status = format!("explaining the findings of {}", case.scenario.name);
         work.tasks(&status, tasks).try_for_each(|explained| self.keep(observer, explained??))
     }
+}
+
+/// Plans of earlier versions do not say which groups are general searches.
+fn may_be_search(plan: &Plan, group: usize) -> bool {
+    plan.contexts.get(group).is_none_or(|context| context.is_search)
+}
+
+/// The first stored result of a failing run, for each group that may be a general search.
+fn examples_of_searches(
+    union: &Union,
+    folders: &[PathBuf],
+) -> Result<BTreeMap<usize, Run>, Failure> {
+    let plan = &union.plan;
+    let mut examples = BTreeMap::new();
+    if !(0..plan.groups.len()).any(|group| may_be_search(plan, group)) {
+        return Ok(examples);
+    }
+    for record in union.records() {
+        let record = record?;
+        let group = record.group as usize;
+        if may_be_search(plan, group)
+            && !record.foreign.is_empty()
+            && !examples.contains_key(&group)
+        {
+            examples.extend(example(folders, &plan.groups[group], &record).map(|run| (group, run)));
+        }
+    }
+    Ok(examples)
 }
 
 /// A sweep says nothing about a system that it has not run.

@@ -1,0 +1,228 @@
+//! The runs of several shards in one order, without duplicates. Memory does not limit their number.
+//!
+//! Shards store their runs in the order in which they ended. The runs are sorted in batches, which go to a temporary file, and
+//! the batches are merged each time that the runs are read.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, BinaryHeap};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
+use std::ops::Range;
+use std::path::PathBuf;
+
+use wrack_history::Seed;
+use wrack_runs::pipeline::PlannedGroup;
+use wrack_runs::tally::RunRecord;
+
+use super::{Plan, RUNS, read_plan, read_records};
+use crate::exit::{Exit, Failure};
+
+/// The bytes of records that are sorted in memory.
+const BATCH_BYTES: usize = 16 << 20;
+
+/// The group and the seed of a run.
+type Key = (u32, Seed);
+
+/// The runs of all shards of one sweep.
+pub struct Union {
+    /// The plan of the whole sweep.
+    pub plan: Plan,
+    batches: Batches,
+}
+
+impl Union {
+    /// Errors: the plans differ in more than the shard, the shards have tested different programs, or two shards contain
+    /// different results for the same run.
+    pub fn read(folders: &[PathBuf]) -> Result<Self, Failure> {
+        let mut whole: Option<Plan> = None;
+        let mut batches = Batches::new(BATCH_BYTES).map_err(temporary)?;
+        let mut shards = BTreeSet::new();
+        for folder in folders {
+            let plan = read_plan(folder)?;
+            let own_shards = plan.shards();
+            let plan = plan.of_all_shards();
+            if let Some(whole) = &mut whole {
+                whole.join(&plan).map_err(|reason| {
+                    Failure::input(format!(
+                        "{} is not a shard of the same sweep as {}: {reason}; run all shards with the same build and options",
+                        folder.display(),
+                        folders[0].display()
+                    ))
+                })?;
+            }
+            let bytes = read_records(&folder.join(RUNS), &plan, |record, line| {
+                batches.add((record.group, record.seed), line).map_err(temporary)
+            })?;
+            // A shard that ended before its first run has contributed nothing.
+            if bytes > 0 {
+                shards.extend(own_shards);
+            }
+            whole.get_or_insert(plan);
+        }
+        let whole = whole.ok_or_else(|| Failure::usage("name at least one folder of a sweep"))?;
+        batches.flush().map_err(temporary)?;
+        let union = Self { plan: whole.merged_from(shards), batches };
+        union.verify_repeats()?;
+        Ok(union)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.batches.ranges.is_empty()
+    }
+
+    /// Each run once, sorted by group and seed.
+    pub fn records(&self) -> impl Iterator<Item = Result<RunRecord, Failure>> {
+        let mut last = None;
+        self.batches.merged().filter_map(move |entry| match entry {
+            Err(error) => Some(Err(temporary(error))),
+            Ok((key, line)) => (last.replace(key.clone()) != Some(key)).then(|| Ok(parse(&line))),
+        })
+    }
+
+    fn verify_repeats(&self) -> Result<(), Failure> {
+        let mut last: Option<(Key, String)> = None;
+        for entry in self.batches.merged() {
+            let (key, line) = entry.map_err(temporary)?;
+            let earlier = last.filter(|(other, earlier)| *other == key && *earlier != line);
+            if earlier.is_some_and(|(_, earlier)| parse(&earlier) != parse(&line)) {
+                let (group, seed) = key;
+                let PlannedGroup { scenario, variant, .. } = &self.plan.groups[group as usize];
+                let message = format!(
+                    "{scenario} {variant} has two different results with seed {seed}: the run is not deterministic"
+                );
+                return Err(Failure::new(Exit::NotAsExpected, message));
+            }
+            last = Some((key, line));
+        }
+        Ok(())
+    }
+}
+
+fn parse(line: &str) -> RunRecord {
+    RunRecord::from_json(line).expect("the line has been read before")
+}
+
+fn temporary(error: io::Error) -> Failure {
+    let folder = std::env::temp_dir();
+    Failure::file(
+        folder.display(),
+        format!("cannot sort the runs here: {error}; set TMPDIR to another folder"),
+    )
+}
+
+/// Lines with keys, in sorted batches. In the file, each line begins with its key.
+struct Batches {
+    file: File,
+    ranges: Vec<Range<u64>>,
+    waiting: Vec<(Key, String)>,
+    waiting_bytes: usize,
+    bytes_max: usize,
+}
+
+impl Batches {
+    fn new(bytes_max: usize) -> io::Result<Self> {
+        let file = tempfile::tempfile()?;
+        Ok(Self { file, ranges: Vec::new(), waiting: Vec::new(), waiting_bytes: 0, bytes_max })
+    }
+
+    /// The line ends with its only line break.
+    fn add(&mut self, key: Key, line: &str) -> io::Result<()> {
+        self.waiting_bytes += line.len();
+        self.waiting.push((key, line.to_owned()));
+        if self.waiting_bytes < self.bytes_max {
+            return Ok(());
+        }
+        self.flush()
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        if self.waiting.is_empty() {
+            return Ok(());
+        }
+        self.waiting.sort_by(|one, other| one.0.cmp(&other.0));
+        let mut to = BufWriter::new(&self.file);
+        let start = to.seek(SeekFrom::End(0))?;
+        for ((group, seed), line) in self.waiting.drain(..) {
+            write!(to, "{group} {seed} {line}")?;
+        }
+        self.ranges.push(start..to.seek(SeekFrom::End(0))?);
+        self.waiting_bytes = 0;
+        Ok(())
+    }
+
+    /// All lines that were flushed, sorted by key.
+    fn merged(&self) -> impl Iterator<Item = io::Result<(Key, String)>> {
+        let section = |range: &Range<u64>| Section { file: &self.file, rest: range.clone() };
+        let mut readers = Vec::from_iter(self.ranges.iter().map(section).map(BufReader::new));
+        let mut heads = BinaryHeap::new();
+        // The batches whose next line is not among the heads yet.
+        let mut due = Vec::from_iter(0..readers.len());
+        std::iter::from_fn(move || {
+            for batch in due.drain(..) {
+                match read_entry(&mut readers[batch]) {
+                    Ok(entry) => heads.extend(entry.map(|(key, line)| Reverse((key, batch, line)))),
+                    Err(error) => return Some(Err(error)),
+                }
+            }
+            let Reverse((key, batch, line)) = heads.pop()?;
+            due.push(batch);
+            Some(Ok((key, line)))
+        })
+    }
+}
+
+fn read_entry(from: &mut impl BufRead) -> io::Result<Option<(Key, String)>> {
+    let mut text = String::new();
+    if from.read_line(&mut text)? == 0 {
+        return Ok(None);
+    }
+    let entry = text.split_once(' ').and_then(|(group, rest)| {
+        let (seed, line) = rest.split_once(' ')?;
+        Some(((group.parse().ok()?, seed.parse().ok()?), line.to_owned()))
+    });
+    entry.map(Some).ok_or_else(|| io::ErrorKind::InvalidData.into())
+}
+
+/// Reads a part of a file that others read at the same time.
+struct Section<'a> {
+    file: &'a File,
+    rest: Range<u64>,
+}
+
+impl Read for Section<'_> {
+    fn read(&mut self, to: &mut [u8]) -> io::Result<usize> {
+        self.file.seek(SeekFrom::Start(self.rest.start))?;
+        let count = self.file.take(self.rest.end - self.rest.start).read(to)?;
+        self.rest.start += count as u64;
+        Ok(count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use wrack_history::{Branch, Seed};
+
+    use super::Batches;
+
+    proptest! {
+        #[test]
+        fn batches_of_any_size_give_the_order_of_a_stable_sort(
+            keys in prop::collection::vec((0..3u32, 0..20u64, prop::option::of(1..5_000_000_000u64)), 0..80),
+            bytes_max in 1..400usize,
+        ) {
+            let mut batches = Batches::new(bytes_max).unwrap();
+            let mut expected = Vec::new();
+            for (number, (group, first, at_ns)) in keys.into_iter().enumerate() {
+                let branches = Vec::from_iter(at_ns.map(|at_ns| Branch { at_ns, seed: 7 }));
+                let key = (group, Seed { first, branches });
+                let line = format!("line {number}\n");
+                batches.add(key.clone(), &line).unwrap();
+                expected.push((key, line));
+            }
+            batches.flush().unwrap();
+            expected.sort_by(|one, other| one.0.cmp(&other.0));
+            prop_assert_eq!(Vec::from_iter(batches.merged().map(Result::unwrap)), expected);
+        }
+    }
+}
