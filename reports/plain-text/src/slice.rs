@@ -237,6 +237,14 @@ impl Words<'_> {
                 ),
                 &format!("restarts without {}", what(change)),
             ),
+            Finding::NotReplayed { node, change } => worded(
+                format!(
+                    "{} had restarted, and answered before it had applied {} again",
+                    name(node),
+                    what(change)
+                ),
+                &format!("answers without {}", what(change)),
+            ),
             Finding::AcknowledgedEarly { node, change, copy, role } => {
                 let copy = name(copy);
                 let takeover = role

@@ -34,7 +34,7 @@ fn tier_ci_causes_of_a_few_variants_blame_the_faulty_step() {
 
 #[test]
 fn tier_all_causes_of_all_variants_blame_the_faulty_step() {
-    check(|_| true, Search::default(), 0.0, 100.0);
+    check(|_| true, Search::default(), 55.0, 5.0);
 }
 
 #[test]

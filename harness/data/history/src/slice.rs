@@ -58,6 +58,8 @@ pub struct Transfer {
     /// The design's name for the message, or for the call that it answers.
     pub kind: SmolStr,
     pub is_reply: bool,
+    /// Whether it is a reply that reports a failure.
+    pub is_error: bool,
     /// The operation for which the slice follows it.
     pub operation: Option<u64>,
     /// Whether it asks for that operation, or answers such a call. Otherwise it only contains the change.
@@ -115,6 +117,8 @@ pub enum Finding {
     NotDurable { node: NodeIndex, change: u64, was_written: bool },
     /// It had the change on its disk, and came back from a crash without it.
     NotRecovered { node: NodeIndex, change: u64 },
+    /// It had the change on its disk, and answered after a restart before it had applied the change again.
+    NotReplayed { node: NodeIndex, change: u64 },
     /// It acknowledged the change before that had reached the `copy`, which may then have taken over a role.
     AcknowledgedEarly { node: NodeIndex, change: u64, copy: NodeIndex, role: Option<SmolStr> },
     /// It took an exclusive role although it lacked a change, or a log entry, that a majority had.

@@ -128,8 +128,11 @@ impl Words<'_> {
         let operation = transfer.operation.and_then(|id| self.0.history.operation(id));
         let kind = text::label(&transfer.kind);
         // These names add nothing to the operation.
+        let callee = self.node(if transfer.is_reply { transfer.from } else { transfer.to });
         let is_plain = |operation: &Operation| {
-            operation.function == transfer.kind || ["call", "Events"].contains(&&*kind)
+            operation.function == transfer.kind
+                || ["call", "Events"].contains(&&*kind)
+                || callee.starts_with(&*kind)
         };
         let what = match operation {
             Some(operation) if transfer.is_its_own && is_plain(operation) => {
@@ -141,6 +144,9 @@ impl Words<'_> {
             Some(operation) => format!("{kind} with {}", operation::request(operation)),
             None => kind,
         };
+        if transfer.is_error {
+            return format!("an error for {}", operation.map_or(what, operation::request));
+        }
         if transfer.is_reply { format!("the reply to {what}") } else { what }
     }
 }

@@ -86,9 +86,12 @@ impl<'a> Miss<'a> {
         if let Some(conclusion) = self.misrouted(tracer, read) {
             return Some(conclusion);
         }
-        // A copy that may lag does no wrong by answering. If no node had pushed the change to it, its updates may be too rare.
+        // A copy that may lag does no wrong by answering. Unless the change was lost or on its way, its updates may be too rare.
         let was_sent = |it: &MessageId| {
-            flow[*it].to == node && flow[*it].sent <= until && flow[*it].call.is_none()
+            let is_push = flow[*it].to == node && flow[*it].call.is_none();
+            is_push
+                && flow[*it].sent <= until
+                && flow[*it].arrival().is_none_or(|step| step > until)
         };
         if allows_lag(tracer) && !is_cached && !self.spread.messages.iter().any(was_sent) {
             return Some(behind.without_step());

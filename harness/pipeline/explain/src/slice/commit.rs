@@ -25,11 +25,18 @@ pub(super) fn settled(
         let has_committed = flow[step]
             .facts
             .iter()
+            .filter(|fact| fact.operation() == Some(operation.id))
             .any(|fact| matches!(fact, Fact::Settled { committed: true, .. }));
         let prepared = flow.noting(operation.id).find(|(other, _)| flow[*other].node == node)?;
         tracer.show_fact(prepared.0, prepared.1);
         tracer.include_silence(node, prepared.0, step);
-        Some(Finding::DecidedAlone { node, operation: operation.id, has_committed }.blaming(begun))
+        let finding = Finding::DecidedAlone { node, operation: operation.id, has_committed };
+        // At a restart, a node may only report again what it had settled before.
+        Some(if flow[begun].trigger == Trigger::Boot {
+            finding.unverified()
+        } else {
+            finding.blaming(begun)
+        })
     })
 }
 

@@ -200,8 +200,16 @@ impl<'a> Flow<'a> {
 
     /// The messages that carry the tag of an operation, except those to and from unrelated parts.
     pub fn carrying(&self, operation: u64) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
-        let messages = self.carrying.get(&operation).into_iter().flatten().copied();
+        let messages = self.carrying_anywhere(operation);
         messages.filter(|it| self.is_related(self[*it].from) && self.is_related(self[*it].to))
+    }
+
+    /// All messages that carry the tag of an operation.
+    pub fn carrying_anywhere(
+        &self,
+        operation: u64,
+    ) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
+        self.carrying.get(&operation).into_iter().flatten().copied()
     }
 
     /// The facts about an operation, each with its step. Those of unrelated parts are left out.
@@ -275,6 +283,11 @@ impl Message<'_> {
     /// The number of a call or of its answer, and whether it is the answer.
     pub fn call_number(&self) -> Option<(u64, bool)> {
         call_number(self.content)
+    }
+
+    /// Whether it is a response that says that the request was not executed, or may not have been.
+    pub fn is_error(&self) -> bool {
+        matches!(self.content, MessageContent::Response { is_ok: false, kind, .. } if kind != "Redirect")
     }
 
     /// The step in which it first arrived.

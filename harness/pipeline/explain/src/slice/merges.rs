@@ -1,6 +1,6 @@
 //! Replicas that merge updates: it finds the merge after which a value was wrong.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::fact::UpdateName;
 use wrack_history::sort::OrderBy;
@@ -29,7 +29,12 @@ pub(super) fn follow(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
     if let [first, second] = nodes[..] {
         object.shared = object.shared_elements(first, second).unwrap_or_default();
     }
-    let flaws = nodes.iter().filter_map(|node| object.first_flaw(*node));
+    // A replica may have got a wrong sum from another one.
+    let replicas = BTreeSet::from_iter(object.merges.iter().map(|merge| merge.node));
+    let is_relevant = |(merge, flaw): &(&FactRecord, Flaw)| {
+        nodes.contains(&merge.node) || matches!(flaw, Flaw::Sum { .. })
+    };
+    let flaws = replicas.into_iter().filter_map(|node| object.first_flaw(node)).filter(is_relevant);
     let Some((merge, flaw)) = flaws.min_by_key(|(merge, _)| merge.ns) else {
         return object.reordered(tracer, &nodes);
     };

@@ -40,6 +40,7 @@ pub(super) fn follow<'a>(
     let source = reads.last()?.clone();
     tracer.show_answer(read, &source);
     tracer.include_operation(read, source.answered);
+    tracer.show_failed_call(read, ..source.asked);
 
     let mut shown_by = None;
     let mut change = other;
@@ -55,7 +56,10 @@ pub(super) fn follow<'a>(
         return None;
     }
     let conclusion = miss.deposed(tracer).or_else(|| miss.follow_lost_update(tracer));
-    conclusion.or_else(|| miss.why_absent(tracer, source.node, source.answered, 0))
+    if conclusion.is_some() || miss.has_no_copy(tracer, &source) {
+        return conclusion;
+    }
+    miss.why_absent(tracer, source.node, source.answered, 0)
 }
 
 /// Explains why a node reported that it lacks a change.
@@ -150,6 +154,18 @@ impl<'a> Miss<'a> {
         answers
             .into_iter()
             .find_map(|(operation, visit)| super::leaders::deposed(tracer, operation, visit))
+    }
+
+    /// Whether the source of the read only passes changes on to a store, and made its answer from a reply without the change.
+    fn has_no_copy(&self, tracer: &Tracer<'a>, source: &Visit) -> bool {
+        let flow = tracer.flow;
+        let Some((decider, relays)) = self.writes.split_last() else { return false };
+        let is_from_store = |reply: &MessageId| {
+            flow[*reply].from == decider.node && !self.spread.has_value_in(*reply)
+        };
+        relays.iter().any(|relay| flow.are_alike(relay.node, source.node))
+            && !flow.are_alike(decider.node, source.node)
+            && source.replies.last().is_some_and(is_from_store)
     }
 
     /// Explains why a node's copy lacked the change in the step `until`.
@@ -321,6 +337,12 @@ impl<'a> Miss<'a> {
         tracer.show_life(crash);
         let change = self.change.id;
         if synced.is_none_or(|step| step > confirmation) {
+            // A node that waited for its peers may have relied on their disks.
+            if written.is_none()
+                && let Some(conclusion) = broken_promise(tracer, self.change, until)
+            {
+                return Some(conclusion);
+            }
             let finding = Finding::NotDurable { node, change, was_written: written.is_some() };
             if self.writes.iter().all(|visit| visit.answered != confirmation) {
                 tracer.show_arrival(first, Some(change));
@@ -330,7 +352,19 @@ impl<'a> Miss<'a> {
         }
         let boot = flow.first(Trigger::Boot, node, crash..=until)?;
         tracer.show_life(boot);
-        Some(Finding::NotRecovered { node, change }.blaming(boot))
+        let finding = Finding::NotRecovered { node, change };
+        if self.read.is_none() {
+            return Some(finding.blaming(boot));
+        }
+        // A node may have the change in its log, and apply it only some time after its restart.
+        let mut later = flow.facts_of(node, until..);
+        if let Some((applied, fact)) = later.find(|(_, fact)| self.spread.is_shown_by(node, fact)) {
+            tracer.show_fact(applied, fact);
+            return Some(Finding::NotReplayed { node, change }.blaming(until));
+        }
+        let has_log =
+            flow.facts_of(node, ..).any(|(_, fact)| matches!(fact, Fact::Committed { .. }));
+        (!has_log).then(|| finding.blaming(boot))
     }
 
     /// The step in which a node told another that it had the change.

@@ -63,11 +63,9 @@ pub(super) fn follow<'a>(
     if let Some(conclusion) = overloaded(tracer, operation, from_ns, to_ns) {
         return Some(conclusion);
     }
-    if let Some(visit) = flow
-        .visits(operation)
-        .pop()
-        .filter(|visit| visit.asked == visit.answered && visit.calls.is_empty())
-    {
+    if let Some(visit) = flow.visits(operation).pop().filter(|visit| {
+        visit.asked == visit.answered && visit.answered < end && visit.calls.is_empty()
+    }) {
         tracer.show_answer(operation, &visit);
         let finding = Finding::Refused { node: visit.node, operation: operation.id };
         // A node that refuses what it would otherwise pass on has decided so itself. The last node may just be full.

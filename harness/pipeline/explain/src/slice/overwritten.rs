@@ -187,6 +187,11 @@ pub(super) fn blind_write(
     replies.iter().copied().find(is_read)?;
     // A cache is filled with what its source returned after the miss.
     let read = replies.into_iter().find(|reply| flow[*reply].sent < changed)?;
+    // The writer may have needed several attempts, and it decided on the first one.
+    let is_attempt =
+        |it: &MessageId| flow[*it].to == store && flow[*it].term() == flow[write].term();
+    let write = flow.outbox(node, flow[read].arrival()?..=sent).find(is_attempt).unwrap_or(write);
+    let sent = flow[write].sent;
     let operation = flow[write].operations.first().copied();
     tracer.show_sending(read, operation);
     tracer.show_sending(write, operation);

@@ -100,7 +100,10 @@ pub(super) fn follow(
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
     let id = operation.map(|operation| operation.id);
-    operation.iter().for_each(|operation| tracer.include_operation(operation, second));
+    if let Some(operation) = operation {
+        tracer.include_operation(operation, second);
+        tracer.show_failed_call(operation, first..second);
+    }
     let node = flow[second].node;
     let mut steps = [first, second];
     let mut repeat = None;

@@ -1,6 +1,7 @@
 //! Collects the events of a slice, and finds the faults that touched them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeBounds;
 
 use wrack_history::duration::SECOND;
 use wrack_history::slice::{Act, Event, Finding, Slice, Transfer};
@@ -132,6 +133,26 @@ impl<'a> Tracer<'a> {
         }
     }
 
+    /// Shows the last call between two parts that failed for an operation. It may have led to a retry or a fallback.
+    pub fn show_failed_call(&mut self, operation: &Operation, range: impl RangeBounds<StepId>) {
+        let flow = self.flow;
+        let has_failed = |it: &MessageId| {
+            let call = &flow[*it];
+            let is_between_parts = flow.timeline.part_of(call.from).is_some_and(|part| {
+                flow.timeline.part_of(call.to).is_some_and(|other| other != part)
+            });
+            let is_error = |reply: &MessageId| flow[*reply].is_error();
+            let is_lost = call.arrival().is_none() && !flow.is_related(call.to);
+            is_between_parts
+                && flow.is_related(call.from)
+                && range.contains(&call.sent)
+                && (is_lost || call.replies.iter().any(is_error))
+        };
+        let Some(call) = flow.carrying_anywhere(operation.id).rfind(has_failed) else { return };
+        let reply = flow[call].replies.first().filter(|_| flow[call].arrival().is_some());
+        self.show_sending(reply.copied().unwrap_or(call), Some(operation.id));
+    }
+
     /// Shows the crash or the pause of a node that was stopped during a step of another node.
     pub fn show_stop(&mut self, node: NodeIndex, during: StepId) {
         let flow = self.flow;
@@ -244,6 +265,7 @@ impl<'a> Tracer<'a> {
             to: message.to,
             kind: named.name().clone(),
             is_reply,
+            is_error: message.is_error(),
             operation,
             is_its_own: operation.is_some_and(|id| named.operations.contains(&id)),
             sent_ns: flow[message.sent].ns,
@@ -267,7 +289,8 @@ impl<'a> Tracer<'a> {
     /// Counts the messages and facts of an operation up to a step to the slice.
     pub fn include_operation(&mut self, operation: &Operation, until: StepId) {
         let flow = self.flow;
-        for message in flow.carrying(operation.id).filter(|it| flow[*it].sent <= until) {
+        // A fault in any other part can delay the operation or make it fail.
+        for message in flow.carrying_anywhere(operation.id).filter(|it| flow[*it].sent <= until) {
             self.include_message(message);
         }
         self.steps

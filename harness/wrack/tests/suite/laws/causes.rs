@@ -17,6 +17,10 @@ const SEARCH: &str = "[store.search]\ndata = 'set'\n\
     [service.indexer]\nconsumes = 'events'\ntimeout = '200ms'\ncalls = [{ write = 'search' }]\n\
     [queue.events]\nredeliver_after = '1s'\n";
 
+const RENDER: &str = "[service.render]\ncalls = [{ read = 'db' }]\n";
+const PAYER: &str = "[queue.payouts]\n\
+    [service.payer]\nconsumes = 'payouts'\ncalls = ['payments', { write = 'db' }]\n";
+
 const PRIMARY_DIES: &str = "kind = 'crash'\ntarget = 'db-1'\nfor = '4s'";
 const FAILED_OVER: &str = "before db-2 had it, and db-2 then took over";
 
@@ -41,7 +45,7 @@ const PLAIN: Weakness = Weakness {
     says: "",
 };
 
-const WEAKNESSES: [Weakness; 11] = [
+const WEAKNESSES: [Weakness; 13] = [
     Weakness {
         parts: &[DB, LAGGING],
         promises: ["", "no-lost-writes = ['db']"],
@@ -126,6 +130,22 @@ const WEAKNESSES: [Weakness; 11] = [
         says: "when its call to db did not succeed",
         ..PLAIN
     },
+    Weakness {
+        parts: &[DB, LAGGING, RENDER],
+        read: "{ call = 'render', fallback = { read = 'db', from = 'replica' } }",
+        promises: ["read-your-writes = true", ""],
+        fault: Some("kind = 'downstream-failure'\ntarget = 'render'\nfor = '3s'"),
+        says: "render sent an error",
+        ..PLAIN
+    },
+    Weakness {
+        parts: &[DB, PAYMENTS, PAYER],
+        write: "{ publish = 'payouts' }",
+        promises: ["", "no-duplicate-effects = ['payments']"],
+        fault: Some("kind = 'downstream-failure'\ntarget = 'db'\nshare = '50%'\nfor = '1s'"),
+        says: "db sent an error",
+        ..PLAIN
+    },
 ];
 
 /// Parts that have nothing to do with any weakness: their names, their sections, and the step of a write that uses them.
@@ -201,5 +221,5 @@ fn check_cause(number: u64, folder: &Path) -> Result<(), String> {
 
 #[test]
 fn a_cause_names_the_weakness_and_its_fault_and_no_bystander() {
-    check_law(0..44, check_cause);
+    check_law(0..52, check_cause);
 }

@@ -64,6 +64,12 @@ impl<'a> Identity<'a> {
         shown.iter().any(|one| self.is(one))
     }
 
+    /// Like [`Self::is_among`], but another read that misses the same change does not count.
+    pub fn is_exactly_among(&self, shown: &[Trail]) -> bool {
+        let has_all = |one: &Trail| self.marks.iter().all(|id| one.anomaly.operations.contains(id));
+        shown.iter().any(|one| self.is(one) && has_all(one))
+    }
+
     pub fn is(&self, one: &Trail) -> bool {
         self.is_same_kind(one)
             && one.anomaly.key == self.anomaly.key

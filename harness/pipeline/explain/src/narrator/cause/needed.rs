@@ -83,7 +83,11 @@ impl Reruns for Needed<'_> {
     }
 
     fn seen(&mut self, trial: &Trial, this: &Identity<'_>) -> Option<Seen> {
-        Some(self.judged(trial)?.seen(this))
+        let judged = self.judged(trial)?;
+        let seen = judged.seen(this);
+        // A member was not needed only if the very same operations go wrong without it.
+        let is_other = !trial.spared.is_empty() && !this.is_exactly_among(&judged.anomalies);
+        Some(if is_other { seen.min(Seen::Like) } else { seen })
     }
 }
 
