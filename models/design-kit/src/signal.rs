@@ -25,6 +25,8 @@ pub struct Signal {
 struct Place<'a> {
     signal: &'a Signal,
     ticket: u64,
+    /// Whether it is among the sleepers.
+    is_asleep: bool,
 }
 
 impl Signal {
@@ -43,9 +45,11 @@ impl Signal {
         poll_fn(move |task| {
             let polled = check(place.is_some());
             if polled.is_pending() {
-                let ticket = place.get_or_insert_with(|| self.enter()).ticket;
-                if needs_waking(task.waker()) {
-                    self.sleepers.borrow_mut().insert(ticket, task.waker().clone());
+                let place = place.get_or_insert_with(|| self.enter());
+                // A task keeps its waker for life.
+                if !place.is_asleep && needs_waking(task.waker()) {
+                    place.is_asleep = true;
+                    self.sleepers.borrow_mut().insert(place.ticket, task.waker().clone());
                 }
             }
             polled
@@ -82,14 +86,15 @@ impl Signal {
     fn enter(&self) -> Place<'_> {
         self.waiting.update(|count| count + 1);
         self.last_ticket.update(|ticket| ticket + 1);
-        Place { signal: self, ticket: self.last_ticket.get() }
+        Place { signal: self, ticket: self.last_ticket.get(), is_asleep: false }
     }
 }
 
 impl Drop for Place<'_> {
     fn drop(&mut self) {
         self.signal.waiting.update(|count| count - 1);
-        if self.signal.sleepers.borrow_mut().remove(&self.ticket).is_some() {
+        if self.is_asleep {
+            self.signal.sleepers.borrow_mut().remove(&self.ticket);
             self.signal.notify_first();
         }
     }

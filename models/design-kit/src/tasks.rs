@@ -2,13 +2,12 @@
 //!
 //! The oldest tasks are polled after each event, which is fastest while there are few. The others have a waker each.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Wake, Waker};
 
+use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
-use wrack_history::sort::OrderBy;
 
 use crate::node::Task;
 
@@ -26,7 +25,9 @@ pub(crate) struct Tasks<'a> {
 #[derive(Default)]
 pub struct Executor<'a> {
     awake: Vec<Entry<'a>>,
-    asleep: BTreeMap<u64, Entry<'a>>,
+    asleep: FxHashMap<u64, Entry<'a>>,
+    /// Empty between two polls. It only saves an allocation.
+    due: Vec<Entry<'a>>,
     woken: Woken,
     last_number: u64,
 }
@@ -95,15 +96,16 @@ impl<'a> Executor<'a> {
 
     /// Polls the tasks that are awake, and then those that they wake.
     pub fn poll(&mut self) {
-        let mut due = std::mem::take(&mut self.awake);
+        let mut due = std::mem::replace(&mut self.awake, std::mem::take(&mut self.due));
         loop {
-            let woken =
-                std::mem::take(&mut *self.woken.lock().expect("no task runs under this lock"));
-            due.extend(woken.iter().filter_map(|number| self.asleep.remove(number)));
+            let mut woken = self.woken.lock().expect("no task runs under this lock");
+            due.extend(woken.drain(..).filter_map(|number| self.asleep.remove(&number)));
+            drop(woken);
             if due.is_empty() {
+                self.due = due;
                 return;
             }
-            due.order_by(|entry| entry.alarm.number);
+            due.sort_unstable_by_key(|entry| entry.alarm.number);
             due.drain(..).for_each(|entry| self.poll_one(entry));
         }
     }
@@ -139,6 +141,7 @@ impl Wake for Alarm {
 #[cfg(test)]
 mod tests {
     use std::cell::RefCell;
+    use std::collections::BTreeMap;
     use std::future::poll_fn;
     use std::task::Poll;
 

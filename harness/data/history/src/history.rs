@@ -79,9 +79,20 @@ impl History {
 
     /// The operation with this id.
     pub fn operation(&self, id: u64) -> Option<&Operation> {
-        match self.operations.get(id as usize) {
-            Some(operation) if operation.id == id => Some(operation),
-            _ => self.operations.iter().find(|operation| operation.id == id),
+        // Ids rise roughly with time, so the search begins at this position, and goes further both ways with each round.
+        let middle = self.operations.len().min(id.try_into().unwrap_or(usize::MAX));
+        let (mut before, mut after) = self.operations.split_at(middle);
+        let mut count = 16;
+        while !before.is_empty() || !after.is_empty() {
+            let (earlier, near_before) = before.split_at(before.len().saturating_sub(count));
+            let (near_after, later) = after.split_at(after.len().min(count));
+            let mut near = near_after.iter().chain(near_before);
+            if let Some(operation) = near.find(|operation| operation.id == id) {
+                return Some(operation);
+            }
+            (before, after) = (earlier, later);
+            count *= 2;
         }
+        None
     }
 }

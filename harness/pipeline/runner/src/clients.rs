@@ -167,6 +167,13 @@ fn add_options(
         is_never_duplicated: request.design.abilities.runs_on_any_engine && !has_duplicates,
         has_foreign_errors: scenario.system().is_some_and(|system| system.programs.is_none()),
         retries_failures: scenario.architecture.is_some(),
+        needs_no_values: scenario.subject.is_none()
+            && wrack_workloads::entry(&scenario.workload.name).is_some()
+            && scenario
+                .workload
+                .mix
+                .iter()
+                .all(|(function, weight)| function != "cas" || *weight == 0),
         ..ClientOptions::default()
     };
     let mut budgets = BTreeMap::new();

@@ -420,7 +420,7 @@ impl<P: Payload> Client<P> {
         let is_next_armed = self.sessions.have_room();
         let open = self.sessions.end(session, outcome);
         let ok = outcome == Outcome::Ok;
-        if ok {
+        if ok && !self.plan.operations.options().needs_no_values {
             self.remember(&open.request, &result);
         }
         cx.complete(Completed {

@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use smallvec::SmallVec;
+
 use super::ClientTimer;
 use crate::node::Context;
 
@@ -11,12 +13,12 @@ pub(super) struct Alarms {
     /// Times on the client's clock with their sessions, ascending. Nearly all changes are near one of the ends.
     queue: VecDeque<(u64, usize)>,
     /// The time of each session's alarm.
-    due_ns: Vec<Option<u64>>,
+    due_ns: SmallVec<[Option<u64>; 2]>,
 }
 
 impl Alarms {
     pub fn new(timer: ClientTimer) -> Self {
-        Self { timer, queue: VecDeque::new(), due_ns: Vec::new() }
+        Self { timer, queue: VecDeque::new(), due_ns: SmallVec::new() }
     }
 
     /// Sets or moves the alarm of a session.
@@ -30,7 +32,7 @@ impl Alarms {
 
     /// Removes the alarm of a session, if it has one.
     pub fn clear<M>(&mut self, session: usize, cx: &mut Context<'_, M, ClientTimer>) {
-        if self.remove(session) == Some(0) {
+        if !self.queue.is_empty() && self.remove(session) == Some(0) {
             self.arm(cx);
         }
     }
@@ -65,6 +67,10 @@ impl Alarms {
         let due_ns = self.due_ns.get_mut(session)?.take()?;
         let place = self.queue.partition_point(|alarm| *alarm < (due_ns, session));
         self.queue.remove(place);
+        // An empty queue starts again at the front of its buffer, which is still in the cache.
+        if self.queue.is_empty() {
+            self.queue.clear();
+        }
         Some(place)
     }
 }

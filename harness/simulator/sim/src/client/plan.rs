@@ -69,6 +69,8 @@ pub struct ClientOptions {
     pub has_foreign_errors: bool,
     /// Whether it retries every failure, as an HTTP client retries a server error, and not only rejections.
     pub retries_failures: bool,
+    /// Whether no operation depends on a value that the client has seen, so that it need not remember any.
+    pub needs_no_values: bool,
 }
 
 /// Number of operations generated at once, which keeps the generating code in the cache.

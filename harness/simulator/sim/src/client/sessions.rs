@@ -4,11 +4,11 @@
 //! `c`, `c + n`, `c + 2n` and so on.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BinaryHeap, VecDeque};
 use std::ops::{Index, IndexMut};
 use std::sync::Arc;
 
-use rustc_hash::FxHashMap;
+use smallvec::SmallVec;
 use wrack_history::{Outcome, SmolStr};
 
 use super::ClientPlan;
@@ -86,9 +86,9 @@ struct Session {
 
 pub(super) struct Sessions {
     all: Vec<Session>,
-    idle: Vec<(Lane, BinaryHeap<Reverse<usize>>)>,
-    /// The others, by the numbers of their requests.
-    busy: FxHashMap<u64, usize>,
+    idle: SmallVec<[(Lane, BinaryHeap<Reverse<usize>>); 1]>,
+    /// The others, each after the number of its request, in order. Requests mostly end in the order in which they began.
+    busy: VecDeque<(u64, usize)>,
     count_max: usize,
     client: u32,
     clients: u32,
@@ -122,7 +122,12 @@ impl Sessions {
 
     /// The session that waits for the answer to this request.
     pub fn find(&self, number: u64) -> Option<usize> {
-        self.busy.get(&number).copied()
+        let (found, session) = self.busy.get(self.place_of(number))?;
+        (*found == number).then_some(*session)
+    }
+
+    fn place_of(&self, number: u64) -> usize {
+        self.busy.partition_point(|(other, _)| *other < number)
     }
 
     /// The numbers of a session and of its process in the history.
@@ -144,13 +149,18 @@ impl Sessions {
     }
 
     pub fn begin(&mut self, session: usize, open: Open) {
-        self.busy.insert(open.request.number, session);
+        let number = open.request.number;
+        self.busy.insert(self.place_of(number), (number, session));
         self.all[session].open = Some(open);
     }
 
     pub fn end(&mut self, session: usize, outcome: Outcome) -> Open {
         let open = self.all[session].open.take().expect("the session is busy");
-        self.busy.remove(&open.request.number);
+        self.busy.remove(self.place_of(open.request.number));
+        // An empty queue starts again at the front of its buffer, which is still in the cache.
+        if self.busy.is_empty() {
+            self.busy.clear();
+        }
         self.idle[self.all[session].lane].1.push(Reverse(session));
         if outcome == Outcome::Info {
             self.all[session].process = self.new_process();
