@@ -19,15 +19,17 @@ use std::collections::BTreeSet;
 
 use wrack_history::capacity::Usage;
 use wrack_history::picture::{Cause, Picture};
-use wrack_history::{Anomaly, Fact, Run};
+use wrack_history::{Anomaly, Fact, History, Run};
 use wrack_plain_text::summary;
-use wrack_runner::{Case, RunRequest, Sampling, excerpt, swarm};
+use wrack_runner::{Case, RunRequest, Sampling, excerpt, parallel, swarm};
 use wrack_scenario::{Alerting, Objective, Scenario};
 use wrack_sim::TraceLevel;
 
 use crate::narrator::cause::budget::{self, Budget};
 use crate::narrator::cause::conditions::{self, Conditions};
 use crate::narrator::{Timeline, cause, messages, story};
+use crate::rerun;
+use objectives::Trials;
 
 /// The number of samples over the length of a run.
 const SAMPLES: u64 = 240;
@@ -35,21 +37,26 @@ const STORIES_MAX: usize = 3;
 
 /// The charts, stories and causes of a run. Without a second run, only objectives and gauges have charts, from what the result keeps.
 pub fn draw(case: Case<'_>, run: &Run) -> Picture {
-    draw_with(case, run, |run, case| cause::find_all(run, case, &|| false))
+    draw_until(case, run, &|| false)
 }
 
-/// Like [`draw`], but the causes of a costly run get only the reruns that the budget grants.
+/// Like [`draw`], but no rerun with other faults or settings begins once the time `is_over`.
+fn draw_until(case: Case<'_>, run: &Run, is_over: &dyn Fn() -> bool) -> Picture {
+    draw_with(case, run, is_over, |run, case| cause::find_all(run, case, is_over))
+}
+
+/// Like [`draw`], but a long or costly run gets only the reruns that the budget grants.
 pub fn draw_within(case: Case<'_>, run: &Run, budget: &Budget<'_>) -> Picture {
     if !case.design.abilities.is_costly {
-        return draw(case, run);
+        return draw_until(case, run, &|| rerun::is_long(run) && !(budget.grant_rerun)());
     }
-    draw_with(case, run, |run, case| budget::find_all(run, case, budget))
+    draw_with(case, run, &|| false, |run, case| budget::find_all(run, case, budget))
 }
 
 /// Like [`draw`]. For a run of a real program, it also returns what [`conditions::find_all`] does, which takes more runs.
 pub fn draw_with_conditions(case: Case<'_>, run: &Run) -> (Picture, Vec<Option<Conditions>>) {
     let mut all = Vec::new();
-    let picture = draw_with(case, run, |run, case| {
+    let picture = draw_with(case, run, &|| false, |run, case| {
         if run.trace.is_none() || !case.design.abilities.repeats {
             return cause::find_all(run, case, &|| false);
         }
@@ -60,13 +67,18 @@ pub fn draw_with_conditions(case: Case<'_>, run: &Run) -> (Picture, Vec<Option<C
     (picture, all)
 }
 
-fn draw_with(case: Case<'_>, run: &Run, why: impl FnOnce(&Run, Case<'_>) -> Vec<Cause>) -> Picture {
+fn draw_with(
+    case: Case<'_>,
+    run: &Run,
+    is_over: &dyn Fn() -> bool,
+    why: impl FnOnce(&Run, Case<'_>) -> Vec<Cause>,
+) -> Picture {
     let has_second_run = case.is_cheap_to_repeat() && !run.judgements.is_empty();
-    let picture = has_second_run.then(|| of_second_run(run, case)).flatten();
+    let picture = has_second_run.then(|| of_second_run(run, case, is_over)).flatten();
     let picture = picture.unwrap_or_else(|| {
         let scenario = &swarm::draw(case.scenario, case.design, run.seed);
         let drawn = Case { scenario, ..case };
-        let objectives = objectives::charts(run, drawn, &run.facts);
+        let objectives = objectives::charts(&Trials::new(drawn, run, is_over), &run.facts);
         // The result of a design lacks facts that its guarantee needs.
         let has_all_facts = case.design.abilities.is_black_box && !run.judgements.is_empty();
         let promised = has_all_facts.then(|| staleness::of_guarantee(run, drawn, &run.facts));
@@ -101,7 +113,7 @@ fn of_own_record(
 }
 
 /// `None` if the second run differs, because the scenario or the program has changed.
-fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
+fn of_second_run(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Option<Picture> {
     let Case { scenario, design: entry, .. } = case;
     let drawn = swarm::draw(scenario, entry, run.seed);
     let scenario = drawn.as_ref();
@@ -114,7 +126,23 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     let trace = if sampling.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
     let sampling = Some(&sampling);
     let request = RunRequest { trace, sampling, ..RunRequest::repeating(case, run) };
-    let record = request.execute();
+    let second_run = || {
+        let mut record = request.execute();
+        record.recording.history = History::default();
+        record
+    };
+    let trials = Trials::new(case, run, is_over);
+    let first_trials = || {
+        trials.run_calm();
+        cause::find_all(run, case, is_over)
+    };
+
+    let is_stored = run.service_map.is_some() && run.call_graph.is_none();
+    let (record, why) = if rerun::is_long(run) && rerun::parallel_max(run) > 1 && !is_stored {
+        parallel::beside(second_run, || Some(first_trials()))
+    } else {
+        (second_run(), None)
+    };
     if format!("{:016x}", record.recording.trace_hash) != run.trace_hash {
         return None;
     }
@@ -122,6 +150,7 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     let graph = record.call_graph.filter(|_| run.call_graph.is_none());
     let with_graph = graph.map(|graph| Run { call_graph: Some(graph.into()), ..run.clone() });
     let run = with_graph.as_ref().unwrap_or(run);
+    let trials = trials.with_run(run);
     let facts = &record.recording.facts;
     let mut series = series::from_facts(facts, run, step_ns);
     let promised = staleness::of_guarantee(run, case, facts);
@@ -137,7 +166,7 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
     series.extend(capacity::series(&Usage { nodes: record.recording.usage, ..Usage::default() }));
     Some(Picture {
         series,
-        objectives: objectives::charts(run, case, facts),
+        objectives: objectives::charts(&trials, facts),
         extents: extents::count(run, case, facts),
         cluster: cluster::collect(run, facts, Some(&record.recording.trace)),
         metrics: wrack_metrics::others(run, facts),
@@ -147,7 +176,7 @@ fn of_second_run(run: &Run, case: Case<'_>) -> Option<Picture> {
         ..stories_and_messages(
             &Timeline::new(run, &shown, &record.recording.trace),
             &explained,
-            cause::find_all(run, case, &|| false),
+            why.unwrap_or_else(|| cause::find_all(run, case, is_over)),
         )
     })
 }

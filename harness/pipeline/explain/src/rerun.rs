@@ -4,10 +4,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use wrack_history::call_graph::TaskSpan;
+use wrack_history::duration::SECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Branch, NodeIndex, Run, ScheduledFault, When};
-use wrack_runner::{Case, RunRequest, Sampling};
+use wrack_runner::{Case, RunRequest, Sampling, result};
 use wrack_scenario::Scenario;
 use wrack_sim::{TraceLevel, TypedRecording};
 
@@ -15,7 +16,28 @@ use crate::narrator::Timeline;
 use crate::narrator::cause::targets;
 use crate::resolve;
 
-/// A run with the contents of its events.
+/// A run with more messages takes so long that its reruns are worth cutting short.
+const LONG_MESSAGES: u64 = 300_000;
+/// A rerun goes on for this long after the last event that it is to show.
+const AFTERMATH_NS: u64 = 2 * SECOND;
+/// Reruns at the same time hold at most this many operations together, unless one alone has more.
+const PARALLEL_OPERATIONS_MAX: usize = 2_000_000;
+
+pub(crate) fn is_long(run: &Run) -> bool {
+    run.messages > LONG_MESSAGES
+}
+
+/// When a rerun can stop that is to show everything up to a time; `None` if it may as well be whole.
+pub(crate) fn stop_after(run: &Run, ns: u64) -> Option<u64> {
+    Some(ns.saturating_add(AFTERMATH_NS)).filter(|ns| is_long(run) && *ns < run.phases.quiet_end_ns)
+}
+
+/// How many reruns may be under way at once.
+pub(crate) fn parallel_max(run: &Run) -> usize {
+    (PARALLEL_OPERATIONS_MAX / run.history.operations.len().max(1)).max(1)
+}
+
+/// A run with the contents of its events, and without its history.
 pub(crate) struct Traced {
     pub recording: TypedRecording,
     /// The times that the trace covers; empty for the whole run.
@@ -30,15 +52,27 @@ impl Traced {
         let sampling =
             Sampling { windows: windows.clone(), step_ns: run.phases.end_ns, is_monitored: false };
         let sampling = (!windows.is_empty()).then_some(&sampling);
-        let request =
-            RunRequest { trace: TraceLevel::Texts, sampling, ..RunRequest::repeating(case, run) };
+        let until_ns = windows.last().and_then(|(_, to_ns)| stop_after(run, *to_ns));
+        let request = RunRequest {
+            trace: TraceLevel::Texts,
+            sampling,
+            until_ns,
+            ..RunRequest::repeating(case, run)
+        };
         let record = request.execute();
         let mut tasks = record.call_graph.map(|graph| graph.spans);
         if let Some(tasks) = &mut tasks {
             tasks.order_by(|task| task.served);
         }
-        let recording = record.recording;
-        let is_same = format!("{:016x}", recording.trace_hash) == run.trace_hash;
+        let mut recording = record.recording;
+        // The hash covers a whole run. A moment of a history also counts all invocations and completions before it.
+        let history = std::mem::take(&mut recording.history);
+        let mut pairs = history.operations.iter().zip(&run.history.operations);
+        let is_same = if record.ended_early {
+            pairs.all(|(one, other)| (one.id, one.invoke) == (other.id, other.invoke))
+        } else {
+            format!("{:016x}", recording.trace_hash) == run.trace_hash
+        };
         is_same.then_some(Self { recording, windows, tasks })
     }
 
@@ -60,6 +94,8 @@ pub(crate) struct Trial {
     pub retimed_ns: Option<u64>,
     /// From when on no thread stalls.
     pub stalls_until_ns: Option<u64>,
+    /// When it stops, if the rest of the run does not matter.
+    pub until_ns: Option<u64>,
 }
 
 impl Trial {
@@ -79,7 +115,11 @@ impl Trial {
 /// Runs a trial. The scenario of the case contains what its swarm drew.
 pub(crate) fn rerun(case: Case<'_>, run: &Run, trial: &Trial) -> Run {
     let case = Case { scenario: &scenario(case, run, trial), ..case };
-    if case.design.abilities.is_costly { case.tried(run.seed) } else { case.run(run.seed) }
+    if case.design.abilities.is_costly {
+        return case.tried(run.seed);
+    }
+    let request = RunRequest { until_ns: trial.until_ns, ..RunRequest::new(case, run.seed) };
+    result::describe(&request, request.execute_and_judge())
 }
 
 /// The scenario of a trial, for a caller that needs more than the result.

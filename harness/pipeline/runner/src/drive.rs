@@ -25,6 +25,7 @@ use crate::budget::Budget;
 use crate::clients::ClientSet;
 use crate::early::{self, Early};
 use crate::monitor::LiveMonitor;
+use crate::progress::Reporter;
 use crate::record::Record;
 use crate::request::{RunRequest, phases};
 use crate::timing::overtime::Overtime;
@@ -41,7 +42,7 @@ const FINISHED_EVERY_NS: u64 = 50 * MILLISECOND;
 /// If this machine kept an event waiting for longer, times of the run prove nothing.
 const LATE_NS_MAX: u64 = 500 * MILLISECOND;
 /// The maximum number of operations for which memory is reserved in advance.
-const OPERATIONS_EXPECTED_MAX: usize = 1_000_000;
+const OPERATIONS_EXPECTED_MAX: usize = 10_000_000;
 
 /// Starts what is tested.
 pub(crate) type Starter = fn(&RunRequest<'_>, Start) -> Result<Box<dyn Driver>, Refusal>;
@@ -85,6 +86,7 @@ pub(crate) fn drive_on(
         watch: &watch,
         budget: Budget::from_scenario(request.scenario),
         early: Early::from_request(request),
+        progress: Reporter::new(request),
         unsettled: None,
         is_settled: false,
         phases: phases(request.scenario),
@@ -107,11 +109,11 @@ pub(crate) fn drive_on(
         kind: EventKind::Note(note),
     }));
     let is_complete = early_end.is_none();
-    let ended_early = matches!(early_end, Some(EarlyEnd::Anomaly));
+    let ended_early = matches!(early_end, Some(EarlyEnd::Enough));
     match early_end {
         Some(EarlyEnd::Doubt(Doubt::Refused(refusal))) => return refused(refusal),
         Some(EarlyEnd::Doubt(doubt)) => doubts.insert(0, doubt),
-        Some(EarlyEnd::Anomaly) | None => {}
+        Some(EarlyEnd::Enough) | None => {}
     }
     doubts.extend(unsettled);
     doubts.extend((late_ns > LATE_NS_MAX).then_some(Doubt::Stalled(late_ns)));
@@ -221,7 +223,9 @@ pub fn prepare(request: &RunRequest<'_>, ClientSet { names, clients, .. }: Clien
         load_ends_ns: quiet_end_ns,
         reconfigurations: nemesis.borrow().reconfigurations(),
         is_monitored: sampling.is_some_and(|sampling| sampling.is_monitored),
-        operations: (operations + scenario.workload.keys as usize).min(OPERATIONS_EXPECTED_MAX),
+        // Random arrivals can exceed their expected number, and a history that outgrows its memory is copied.
+        operations: (operations + operations / 100 + scenario.workload.keys as usize)
+            .min(OPERATIONS_EXPECTED_MAX),
     };
     Prepared { start, nemesis, watch }
 }
@@ -232,8 +236,8 @@ fn taken_back<T>(shared: Rc<RefCell<T>>) -> T {
 
 /// Why a run does not go through all its phases.
 enum EarlyEnd {
-    /// It shows the anomaly that the request looks for.
-    Anomaly,
+    /// It shows the anomaly that the request looks for, or has reached the time up to which it is wanted.
+    Enough,
     Doubt(Doubt),
 }
 
@@ -245,6 +249,7 @@ struct RunState<'a> {
     watch: &'a RefCell<Watch>,
     budget: Budget,
     early: Option<Early>,
+    progress: Option<Reporter>,
     /// Why the final reads do not show the final state.
     unsettled: Option<Doubt>,
     is_settled: bool,
@@ -354,10 +359,16 @@ impl RunState<'_> {
             if let Some(simulator) = self.driver.simulator() {
                 self.budget.check(simulator.messages_sent(), to_ns).map_err(EarlyEnd::Doubt)?;
             }
+            if let Some(progress) = &self.progress {
+                progress.report(to_ns);
+            }
+            if self.request.until_ns.is_some_and(|ns| ns < to_ns) {
+                return Err(EarlyEnd::Enough);
+            }
         }
         let looking = self.early.as_mut().zip(self.driver.simulator());
         match looking.is_some_and(|(early, simulator)| early.finds(simulator.history())) {
-            true => Err(EarlyEnd::Anomaly),
+            true => Err(EarlyEnd::Enough),
             false => Ok(()),
         }
     }

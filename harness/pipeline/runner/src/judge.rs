@@ -59,8 +59,13 @@ pub fn judge_record(request: &RunRequest<'_>, mut record: Record) -> JudgedRecor
         return JudgedRecord { record, judgements: Vec::new(), extended_bounds: Vec::new() };
     }
     let mut promises = promises(request.scenario, request.design);
+    if request.skips_guarantees {
+        promises.clear();
+    }
     if record.ended_early {
-        promises.retain(|(code, _)| code == early::CODE);
+        let is_wanted =
+            |code: &str| request.until_ns.map_or(code == early::CODE, |_| needs_no_end(code));
+        promises.retain(|(code, _)| is_wanted(code));
     }
     let judged = judge(request, &promises, record);
     match overtime::retry(request, &promises, &judged.record, &judged.judgements) {
@@ -71,6 +76,12 @@ pub fn judge_record(request: &RunRequest<'_>, mut record: Record) -> JudgedRecor
         }
         None => judged,
     }
+}
+
+/// Whether the first part of a run can show that a guarantee is broken, whatever follows.
+pub fn needs_no_end(code: &str) -> bool {
+    let profile = wrack_checkers::profile(code);
+    profile.end == End::Any && !profile.is_liveness
 }
 
 /// Adds the doubts about undeclared situations, and about branches that were not taken.

@@ -23,6 +23,7 @@ mod functions;
 pub mod judge;
 mod monitor;
 pub mod parallel;
+pub mod progress;
 mod record;
 mod request;
 pub mod result;

@@ -20,6 +20,16 @@ pub fn map<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync + Send) 
     items.par_iter().map(work).collect()
 }
 
+/// Does `other` on another core if one is free, and `own` on this thread.
+pub fn beside<O: Send, R>(other: impl FnOnce() -> O + Send, own: impl FnOnce() -> R) -> (O, R) {
+    let mut of_other = None;
+    let of_own = rayon::in_place_scope(|scope| {
+        scope.spawn(|_| of_other = Some(other()));
+        own()
+    });
+    (of_other.expect("a scope waits for its work"), of_own)
+}
+
 /// Starts work on one of the threads, and does not wait for it.
 pub fn spawn(work: impl FnOnce() + Send + 'static) {
     rayon::spawn(work);

@@ -46,7 +46,7 @@ pub struct Record {
     pub doubts: Vec<Doubt>,
     /// Whether the final reads began, with no work pending.
     pub is_settled: bool,
-    /// Whether it stopped as soon as it was not linearizable.
+    /// Whether it stopped as soon as it was not linearizable, or at the time that its request gave.
     pub ended_early: bool,
     /// Whether it was given more time for its end.
     pub had_overtime: bool,

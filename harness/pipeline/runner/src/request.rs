@@ -41,6 +41,10 @@ pub struct RunRequest<'a> {
     pub early: bool,
     /// Whether the final reads wait for all timers of the design.
     pub has_overtime: bool,
+    /// The run stops soon after this time. Only the guarantees that a part of a run can break are then judged.
+    pub until_ns: Option<u64>,
+    /// Whether to judge no guarantee, because only the SLOs are wanted.
+    pub skips_guarantees: bool,
 }
 
 /// Measurements for the charts of a report.
@@ -72,6 +76,8 @@ impl<'a> RunRequest<'a> {
             is_trial: false,
             early: false,
             has_overtime: false,
+            until_ns: None,
+            skips_guarantees: false,
         }
     }
 

@@ -47,8 +47,8 @@ use rerun::{Reruns, Seen, Trial};
 use stop::Stop;
 use trials::Trials;
 
-/// The causes of a run of this case, whose scenario contains what its swarm drew. No costly run begins once the time
-/// `is_over`.
+/// The causes of a run of this case, whose scenario contains what its swarm drew. No rerun with fewer faults begins once the
+/// time `is_over`.
 pub fn find_all(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Vec<Cause> {
     if run.anomalies().next().is_none() {
         return Vec::new();
@@ -70,8 +70,8 @@ pub fn find_all(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Vec<Ca
     let recording = &traced.recording;
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
-    let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline));
-    for cause in &mut causes {
+    let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, is_over));
+    for cause in causes.iter_mut().take_while(|_| case.variant.anomaly.is_some() && !is_over()) {
         let anomaly = run.anomalies().nth(cause.anomalies[0] as usize);
         cause.account.documented_bug =
             anomaly.and_then(|anomaly| documented_bug(case, run, anomaly));

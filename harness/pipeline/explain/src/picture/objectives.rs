@@ -21,7 +21,7 @@ use harm::Harm;
 use mechanism::Miss;
 use path::{Paths, Sample};
 use reach::Reach;
-use trials::Trials;
+pub(super) use trials::Trials;
 
 /// An objective of one run, with what its figure was computed from.
 struct Sampled {
@@ -30,16 +30,16 @@ struct Sampled {
     samples: Option<Samples>,
 }
 
-/// The charts of all objectives. The scenario of the case contains what its swarm drew.
-pub(super) fn charts(run: &Run, case: Case<'_>, facts: &[FactRecord]) -> Vec<ObjectiveChart> {
-    let trials = Trials::new(case, run);
+/// The charts of all objectives of the run that the trials repeat.
+pub(super) fn charts(trials: &Trials<'_>, facts: &[FactRecord]) -> Vec<ObjectiveChart> {
+    let Trials { run, case, .. } = *trials;
     let chart = |(place, one): (usize, &Sampled)| {
         let samples = one.samples.as_ref().filter(|_| one.slo.measured.is_some());
         let curve = samples.map(|samples| samples.curve(run.phases.end_ns));
         if one.slo.met != Some(false) {
             return ObjectiveChart { curve, ..ObjectiveChart::default() };
         }
-        ObjectiveChart { curve, ..explain(run, case, facts, place, one, &trials) }
+        ObjectiveChart { curve, ..explain(run, case, facts, place, one, trials) }
     };
     sampled(run, case, facts).iter().enumerate().map(chart).collect()
 }

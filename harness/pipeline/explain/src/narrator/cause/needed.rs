@@ -7,13 +7,14 @@ use std::collections::BTreeMap;
 
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Run, ScheduledFault};
-use wrack_runner::Case;
+use wrack_runner::judge::needs_no_end;
+use wrack_runner::{Case, parallel};
 
 use super::identity::{Identity, Trail};
 use super::rerun::{Judged, Reruns, Seen, Trial};
 use super::trials::Shown;
 use crate::narrator::{Timeline, time_of};
-use crate::rerun::{occurrences, rerun};
+use crate::rerun::{occurrences, parallel_max, rerun, stop_after};
 
 /// Bounds of the number of repetitions. Between them, all repetitions together send about `MESSAGES_MAX` messages.
 const REPEATS_MIN: u64 = 8;
@@ -74,12 +75,23 @@ pub(super) struct Needed<'a> {
     injected: Vec<(usize, ScheduledFault)>,
     shown: BTreeMap<Trial, Judged>,
     repeats_max: usize,
+    /// Asked before each rerun.
+    is_over: &'a dyn Fn() -> bool,
+    /// When the reruns for the current anomaly stop, unless they are whole.
+    until_ns: Option<u64>,
 }
 
 impl Reruns for Needed<'_> {
     fn blame(&mut self, anomaly: &Anomaly, touched: Option<&[usize]>) -> Blame {
         let this = Identity::from_anomaly(anomaly, self.run);
-        self.tested(&this, time_of(self.run, anomaly), touched).unwrap_or(Blame::Untested)
+        let at_ns = time_of(self.run, anomaly);
+        // The anomalies of a run share their reruns, so these reach the last one that they can show.
+        let is_early = |other: &&Anomaly| needs_no_end(&other.code);
+        let last_ns =
+            self.run.anomalies().filter(is_early).map(|other| time_of(self.run, other)).max();
+        self.until_ns =
+            last_ns.filter(|_| is_early(&anomaly)).and_then(|ns| stop_after(self.run, ns));
+        self.tested(&this, at_ns, touched).unwrap_or(Blame::Untested)
     }
 
     fn seen(&mut self, trial: &Trial, this: &Identity<'_>) -> Option<Seen> {
@@ -92,7 +104,7 @@ impl Reruns for Needed<'_> {
 }
 
 impl<'a> Needed<'a> {
-    pub fn new(case: Case<'a>, timeline: &'a Timeline<'a>) -> Self {
+    pub fn new(case: Case<'a>, timeline: &'a Timeline<'a>, is_over: &'a dyn Fn() -> bool) -> Self {
         let run = timeline.run;
         let injected = |(at, one): (Option<usize>, _)| Some((at?, one));
         let mut injected = Vec::from_iter(occurrences(case, run).filter_map(injected));
@@ -100,7 +112,7 @@ impl<'a> Needed<'a> {
         let shown = BTreeMap::from([(Trial::whole(run), Judged::from_run(run))]);
         let repeats_max =
             (MESSAGES_MAX / run.messages.max(1)).clamp(REPEATS_MIN, REPEATS_MAX) as usize;
-        Self { case, run, injected, shown, repeats_max }
+        Self { case, run, injected, shown, repeats_max, is_over, until_ns: None }
     }
 
     fn tested(
@@ -120,6 +132,8 @@ impl<'a> Needed<'a> {
         let has_touched =
             |place: &usize| touched.is_none_or(|all| all.contains(&self.injected[*place].0));
         let suspects = Vec::from_iter((0..count).rev().filter(has_touched));
+        let without_each = suspects.iter().map(|place| self.trial(|other| other != *place));
+        self.run_all(&Vec::from_iter(without_each));
         for &place in &suspects {
             match self.without(place, place + 1) {
                 None => is_complete = false,
@@ -194,15 +208,33 @@ impl<'a> Needed<'a> {
 
     /// The anomalies of the run with only the faults that stay.
     fn with(&mut self, stays: impl Fn(usize) -> bool) -> Option<&[Trail]> {
-        let kept = (0..self.injected.len()).filter(|place| stays(*place));
-        let trial = Trial::with(kept.map(|place| self.injected[place].0));
+        let trial = self.trial(stays);
         Some(&self.judged(&trial)?.anomalies)
     }
 
+    fn trial(&self, stays: impl Fn(usize) -> bool) -> Trial {
+        let kept = (0..self.injected.len()).filter(|place| stays(*place));
+        let whole = Trial::with(kept.map(|place| self.injected[place].0));
+        let until_ns = self.until_ns.filter(|_| !self.shown.contains_key(&whole));
+        Trial { until_ns, ..whole }
+    }
+
     fn judged(&mut self, trial: &Trial) -> Option<&Judged> {
-        if !self.shown.contains_key(trial) && self.shown.len() <= self.repeats_max {
-            self.shown.insert(trial.clone(), Judged::from_run(&rerun(self.case, self.run, trial)));
-        }
+        self.run_all(std::slice::from_ref(trial));
         self.shown.get(trial)
+    }
+
+    /// Runs the trials that are new on all cores, as far as repetitions are left.
+    fn run_all(&mut self, trials: &[Trial]) {
+        let Self { case, run, .. } = *self;
+        let left = (self.repeats_max + 1).saturating_sub(self.shown.len());
+        let new =
+            Vec::from_iter(trials.iter().filter(|it| !self.shown.contains_key(it)).take(left));
+        for batch in new.chunks(parallel_max(run).min(parallel::threads())) {
+            let granted = Vec::from_iter(batch.iter().copied().take_while(|_| !(self.is_over)()));
+            let judged =
+                parallel::map(&granted, |trial| Judged::from_run(&rerun(case, run, trial)));
+            self.shown.extend(granted.into_iter().cloned().zip(judged));
+        }
     }
 }

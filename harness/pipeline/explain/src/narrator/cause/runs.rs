@@ -7,7 +7,7 @@ use wrack_plain_text::summary;
 use wrack_runner::{Case, excerpt};
 
 use crate::narrator::time_of;
-use crate::rerun::Traced;
+use crate::rerun::{Traced, stop_after};
 
 /// The memory for the trace. A run that would need more is traced only around its anomalies.
 const BYTES_MAX: u64 = 300 << 20;
@@ -33,16 +33,21 @@ pub(super) fn again(case: Case<'_>, run: &Run) -> Option<Traced> {
 }
 
 fn estimated_bytes(case: Case<'_>, run: &Run) -> Option<u64> {
-    let every_ns = run.phases.end_ns / WINDOWS;
+    // The sample of a long run ends at its first anomaly, around which the trace is most likely to be.
+    let first_ns =
+        summary::first_anomaly(run).and_then(|first| stop_after(run, time_of(run, first)));
+    let sampled_ns = first_ns.unwrap_or(run.phases.end_ns);
+    let parts = run.phases.end_ns.div_ceil(sampled_ns.max(1)).max(1);
+    let every_ns = sampled_ns / WINDOWS;
     // A long run gets a smaller sample, so that the sample itself fits.
-    let one_in = SAMPLED_ONE_IN.max(run.messages / SMALL_MESSAGES);
+    let one_in = SAMPLED_ONE_IN.max(run.messages / parts / SMALL_MESSAGES);
     let ends = (1..=WINDOWS).map(|number| number * every_ns);
     let windows = ends.map(|ns| (ns - every_ns / one_in, ns)).collect();
     let sample = Traced::record(case, run, windows)?.recording.trace;
     // All events of a message share its content.
     let sent = sample.with_contents().filter(|(event, _)| event.kind == TraceKind::Send);
     let of_messages: usize = sent.filter_map(|(_, content)| Some(content.message()?.bytes())).sum();
-    Some((of_messages as u64 + sample.events.len() as u64 * EVENT_BYTES) * one_in)
+    Some((of_messages as u64 + sample.events.len() as u64 * EVENT_BYTES) * one_in * parts)
 }
 
 /// Windows around the anomalies, in the order in which they are reported, that together last about `room_ns` at most.

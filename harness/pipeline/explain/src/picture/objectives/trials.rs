@@ -10,9 +10,9 @@ use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::mechanism::ChangedSetting;
 use wrack_history::objective_chart::{Blame, ObjectiveChart};
 use wrack_history::run::Slo;
-use wrack_metrics::Spans;
+use wrack_metrics::{Profile, Spans};
 use wrack_runner::tuning::Knob;
-use wrack_runner::{Case, Purpose};
+use wrack_runner::{Case, Purpose, RunRequest, result};
 use wrack_scenario::Objective;
 use wrack_scenario::slo::DRAIN_TIME;
 use wrack_scenario::slo::selection::TimeSpan;
@@ -29,17 +29,32 @@ const SINGLES_MAX: usize = 3;
 const RUNNING_NS: u64 = 200 * MILLISECOND;
 const OVER_NS: u64 = 2 * SECOND;
 
-pub(super) struct Trials<'a> {
-    case: Case<'a>,
-    run: &'a Run,
+pub(crate) struct Trials<'a> {
+    /// Its scenario contains what its swarm drew.
+    pub case: Case<'a>,
+    pub run: &'a Run,
+    /// Asked before each rerun.
+    is_over: &'a dyn Fn() -> bool,
     with_faults: RefCell<BTreeMap<Trial, Vec<Slo>>>,
     with_settings: RefCell<Vec<(ChangedSetting, Rc<Run>)>>,
 }
 
 impl<'a> Trials<'a> {
-    pub fn new(case: Case<'a>, run: &'a Run) -> Self {
+    pub fn new(case: Case<'a>, run: &'a Run, is_over: &'a dyn Fn() -> bool) -> Self {
         let with_faults = BTreeMap::from([(Trial::whole(run), run.slos.clone())]).into();
-        Self { case, run, with_faults, with_settings: RefCell::default() }
+        Self { case, run, is_over, with_faults, with_settings: RefCell::default() }
+    }
+
+    /// The same trials, for a copy of the run that has more details.
+    pub fn with_run(self, run: &'a Run) -> Self {
+        Self { run, ..self }
+    }
+
+    /// Runs the trial without faults now, if an SLO will need it.
+    pub fn run_calm(&self) {
+        if self.run.slos.iter().any(|slo| slo.met == Some(false)) {
+            self.with(0, &[]);
+        }
     }
 
     /// The number of reruns that one question may take.
@@ -48,7 +63,12 @@ impl<'a> Trials<'a> {
     }
 
     /// The part that faults and actions played in the miss of the SLO at this place, as the fields of its chart.
-    pub fn blame(&self, place: usize, objective: &Sampled, harm: &Harm<'_>) -> ObjectiveChart {
+    pub(super) fn blame(
+        &self,
+        place: usize,
+        objective: &Sampled,
+        harm: &Harm<'_>,
+    ) -> ObjectiveChart {
         let mut chart = ObjectiveChart::default();
         let ranked = suspects::ranked(self.run, objective).into_iter().map(|(fault, _)| fault);
         let (remedies, causes): (Vec<_>, Vec<_>) =
@@ -127,10 +147,20 @@ impl<'a> Trials<'a> {
     fn with(&self, place: usize, faults: &[usize]) -> Option<Slo> {
         let Self { case, run, .. } = *self;
         let mut known = self.with_faults.borrow_mut();
-        let slos = known.entry(Trial::with(faults.iter().copied())).or_insert_with_key(|trial| {
+        let trial = Trial::with(faults.iter().copied());
+        if !known.contains_key(&trial) && (self.is_over)() {
+            return None;
+        }
+        let slos = known.entry(trial).or_insert_with_key(|trial| {
             let mut scenario = rerun::scenario(case, run, trial);
             scenario.slos.iter_mut().for_each(|slo| fix_times(slo, run));
-            Case { scenario: &scenario, ..case }.execute(run.seed, Purpose::Observation).0.slos
+            let request = RunRequest {
+                observed: true,
+                // The other SLOs may count what a checker finds.
+                skips_guarantees: scenario.slos.iter().all(is_about_requests),
+                ..RunRequest::new(Case { scenario: &scenario, ..case }, run.seed)
+            };
+            result::describe(&request, request.execute_and_judge()).slos
         });
         slos.get(place).cloned()
     }
@@ -141,7 +171,10 @@ impl<'a> Trials<'a> {
         let mut variant = self.case.variant.clone();
         let setting = knob.turn(factor, &mut scenario, &mut variant)?;
         let mut known = self.with_settings.borrow_mut();
-        if known.iter().all(|(other, _)| *other != setting) && self.case.is_cheap_to_repeat() {
+        if known.iter().all(|(other, _)| *other != setting)
+            && self.case.is_cheap_to_repeat()
+            && !(self.is_over)()
+        {
             let case = Case { scenario: &scenario, variant: &variant, ..self.case };
             let (run, _) = case.execute(self.run.seed, Purpose::Observation);
             let run = Run { history: Default::default(), call_graph: None, ..run };
@@ -149,6 +182,10 @@ impl<'a> Trials<'a> {
         }
         known.iter().find(|(other, _)| *other == setting).cloned()
     }
+}
+
+fn is_about_requests(slo: &Objective) -> bool {
+    matches!(Profile::of(&slo.metric), Some(Profile::Requests(_)))
 }
 
 /// Gives the SLO the times that it selected in this run, so that a rerun without its fault measures the same times.

@@ -53,9 +53,18 @@ impl<'a> Flow<'a> {
         };
         // A fault does not know its handle, but it has the times of that handle's first and last effect.
         let owners = |effect: &FaultEffect| {
-            let faults = timeline.run.faults.iter().enumerate();
-            let owners = faults.filter(|(_, fault)| fault.effect_span_ns == effect.span_ns);
-            owners.map(|(index, _)| index).collect()
+            let with = |is_it: &dyn Fn(Option<(u64, u64)>) -> bool| {
+                let faults = timeline.run.faults.iter().enumerate();
+                Vec::from_iter(
+                    faults.filter(|(_, it)| is_it(it.effect_span_ns)).map(|(index, _)| index),
+                )
+            };
+            let owners = with(&|span_ns| span_ns == effect.span_ns);
+            if !owners.is_empty() {
+                return owners;
+            }
+            // A rerun that stopped early lacks the last effects.
+            with(&|span_ns| span_ns.unzip().0 == effect.span_ns.unzip().0)
         };
         let mut builder = Builder {
             flow,
