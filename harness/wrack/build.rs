@@ -7,6 +7,10 @@ use std::process::Command;
 
 fn main() {
     shrink_program();
+    println!(
+        "cargo::rustc-env=WRACK_PROFILE={}",
+        std::env::var_os("PROFILE").unwrap_or_default().display()
+    );
     // A package contains copies in `built-in`, which Cargo makes from the symbolic links there. Git on Windows checks
     // links out as text files by default, so a checkout uses the originals.
     let is_package =

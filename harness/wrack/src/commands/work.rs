@@ -257,6 +257,14 @@ pub fn unless_interrupted<T>(result: Result<T, Failure>) -> Result<Option<T>, Fa
 ///
 /// Errors: a signal has arrived.
 pub fn wait_for<Done: Send + 'static>(task: Task<Done>) -> Result<Done, Failure> {
+    wait_and(task, || {})
+}
+
+/// The same, and calls `meanwhile` several times a second.
+fn wait_and<Done: Send + 'static>(
+    task: Task<Done>,
+    mut meanwhile: impl FnMut(),
+) -> Result<Done, Failure> {
     signal::listen();
     signal::verify_none()?;
     let mut queue = Queue::serial();
@@ -267,6 +275,7 @@ pub fn wait_for<Done: Send + 'static>(task: Task<Done>) -> Result<Done, Failure>
         if let Poll::Ready(Some(done)) = polled {
             return Ok(done);
         }
+        meanwhile();
     }
 }
 
@@ -274,7 +283,10 @@ pub fn wait_for<Done: Send + 'static>(task: Task<Done>) -> Result<Done, Failure>
 pub fn draw(case: Case<'_>, run: &mut Run) {
     let shared = Arc::new(std::mem::take(run));
     let drawn = Arc::clone(&shared);
-    let picture = wait_for(SharedCase::of(case).task(move |case| picture::draw(case, &drawn)));
+    let task = SharedCase::of(case).task(move |case| picture::draw(case, &drawn));
+    let mut progress = Progress::new(Terms::default());
+    let picture = wait_and(task, || progress.show_explanation(&shared.whole_seed()));
+    progress.clear();
     *run = Arc::unwrap_or_clone(shared);
     match picture {
         Ok(picture) => run.picture = picture,

@@ -5,7 +5,9 @@ use std::io::{IsTerminal, Write as _, stderr};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
+use wrack_history::Seed;
 use wrack_plain_text::text::counted;
+use wrack_runner::progress::{self, RunProgress};
 
 use super::Terms;
 use crate::commands::now;
@@ -15,6 +17,9 @@ use crate::commands::system::supervised_cpu_time;
 const PAUSE_ON_TERMINAL: Duration = Duration::from_secs(1);
 const PAUSE_IN_LOG_MIN: Duration = Duration::from_secs(10);
 const PAUSE_IN_LOG_MAX: Duration = Duration::from_secs(60);
+
+/// A sweep that takes longer than this is worth an optimised build.
+const HINT_AFTER: Duration = Duration::from_secs(30);
 
 /// What a command has taken so far.
 #[derive(Clone, Copy, Serialize)]
@@ -37,6 +42,10 @@ pub struct Progress {
     is_terminal: bool,
     /// When the last line was printed, unless it was cleared since.
     shown: Option<Instant>,
+    /// The long run that the last line was about, as it was when it was first seen.
+    watched: Option<(RunProgress, Instant)>,
+    /// Whether the hint about an unoptimised build was printed.
+    has_hinted: bool,
 }
 
 impl Progress {
@@ -50,6 +59,8 @@ impl Progress {
             runs: 0,
             is_terminal: stderr().is_terminal(),
             shown: None,
+            watched: None,
+            has_hinted: false,
         }
     }
 
@@ -82,15 +93,10 @@ impl Progress {
 
     /// Prints the line if it is due: `54 of 3000 runs, 27/s, 109 s left, ` and the status.
     pub fn show(&mut self, status: &str) {
-        let pause = match self.is_terminal {
-            true => PAUSE_ON_TERMINAL,
-            false => (self.began.elapsed() / 10).clamp(PAUSE_IN_LOG_MIN, PAUSE_IN_LOG_MAX),
-        };
-        let is_wanted = self.is_terminal || self.terms.logs_progress;
-        if !is_wanted || self.shown.unwrap_or(self.began).elapsed() < pause {
+        if !self.is_due() {
             return;
         }
-        self.shown = Some(now());
+        self.hint_at_build();
         let rate = self.runs as f64 / self.began.elapsed().as_secs_f64();
         let pace = match rate {
             _ if self.runs == 0 => format!("{} s so far", self.began.elapsed().as_secs()),
@@ -108,7 +114,62 @@ impl Progress {
             ));
         }
         parts.extend((!self.terms.is_secret).then(|| status.into()));
-        let line = parts.join(", ");
+        parts.extend(self.long_run("this run").filter(|_| rate < 1.0));
+        self.print(&parts.join(", "));
+    }
+
+    /// Prints the line of an explanation if it is due: `explaining seed 3, 9 s so far, this rerun is 40% done (2 s left)`.
+    pub fn show_explanation(&mut self, seed: &Seed) {
+        if self.is_due() {
+            let so_far =
+                format!("explaining seed {seed}, {} s so far", self.began.elapsed().as_secs());
+            let parts = Vec::from_iter([so_far].into_iter().chain(self.long_run("this rerun")));
+            self.print(&parts.join(", "));
+        }
+    }
+
+    /// Notes when a long run is first seen, so that the next line can estimate its end.
+    fn watch(&mut self) -> Option<RunProgress> {
+        let run = progress::oldest()?;
+        if self.watched.is_none_or(|(first, _)| first.number != run.number) {
+            self.watched = Some((run, now()));
+        }
+        Some(run)
+    }
+
+    fn long_run(&mut self, name: &str) -> Option<String> {
+        let run = self.watch()?;
+        let (first, since) = self.watched?;
+        Some(describe(name, first.share, run.share, since.elapsed()))
+    }
+
+    /// A sweep of designs takes several times as long in the build of `cargo run`.
+    fn hint_at_build(&mut self) {
+        let is_long =
+            self.began.elapsed() > HINT_AFTER && self.terms.logs_progress && !self.terms.is_costly;
+        if env!("WRACK_PROFILE") == "debug" && is_long && !self.has_hinted {
+            self.has_hinted = true;
+            self.clear();
+            errln!(
+                "hint: this build is not optimised; for long sweeps, install Wrack with `cargo install`, or build with --release"
+            );
+        }
+    }
+
+    fn is_due(&mut self) -> bool {
+        let pause = match self.is_terminal {
+            true => PAUSE_ON_TERMINAL,
+            false => (self.began.elapsed() / 10).clamp(PAUSE_IN_LOG_MIN, PAUSE_IN_LOG_MAX),
+        };
+        let is_wanted = self.is_terminal || self.terms.logs_progress;
+        if is_wanted {
+            self.watch();
+        }
+        is_wanted && self.shown.unwrap_or(self.began).elapsed() >= pause
+    }
+
+    fn print(&mut self, line: &str) {
+        self.shown = Some(now());
         let _ = match self.is_terminal {
             // A line that wraps could not be replaced, so the terminal is told to cut it off.
             true => write!(stderr(), "\r\x1b[?7l{line}\x1b[K\x1b[?7h"),
@@ -132,6 +193,19 @@ impl Progress {
             let _ = write!(stderr(), "\r\x1b[K");
         }
     }
+}
+
+/// The progress of a run that has gone from one share to another within a time.
+fn describe(name: &str, first_share: f64, share: f64, elapsed: Duration) -> String {
+    if share >= 1.0 {
+        return format!("{name} is ending");
+    }
+    let done = format!("{name} is {:.0}% done", (100.0 * share).floor());
+    if share <= first_share {
+        return done;
+    }
+    let seconds = elapsed.as_secs_f64() * (1.0 - share) / (share - first_share);
+    format!("{done} ({} s left)", seconds.ceil())
 }
 
 /// The processor time of the child processes that have ended; `None` on systems that do not tell it like Linux.
