@@ -310,7 +310,7 @@ impl Words<'_> {
                 let (node, receiver, change) = (name(node), name(receiver), what(change));
                 let loss = if *has_arrived {
                     format!(
-                        "{receiver} lost the message about {change} that {node} had sent it, without confirming it"
+                        "{node} sent {change} to {receiver}, which neither confirmed nor applied it"
                     )
                 } else {
                     format!("The message from {node} to {receiver} about {change} was lost")

@@ -63,14 +63,14 @@ pub(super) fn packed(run: &Run) -> String {
     pack(&head, &columns)
 }
 
-/// Of too many operations, those of the first anomaly and those nearest to it.
+/// Of too many operations, those of the first anomaly and those nearest to it, or else to the first fault.
 fn nearest(run: &Run) -> Vec<&Operation> {
     let mut all = Vec::from_iter(&run.history.operations);
     if all.len() > OPERATIONS_MAX {
         let first = summary::first_anomaly(run);
         let named = first.into_iter().flat_map(|first| bars::operations(run, first));
         let named = BTreeSet::from_iter(named.map(|one| one.id));
-        let at_ns = first.and_then(|first| first.at_ns).unwrap_or(0);
+        let at_ns = first.and_then(|first| first.at_ns).or(run.first_fault_ns()).unwrap_or(0);
         all.order_by(|one| (!named.contains(&one.id), one.invoke.ns.abs_diff(at_ns)));
         all.truncate(OPERATIONS_MAX);
         all.order_by(|one| one.invoke.index);
