@@ -96,3 +96,40 @@ impl History {
         None
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::Value;
+
+    fn operation(id: u64) -> Operation {
+        Operation {
+            id,
+            process: 0,
+            session: 0,
+            key: SmolStr::default(),
+            function: "read".into(),
+            argument: Value::Nil,
+            result: Value::Nil,
+            outcome: Outcome::Info,
+            invoke: Moment::NEVER,
+            complete: Moment::NEVER,
+            details: None,
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn an_operation_is_found_by_its_id_wherever_it_is(
+            ids in prop::collection::vec(0..300_u64, 0..200),
+            wanted in prop_oneof![9 => 0..300_u64, 1 => Just(u64::MAX)],
+        ) {
+            let operations = ids.iter().copied().map(operation).collect();
+            let history = History { operations, nemesis: Vec::new() };
+            let found = history.operation(wanted).map(|operation| operation.id);
+            prop_assert_eq!(found, ids.contains(&wanted).then_some(wanted));
+        }
+    }
+}

@@ -15,6 +15,7 @@ mod series;
 mod staleness;
 mod syncs;
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use wrack_history::capacity::Usage;
@@ -28,7 +29,7 @@ use wrack_sim::TraceLevel;
 use crate::narrator::cause::budget::{self, Budget};
 use crate::narrator::cause::conditions::{self, Conditions};
 use crate::narrator::{Timeline, cause, messages, story};
-use crate::rerun;
+use crate::rerun::{self, Limit};
 use objectives::Trials;
 
 /// The number of samples over the length of a run.
@@ -37,28 +38,33 @@ const STORIES_MAX: usize = 3;
 
 /// The charts, stories and causes of a run. Without a second run, only objectives and gauges have charts, from what the result keeps.
 pub fn draw(case: Case<'_>, run: &Run) -> Picture {
-    draw_until(case, run, &|| false)
-}
-
-/// Like [`draw`], but no rerun with other faults or settings begins once the time `is_over`.
-fn draw_until(case: Case<'_>, run: &Run, is_over: &dyn Fn() -> bool) -> Picture {
-    draw_with(case, run, is_over, |run, case| cause::find_all(run, case, is_over))
+    draw_with(case, run, Limit::None, |run, case| cause::find_within(run, case, Limit::None))
 }
 
 /// Like [`draw`], but a long or costly run gets only the reruns that the budget grants.
 pub fn draw_within(case: Case<'_>, run: &Run, budget: &Budget<'_>) -> Picture {
-    if !case.design.abilities.is_costly {
-        return draw_until(case, run, &|| rerun::is_long(run) && !(budget.grant_rerun)());
+    if case.design.abilities.is_costly {
+        return draw_with(case, run, Limit::None, |run, case| budget::find_all(run, case, budget));
     }
-    draw_with(case, run, &|| false, |run, case| budget::find_all(run, case, budget))
+    let was_denied = Cell::new(false);
+    let is_over = || {
+        was_denied.set(was_denied.get() || rerun::is_long(run) && !(budget.grant_rerun)());
+        was_denied.get()
+    };
+    let limit = Limit::Until(&is_over);
+    let mut picture = draw_with(case, run, limit, |run, case| cause::find_within(run, case, limit));
+    if was_denied.get() {
+        budget.mark_incomplete(&mut picture.why);
+    }
+    picture
 }
 
 /// Like [`draw`]. For a run of a real program, it also returns what [`conditions::find_all`] does, which takes more runs.
 pub fn draw_with_conditions(case: Case<'_>, run: &Run) -> (Picture, Vec<Option<Conditions>>) {
     let mut all = Vec::new();
-    let picture = draw_with(case, run, &|| false, |run, case| {
+    let picture = draw_with(case, run, Limit::None, |run, case| {
         if run.trace.is_none() || !case.design.abilities.repeats {
-            return cause::find_all(run, case, &|| false);
+            return cause::find_within(run, case, Limit::None);
         }
         let (causes, conditions) = conditions::find_all(run, case);
         all = conditions;
@@ -70,15 +76,15 @@ pub fn draw_with_conditions(case: Case<'_>, run: &Run) -> (Picture, Vec<Option<C
 fn draw_with(
     case: Case<'_>,
     run: &Run,
-    is_over: &dyn Fn() -> bool,
+    limit: Limit<'_>,
     why: impl FnOnce(&Run, Case<'_>) -> Vec<Cause>,
 ) -> Picture {
     let has_second_run = case.is_cheap_to_repeat() && !run.judgements.is_empty();
-    let picture = has_second_run.then(|| of_second_run(run, case, is_over)).flatten();
+    let picture = has_second_run.then(|| of_second_run(run, case, limit)).flatten();
     let picture = picture.unwrap_or_else(|| {
         let scenario = &swarm::draw(case.scenario, case.design, run.seed);
         let drawn = Case { scenario, ..case };
-        let objectives = objectives::charts(&Trials::new(drawn, run, is_over), &run.facts);
+        let objectives = objectives::charts(&Trials::new(drawn, run, limit), &run.facts);
         // The result of a design lacks facts that its guarantee needs.
         let has_all_facts = case.design.abilities.is_black_box && !run.judgements.is_empty();
         let promised = has_all_facts.then(|| staleness::of_guarantee(run, drawn, &run.facts));
@@ -113,7 +119,7 @@ fn of_own_record(
 }
 
 /// `None` if the second run differs, because the scenario or the program has changed.
-fn of_second_run(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Option<Picture> {
+fn of_second_run(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Option<Picture> {
     let Case { scenario, design: entry, .. } = case;
     let drawn = swarm::draw(scenario, entry, run.seed);
     let scenario = drawn.as_ref();
@@ -131,14 +137,14 @@ fn of_second_run(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Optio
         record.recording.history = History::default();
         record
     };
-    let trials = Trials::new(case, run, is_over);
+    let trials = Trials::new(case, run, limit);
     let first_trials = || {
         trials.run_calm();
-        cause::find_all(run, case, is_over)
+        cause::find_within(run, case, limit)
     };
 
     let is_stored = run.service_map.is_some() && run.call_graph.is_none();
-    let (record, why) = if rerun::is_long(run) && rerun::parallel_max(run) > 1 && !is_stored {
+    let (record, why) = if rerun::is_long(run) && limit.parallel_max(run) > 1 && !is_stored {
         parallel::beside(second_run, || Some(first_trials()))
     } else {
         (second_run(), None)
@@ -176,7 +182,7 @@ fn of_second_run(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Optio
         ..stories_and_messages(
             &Timeline::new(run, &shown, &record.recording.trace),
             &explained,
-            why.unwrap_or_else(|| cause::find_all(run, case, is_over)),
+            why.unwrap_or_else(|| cause::find_within(run, case, limit)),
         )
     })
 }

@@ -8,7 +8,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Branch, NodeIndex, Run, ScheduledFault, When};
-use wrack_runner::{Case, RunRequest, Sampling, result};
+use wrack_runner::{Case, RunRequest, Sampling, parallel, result};
 use wrack_scenario::Scenario;
 use wrack_sim::{TraceLevel, TypedRecording};
 
@@ -32,9 +32,27 @@ pub(crate) fn stop_after(run: &Run, ns: u64) -> Option<u64> {
     Some(ns.saturating_add(AFTERMATH_NS)).filter(|ns| is_long(run) && *ns < run.phases.quiet_end_ns)
 }
 
-/// How many reruns may be under way at once.
-pub(crate) fn parallel_max(run: &Run) -> usize {
-    (PARALLEL_OPERATIONS_MAX / run.history.operations.len().max(1)).max(1)
+/// The time that reruns with other faults or settings may take.
+#[derive(Clone, Copy)]
+pub(crate) enum Limit<'a> {
+    None,
+    /// Until this function, which is called before each rerun, says that the time is over.
+    Until(&'a dyn Fn() -> bool),
+}
+
+impl Limit<'_> {
+    pub fn is_over(self) -> bool {
+        matches!(self, Self::Until(is_over) if is_over())
+    }
+
+    /// How many reruns may be under way at once. A limit measures only the thread that asks it.
+    pub fn parallel_max(self, run: &Run) -> usize {
+        let fitting = PARALLEL_OPERATIONS_MAX / run.history.operations.len().max(1);
+        match self {
+            Self::None => fitting.clamp(1, parallel::threads()),
+            Self::Until(_) => 1,
+        }
+    }
 }
 
 /// A run with the contents of its events, and without its history.

@@ -47,15 +47,22 @@ use rerun::{Reruns, Seen, Trial};
 use stop::Stop;
 use trials::Trials;
 
+use crate::rerun::Limit;
+
 /// The causes of a run of this case, whose scenario contains what its swarm drew. No rerun with fewer faults begins once the
 /// time `is_over`.
 pub fn find_all(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Vec<Cause> {
+    find_within(run, case, Limit::Until(is_over))
+}
+
+pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Cause> {
     if run.anomalies().next().is_none() {
         return Vec::new();
     }
     if case.design.abilities.is_costly && run.trace.is_some() && case.design.abilities.repeats {
         let timeline = Timeline::from_run(run);
-        let mut trials = Trials::new(case, &timeline, is_over);
+        let is_over = || limit.is_over();
+        let mut trials = Trials::new(case, &timeline, &is_over);
         return causes(&timeline, &mut trials);
     }
     if !case.is_cheap_to_repeat() {
@@ -70,8 +77,10 @@ pub fn find_all(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Vec<Ca
     let recording = &traced.recording;
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
-    let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, is_over));
-    for cause in causes.iter_mut().take_while(|_| case.variant.anomaly.is_some() && !is_over()) {
+    let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, limit));
+    for cause in
+        causes.iter_mut().take_while(|_| case.variant.anomaly.is_some() && !limit.is_over())
+    {
         let anomaly = run.anomalies().nth(cause.anomalies[0] as usize);
         cause.account.documented_bug =
             anomaly.and_then(|anomaly| documented_bug(case, run, anomaly));

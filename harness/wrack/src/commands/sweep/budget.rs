@@ -1,4 +1,4 @@
-//! The share of a sweep's budget that goes to the reruns that explain findings in real programs.
+//! The share of a sweep's budget that goes to the reruns that explain findings in real programs and in long runs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -234,6 +234,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_end_of_a_run_is_estimated_from_the_part_that_was_watched() {
+        let after_two_seconds = |from, to| describe("this run", from, to, Duration::from_secs(2));
+        assert_eq!(after_two_seconds(0.25, 0.5), "this run is 50% done (4 s left)");
+        assert_eq!(after_two_seconds(0.5, 0.5), "this run is 50% done");
+        assert_eq!(after_two_seconds(0.5, 1.0), "this run is ending");
+    }
+
+    #[test]
     fn cpu_time_from_before_the_start_does_not_count() {
         let total = || cpu_time::ProcessTime::now().as_duration();
         while total() < Duration::from_millis(50) {}

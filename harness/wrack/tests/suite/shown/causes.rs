@@ -9,7 +9,7 @@ use wrack_plain_text::summary;
 use wrack_runner::Case;
 use wrack_scenario::Expectation;
 
-use crate::program::{root, run_in, write_scenario};
+use crate::program::{read_json, root, run_in, write, write_scenario};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Setup {
@@ -147,22 +147,39 @@ fn a_fault_that_only_shifts_the_timing_is_not_the_trigger() {
     assert!(cause.contains("Triggered by message duplication F2."), "{cause}");
 }
 
-#[test]
-fn tier_ci_a_run_that_is_too_long_to_trace_whole_has_the_same_cause_as_a_short_one() {
-    let catalogue = Catalogue::builtin();
+/// Raft's isolated leader, with so much load that its reruns stop early.
+fn busy_raft() -> String {
     let path = root().join("scenarios/raft/leader-isolated.toml");
-    let text = std::fs::read_to_string(path)
+    std::fs::read_to_string(path)
         .unwrap()
         .replace("rate = \"50/s\"", "rate = \"1400/s\"")
         .replace("clients = 5", "clients = 40")
-        .replace("keys = 5", "keys = 100");
-    let scenario = wrack_scenario::read("long", &text, &catalogue.names()).unwrap();
+        .replace("keys = 5", "keys = 100")
+}
+
+#[test]
+fn tier_ci_a_run_that_is_too_long_to_trace_whole_has_the_same_cause_as_a_short_one() {
+    let catalogue = Catalogue::builtin();
+    let scenario = wrack_scenario::read("long", &busy_raft(), &catalogue.names()).unwrap();
     let variant = scenario.variants.iter().find(|it| it.variant == "stale_local_read").unwrap();
     let case = Case { scenario: &scenario, design: catalogue.of(&scenario), variant };
     let run = case.run(0);
     assert!(run.messages > 400_000, "{} messages", run.messages);
     let slice = slice_of(&run, case, summary::first_anomaly(&run).unwrap()).unwrap();
     assert!(slice.is_cause && matches!(slice.finding, Some(Finding::Deposed { .. })), "{slice:?}");
+    assert_eq!(find_all(&run, case, &|| false)[0].faults, [1]);
+}
+
+#[test]
+fn tier_ci_the_explanation_of_a_long_run_stops_at_the_cpu_limit_and_says_so() {
+    let folder = tempfile::tempdir().unwrap();
+    write(&folder, "busy.toml", busy_raft());
+    let sweep = "sweep busy.toml --variant stale_local_read --cpu-limit 1ms --jobs 1 --out swept";
+    run_in(&folder, &Vec::from_iter(sweep.split(' ')));
+    let result = read_json(folder.path().join("swept/busy/stale_local_read/0/result.json"));
+    let causes = result["picture"]["why"].to_string();
+    assert!(causes.contains("it used up its share of the sweep's budget"), "{causes}");
+    assert!(!causes.contains("Triggered by"), "{causes}");
 }
 
 /// An architecture whose endpoint `get` may be a second behind `put`, with these steps and further sections.

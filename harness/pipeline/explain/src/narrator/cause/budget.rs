@@ -25,6 +25,15 @@ pub struct Budget<'a> {
     pub command: &'a str,
 }
 
+impl Budget<'_> {
+    /// Adds to each cause that the budget has refused a rerun.
+    pub(crate) fn mark_incomplete(&self, causes: &mut [Cause]) {
+        for cause in causes {
+            cause.account.remarks.push(Gap::OutOfBudget.remark(self.command));
+        }
+    }
+}
+
 /// The causes of a costly run.
 pub fn find_all(run: &Run, case: Case<'_>, budget: &Budget<'_>) -> Vec<Cause> {
     let timeline = &Timeline::from_run(run);

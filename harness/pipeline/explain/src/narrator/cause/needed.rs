@@ -14,7 +14,7 @@ use super::identity::{Identity, Trail};
 use super::rerun::{Judged, Reruns, Seen, Trial};
 use super::trials::Shown;
 use crate::narrator::{Timeline, time_of};
-use crate::rerun::{occurrences, parallel_max, rerun, stop_after};
+use crate::rerun::{Limit, occurrences, rerun, stop_after};
 
 /// Bounds of the number of repetitions. Between them, all repetitions together send about `MESSAGES_MAX` messages.
 const REPEATS_MIN: u64 = 8;
@@ -75,8 +75,7 @@ pub(super) struct Needed<'a> {
     injected: Vec<(usize, ScheduledFault)>,
     shown: BTreeMap<Trial, Judged>,
     repeats_max: usize,
-    /// Asked before each rerun.
-    is_over: &'a dyn Fn() -> bool,
+    limit: Limit<'a>,
     /// When the reruns for the current anomaly stop, unless they are whole.
     until_ns: Option<u64>,
 }
@@ -104,7 +103,7 @@ impl Reruns for Needed<'_> {
 }
 
 impl<'a> Needed<'a> {
-    pub fn new(case: Case<'a>, timeline: &'a Timeline<'a>, is_over: &'a dyn Fn() -> bool) -> Self {
+    pub fn new(case: Case<'a>, timeline: &'a Timeline<'a>, limit: Limit<'a>) -> Self {
         let run = timeline.run;
         let injected = |(at, one): (Option<usize>, _)| Some((at?, one));
         let mut injected = Vec::from_iter(occurrences(case, run).filter_map(injected));
@@ -112,7 +111,7 @@ impl<'a> Needed<'a> {
         let shown = BTreeMap::from([(Trial::whole(run), Judged::from_run(run))]);
         let repeats_max =
             (MESSAGES_MAX / run.messages.max(1)).clamp(REPEATS_MIN, REPEATS_MAX) as usize;
-        Self { case, run, injected, shown, repeats_max, is_over, until_ns: None }
+        Self { case, run, injected, shown, repeats_max, limit, until_ns: None }
     }
 
     fn tested(
@@ -215,7 +214,9 @@ impl<'a> Needed<'a> {
     fn trial(&self, stays: impl Fn(usize) -> bool) -> Trial {
         let kept = (0..self.injected.len()).filter(|place| stays(*place));
         let whole = Trial::with(kept.map(|place| self.injected[place].0));
-        let until_ns = self.until_ns.filter(|_| !self.shown.contains_key(&whole));
+        // The run without faults is whole, because it also shows whether the guarantee breaks anyway.
+        let is_calm = whole == Trial::with([]);
+        let until_ns = self.until_ns.filter(|_| !is_calm && !self.shown.contains_key(&whole));
         Trial { until_ns, ..whole }
     }
 
@@ -230,8 +231,9 @@ impl<'a> Needed<'a> {
         let left = (self.repeats_max + 1).saturating_sub(self.shown.len());
         let new =
             Vec::from_iter(trials.iter().filter(|it| !self.shown.contains_key(it)).take(left));
-        for batch in new.chunks(parallel_max(run).min(parallel::threads())) {
-            let granted = Vec::from_iter(batch.iter().copied().take_while(|_| !(self.is_over)()));
+        for batch in new.chunks(self.limit.parallel_max(run)) {
+            let granted =
+                Vec::from_iter(batch.iter().copied().take_while(|_| !self.limit.is_over()));
             let judged =
                 parallel::map(&granted, |trial| Judged::from_run(&rerun(case, run, trial)));
             self.shown.extend(granted.into_iter().cloned().zip(judged));

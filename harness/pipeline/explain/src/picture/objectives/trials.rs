@@ -1,6 +1,6 @@
 //! Reruns of a seed with fewer faults or with another setting. All SLOs of a run share them.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -19,7 +19,7 @@ use wrack_scenario::slo::selection::TimeSpan;
 
 use super::harm::Harm;
 use super::{Sampled, suspects};
-use crate::rerun::{self, Trial};
+use crate::rerun::{self, Limit, Trial};
 
 /// The reruns for one question send about this many messages, within the bounds that the question has.
 const MESSAGES_MAX: u64 = 2_000_000;
@@ -33,16 +33,24 @@ pub(crate) struct Trials<'a> {
     /// Its scenario contains what its swarm drew.
     pub case: Case<'a>,
     pub run: &'a Run,
-    /// Asked before each rerun.
-    is_over: &'a dyn Fn() -> bool,
+    limit: Limit<'a>,
+    /// Whether the limit has refused a rerun.
+    was_denied: Cell<bool>,
     with_faults: RefCell<BTreeMap<Trial, Vec<Slo>>>,
     with_settings: RefCell<Vec<(ChangedSetting, Rc<Run>)>>,
 }
 
 impl<'a> Trials<'a> {
-    pub fn new(case: Case<'a>, run: &'a Run, is_over: &'a dyn Fn() -> bool) -> Self {
+    pub fn new(case: Case<'a>, run: &'a Run, limit: Limit<'a>) -> Self {
         let with_faults = BTreeMap::from([(Trial::whole(run), run.slos.clone())]).into();
-        Self { case, run, is_over, with_faults, with_settings: RefCell::default() }
+        Self {
+            case,
+            run,
+            limit,
+            was_denied: Cell::new(false),
+            with_faults,
+            with_settings: RefCell::default(),
+        }
     }
 
     /// The same trials, for a copy of the run that has more details.
@@ -101,7 +109,8 @@ impl<'a> Trials<'a> {
         let met = |faults: &[usize]| met(&[faults, &chart.harmful_actions].concat());
         let Some(&likeliest) = causes.first() else { return chart };
         let needed = self.smallest(&causes, &|faults| met(faults) == Some(false));
-        let Some(needed) = needed.filter(|_| met(&[]) != Some(false)) else {
+        let is_tested = met(&[]) != Some(false) && !self.was_denied.get();
+        let Some(needed) = needed.filter(|_| is_tested) else {
             return ObjectiveChart { blame: Some(Blame::Suspected(likeliest)), ..chart };
         };
         let others = Vec::from_iter(causes.iter().copied().filter(|one| !needed.contains(one)));
@@ -148,7 +157,8 @@ impl<'a> Trials<'a> {
         let Self { case, run, .. } = *self;
         let mut known = self.with_faults.borrow_mut();
         let trial = Trial::with(faults.iter().copied());
-        if !known.contains_key(&trial) && (self.is_over)() {
+        if !known.contains_key(&trial) && self.limit.is_over() {
+            self.was_denied.set(true);
             return None;
         }
         let slos = known.entry(trial).or_insert_with_key(|trial| {
@@ -173,7 +183,7 @@ impl<'a> Trials<'a> {
         let mut known = self.with_settings.borrow_mut();
         if known.iter().all(|(other, _)| *other != setting)
             && self.case.is_cheap_to_repeat()
-            && !(self.is_over)()
+            && !self.limit.is_over()
         {
             let case = Case { scenario: &scenario, variant: &variant, ..self.case };
             let (run, _) = case.execute(self.run.seed, Purpose::Observation);
