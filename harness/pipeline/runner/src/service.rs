@@ -90,6 +90,8 @@ fn run_watched(
         is_trial,
         early,
         has_overtime,
+        until_ns,
+        skips_guarantees,
     } = *request;
     let scenario = scenario.clone();
     let design = design.clone();
@@ -111,6 +113,8 @@ fn run_watched(
             is_trial,
             early,
             has_overtime,
+            until_ns,
+            skips_guarantees,
         };
         drive(&request, clients, |request, start| {
             let needs_disk = scenario.sets_sync_latency();
