@@ -200,29 +200,29 @@ impl Read for Section<'_> {
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
     use wrack_history::{Branch, Seed};
+    use wrack_sim::chance::{Purpose, Stream};
 
     use super::Batches;
 
-    proptest! {
-        #[test]
-        fn batches_of_any_size_give_the_order_of_a_stable_sort(
-            keys in prop::collection::vec((0..3u32, 0..20u64, prop::option::of(1..5_000_000_000u64)), 0..80),
-            bytes_max in 1..400usize,
-        ) {
-            let mut batches = Batches::new(bytes_max).unwrap();
+    #[test]
+    fn batches_of_any_size_give_the_order_of_a_stable_sort() {
+        for case in 0..200 {
+            let mut random = Stream::new(case, Purpose::History, 0, 0);
+            let mut batches = Batches::new(random.between(1, 400) as usize).unwrap();
             let mut expected = Vec::new();
-            for (number, (group, first, at_ns)) in keys.into_iter().enumerate() {
-                let branches = Vec::from_iter(at_ns.map(|at_ns| Branch { at_ns, seed: 7 }));
-                let key = (group, Seed { first, branches });
+            for number in 0..random.below(80) {
+                let branch = |_| Branch { at_ns: 1 + random.below(5_000_000_000), seed: 7 };
+                let branches = (0..number % 2).map(branch).collect();
+                let key = (random.below(3) as u32, Seed { first: random.below(20), branches });
                 let line = format!("line {number}\n");
                 batches.add(key.clone(), &line).unwrap();
                 expected.push((key, line));
             }
             batches.flush().unwrap();
             expected.sort_by(|one, other| one.0.cmp(&other.0));
-            prop_assert_eq!(Vec::from_iter(batches.merged().map(Result::unwrap)), expected);
+            let merged = Vec::from_iter(batches.merged().map(Result::unwrap));
+            assert_eq!(merged, expected, "case {case}");
         }
     }
 }
