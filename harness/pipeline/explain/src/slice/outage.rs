@@ -55,7 +55,8 @@ pub(super) fn follow<'a>(
 
     let from_ns = due.unwrap_or(operation).invoke.ns.min(to_ns.saturating_sub(SECOND));
     if let Some(conclusion) = no_leader(tracer, from_ns, to_ns) {
-        return Some(conclusion);
+        // An overloaded leader loses its role, so the overload is the deeper cause.
+        return overloaded(tracer, operation, from_ns, to_ns).or(Some(conclusion));
     }
     if let Some(conclusion) = retried(tracer, operation, deepest) {
         return Some(conclusion);

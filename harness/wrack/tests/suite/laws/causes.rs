@@ -134,7 +134,7 @@ const WEAKNESSES: [Weakness; 13] = [
         parts: &[DB, LAGGING, RENDER],
         read: "{ call = 'render', fallback = { read = 'db', from = 'replica' } }",
         promises: ["read-your-writes = true", ""],
-        fault: Some("kind = 'downstream-failure'\ntarget = 'render'\nfor = '3s'"),
+        fault: Some("kind = 'downstream-failure'\ntarget = 'render'\nshare = '100%'\nfor = '3s'"),
         says: "render sent an error",
         ..PLAIN
     },

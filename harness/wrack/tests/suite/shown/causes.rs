@@ -9,7 +9,7 @@ use wrack_plain_text::summary;
 use wrack_runner::Case;
 use wrack_scenario::Expectation;
 
-use crate::program::{read_json, root, run_in, write, write_scenario};
+use crate::program::{root, run_in, write, write_scenario};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Setup {
@@ -175,11 +175,9 @@ fn tier_ci_the_explanation_of_a_long_run_stops_at_the_cpu_limit_and_says_so() {
     let folder = tempfile::tempdir().unwrap();
     write(&folder, "busy.toml", busy_raft());
     let sweep = "sweep busy.toml --variant stale_local_read --cpu-limit 1ms --jobs 1 --out swept";
-    run_in(&folder, &Vec::from_iter(sweep.split(' ')));
-    let result = read_json(folder.path().join("swept/busy/stale_local_read/0/result.json"));
-    let causes = result["picture"]["why"].to_string();
-    assert!(causes.contains("it used up its share of the sweep's budget"), "{causes}");
-    assert!(!causes.contains("Triggered by"), "{causes}");
+    let ran = run_in(&folder, &Vec::from_iter(sweep.split(' ')));
+    ran.prints("answered from its own copy").prints("it used up its share of the sweep's budget");
+    assert!(!ran.out.contains("Triggered by"), "{ran}");
 }
 
 /// An architecture whose endpoint `get` may be a second behind `put`, with these steps and further sections.
