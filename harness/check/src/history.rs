@@ -9,8 +9,9 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::{Moment, Operation, Outcome, Value};
 use wrack_sequential::{Model, OwnModel};
 
+use crate::judge::Task;
 use crate::object::ObjectModel;
-use crate::{IntoValue, Object, Report};
+use crate::{IntoValue, Report, Specification};
 
 /// The operations of a test. A clone is the same history.
 #[derive(Clone, Default)]
@@ -19,6 +20,7 @@ pub struct History {
     record: Arc<Mutex<Record>>,
     clock: Option<fn() -> Duration>,
     initial: Value,
+    time_limit: Option<Duration>,
 }
 
 #[derive(Default)]
@@ -56,6 +58,12 @@ impl History {
     #[must_use]
     pub fn with_initial(self, value: impl IntoValue) -> Self {
         Self { initial: value.into_value(), ..self }
+    }
+
+    /// Makes a check unknown if it takes longer than this. Its search then goes on in the background for a bounded number of steps.
+    #[must_use]
+    pub fn with_time_limit(self, limit: Duration) -> Self {
+        Self { time_limit: Some(limit), ..self }
     }
 
     /// Records that a client is about to send a request. Each key is checked by itself.
@@ -100,22 +108,30 @@ impl History {
     /// | `queue`, `stack` | `enqueue(value)`, `dequeue` → value or nil; `push(value)`, `pop` → value or nil |
     /// | `mutex` | `acquire`, `release` |
     ///
-    /// An unknown model or function gives an unknown verdict, which says so.
+    /// An unknown model or function gives an unknown verdict, which says so. So does a result that the model would ignore.
     pub fn check(&self, model: &str) -> Report {
-        self.judge(model, &[], &self.initial)
+        self.judge(model, None)
     }
 
-    /// Checks the operations so far against your own model.
-    pub fn check_object<O: Object>(&self) -> Report {
-        self.judge(ObjectModel::<O>::INFO.name, &[OwnModel::of::<ObjectModel<O>>()], &self.initial)
+    /// Checks the operations so far against your own model, which is an [`Object`](crate::Object) or a [`Specification`].
+    pub fn check_object<S: Specification>(&self) -> Report {
+        self.judge(ObjectModel::<S>::INFO.name, Some(OwnModel::of::<ObjectModel<S>>()))
     }
 
-    fn judge(&self, model: &str, own_models: &[OwnModel], initial: &Value) -> Report {
-        let history = wrack_history::History {
-            operations: self.lock().operations.clone(),
-            nemesis: Vec::new(),
+    fn judge(&self, model: &str, own_model: Option<OwnModel>) -> Report {
+        let operations = self.lock().operations.clone();
+        let history = Arc::new(wrack_history::History { operations, nemesis: Vec::new() });
+        let task = Task {
+            history: Arc::clone(&history),
+            model: model.into(),
+            own_model,
+            initial: self.initial.clone(),
         };
-        Report::new(history, model, own_models, initial, self.clock.is_some())
+        let (judgement, conflicts) = match self.time_limit {
+            Some(limit) => task.judge_within(limit),
+            None => task.judge(),
+        };
+        Report::new(history, judgement, conflicts, self.clock.is_some())
     }
 
     fn lock(&self) -> MutexGuard<'_, Record> {

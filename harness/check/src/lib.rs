@@ -23,15 +23,16 @@
 //! | a definite refusal | [`Call::fail`] | had no effect |
 //! | a timeout, or a broken connection | nothing: drop the call | may take effect at any later time, or never |
 //!
-//! [`History::check`] takes the name of a built-in model, and [`History::check_object`] your own [`Object`].
+//! [`History::check`] takes the name of a built-in model, and [`History::check_object`] your own [`Object`] or [`Specification`].
 
 mod history;
+mod judge;
 mod object;
 mod report;
 mod value;
 
 pub use history::{Call, History};
-pub use object::Object;
+pub use object::{Object, Specification};
 pub use report::Report;
 pub use value::IntoValue;
 pub use wrack_history::{Value, Verdict};

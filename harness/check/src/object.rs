@@ -1,7 +1,7 @@
 //! A user's own model, as an object that executes one operation at a time.
 
 use std::fmt::Debug;
-use std::hash::Hash;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::marker::PhantomData;
 
 use wrack_history::catalogue::ModelInfo;
@@ -40,18 +40,57 @@ pub trait Object: Clone + Debug + Default + Eq + Hash + 'static {
     fn apply(&mut self, function: &str, argument: &Value) -> Value;
 }
 
-#[derive(Default)]
-pub(crate) struct ObjectModel<O>(PhantomData<O>);
+/// Like [`Object`], for a model that can refuse an operation or allow several results. Every `Object` is one.
+///
+/// ```
+/// use std::collections::BTreeSet;
+/// use wrack_check::{History, Specification, Value};
+///
+/// /// `take` may return any element, and waits while there is none.
+/// #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+/// struct Pool(BTreeSet<Value>);
+///
+/// impl Specification for Pool {
+///     fn outcomes(&self, function: &str, argument: &Value) -> Vec<(Value, Self)> {
+///         let one = |element: &Value| BTreeSet::from([element.clone()]);
+///         if function == "put" {
+///             return vec![(Value::Nil, Self(&self.0 | &one(argument)))];
+///         }
+///         self.0.iter().map(|taken| (taken.clone(), Self(&self.0 - &one(taken)))).collect()
+///     }
+/// }
+///
+/// let history = History::new();
+/// history.invoke(0, "put", "pool", 1).ok(());
+/// history.invoke(0, "put", "pool", 2).ok(());
+/// history.invoke(1, "take", "pool", ()).ok(2);
+/// history.check_object::<Pool>().assert_ok();
+/// ```
+pub trait Specification: Clone + Debug + Default + Eq + Hash + 'static {
+    /// Each legal result of an operation, with the state after it. An empty list refuses the operation in this state.
+    fn outcomes(&self, function: &str, argument: &Value) -> Vec<(Value, Self)>;
+}
 
-impl<O: Object> Model for ObjectModel<O> {
-    type State = O;
+impl<O: Object> Specification for O {
+    fn outcomes(&self, function: &str, argument: &Value) -> Vec<(Value, Self)> {
+        let mut next = self.clone();
+        vec![(next.apply(function, argument), next)]
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct ObjectModel<S>(PhantomData<S>);
+
+impl<S: Specification> Model for ObjectModel<S> {
+    /// The states that the object can be in, ordered by their hashes so that equal sets are equal lists.
+    type State = Vec<S>;
     /// The function, the argument, and the result if the client received one.
     type Step = (SmolStr, Value, Option<Value>);
     const INFO: &'static ModelInfo =
         &ModelInfo { name: "your object", doc: "The test's own model." };
 
-    fn initial(&self) -> O {
-        O::default()
+    fn initial(&self) -> Vec<S> {
+        vec![S::default()]
     }
 
     fn compile(&mut self, operation: &Operation) -> Result<Self::Step, ModelError> {
@@ -59,9 +98,22 @@ impl<O: Object> Model for ObjectModel<O> {
         Ok((operation.function.clone(), operation.argument.clone(), result))
     }
 
-    fn step(&self, object: &O, (function, argument, result): &Self::Step) -> Option<O> {
-        let mut next = object.clone();
-        let expected = next.apply(function, argument);
-        result.as_ref().is_none_or(|result| *result == expected).then_some(next)
+    fn step(&self, states: &Vec<S>, (function, argument, result): &Self::Step) -> Option<Vec<S>> {
+        let outcomes = states.iter().flat_map(|state| state.outcomes(function, argument));
+        let fitting =
+            outcomes.filter(|(legal, _)| result.as_ref().is_none_or(|result| result == legal));
+        let mut next = Vec::from_iter(fitting.map(|(_, state)| state));
+        next.sort_by_cached_key(|state| BuildHasherDefault::<DefaultHasher>::new().hash_one(state));
+        next.dedup();
+        (!next.is_empty()).then_some(next)
+    }
+
+    fn show(&self, states: &Vec<S>) -> String {
+        Vec::from_iter(states.iter().map(|state| format!("{state:?}"))).join(" or ")
+    }
+
+    fn results(&self, states: &Vec<S>, (function, argument, _): &Self::Step) -> Option<Vec<Value>> {
+        let outcomes = states.iter().flat_map(|state| state.outcomes(function, argument));
+        Some(outcomes.map(|(result, _)| result).collect())
     }
 }

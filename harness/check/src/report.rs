@@ -2,13 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug, Display};
+use std::sync::Arc;
 
-use wrack_checkers::blind_writes::has_only_blind_writes;
-use wrack_checkers::{Evidence, by_code, clients, conflicts, explanation, phrase};
-use wrack_history::{
-    Anomaly, Conflicts, History, Judgement, Moment, Operation, Outcome, Settings, Value, Verdict,
-};
-use wrack_sequential::{ALL, OwnModel, Specification};
+use wrack_checkers::{clients, explanation, phrase};
+use wrack_history::{Anomaly, Conflicts, History, Judgement, Moment, Operation, Outcome, Verdict};
 
 /// The columns between two events of a counterexample.
 const STEP_COLUMNS: usize = 2;
@@ -18,7 +15,7 @@ const STEP_COLUMNS: usize = 2;
 #[must_use = "a check does not fail a test until `assert_ok` is called"]
 #[non_exhaustive]
 pub struct Report {
-    history: History,
+    history: Arc<History>,
     judgement: Judgement,
     conflicts: Conflicts,
     has_clock: bool,
@@ -26,32 +23,11 @@ pub struct Report {
 
 impl Report {
     pub(crate) fn new(
-        history: History,
-        model: &str,
-        own_models: &[OwnModel],
-        initial: &Value,
+        history: Arc<History>,
+        mut judgement: Judgement,
+        conflicts: Conflicts,
         has_clock: bool,
     ) -> Self {
-        let linearizability = by_code("LIN").expect("every build has this checker");
-        let mut judgement = Judgement::new(linearizability.info.code);
-        let mut conflicts = Conflicts::default();
-        if own_models.is_empty() && !wrack_checkers::knows_model(model) {
-            let known = Vec::from_iter(ALL.iter().map(|info| info.name)).join(", ");
-            judgement.doubt(format!("there is no model \"{model}\"; the models are {known}"));
-        } else {
-            let evidence =
-                Evidence { own_models, initial, ..Evidence::of_history(&history, model) };
-            (judgement, conflicts) =
-                conflicts::collect(|| linearizability.judge(&evidence, &Settings::default()));
-        }
-        let specification = Specification { model, initial, own: own_models };
-        if judgement.verdict == Verdict::Valid
-            && has_only_blind_writes(&history.operations, specification)
-        {
-            judgement.doubt(
-                "no operation returned a result, so the history could not have shown a violation",
-            );
-        }
         let names =
             history.operations.iter().map(|operation| (operation.process, client(operation)));
         let names = BTreeMap::from_iter(names);
@@ -91,7 +67,7 @@ impl Report {
             phases: wrack_history::run::Phases { end_ns, ..Default::default() },
             judgements: vec![self.judgement.clone()],
             conflicts: self.conflicts.clone(),
-            history: self.history.clone(),
+            history: History::clone(&self.history),
             ..Default::default()
         };
         let words = "the history has no clock: only the order of its events is used, and they are shown 1 ms apart".into();

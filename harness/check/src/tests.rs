@@ -1,9 +1,9 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use proptest::prelude::*;
 
-use crate::{History, Object, Value, Verdict};
+use crate::{History, Object, Specification, Value, Verdict};
 
 fn stale_read() -> History {
     let history = History::new();
@@ -48,6 +48,35 @@ fn a_check_that_could_show_nothing_is_unknown_and_says_why() {
     assert!(history.check("regster").to_string().contains("there is no model \"regster\""));
     history.invoke(0, "fetch", "x", ()).ok(1);
     assert!(history.check("register").to_string().contains("no function \"fetch\""));
+}
+
+#[test]
+fn a_result_that_the_model_would_ignore_is_refused() {
+    let verdict = |model, function, result: Value| {
+        let history = History::new();
+        history.invoke(0, function, "x", 1).ok(result);
+        history.invoke(0, "read", "x", ()).ok(if model == "set" {
+            Value::list([1.into()])
+        } else {
+            1.into()
+        });
+        history.check(model)
+    };
+    for acknowledgement in [Value::Nil, true.into(), "OK".into(), 1.into()] {
+        verdict("register", "write", acknowledgement).assert_ok();
+    }
+    for result in [false.into(), 7.into(), "timeout".into()] {
+        let report = verdict("register", "write", result).to_string();
+        assert!(report.starts_with("unknown") && report.contains("would ignore"), "{report}");
+    }
+    assert_ne!(verdict("set", "add", false.into()).verdict(), Verdict::Valid);
+}
+
+#[test]
+fn a_lock_that_was_taken_only_once_proves_nothing() {
+    let history = History::new();
+    history.invoke(0, "acquire", "x", ()).ok(());
+    assert_eq!(history.check("mutex").verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -151,5 +180,112 @@ proptest! {
             }
         }
         prop_assert_eq!(history.check_object::<Register>().verdict(), history.check("register").verdict());
+    }
+}
+
+/// `take` returns any element, and is refused while there is none.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Pool(BTreeSet<i64>);
+
+impl Specification for Pool {
+    fn outcomes(&self, function: &str, argument: &Value) -> Vec<(Value, Self)> {
+        let one = |element| BTreeSet::from([element]);
+        match function {
+            "put" => vec![(Value::Nil, Self(&self.0 | &one(argument.as_integer().unwrap())))],
+            _ => {
+                self.0.iter().map(|taken| ((*taken).into(), Self(&self.0 - &one(*taken)))).collect()
+            }
+        }
+    }
+}
+
+#[test]
+fn the_counterexample_of_a_long_history_has_the_failing_operation_the_state_and_the_legal_results()
+{
+    let history = History::new();
+    for element in 0..100 {
+        history.invoke(0, "put", "pool", element).ok(());
+        if element > 1 {
+            history.invoke(1, "take", "pool", ()).ok(element - 2);
+        }
+    }
+    history.invoke(2, "take", "pool", ()).ok(5);
+    history.invoke(0, "put", "pool", 5).ok(());
+    let report = history.check_object::<Pool>();
+    let text = report.to_string();
+    assert!(text.contains("but the model expects 98 or 99"), "{text}");
+    assert!(
+        text.contains("after 198 earlier operations, the model's state is Pool({98, 99})"),
+        "{text}"
+    );
+    assert!(
+        text.lines().any(|line| line.starts_with("  client 2") && line.ends_with("returned 5")),
+        "{text}"
+    );
+    assert!(report.html().contains("Pool({98, 99})"));
+}
+
+#[test]
+fn a_model_can_refuse_an_operation_and_an_unknown_result_can_be_any_legal_one() {
+    let take_after = |puts: i64, result: i64| {
+        let history = History::new();
+        (1..=puts).for_each(|element| history.invoke(0, "put", "pool", element).ok(()));
+        drop(history.invoke(1, "take", "pool", ()));
+        history.invoke(2, "take", "pool", ()).ok(result);
+        history.check_object::<Pool>()
+    };
+    take_after(2, 1).assert_ok();
+    take_after(2, 2).assert_ok();
+    assert!(take_after(0, 1).to_string().contains("but the model refuses that operation"));
+}
+
+#[test]
+fn a_check_that_reaches_its_time_limit_is_unknown() {
+    #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+    struct Stuck;
+
+    impl Object for Stuck {
+        fn apply(&mut self, _: &str, _: &Value) -> Value {
+            loop {
+                std::thread::park();
+            }
+        }
+    }
+
+    let report = stale_read().with_time_limit(Duration::from_millis(1)).check_object::<Stuck>();
+    assert!(report.to_string().starts_with("unknown: the check did not end within 1ms"));
+    let in_time = stale_read().with_time_limit(Duration::from_secs(600)).check("register");
+    assert_eq!(in_time.verdict(), Verdict::Invalid);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(300) })]
+
+    /// Writes overlap in any way, and one read among them returns a value that nobody wrote.
+    #[test]
+    fn the_expected_results_are_exactly_those_that_would_be_valid(clients in prop::collection::vec(0..3u32, 0..8), read_at in 0..8usize) {
+        let with_result = |result: Value| {
+            let history = History::new();
+            let mut open = BTreeMap::new();
+            let mut read = None;
+            for (number, client) in clients.iter().enumerate() {
+                if number == read_at {
+                    read = Some(history.invoke(9, "read", "x", ()));
+                }
+                match open.remove(client) {
+                    Some(write) => crate::Call::ok(write, ()),
+                    None => drop(open.insert(client, history.invoke(*client, "write", "x", number))),
+                }
+            }
+            read.unwrap_or_else(|| history.invoke(9, "read", "x", ())).ok(result);
+            history
+        };
+        let candidates = [Value::Nil].into_iter().chain((0..8).map(Value::Integer));
+        let is_legal = |result: &Value| with_result(result.clone()).check("register").verdict() == Verdict::Valid;
+        let legal = Vec::from_iter(candidates.filter(is_legal).map(|result| result.to_string()));
+        prop_assume!(legal.len() <= 5);
+        let text = with_result(99.into()).check_object::<Register>().to_string();
+        let (_, expected) = text.lines().next().unwrap().split_once("expects ").expect(&text);
+        prop_assert_eq!(Vec::from_iter(expected.replace(" or ", ", ").split(", ").map(String::from)), legal);
     }
 }

@@ -121,6 +121,12 @@ pub trait Model {
         format!("{state:?}")
     }
 
+    /// For explanations: every result that the step's operation may return in this state; `None` if the model cannot list them.
+    #[doc(hidden)]
+    fn results(&self, _state: &Self::State, _step: &Self::Step) -> Option<Vec<Value>> {
+        None
+    }
+
     /// Hint: how the step uses the state.
     fn effect(&self, _step: &Self::Step) -> Effect {
         Effect::Any

@@ -75,6 +75,10 @@ impl Model for AnyModel {
         self.0.show(*state)
     }
 
+    fn results(&self, state: &u32, step: &u32) -> Option<Vec<Value>> {
+        self.0.results(*state, *step)
+    }
+
     fn effect(&self, step: &u32) -> Effect {
         self.0.effect(*step)
     }
@@ -103,6 +107,7 @@ trait Numbered {
     fn compile(&mut self, operation: &Operation) -> Result<u32, ModelError>;
     fn step(&self, state: u32, step: u32) -> Option<u32>;
     fn show(&self, state: u32) -> String;
+    fn results(&self, state: u32, step: u32) -> Option<Vec<Value>>;
     fn effect(&self, step: u32) -> Effect;
     fn out_of_reach(&self, state: u32, goal: u32) -> bool;
     fn helps(&self, state: u32, step: u32, read: u32) -> bool;
@@ -155,6 +160,10 @@ impl<M: Model> Numbered for Numbers<M> {
 
     fn show(&self, state: u32) -> String {
         self.with(state, M::show)
+    }
+
+    fn results(&self, state: u32, step: u32) -> Option<Vec<Value>> {
+        self.with(state, |model, state| model.results(state, self.named(step)))
     }
 
     fn effect(&self, step: u32) -> Effect {

@@ -40,6 +40,7 @@ mod replication;
 #[cfg(feature = "all")]
 mod sessions;
 mod support;
+pub mod vacuity;
 
 use wrack_history::catalogue::{GuaranteeInfo, defaults};
 use wrack_history::{FactRecord, History, Judgement, Operation, Settings, SmolStr};

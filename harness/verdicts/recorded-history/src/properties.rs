@@ -1,7 +1,6 @@
 //! Whether a history contains what a guarantee needs. If not, the guarantee is not judged.
 
-use wrack_checkers::blind_writes::has_only_blind_writes;
-use wrack_checkers::{is_of_sessions, learns_nothing, level_names};
+use wrack_checkers::{is_of_sessions, level_names, vacuity};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::check::Recording;
 use wrack_history::{History, Judgement, Value, Verdict};
@@ -64,42 +63,11 @@ pub(super) fn doubt_vacuous(
     history: &History,
     specification: Specification<'_>,
 ) {
-    let completed = || history.operations.iter().filter(|one| one.is_ok());
-    let is_blind = has_only_blind_writes(&history.operations, specification);
-    let has_no_results = completed().all(learns_nothing);
     for judgement in judgements.iter_mut().filter(|one| one.verdict == Verdict::Valid) {
-        if completed().next().is_none() {
-            judgement.doubt("no operation ended ok");
-        } else if is_blind && (has_no_results || needs_reads(&judgement.code)) {
-            judgement.doubt(
-                "no operation returned a result that could contradict it: the history needs a successful read",
-            );
-        } else if let Some(reason) = too_few_operations(judgement, history, specification.model) {
+        let needs_reads = needs_reads(&judgement.code);
+        if let Some(reason) = vacuity::reason(judgement, needs_reads, history, specification) {
             judgement.doubt(reason);
-        } else if judgement.examined.values().all(|count| *count == 0) {
-            judgement.doubt("the history contains nothing that this guarantee examines");
         }
-    }
-}
-
-/// Why a history has too few operations of some kind to violate a guarantee, if it does.
-fn too_few_operations(
-    judgement: &Judgement,
-    history: &History,
-    model: &str,
-) -> Option<&'static str> {
-    let examined = |what: &str| judgement.examined.get(what).copied();
-    match judgement.code.as_str() {
-        "LOST" if examined("acknowledged writes") == Some(0) => {
-            Some("no write was acknowledged, so none could be lost")
-        }
-        "UNIQ" if examined("identifiers") == Some(1) => {
-            Some("only one identifier was generated, so none could repeat")
-        }
-        "LIN" if matches!(model, "mutex" | "lock") && history.counts().ok == 1 => {
-            Some("only one operation ended ok, so the lock could not have had two holders")
-        }
-        _ => None,
     }
 }
 

@@ -12,6 +12,7 @@ mod lock;
 mod log;
 mod multi_register;
 mod mutex;
+mod own;
 mod priority_queue;
 mod queue;
 mod register;
@@ -23,10 +24,14 @@ mod unique_ids;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
+use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Conflict, Operation, Outcome, Value};
+use wrack_sequential::Specification;
 
+use super::call::Answer;
 use super::counterexample::counterexample;
-use super::shrink::Small;
+use super::decide;
+use super::shrink::{self, Small};
 use crate::explanation::PROOF;
 use crate::phrase::call;
 use crate::support::anomaly::{conflict_among, named_key};
@@ -47,6 +52,9 @@ pub(super) fn explain(
     let explainer =
         Explainer { initial: specification.initial, since: *since, whole, small, applied };
     let told = match specification.model {
+        model if specification.own.iter().any(|own| own.info.name == model) => {
+            explainer.own(*specification)
+        }
         "bank" => explainer.bank(),
         "counter" => explainer.counter(),
         "etcd" => explainer.etcd(),
@@ -68,7 +76,7 @@ pub(super) fn explain(
         _ => None,
     };
     let Explanation { text, proof, operations, conflict, at_ns } =
-        told.unwrap_or_else(|| explainer.list());
+        told.unwrap_or_else(|| explainer.list(*specification));
     let at = operations.iter().filter(|operation| operation.is_ok());
     let anomaly = Anomaly {
         explanation: if proof.is_empty() { text } else { format!("{text}{PROOF}{proof}") },
@@ -187,23 +195,55 @@ impl<'a> Explainer<'a> {
         small.iter().flat_map(pair).filter(|(a, b)| a.id != b.id)
     }
 
-    fn list(&self) -> Explanation<'a> {
-        self.list_of(self.small.iter())
+    fn list(&self, specification: Specification<'_>) -> Explanation<'a> {
+        self.list_with(self.small.iter(), self.first_illegal(specification))
+    }
+
+    /// The first operation after whose completion no order is left.
+    fn first_illegal(&self, specification: Specification<'_>) -> Option<&'a Operation> {
+        let all = Vec::from_iter(self.small);
+        let mut answered = Vec::from_iter(
+            self.small.iter().filter(|one| one.is_ok() && all.len() <= COMPARED_MAX),
+        );
+        answered.order_by(|one| one.complete);
+        let is_illegal = |one: &&Operation| {
+            let prefix = shrink::prefix(&all, one.complete.index);
+            let decided = decide(specification, &Vec::from_iter(&prefix), shrink::STATES_MAX.0);
+            matches!(decided, Ok((Answer::Contradiction(_), _)))
+        };
+        let first = answered.get(answered.partition_point(|one| !is_illegal(one)))?;
+        Some(self.full(first))
     }
 
     fn list_of(&self, operations: impl Iterator<Item = &'a Operation>) -> Explanation<'a> {
+        self.list_with(operations, None)
+    }
+
+    /// Lists the operations. Unless the illegal one is known, it names the one that completed last.
+    fn list_with(
+        &self,
+        operations: impl Iterator<Item = &'a Operation>,
+        illegal: Option<&'a Operation>,
+    ) -> Explanation<'a> {
         let full: Vec<&Operation> = operations.map(|small| self.full(small)).collect();
+        let answered = || full.iter().copied().filter(|one| one.is_ok());
+        let last = illegal.or_else(|| answered().max_by_key(|one| one.complete));
+        let is_last = answered().all(|one| last.is_some_and(|last| one.complete <= last.complete));
+        // The contradiction is at the end of a long list.
+        let mut shown = full.clone();
+        shown.order_by(|one| (Some(one.id) == last.map(|last| last.id), one.invoke));
+        shown.drain(..full.len().saturating_sub(OPERATIONS_MAX));
+        shown.order_by(|one| one.invoke);
         let line = |operation: &&Operation| format!("{} {}", sentence(operation), span(operation));
-        let lines: Vec<String> = full.iter().take(OPERATIONS_MAX).map(line).collect();
+        let lines: Vec<String> = shown.iter().map(line).collect();
         let more = match full.len().saturating_sub(OPERATIONS_MAX) {
             0 => String::new(),
-            more => format!("; and {more} more"),
+            more => format!("; and {more} earlier ones"),
         };
         let these = match full.len() {
             1 => "this operation".to_owned(),
             operations => format!("these {operations} operations"),
         };
-        let last = full.iter().filter(|one| one.is_ok()).max_by_key(|one| one.complete);
         let text = match last {
             Some(last) => format!(
                 "Not linearizable: {}, which no order of the operations can explain",
@@ -216,9 +256,11 @@ impl<'a> Explainer<'a> {
         Explanation {
             text,
             proof: format!("no order of {these} is legal: {}{more}", lines.join("; ")),
-            conflict: conflict_among(&full),
-            operations: full,
-            at_ns: None,
+            conflict: last
+                .filter(|_| !is_last)
+                .map_or_else(|| conflict_among(&full), |last| Conflict::alone(last).mutual()),
+            operations: shown,
+            at_ns: illegal.map(|one| one.complete.ns),
         }
     }
 }

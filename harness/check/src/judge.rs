@@ -1,0 +1,93 @@
+//! Decides whether a history is linearizable, or refuses to.
+
+use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+use std::{panic, thread};
+
+use wrack_checkers::blind_writes::uses_result;
+use wrack_checkers::{Evidence, by_code, conflicts, phrase, vacuity};
+use wrack_history::{Conflicts, History, Judgement, Operation, Settings, Value, Verdict};
+use wrack_sequential::{ALL, OwnModel, Specification, observes};
+
+const CODE: &str = "LIN";
+
+/// A history and the model to check it against.
+pub(crate) struct Task {
+    pub history: Arc<History>,
+    pub model: String,
+    pub own_model: Option<OwnModel>,
+    pub initial: Value,
+}
+
+impl Task {
+    /// A search cannot be interrupted, so it gets a thread that is left behind at the limit.
+    pub fn judge_within(self, limit: Duration) -> (Judgement, Conflicts) {
+        let (sender, receiver) = mpsc::channel();
+        let search = thread::spawn(move || drop(sender.send(self.judge())));
+        match receiver.recv_timeout(limit) {
+            Ok(judged) => judged,
+            Err(RecvTimeoutError::Timeout) => unknown(format!(
+                "the check did not end within {limit:?}; raise the limit, or spread the operations over more keys"
+            )),
+            Err(RecvTimeoutError::Disconnected) => {
+                panic::resume_unwind(search.join().expect_err("only a panic sends nothing"))
+            }
+        }
+    }
+
+    pub fn judge(&self) -> (Judgement, Conflicts) {
+        let Self { history, model, own_model, initial } = self;
+        let own_models = own_model.as_slice();
+        let specification = Specification { model, initial, own: own_models };
+        if own_model.is_none() && !wrack_checkers::knows_model(model) {
+            let known = Vec::from_iter(ALL.iter().map(|info| info.name)).join(", ");
+            return unknown(format!("there is no model \"{model}\"; the models are {known}"));
+        }
+        if let Some(operation) =
+            history.operations.iter().find(|one| is_ignored(one, specification))
+        {
+            return unknown(format!(
+                "client {}'s {} returned {}, but the model {model} would ignore that result. Record `.ok(())` if it means \
+                 nothing, or `.fail()` if the operation had no effect. To check it, use your own model",
+                operation.session,
+                phrase::request(operation),
+                operation.result
+            ));
+        }
+        let linearizability = by_code(CODE).expect("every build has this checker");
+        let evidence = Evidence { own_models, initial, ..Evidence::of_history(history, model) };
+        let (mut judgement, conflicts) =
+            conflicts::collect(|| linearizability.judge(&evidence, &Settings::default()));
+        if judgement.verdict == Verdict::Valid
+            && let Some(reason) = vacuity::reason(&judgement, true, history, specification)
+        {
+            judgement.doubt(reason);
+        }
+        (judgement, conflicts)
+    }
+}
+
+fn unknown(reason: String) -> (Judgement, Conflicts) {
+    let mut judgement = Judgement::new(CODE);
+    judgement.doubt(reason);
+    (judgement, Conflicts::default())
+}
+
+/// Whether a change returned more than an acknowledgement, and the model would not look at it.
+fn is_ignored(operation: &Operation, specification: Specification<'_>) -> bool {
+    let Operation { function, argument, result, .. } = operation;
+    let is_acknowledgement = match result {
+        Value::Nil => true,
+        // As in Rust's collections, `true` can also say that the element was new, or was there.
+        Value::Bool(true)
+            if matches!(function.as_str(), "add" | "insert" | "remove" | "delete") =>
+        {
+            uses_result(&Operation { result: false.into(), ..operation.clone() }, specification)
+        }
+        Value::Bool(true) => true,
+        Value::Text(text) if text.eq_ignore_ascii_case("ok") => true,
+        _ => result == argument,
+    };
+    !is_acknowledgement && !observes(function) && !uses_result(operation, specification)
+}
