@@ -13,9 +13,9 @@ use std::task::{Poll, Waker};
 
 use smallvec::SmallVec;
 use wrack_history::fact::{Incident, Reported};
-use wrack_history::{Fact, Settings, SmolStr};
+use wrack_history::{Fact, Settings, SmolStr, Value};
 use wrack_sim::flow::needs_waking;
-use wrack_sim::{Cluster, FlowContext, NodeId, Reply, Request, Wire};
+use wrack_sim::{Cluster, FlowContext, NodeId, Reply, Request, Tag, Wire};
 
 use crate::calling::OpenCalls;
 use crate::declare::join_all;
@@ -314,6 +314,37 @@ impl Node {
     /// Reports that the node has this role from now on.
     pub fn role(&self, role: &'static str, epoch: u64) {
         self.note(Fact::Role { role: SmolStr::new_static(role), epoch });
+    }
+
+    /// Asserts that no other node holds this thing, such as `"job 7"`, from now until [`unclaim`](Self::unclaim) or a crash.
+    pub fn claim(&self, what: impl Into<SmolStr>) {
+        self.note(Reported::Claimed(what.into()).into());
+    }
+
+    /// Ends a [`claim`](Self::claim).
+    pub fn unclaim(&self, what: impl Into<SmolStr>) {
+        self.note(Reported::Unclaimed(what.into()).into());
+    }
+
+    /// Asserts that every node which ever decides on this thing, such as `"slot 7"`, decides on this value.
+    pub fn agree_on(&self, what: impl Into<SmolStr>, value: impl Into<Value>) {
+        self.note(Reported::Decided(what.into(), value.into()).into());
+    }
+
+    /// Reports that the work for a request is in a queue, for the SLOs on event lag and backlog.
+    pub fn queued(&self, queue: &'static str, request: Tag) {
+        self.note(Fact::Queued {
+            queue: SmolStr::new_static(queue),
+            operation: request.operation(),
+        });
+    }
+
+    /// Reports that this work is done. Any node can do so.
+    pub fn dequeued(&self, queue: &'static str, request: Tag) {
+        self.note(Fact::Taken {
+            queue: SmolStr::new_static(queue),
+            operation: request.operation(),
+        });
     }
 
     /// Reports an incident to its metric. The design lists [`Incident::declared`] in its `facts`.

@@ -145,6 +145,15 @@ fn predicate_with(
                 name(&operation)
             );
         }
+        Some(Reported::Claimed(what)) => {
+            return format!("{} {what}", tense.of("claims", "claimed"));
+        }
+        Some(Reported::Unclaimed(what)) => {
+            return format!("{} {what}", tense.of("gives up", "gave up"));
+        }
+        Some(Reported::Decided(what, value)) => {
+            return format!("{} {value} for {what}", tense.of("decides on", "decided on"));
+        }
         Some(Reported::Exited) => {
             return tense
                 .of("finishes its shutdown and exits", "finished its shutdown and exited")

@@ -18,6 +18,7 @@ use crate::record::Record;
 use crate::request::RunRequest;
 use crate::timing::{bounds, overtime};
 use crate::waiver;
+use crate::watch::ASSERT;
 use crate::watch::Samples;
 use crate::{architecture, early, timing, vacuity};
 
@@ -224,7 +225,11 @@ fn judgements_and_bounds(
         extended_bounds.extend(extended_bound);
         Some(judgement)
     };
-    let mut judgements = promises.iter().filter_map(judge).collect();
+    let mut judgements = Vec::from_iter(promises.iter().filter_map(judge));
+    if promises.iter().all(|(code, _)| code != ASSERT) {
+        let has_failed = |one: &&Judgement| one.code == ASSERT && one.verdict == Verdict::Invalid;
+        judgements.extend(record.watched.iter().find(has_failed).cloned());
+    }
     if request.design.abilities.is_black_box {
         wrack_checkers::judge_damage(&modelled, &mut judgements);
     }

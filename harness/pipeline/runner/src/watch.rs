@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use wrack_checkers::{Invariant, Judge, conflicts};
-use wrack_history::{Conflicts, Fact, FactRecord, History, Judgement, Settings, SmolStr};
+use wrack_history::{Conflicts, Fact, FactRecord, History, Judgement, Settings, SmolStr, Verdict};
 use wrack_sim::Observer;
 
 use crate::Unconfirmed;
@@ -11,6 +11,8 @@ use crate::architecture::of_stores;
 use crate::judge::promises;
 use crate::request::RunRequest;
 use crate::states::{Moment, States};
+
+pub(crate) const ASSERT: &str = "ASSERT";
 
 /// Samples that were taken during a run.
 #[derive(Clone, Debug, Default)]
@@ -34,6 +36,8 @@ pub struct Samples {
 /// The guarantees that are judged fact by fact, and the samples that a request asks for.
 pub struct Watch {
     invariants: Vec<(Box<dyn Invariant>, Settings)>,
+    /// Judges the assertions of a design that does not list their guarantee. Its judgement counts only if one has failed.
+    unlisted_assertions: Option<Box<dyn Invariant>>,
     /// The interval between two samples; `None` if nothing is sampled.
     step_ns: Option<u64>,
     pub(crate) samples: Samples,
@@ -54,11 +58,16 @@ impl Watch {
                 architecture.and_then(|architecture| of_stores(architecture, &code, make));
             Some((of_stores.unwrap_or_else(make), settings))
         };
-        let invariants = promises(request.scenario, request.design).into_iter().filter_map(by_fact);
+        let promises = promises(request.scenario, request.design);
+        let is_unlisted =
+            !request.design.is_service && promises.iter().all(|(code, _)| code != ASSERT);
+        let unlisted = is_unlisted.then(|| by_fact((ASSERT.into(), Settings::default()))).flatten();
+        let invariants = promises.into_iter().filter_map(by_fact);
         let servers = request.scenario.nodes.len();
         let none = vec![Vec::new(); if request.sampling.is_some() { servers } else { 0 }];
         Self {
             invariants: invariants.collect(),
+            unlisted_assertions: unlisted.map(|(invariant, _)| invariant),
             step_ns: request.sampling.map(|sampling| sampling.step_ns.max(1)),
             samples: Samples { clocks: none.clone(), commits: none, ..Samples::default() },
             states: request.states.then(|| States::new(servers)),
@@ -77,8 +86,11 @@ impl Watch {
             invariant.judgement_with_history(names, history)
         };
         let states = self.states.map(|states| states.moments).unwrap_or_default();
-        let (judgements, conflicts) =
-            conflicts::collect(|| self.invariants.into_iter().map(judge).collect());
+        let (judgements, conflicts) = conflicts::collect(|| {
+            let unlisted = self.unlisted_assertions.map(|mut invariant| invariant.judgement(names));
+            let failed = unlisted.filter(|judgement| judgement.verdict == Verdict::Invalid);
+            self.invariants.into_iter().map(judge).chain(failed).collect()
+        });
         (judgements, conflicts, Samples { states, ..self.samples })
     }
 }
@@ -86,6 +98,9 @@ impl Watch {
 impl Observer for Watch {
     fn facts(&mut self, records: &[FactRecord]) {
         self.invariants.iter_mut().for_each(|(invariant, _)| invariant.observe_all(records));
+        if let Some(invariant) = &mut self.unlisted_assertions {
+            invariant.observe_all(records);
+        }
         if let Some(states) = &mut self.states {
             records.iter().for_each(|record| states.observe(record));
         }

@@ -42,6 +42,12 @@ pub enum Reported {
     DeadLettered(u64),
     /// The node has finished the shutdown that `graceful-stop` asked for, and its process exits.
     Exited,
+    /// The node holds the thing of this name, until it unclaims it or crashes. A second holder violates `assertions`.
+    Claimed(SmolStr),
+    /// The node no longer holds the thing of this name.
+    Unclaimed(SmolStr),
+    /// The node has decided on a value for the thing of this name. Any other value for it violates `assertions`.
+    Decided(SmolStr, Value),
 }
 
 /// An event that a metric counts.
@@ -91,6 +97,9 @@ impl From<Reported> for Fact {
             }
             Reported::DeadLettered(operation) => ("dead-lettered", number(operation)),
             Reported::Exited => ("exited", Value::Bool(true)),
+            Reported::Claimed(what) => ("claimed", Value::Text(what)),
+            Reported::Unclaimed(what) => ("unclaimed", Value::Text(what)),
+            Reported::Decided(what, value) => ("decided", Value::pair(Value::Text(what), value)),
             Reported::Purged(entry) => ("purged", number(entry)),
             Reported::Counted(incident) => ("counted", incident.metric().into()),
         };
@@ -131,6 +140,9 @@ impl Reported {
                 Self::DeadLettered(operation.cast_unsigned())
             }
             ("exited", _) => Self::Exited,
+            ("claimed", [Text(what)]) => Self::Claimed(what.clone()),
+            ("unclaimed", [Text(what)]) => Self::Unclaimed(what.clone()),
+            ("decided", [Text(what), value]) => Self::Decided(what.clone(), value.clone()),
             ("purged", [Integer(entry)]) => Self::Purged(entry.cast_unsigned()),
             ("counted", [Text(metric)]) => {
                 Self::Counted(Incident::ALL.into_iter().find(|one| one.metric() == metric)?)
@@ -155,6 +167,9 @@ mod tests {
             Reported::Purged(2),
             Reported::DeadLettered(3),
             Reported::Exited,
+            Reported::Claimed("job 1".into()),
+            Reported::Unclaimed("job 1".into()),
+            Reported::Decided("job 1".into(), Value::list([1.into()])),
             Reported::Counted(Incident::ColdStart),
         ] {
             assert_eq!(Reported::of(&reported.clone().into()), Some(reported));

@@ -7,6 +7,8 @@
 //! n2  ────── ✗ index out of bounds
 //! ```
 
+mod across_nodes;
+
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::GuaranteeInfo;
@@ -17,13 +19,15 @@ use crate::explanation::{ASSERTION_EXCESS, EXCESS_PREFIX};
 use crate::extent::census;
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
+use across_nodes::AcrossNodes;
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "ASSERT",
         name: "the design's own assertions",
         doc: "Every `always` assertion of the design holds, and no callback panics.\n\n\
-              A design states an invariant with `always(name, condition)`. A false condition or a \
+              A design states an invariant with `always(name, condition)`, or one across nodes with \
+              `claim(what)` and `agree_on(what, value)`. A false condition or a \
               panic is recorded with its event, so that the run can be replayed up to that point. \
               On a running system, the assertions are the tests, invariants and `forbidden` texts of its \
               system file, and those that its programs make with an SDK of Antithesis. \
@@ -39,11 +43,13 @@ struct Assertions {
     /// The node and name of each failure, and whether it found too much.
     seen: BTreeSet<(NodeIndex, SmolStr, bool)>,
     failed: Vec<FactRecord>,
+    across_nodes: AcrossNodes,
 }
 
 impl Invariant for Assertions {
     fn observe(&mut self, record: &FactRecord) {
         self.facts += 1;
+        self.across_nodes.observe(record);
         let Fact::AssertionFailed { name, message } = &record.fact else { return };
         census::note_at(record.ns);
         let failure = (record.node, name.clone(), message.starts_with(EXCESS_PREFIX));
@@ -55,6 +61,7 @@ impl Invariant for Assertions {
     fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement {
         let mut judgement = Judgement::new(GUARANTEE.info.code);
         judgement.examine("facts", self.facts);
+        self.across_nodes.judge(&mut judgement, nodes);
         for record in &self.failed {
             let Fact::AssertionFailed { name, message } = &record.fact else {
                 unreachable!("only failed assertions are kept");
