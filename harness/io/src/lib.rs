@@ -1,7 +1,7 @@
 //! Sockets and files that are tokio's in production, and simulated under Wrack.
 //!
 //! ```
-//! use wrack_io::net::TcpListener;
+//! use wrack_io::tcp::TcpListener;
 //!
 //! # #[cfg(not(feature = "turmoil"))]
 //! async fn serve() -> std::io::Result<()> {
@@ -12,11 +12,42 @@
 //! }
 //! ```
 //! Without the feature `turmoil`, these are the types of tokio, and nothing else is compiled. With
-//! it, sockets are turmoil's and files are simulated, and the program runs only in a simulation. So only the crate
+//! it, sockets and files are simulated, and the program runs only in a simulation. So only the crate
 //! that contains the tests enables the feature (it depends on `wrack` with the feature `service`),
 //! and a production build of the service must not include that crate.
 
-/// Sockets.
+/// TCP sockets. In a simulation, they carry a stream of bytes as real sockets do: reads split and join what was written,
+/// writes can be short, and buffers fill.
+pub mod tcp {
+    #[cfg(all(feature = "hyper", not(feature = "turmoil")))]
+    pub use hyper_util::client::legacy::connect::HttpConnector;
+    #[cfg(not(feature = "turmoil"))]
+    pub use tokio::net::{
+        TcpListener, TcpStream,
+        tcp::{OwnedReadHalf, OwnedWriteHalf},
+    };
+
+    #[cfg(all(feature = "hyper", feature = "turmoil"))]
+    pub use crate::simulated::connector::HttpConnector;
+    #[cfg(feature = "turmoil")]
+    pub use crate::simulated::tcp::{OwnedReadHalf, OwnedWriteHalf, TcpListener, TcpStream};
+}
+
+/// Signals. In a simulation, none ever arrives.
+#[cfg(feature = "signal")]
+pub mod signal {
+    #[cfg(not(feature = "turmoil"))]
+    pub use tokio::signal::ctrl_c;
+    #[cfg(all(unix, not(feature = "turmoil")))]
+    pub use tokio::signal::unix;
+
+    #[cfg(feature = "turmoil")]
+    pub use crate::simulated::signal::ctrl_c;
+    #[cfg(all(unix, feature = "turmoil"))]
+    pub use crate::simulated::signal::unix;
+}
+
+/// In a simulation, turmoil's own sockets. Their TCP delivers each write as exactly one read, so prefer [`tcp`].
 pub mod net {
     #[cfg(not(feature = "turmoil"))]
     pub use tokio::net::{TcpListener, TcpStream, UdpSocket, lookup_host};

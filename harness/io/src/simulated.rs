@@ -1,11 +1,17 @@
-//! The disk of a simulated host, as its simulation drives it.
+//! The disk of a simulated host, as its simulation drives it. [`connections`] is the same for TCP.
 //!
 //! turmoil's own files make a sync durable at its start and follow open files by their path, so a crash could not
 //! interrupt a sync, and a renamed log would lose its later writes.
 
+pub mod connections;
+#[cfg(feature = "hyper")]
+pub(crate) mod connector;
 mod durability;
 pub(crate) mod file;
 pub(crate) mod paths;
+#[cfg(feature = "signal")]
+pub(crate) mod signal;
+pub(crate) mod tcp;
 mod tree;
 
 use std::cell::RefCell;
@@ -58,6 +64,11 @@ pub fn set_current(disk: Option<Disk>) {
 }
 
 impl Disk {
+    /// Makes it a new, empty disk without faults.
+    pub fn erase(&self) {
+        *self.lock() = State::default();
+    }
+
     /// Lets a tick pass. `now_ns` is the time of the run, and `wall_ns` what the host's clock shows.
     pub fn tick(&self, now_ns: u64, wall_ns: u64) {
         let mut state = self.lock();

@@ -21,6 +21,8 @@ pub struct Tail {
     pub changes: usize,
     /// If the next change is a write, at most this many of its bytes survive, and never all.
     pub torn_bytes: usize,
+    /// Whether all changes of names survive if contents are lost, as when a file system's journal is ahead of its data.
+    pub keeps_names: bool,
 }
 
 impl Node {
@@ -131,6 +133,8 @@ impl Tree {
         }
         numbers.sort_unstable();
         let first_lost = numbers.get(tail.changes).copied().unwrap_or(u64::MAX);
+        let is_lost = |file: &Node| file.lock().edits.iter().any(|edit| edit.number >= first_lost);
+        let keeps_names = tail.keeps_names && self.dirty.iter().any(is_lost);
         let files = self.root.files(Path::new("/"));
         let mut losses = Vec::new();
         for file in std::mem::take(&mut self.dirty) {
@@ -143,8 +147,8 @@ impl Tree {
             }));
         }
         let namings = std::mem::take(&mut self.namings);
-        let (kept, lost) =
-            namings.split_at(namings.partition_point(|naming| naming.number < first_lost));
+        let in_time = namings.partition_point(|naming| naming.number < first_lost);
+        let (kept, lost) = namings.split_at(if keeps_names { namings.len() } else { in_time });
         kept.iter().for_each(|naming| naming.what.make_durable());
         for entry in lost.iter().flat_map(|naming| &naming.what.entries) {
             let mut folder = entry.folder.lock();
@@ -172,7 +176,7 @@ impl Tree {
         }
         losses.sort_by_key(|loss| std::cmp::Reverse(loss.change.ns));
         self.losses.extend(losses.into_iter().take(LOSSES_MAX));
-        numbers.len().saturating_sub(tail.changes)
+        numbers.len().saturating_sub(tail.changes) - (kept.len() - in_time)
     }
 
     /// Replaces all files, and returns how many there were.

@@ -54,7 +54,7 @@ fn states_after_crashes<F: Future<Output = io::Result<()>>>(
         let disk = new_disk();
         run(write_durably("/state", "old")).unwrap();
         run_for(ticks, update());
-        disk.lose_power(Tail { changes, torn_bytes: 0 });
+        disk.lose_power(Tail { changes, ..Tail::default() });
         states.push(text("/state"));
     }
     states.sort();
@@ -99,7 +99,7 @@ fn a_sync_covers_what_came_before_it_and_only_once_it_has_ended() {
     let sync = disk.take_syncs().remove(0);
     run(log.write_all(b"def")).unwrap();
     disk.finish(sync, SyncOutcome::Honest);
-    disk.lose_power(Tail { changes: 0, torn_bytes: 16 });
+    disk.lose_power(Tail { torn_bytes: 16, ..Tail::default() });
     assert_eq!(text("/log").unwrap(), "acde");
 }
 
