@@ -7,13 +7,13 @@
 //!
 //! | to | start with |
 //! |---|---|
-//! | [run a scenario as a test](#run-a-scenario-as-a-test) | [`scenario`], [`Trial`] |
-//! | [test your own design](#test-your-own-design) | [`kit`], or [`Design`], [`Flow`] and [`Node`] |
+//! | test the binary that you deploy, on x86-64 Linux | the crate `wrack-test` |
+//! | check the history of a test that you already have | the crate `wrack-check` |
+//! | [run a scenario as a test](#run-a-scenario-as-a-test), such as one of your architecture | [`scenario`], [`Trial`] |
+//! | [test your own design](#test-your-own-design) | `wrack init DIR`, which writes a project on the [`kit`] |
+//! | [test a tokio service](#test-a-tokio-service) in one process | [`Service`] |
 //! | [add a workload, a model or a guarantee](#add-a-workload-a-model-or-a-guarantee) | [`Workload`], [`Model`], [`Guarantee`] |
-//! | [test a tokio service](#test-a-tokio-service) | [`Service`] |
 //! | [use the command line](#use-the-command-line) | [`main`], [`Catalogue`] |
-//!
-//! `wrack init DIR` writes a project with a small design, a scenario, a test and the command line.
 //!
 //! # Run a scenario as a test
 //! [`scenario`] takes the path of a scenario file, or the name of a built-in scenario:
@@ -26,6 +26,9 @@
 //! [`Trial::runs`] returns the runs with their histories.
 //!
 //! # Test your own design
+//! Most designs are shortest with the [`kit`], which has typed calls between nodes, durable state, and ready nodes such as a
+//! database and a broker. The rest of this section shows the traits below it.
+//!
 //! A [`Design`] specifies the nodes of a system, the messages between them, and the guarantees. A node only reacts: it
 //! receives messages, timers and completed syncs, and responds with effects such as sending a message or writing to its
 //! disk. It has no threads, sockets, files, clocks or random numbers of its own. Write a node as an `async fn` in a
@@ -95,8 +98,6 @@
 //! let message = trial.outcome().unwrap_err();
 //! assert!(message.contains("read nil of k"), "{message}");
 //! ```
-//! [`kit`] makes most designs shorter: it has typed calls between nodes, durable state, and ready nodes such as a
-//! database and a broker.
 //!
 //! # Add a workload, a model or a guarantee
 //! A [`Workload`] generates the operations of the clients. A [`Model`] defines sequentially which results are legal,
@@ -291,7 +292,7 @@ pub use wrack_workloads::{Entry as Workload, Question};
 
 /// Simulated sockets and files for the hosts of a service.
 #[cfg(feature = "service")]
-pub use wrack_io::{fs, net};
+pub use wrack_io::{fs, net, tcp};
 #[cfg(feature = "service")]
 pub use wrack_tokio_service::{Host, Service};
 

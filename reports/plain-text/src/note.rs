@@ -32,6 +32,8 @@ pub fn title(note: &Note) -> String {
         Note::UnevenLoad { .. } => "the load is uneven".into(),
         Note::DefaultTimeout { .. } => "a default timeout expired".into(),
         Note::PromisesNotChecked { .. } => "some promises were not checked".into(),
+        Note::TasksTakeTurns => "races between threads were not tested".into(),
+        Note::TcpKeepsWrites => "message framing was not tested".into(),
         Note::OneMemberServesReads => "convergence was not checked".into(),
     }
 }
@@ -65,6 +67,10 @@ pub fn details(note: &Note) -> Option<String> {
             format!("{} gave up after {timeout}; set `timeout` to the real value", calls.join(", "))
         }
         Note::PromisesNotChecked { promises } => promises.join("; "),
+        Note::TasksTakeTurns => "a simulated host runs one task at a time, and starts tasks in the order in which they were spawned; \
+            to find such races, test the unmodified binary in virtual time".into(),
+        Note::TcpKeepsWrites => "turmoil's sockets deliver each write as exactly one read; \
+            import `TcpListener` and `TcpStream` from `wrack_io::tcp` instead".into(),
         Note::OneMemberServesReads => "only one member serves reads".into(),
     })
 }

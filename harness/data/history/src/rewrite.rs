@@ -55,6 +55,8 @@ impl Rewrite for Note {
             | Self::RacesNotSearched { code: text } => text.rewrite(change),
             Self::NoIdempotencyKey { mock, field } => rewrite!(change: mock, field),
             Self::CpuidNotTrapped
+            | Self::TasksTakeTurns
+            | Self::TcpKeepsWrites
             | Self::CasNotMeasured
             | Self::OneMemberServesReads
             | Self::UnevenLoad { clients: _ }

@@ -41,14 +41,15 @@ pub fn draw(case: Case<'_>, run: &Run) -> Picture {
     draw_with(case, run, Limit::None, |run, case| cause::find_within(run, case, Limit::None))
 }
 
-/// Like [`draw`], but a long or costly run gets only the reruns that the budget grants.
+/// Like [`draw`], but a long or costly run, or that of a service, gets only the reruns that the budget grants.
 pub fn draw_within(case: Case<'_>, run: &Run, budget: &Budget<'_>) -> Picture {
     if case.design.abilities.is_costly {
         return draw_with(case, run, Limit::None, |run, case| budget::find_all(run, case, budget));
     }
+    let is_slow = rerun::is_long(run) || case.design.is_service;
     let was_denied = Cell::new(false);
     let is_over = || {
-        was_denied.set(was_denied.get() || rerun::is_long(run) && !(budget.grant_rerun)());
+        was_denied.set(was_denied.get() || is_slow && !(budget.grant_rerun)());
         was_denied.get()
     };
     let limit = Limit::Until(&is_over);

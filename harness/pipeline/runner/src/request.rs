@@ -1,5 +1,6 @@
 //! The request for a run: what to run, and what to keep of it.
 
+use wrack_driver::TcpBehaviour;
 use wrack_history::Settings;
 use wrack_history::run::{Phases, Run};
 use wrack_scenario::{Expectation, Scenario};
@@ -45,6 +46,8 @@ pub struct RunRequest<'a> {
     pub until_ns: Option<u64>,
     /// Whether to judge no guarantee, because only the SLOs are wanted.
     pub skips_guarantees: bool,
+    /// What the TCP connections of a service do not do in this run.
+    pub omitted_tcp: &'static [TcpBehaviour],
 }
 
 /// Measurements for the charts of a report.
@@ -78,6 +81,7 @@ impl<'a> RunRequest<'a> {
             has_overtime: false,
             until_ns: None,
             skips_guarantees: false,
+            omitted_tcp: &[],
         }
     }
 

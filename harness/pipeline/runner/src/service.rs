@@ -2,15 +2,15 @@
 
 use std::sync::{Mutex, PoisonError};
 
-use wrack_driver::Refusal;
+use wrack_driver::{Refusal, TcpBehaviour};
 use wrack_history::FaultKind;
 use wrack_history::catalogue::EngineInfo;
-use wrack_tokio_service::{Runtime, Service, Software};
+use wrack_tokio_service::{Runtime, Service, Setup, Software};
 
 use crate::clients::ClientSet;
 use crate::drive::drive;
 use crate::record::Record;
-use crate::request::RunRequest;
+use crate::request::{RunRequest, phases};
 
 /// The engine of a service for madsim in a program that was built without it.
 pub(crate) const WITHOUT_MADSIM: EngineInfo =
@@ -92,6 +92,7 @@ fn run_watched(
         has_overtime,
         until_ns,
         skips_guarantees,
+        omitted_tcp,
     } = *request;
     let scenario = scenario.clone();
     let design = design.clone();
@@ -115,17 +116,21 @@ fn run_watched(
             has_overtime,
             until_ns,
             skips_guarantees,
+            omitted_tcp,
         };
         drive(&request, clients, |request, start| {
-            let needs_disk = scenario.sets_sync_latency();
-            wrack_tokio_service::start(
+            // A kept regression of an earlier release repeats its run.
+            let is_current = scenario.has_separate_peer_connections();
+            let setup = Setup {
                 software,
                 runtime,
-                start,
-                request.cluster(),
-                needs_disk,
-                pulse,
-            )
+                cluster: request.cluster(),
+                needs_disk: scenario.sets_sync_latency(),
+                heal_ns: phases(&scenario).heal_ns,
+                omitted_tcp: if is_current { omitted_tcp } else { TcpBehaviour::ALL },
+                may_keep_names: is_current,
+            };
+            wrack_tokio_service::start(setup, start, pulse)
         })
     })
 }

@@ -106,6 +106,7 @@ impl Client {
             match action {
                 Action::Send(to, request) => {
                     let number = request.number;
+                    state.reads.add(to, &request);
                     let task = (software.call)(state.names[to.index()].clone(), request);
                     let cancel_ns = state.now_ns.saturating_add(self.timeout_ns);
                     self.calls.push(Call {

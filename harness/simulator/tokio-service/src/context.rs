@@ -6,7 +6,7 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use tracing::Dispatch;
 use tracing::dispatcher::{DefaultGuard, set_default};
@@ -38,6 +38,8 @@ pub(crate) struct Context {
     pub is_crashing: AtomicBool,
     /// Whether a host has used the engine's file system instead of `wrack_io::fs`.
     pub uses_engine_files: AtomicBool,
+    /// The first host that needed a feature which its runtime lacks, with what to tell the user.
+    pub missing_feature: OnceLock<(usize, String)>,
     pub pulse: Pulse,
 }
 
@@ -63,6 +65,7 @@ impl Context {
             panics: Mutex::default(),
             is_crashing: AtomicBool::new(false),
             uses_engine_files: AtomicBool::new(false),
+            missing_feature: OnceLock::new(),
             pulse,
         })
     }
@@ -118,6 +121,7 @@ impl Drop for Entered {
     fn drop(&mut self) {
         CONTEXT.set(None);
         simulated::set_current(None);
+        simulated::connections::set_current(None);
     }
 }
 

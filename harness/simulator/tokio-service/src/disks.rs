@@ -15,10 +15,14 @@ use wrack_sim::world::{DiskFault, DiskTrouble, TailChance};
 use crate::engine::TICK_NS;
 use crate::state::State;
 
+/// The probability that a rename survives a crash which loses the contents of a file.
+const KEEPS_NAMES_PER_MILLION: u32 = 500_000;
+
 pub(crate) struct Drive {
     host: NodeId,
     pub disk: Disk,
     sync_latency: Delay,
+    may_keep_names: bool,
     /// The syncs in progress, with the time and outcome of each. They end in order.
     syncs: VecDeque<(u64, SyncOutcome, Sync)>,
     faults: BTreeMap<FaultHandle, DiskFault>,
@@ -27,11 +31,12 @@ pub(crate) struct Drive {
 }
 
 impl Drive {
-    pub fn new(host: NodeId, disk: Disk, sync_latency: Delay) -> Self {
+    pub fn new(host: NodeId, disk: Disk, sync_latency: Delay, may_keep_names: bool) -> Self {
         Self {
             host,
             disk,
             sync_latency,
+            may_keep_names,
             syncs: VecDeque::new(),
             faults: BTreeMap::new(),
             traced_losses: 0,
@@ -101,8 +106,12 @@ impl Drive {
         drop(self.disk.take_syncs());
         let mut stream = Stream::new(state.seed, Purpose::Crash, self.host.0.into(), state.now_ns);
         let tail = chance.draw(&mut stream, self.disk.unsynced());
-        let lost =
-            self.disk.lose_power(Tail { changes: tail.lucky_records, torn_bytes: tail.torn_bytes });
+        let keeps_names = self.may_keep_names && stream.chance(KEEPS_NAMES_PER_MILLION);
+        let lost = self.disk.lose_power(Tail {
+            changes: tail.lucky_records,
+            torn_bytes: tail.torn_bytes,
+            keeps_names,
+        });
         for loss in self.disk.losses().into_iter().skip(self.traced_losses) {
             self.traced_losses += 1;
             state.trace(

@@ -26,6 +26,8 @@ pub(crate) trait Engine {
     fn spawn(&mut self, host: NodeId, task: Task);
     /// Drops all tasks of a host. It can then run new ones.
     fn kill(&mut self, host: NodeId, state: &mut State);
+    /// Called before a host that loses its power is killed, and when its power is back.
+    fn set_power(&mut self, _host: NodeId, _is_on: bool) {}
     /// Called when a host boots again.
     fn booted(&mut self, _state: &mut State) {}
     /// Errors: the kind of fault that the engine does not support.
@@ -41,6 +43,10 @@ pub(crate) trait Engine {
     ///
     /// Errors: why the run cannot go on.
     fn step(&mut self, state: &mut State) -> Result<u64, Doubt>;
+    /// Whether a host has used TCP sockets that deliver each write as one read.
+    fn has_kept_writes(&self) -> bool {
+        false
+    }
     fn stop(self: Box<Self>);
 }
 

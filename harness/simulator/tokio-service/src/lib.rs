@@ -12,12 +12,13 @@
 //! | syncs that are due end | `disks` |
 //! | clients start calls | `clients`, `roles` |
 //! | messages that are due arrive, and every host runs until it waits | `turmoil` or `madsim` |
-//! | responses, new syncs, exits and escapes are recorded | `run` |
+//! | responses, new syncs, exits and escapes are recorded | `run`, `supervisor` |
 
 mod clients;
 mod context;
 mod disks;
 mod engine;
+mod leftovers;
 mod logs;
 #[cfg(madsim)]
 mod madsim;
@@ -27,6 +28,8 @@ mod roles;
 mod run;
 mod seeds;
 mod state;
+mod supervisor;
+mod tcp;
 mod turmoil;
 mod watchdog;
 mod world;
@@ -41,7 +44,7 @@ use wrack_history::catalogue::DesignInfo;
 use wrack_sim::{Cluster, NodeId, Reply, Request};
 
 pub use engine::Runtime;
-pub use run::{HOSTS_MAX, start};
+pub use run::{HOSTS_MAX, Setup, start};
 pub use watchdog::{Pulse, Stall, watch};
 pub use wrack_clock::wall_ns;
 
@@ -58,8 +61,8 @@ pub trait Service: 'static {
 
     /// Runs the software of a host, from its boot until it crashes.
     ///
-    /// If it returns `Ok`, the tasks that it has spawned go on. An error or a panic ends the process of the host, and is
-    /// the anomaly ASSERT.
+    /// If it returns `Ok`, the tasks that it has spawned go on. An error or a panic ends the process of the host, and Wrack
+    /// starts it again. A panic is the anomaly ASSERT. So is an error before the first fault, or if errors go on after the faults.
     fn start(host: Host) -> impl Future<Output = Result<(), Box<dyn Error>>> + 'static;
 
     /// Makes one attempt at an operation, from the host of a client to the given host. It is cancelled when the client's

@@ -68,6 +68,9 @@ fn record(context: &Context, info: &PanicHookInfo<'_>, is_of_engine: bool) {
         return;
     }
     let text = info.payload_as_str().unwrap_or("a value that is not a text").replace('\n', " ");
+    if let Some(missing) = wrack_clock::current_host().zip(missing_feature(&text)) {
+        let _ = context.missing_feature.set(missing);
+    }
     let place = info.location().map(|place| format!(" ({}:{})", place.file(), place.line()));
     let is_handled = Arc::new(AtomicBool::new(false));
     LATEST.set(Some(Arc::clone(&is_handled)));
@@ -78,6 +81,24 @@ fn record(context: &Context, info: &PanicHookInfo<'_>, is_of_engine: bool) {
         is_of_engine,
         is_handled,
     });
+}
+
+/// What a host has asked for, if tokio has panicked with this text because a simulated runtime lacks it.
+fn missing_feature(text: &str) -> Option<String> {
+    let has_no_driver = text.contains("IO is disabled") || text.contains("no signal driver");
+    let stack = || wrack_clock::outside(|| Backtrace::force_capture().to_string());
+    let (call, advice) = if text.contains("only when running on the multi-threaded runtime") {
+        ("`block_in_place`", "Use `spawn_blocking`")
+    } else if !has_no_driver {
+        return None;
+    } else if text.contains("signal") || stack().contains("tokio::signal") {
+        ("`tokio::signal`", "Import signals from `wrack_io::signal`")
+    } else {
+        ("tokio's I/O driver", "Import sockets and signals from `wrack_io`")
+    };
+    Some(format!(
+        "used {call}, which the simulation does not have. {advice}, or test the unmodified binary in virtual time"
+    ))
 }
 
 /// The payload with which a panic goes on. Only texts are replaced, because a program may downcast its own types.

@@ -6,13 +6,17 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use wrack_clock::{Escape, Machine, Target};
-use wrack_driver::{Doubt, Driver, Refusal, Start, Stopped};
-use wrack_history::event::ErrorClass;
+use wrack_driver::{Connections, Doubt, Driver, Refusal, Start, Stopped, TcpBehaviour};
+use wrack_history::event::{ErrorClass, EventKind, Note};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Fact, FactRecord, Setting, SmolStr};
+use wrack_history::typed_trace::EventContent;
+use wrack_history::{Fact, FactRecord, Setting, SmolStr, TraceKind};
+use wrack_io::simulated::Disk;
 use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::world::ClockUse;
-use wrack_sim::{Cluster, Controller, NodeId, Observer, Recorder, TypedRecording, World};
+use wrack_sim::{
+    Cluster, Controller, EngineConfig, NodeId, Observer, Recorder, TypedRecording, World,
+};
 
 use crate::clients::Client;
 use crate::context::{Context, Entered, lock};
@@ -20,6 +24,8 @@ use crate::disks::Drive;
 use crate::engine::{Engine, Job, Panicked, TICK_NS};
 use crate::logs::Filter;
 use crate::state::State;
+use crate::supervisor::Supervisor;
+use crate::turmoil::Turmoil;
 use crate::{Host, Pulse, Runtime, SEED, Software, roles};
 
 /// With more hosts, clients included, runs on turmoil become too slow.
@@ -40,10 +46,36 @@ pub(crate) struct Hosts {
     pub booting: Vec<NodeId>,
     pub machine: Arc<Machine>,
     pub context: Arc<Context>,
-    software: Software,
+    pub software: Software,
+    pub supervisor: Supervisor,
     cluster: Cluster,
     observer: Option<roles::Observer>,
     busy_ticks: Vec<u32>,
+}
+
+/// What a run needs to know of its service and its scenario.
+pub struct Setup {
+    /// The service.
+    pub software: Software,
+    /// What it runs on.
+    pub runtime: Runtime,
+    /// What its hosts are told.
+    pub cluster: Cluster,
+    /// Whether the scenario has a setting for disks.
+    pub needs_disk: bool,
+    /// The end of the fault phase.
+    pub heal_ns: u64,
+    /// What its TCP connections do not do.
+    pub omitted_tcp: &'static [TcpBehaviour],
+    /// Whether a rename can survive a crash that loses the contents of a file.
+    pub may_keep_names: bool,
+}
+
+/// The hosts and links of a run.
+pub(crate) struct Wiring {
+    pub config: EngineConfig,
+    pub connections: Connections,
+    pub has_peer_connections: bool,
 }
 
 struct Run {
@@ -52,21 +84,15 @@ struct Run {
     observer: Rc<RefCell<dyn Observer>>,
     /// The names of all hosts.
     names: Vec<SmolStr>,
-    needs_disk: bool,
+    setup: Setup,
+    wiring: Wiring,
     _entered: Entered,
 }
 
-/// Starts a service on a thread of [`watch`](crate::watch). `needs_disk` says that the scenario has a setting for disks.
+/// Starts a service on a thread of [`watch`](crate::watch).
 ///
 /// Errors: there are more than [`HOSTS_MAX`] hosts, or the service's log filter is not valid.
-pub fn start(
-    software: Software,
-    runtime: Runtime,
-    start: Start,
-    cluster: Cluster,
-    needs_disk: bool,
-    pulse: Pulse,
-) -> Result<Box<dyn Driver>, Refusal> {
+pub fn start(setup: Setup, start: Start, pulse: Pulse) -> Result<Box<dyn Driver>, Refusal> {
     let Start {
         config,
         clients,
@@ -77,65 +103,86 @@ pub fn start(
         has_peer_connections,
         ..
     } = start;
-    if runtime == Runtime::Turmoil && config.names.len() > HOSTS_MAX {
+    if setup.runtime == Runtime::Turmoil && config.names.len() > HOSTS_MAX {
         let count = config.names.len();
         return Err(
             format!("turmoil supports at most {HOSTS_MAX} hosts and clients, not {count}").into()
         );
     }
-    let filter = Filter::parse(software.log).map_err(Refusal::Misnamed)?;
-    let has_roles = !software.info.roles.is_empty();
+    let filter = Filter::parse(setup.software.log).map_err(Refusal::Misnamed)?;
+    let has_roles = !setup.software.info.roles.is_empty();
     let names = Vec::from_iter(
         config.names.iter().cloned().chain(has_roles.then(|| roles::OBSERVER.into())),
     );
-    let context = Context::new(runtime, names.len(), pulse);
+    let context = Context::new(setup.runtime, names.len(), pulse);
     let (machine, entered) = context.enter(&names, filter, config.seed);
     context.pulse.observe(&machine);
     let mut recorder = Recorder::new(config.trace, true);
     recorder.keep_within(windows.unwrap_or_default());
-    let mut state = State::new(&config, names.len(), recorder);
-    let engine: Box<dyn Engine> = match runtime {
-        Runtime::Turmoil => Box::new(crate::turmoil::Turmoil::start(
-            &config,
-            connections,
-            has_peer_connections,
-            &names,
-            &context,
-            &machine,
-            &mut state,
-        )),
-        #[cfg(madsim)]
-        Runtime::Madsim => Box::new(crate::madsim::Madsim::start(&config, &names, &context)),
-        #[cfg(not(madsim))]
-        Runtime::Madsim => unreachable!("scenarios cannot name a service whose engine is missing"),
-    };
-    let ids = || (0..).map(NodeId);
-    let clients = ids()
-        .skip(config.servers)
-        .zip(clients)
-        .map(|(id, plan)| Client::new(plan, id, config.seed));
-    let drives = ids()
-        .zip(&context.disks)
-        .map(|(id, disk)| Drive::new(id, disk.clone(), config.environment.sync_latency.clone()));
-    let mut hosts = Hosts {
-        engine,
-        state,
-        clients: clients.collect(),
-        drives: drives.collect(),
-        mains: (0..config.servers).map(|_| None).collect(),
-        booting: ids().take(config.servers).collect(),
-        machine,
-        context,
-        software,
-        cluster,
-        observer: has_roles.then(|| roles::Observer::new(NodeId(config.names.len() as u16))),
-        busy_ticks: vec![0; names.len()],
-    };
-    hosts.boot();
-    Ok(Box::new(Run { hosts, nemesis, observer, names, needs_disk, _entered: entered }))
+    let wiring = Wiring { config, connections, has_peer_connections };
+    let mut hosts = Hosts::start(&setup, &wiring, &names, (context, machine), recorder);
+    let config = &wiring.config;
+    let clients = (0..).map(NodeId).skip(config.servers).zip(clients);
+    hosts.clients = clients.map(|(id, plan)| Client::new(plan, id, config.seed)).collect();
+    hosts.observer = has_roles.then(|| roles::Observer::new(NodeId(config.names.len() as u16)));
+    Ok(Box::new(Run { hosts, nemesis, observer, names, setup, wiring, _entered: entered }))
 }
 
 impl Hosts {
+    /// Boots all servers, on a new engine and without clients.
+    fn start(
+        setup: &Setup,
+        wiring: &Wiring,
+        names: &[SmolStr],
+        (context, machine): (Arc<Context>, Arc<Machine>),
+        recorder: Recorder,
+    ) -> Self {
+        let config = &wiring.config;
+        let mut state = State::new(config, names.len(), recorder);
+        let engine: Box<dyn Engine> = match setup.runtime {
+            Runtime::Turmoil => Box::new(Turmoil::start(
+                wiring,
+                setup.omitted_tcp,
+                names,
+                &context,
+                &machine,
+                &mut state,
+            )),
+            #[cfg(madsim)]
+            Runtime::Madsim => Box::new(crate::madsim::Madsim::start(config, names, &context)),
+            #[cfg(not(madsim))]
+            Runtime::Madsim => {
+                unreachable!("scenarios cannot name a service whose engine is missing")
+            }
+        };
+        let ids = || (0..).map(NodeId);
+        let drives = ids().zip(&context.disks).map(|(id, disk)| {
+            Drive::new(
+                id,
+                disk.clone(),
+                config.environment.sync_latency.clone(),
+                setup.may_keep_names,
+            )
+        });
+        let mut hosts = Self {
+            engine,
+            state,
+            clients: Vec::new(),
+            drives: drives.collect(),
+            mains: (0..config.servers).map(|_| None).collect(),
+            booting: ids().take(config.servers).collect(),
+            machine,
+            context,
+            software: setup.software,
+            supervisor: Supervisor::new(config.servers, setup.heal_ns),
+            cluster: setup.cluster.clone(),
+            observer: None,
+            busy_ticks: vec![0; names.len()],
+        };
+        hosts.boot();
+        hosts
+    }
+
     /// Boots the servers that no fault keeps down any more.
     fn boot(&mut self) {
         for node in std::mem::take(&mut self.booting) {
@@ -162,11 +209,14 @@ impl Hosts {
     pub fn kill(&mut self, node: NodeId) {
         self.engine.kill(node, &mut self.state);
         self.mains[node.index()] = None;
+        self.supervisor.cancel_restart(node);
         self.state.member(node).role = None;
     }
 
     /// Runs everything in a tick after the nemesis, and returns the time of the next tick.
-    fn tick(&mut self) -> Result<u64, Doubt> {
+    pub fn tick(&mut self) -> Result<u64, Doubt> {
+        self.booting.extend(self.supervisor.take_due(self.state.now_ns));
+        self.boot();
         let Self { engine, state, software, .. } = self;
         self.drives.iter_mut().for_each(|drive| drive.begin_tick(state));
         self.clients.iter_mut().for_each(|client| client.act(*software, &mut **engine, state));
@@ -193,13 +243,13 @@ impl Hosts {
             *main = None;
             match result {
                 Ok(Ok(())) => continue,
-                Ok(Err(error)) => self.state.note(
-                    node,
-                    Fact::AssertionFailed { name: "start".into(), message: error.into() },
-                ),
+                Ok(Err(error)) => self.supervisor.record_error(node, error.into(), &mut self.state),
                 Err(Panicked) => {}
             }
+            self.state.note(node, Fact::Crashed);
+            self.state.trace(TraceKind::Crash, (node, node), 0, EventContent::Plain);
             self.kill(node);
+            self.supervisor.plan_restart(node, self.state.now_ns);
         }
     }
 
@@ -258,6 +308,9 @@ impl Run {
     fn find_obstacle(&mut self) -> Option<String> {
         if let Some(escape) = self.hosts.machine.escape() {
             return Some(describe_escape(escape, &self.names[escape.host]));
+        }
+        if let Some((host, missing)) = self.hosts.context.missing_feature.get() {
+            return Some(format!("{} {missing}", self.names[*host]));
         }
         let host = self.hosts.find_busy_host()?;
         Some(format!(
@@ -319,10 +372,15 @@ impl Driver for Run {
     }
 
     fn stop(self: Box<Self>) -> Stopped {
-        let Self { hosts, observer, names, needs_disk, _entered, .. } = *self;
-        let Hosts { engine, mut state, drives, context, .. } = hosts;
+        let Self { hosts, observer, names, setup, wiring, _entered, .. } = *self;
+        let has_finished = hosts.clients.iter().all(Client::is_done);
+        let Hosts { engine, mut state, drives, context, machine, .. } = hosts;
+        state.observe(NodeId(0), EventKind::Note(Note::TasksTakeTurns));
+        if engine.has_kept_writes() {
+            state.observe(NodeId(0), EventKind::Note(Note::TcpKeepsWrites));
+        }
         engine.stop();
-        doubt_disks(&mut state, &context, needs_disk);
+        doubt_disks(&mut state, &context, setup.needs_disk);
         let mut recording = std::mem::take(&mut state.recorder).finish_typed(state.now_ns);
         state.messages.describe(&mut recording.trace);
         drives.iter().for_each(|drive| drive.describe_losses(&mut recording.trace));
@@ -336,6 +394,18 @@ impl Driver for Run {
         state.events.order_by(|event| event.ns);
         let mut lines = Vec::from_iter(logs.lines.into_iter().filter(|line| is_member(line.node)));
         lines.order_by(|line| line.ns);
+        // An engine with a sleeping thread could not stop its hosts.
+        let can_probe =
+            has_finished && setup.runtime == Runtime::Turmoil && !machine.has_sleeping_thread();
+        if let Some(probe) = state.reads.into_probe(&recording.history).filter(|_| can_probe) {
+            context.disks.iter().for_each(Disk::erase);
+            let mut again =
+                Hosts::start(&setup, &wiring, &names, (context, machine), Recorder::default());
+            if let Some(why) = probe.find_leftover(&mut again) {
+                state.doubts.insert(Refusal::GivenUp { at_ns: state.now_ns, why }.into());
+            }
+            again.engine.stop();
+        }
         Stopped {
             doubts: state.doubts.into_iter().collect(),
             events: state.events,

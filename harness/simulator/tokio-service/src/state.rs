@@ -14,6 +14,7 @@ use wrack_sim::world::ClockUse;
 use wrack_sim::{EngineConfig, NodeId, Recorder};
 
 use crate::Role;
+use crate::leftovers::Reads;
 use crate::messages::Messages;
 
 pub(crate) struct State {
@@ -29,6 +30,7 @@ pub(crate) struct State {
     pub events: Vec<Event>,
     /// Facts that the nemesis has not received yet.
     pub fresh_facts: VecDeque<FactRecord>,
+    pub reads: Reads,
     /// Reasons why the run cannot be valid.
     pub doubts: BTreeSet<Doubt>,
 }
@@ -85,6 +87,7 @@ impl State {
             messages: Messages::new(config.trace),
             events: Vec::new(),
             fresh_facts: VecDeque::new(),
+            reads: Reads::default(),
             doubts: BTreeSet::new(),
         }
     }

@@ -24,17 +24,19 @@ use ::turmoil::{Builder, Sim};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::LocalSet;
 use wrack_clock::Machine;
-use wrack_driver::{Connections, Doubt};
+use wrack_driver::{Doubt, TcpBehaviour};
 use wrack_history::SmolStr;
 use wrack_history::event::EventKind;
+use wrack_io::simulated::connections::{self, Connections};
+use wrack_sim::NodeId;
 use wrack_sim::clock::WALL_EPOCH_NS;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
-use wrack_sim::{EngineConfig, NodeId};
 
 use crate::context::Context;
 use crate::engine::{Engine, TICK_NS};
+use crate::run::Wiring;
 use crate::state::{Member, State};
-use crate::{Task, seeds};
+use crate::{Task, seeds, tcp};
 use links::Links;
 
 /// Maximum number of TCP segments, connections or datagrams that may wait at a socket.
@@ -51,6 +53,7 @@ pub(crate) struct Turmoil {
     sim: Sim<'static>,
     hosts: Vec<Host>,
     links: Links,
+    connections: Connections,
     context: Arc<Context>,
     machine: Arc<Machine>,
 }
@@ -69,15 +72,15 @@ struct Host {
 
 impl Turmoil {
     pub fn start(
-        config: &EngineConfig,
-        connections: Connections,
-        has_peer_connections: bool,
+        wiring: &Wiring,
+        omitted_tcp: &[TcpBehaviour],
         names: &[SmolStr],
         context: &Arc<Context>,
         machine: &Arc<Machine>,
         state: &mut State,
     ) -> Self {
-        let controls_time = machine.take_control_of_time();
+        let config = &wiring.config;
+        let controls_time = machine.controls_time() || machine.take_control_of_time();
         if !controls_time {
             state.observe(NodeId(0), EventKind::Note(NO_REPLACEMENTS.into()));
         }
@@ -98,11 +101,15 @@ impl Turmoil {
             reached_ns: 0,
             is_skipped: false,
         };
-        let links = Links::new(&sim, config, connections, has_peer_connections, names);
+        let has_half_open = !omitted_tcp.contains(&TcpBehaviour::HalfOpenConnections);
+        let links = Links::new(&sim, wiring, has_half_open, names);
+        let connections = Connections::new(tcp::habits(config.seed, omitted_tcp));
+        connections::set_current(Some(connections.clone()));
         let mut this = Self {
             sim,
             hosts: names.iter().map(host).collect(),
             links,
+            connections,
             context: Arc::clone(context),
             machine: Arc::clone(machine),
         };
@@ -238,6 +245,17 @@ impl Engine for Turmoil {
         self.links.collect(&self.sim, state, true);
     }
 
+    fn set_power(&mut self, node: NodeId, is_on: bool) {
+        self.connections.set_power(self.sim.lookup(self.hosts[node.index()].name.as_str()), is_on);
+        if !is_on {
+            self.links.lose_unsent(node);
+        }
+    }
+
+    fn has_kept_writes(&self) -> bool {
+        self.links.data_bytes > self.connections.written_bytes()
+    }
+
     fn booted(&mut self, state: &mut State) {
         self.links.release(state);
     }
@@ -263,6 +281,7 @@ impl Engine for Turmoil {
             self.create_host(index, state);
         }
         self.links.deliver(&self.sim, state);
+        self.connections.tick();
         self.set_clocks(state);
         let failure = |words: String| Doubt::Unmodelled(vec![words]);
         let result = catch_unwind(AssertUnwindSafe(|| self.sim.step()))

@@ -99,6 +99,7 @@ impl World for Hosts {
     }
 
     fn record(&mut self, event: NemesisEvent) {
+        self.supervisor.has_seen_fault = true;
         self.state.recorder.nemesis(event, self.state.now_ns);
     }
 
@@ -132,6 +133,9 @@ impl World for Hosts {
         member.down.insert(fault);
         let loses_power = member.is_silent() && !was_silent;
         let mut effects = 0;
+        if loses_power {
+            self.engine.set_power(node, false);
+        }
         if was_up {
             self.change_pauses(node, |member| member.pauses.clear());
             self.state.note(node, Fact::Crashed);
@@ -164,6 +168,9 @@ impl World for Hosts {
         member.process_faults.remove(&fault);
         if member.down.remove(&fault) && member.is_up() {
             self.booting.push(node);
+        }
+        if !self.state.member(node).is_silent() {
+            self.engine.set_power(node, true);
         }
     }
 

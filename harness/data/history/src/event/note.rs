@@ -60,6 +60,10 @@ pub enum Note {
         /// Each promise, with the reason.
         promises: Vec<SmolStr>,
     },
+    /// The tasks of a service ran on one thread, and mostly in a fixed order.
+    TasksTakeTurns,
+    /// A service used turmoil's own TCP sockets, which deliver each write as one read.
+    TcpKeepsWrites,
 }
 
 /// A member's claim to lead.
@@ -90,9 +94,10 @@ impl Note {
         match self {
             // A run that does not repeat names the processor in a note of its own.
             Self::CpuidNotTrapped => Severity::Detail,
-            Self::Info(_) | Self::OneMemberServesReads => Severity::Info,
+            Self::Info(_) | Self::OneMemberServesReads | Self::TasksTakeTurns => Severity::Info,
             Self::NoIdempotencyKey { .. }
             | Self::CasNotMeasured
+            | Self::TcpKeepsWrites
             | Self::UnevenLoad { .. }
             | Self::DefaultTimeout { .. }
             | Self::PromisesNotChecked { .. }
@@ -114,6 +119,8 @@ impl Note {
             Self::UnevenLoad { .. } => "the load is uneven",
             Self::DefaultTimeout { .. } => "a default timeout expired",
             Self::PromisesNotChecked { .. } => "promises not checked",
+            Self::TasksTakeTurns => "tasks take turns",
+            Self::TcpKeepsWrites => "tcp keeps writes",
             Self::CasNotMeasured => "cas not measured",
             Self::OneMemberServesReads => "one member serves reads",
         }

@@ -25,6 +25,7 @@ mod stalled;
 pub(crate) mod stop;
 pub mod suspects;
 pub(crate) mod targets;
+mod tcp;
 mod trials;
 mod trigger;
 
@@ -78,6 +79,9 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
     let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, limit));
+    if case.design.is_service && case.design.engine.name == "turmoil" {
+        tcp::add_remarks(&mut causes, case, run, limit);
+    }
     for cause in
         causes.iter_mut().take_while(|_| case.variant.anomaly.is_some() && !limit.is_over())
     {

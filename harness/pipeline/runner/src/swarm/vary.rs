@@ -123,6 +123,7 @@ pub(super) fn vary(scenario: &mut Scenario, entry: &DesignEntry, seed: u64) {
     // Designs draw differently, so that a few seeds of all designs cover many combinations.
     let seed = stream(seed, design.name, 0).word();
     let exceeded = exceeded_limits(scenario, design);
+    let usual_clients = scenario.workload.clients;
     let workload = entry.own.workload(&scenario.workload.name).expect("the reader knows it").info;
     let is_drawn = |(name, _): &&Draw| workload.model != "bank" || !NOT_FOR_BANKS.contains(name);
     for (name, change) in draws.filter(is_drawn) {
@@ -133,6 +134,11 @@ pub(super) fn vary(scenario: &mut Scenario, entry: &DesignEntry, seed: u64) {
         if !exceeded_limits(scenario, design).is_subset(&exceeded) {
             scenario.client = client;
         }
+    }
+    if let Some(hosts_max) = entry.engine.nodes_max.filter(|_| entry.is_service) {
+        // The final reads have a client of their own.
+        let room = hosts_max.saturating_sub(scenario.nodes.len() as u32 + 1);
+        scenario.workload.clients = scenario.workload.clients.min(room.max(usual_clients));
     }
     if is_generated {
         vary_parameters(scenario, workload, seed);

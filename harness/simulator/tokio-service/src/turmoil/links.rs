@@ -12,12 +12,13 @@ use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::EventContent;
 use wrack_history::{SmolStr, TraceKind};
+use wrack_sim::NodeId;
 use wrack_sim::chance::Noise;
 use wrack_sim::network::{FaultHandle, LinkAction, LinkRule, Network, RuleId};
-use wrack_sim::{EngineConfig, NodeId};
 
 use crate::engine::TICK_NS;
 use crate::messages::{Body, Packet};
+use crate::run::Wiring;
 use crate::state::{State, class_of};
 
 /// The first retransmission timeout of Linux. It doubles with each attempt.
@@ -35,6 +36,10 @@ pub(super) struct Links {
     links: Vec<Vec<Flight>>,
     /// No packet arrives or is sent again before this time.
     next_ns: u64,
+    /// Whether the peers of a host that loses power learn nothing until they send. If not, its boot closes the connections.
+    has_half_open: bool,
+    /// The bytes of TCP data that hosts have sent.
+    pub data_bytes: u64,
 }
 
 struct Flight {
@@ -105,7 +110,6 @@ impl Flight {
         if from.max(to).index() >= state.names.len() {
             return self.stage = Stage::Arrives(state.now_ns);
         }
-        // The peers of a host without power learn only after its boot that their connections are gone.
         if state.members[from.index()].is_silent() {
             return self.stage = Stage::Held;
         }
@@ -157,22 +161,17 @@ impl Flight {
 }
 
 impl Links {
-    pub fn new(
-        sim: &Sim<'_>,
-        config: &EngineConfig,
-        connections: Connections,
-        has_peer_connections: bool,
-        names: &[SmolStr],
-    ) -> Self {
+    pub fn new(sim: &Sim<'_>, wiring: &Wiring, has_half_open: bool, names: &[SmolStr]) -> Self {
+        let config = &wiring.config;
         let addresses = Vec::from_iter(names.iter().map(|name| sim.lookup(name.as_str())));
         let latencies =
             (config.environment.peer_latency.clone(), config.environment.client_latency.clone());
         let mut network =
             Network::new(config.names.len(), config.servers, Noise::new(config.seed), latencies);
-        if connections != Connections::PerClient {
+        if wiring.connections != Connections::PerClient {
             network.separate_sessions();
         }
-        if has_peer_connections {
+        if wiring.has_peer_connections {
             network.separate_peer_connections();
         }
         Self {
@@ -181,6 +180,8 @@ impl Links {
             linked: Vec::new(),
             links: Vec::new(),
             next_ns: u64::MAX,
+            has_half_open,
+            data_bytes: 0,
         }
     }
 
@@ -204,6 +205,15 @@ impl Links {
     pub fn remove_rule(&mut self, rule: RuleId, state: &mut State) {
         self.network.remove_rule(rule);
         self.release(state);
+    }
+
+    /// Drops the segments that a host would have sent again, because it has lost power.
+    pub fn lose_unsent(&mut self, host: NodeId) {
+        for flight in self.links.iter_mut().flatten().filter(|_| self.has_half_open) {
+            if flight.ends().0 == host && matches!(flight.stage, Stage::IsSentAgain(_)) {
+                flight.stage = Stage::Lost;
+            }
+        }
     }
 
     /// Sends the held packets on, unless another fault holds them.
@@ -233,6 +243,14 @@ impl Links {
                     number_farewells(flights, known);
                 }
                 for flight in in_order(flights[known..].iter_mut()) {
+                    if let Body::Data(bytes) = &flight.packet.body {
+                        self.data_bytes += bytes.len() as u64;
+                    }
+                    // A host without power closes nothing.
+                    if self.has_half_open && state.members[flight.ends().0.index()].is_silent() {
+                        flight.stage = Stage::Lost;
+                        continue;
+                    }
                     flight.transmit(&mut self.network, state);
                     self.next_ns = self.next_ns.min(flight.due_ns());
                 }

@@ -10,7 +10,7 @@ use wrack::{Host, Verdict, fs};
 
 use crate::store::{self, Scenario, Sets, assert_valid, service, violates};
 
-service!(hosts: ["store"], variants: ["answers_first", "never_syncs", "in_memory", "renames_early", "skips_folder_sync", "turmoil_files"]);
+service!(hosts: ["store"], variants: ["answers_first", "never_syncs", "in_memory", "renames_early", "skips_folder_sync", "compacts_without_sync", "turmoil_files"]);
 
 async fn start(host: Host) -> io::Result<()> {
     let sets = Rc::new(RefCell::new(Sets::default()));
@@ -23,6 +23,11 @@ async fn start(host: Host) -> io::Result<()> {
     }
     if matches!(variant.as_str(), "renames_early" | "skips_folder_sync") {
         return rewrite_whole_file(variant == "renames_early").await;
+    }
+    if variant == "compacts_without_sync" && fs::try_exists("/journal").await? {
+        fs::copy("/journal", "/compacted").await?;
+        fs::rename("/compacted", "/journal").await?;
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
     }
     let journal = fs::OpenOptions::new().create(true).append(true).open("/journal").await?;
     let text = fs::read_to_string("/journal").await?;
@@ -103,6 +108,12 @@ fn the_cause_names_the_missing_sync_of_a_file_that_is_rewritten_as_a_whole() {
         let (_, step) = failure.split_once("The disk of store lost ").expect(&failure);
         assert!(step.lines().next().unwrap().contains(loss), "{failure}");
     }
+}
+
+#[test]
+fn a_rename_can_survive_a_crash_that_loses_the_contents_of_its_file() {
+    let scenario = Scenario::new("compacts_without_sync", &crashes(""));
+    assert!(violates(&scenario.run::<Tested>(), "LOST"));
 }
 
 #[test]

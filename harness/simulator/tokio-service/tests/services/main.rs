@@ -8,6 +8,11 @@
 mod clocks;
 mod disks;
 mod faults;
+mod framing;
 mod habits;
+mod http;
+#[cfg(target_os = "linux")]
+mod kernel;
 mod network;
+mod processes;
 mod store;

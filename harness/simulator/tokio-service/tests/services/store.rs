@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use wrack::history::Run;
-use wrack::net::{TcpListener, TcpStream};
+use wrack::tcp::{TcpListener, TcpStream};
 use wrack::{Reply, Request, Service, Value, Verdict};
 
 pub type Connection = BufReader<TcpStream>;
@@ -46,7 +46,10 @@ pub async fn connect(host: &str) -> io::Result<Connection> {
     TcpStream::connect((host, 7_000)).await.map(BufReader::new)
 }
 
-pub async fn ask(connection: &mut Connection, line: &str) -> io::Result<String> {
+pub async fn ask(
+    connection: &mut (impl AsyncBufRead + AsyncWrite + Unpin),
+    line: &str,
+) -> io::Result<String> {
     connection.write_all(format!("{line}\n").as_bytes()).await?;
     let mut answer = String::new();
     connection.read_line(&mut answer).await?;
