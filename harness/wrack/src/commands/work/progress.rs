@@ -147,7 +147,7 @@ impl Progress {
     fn hint_at_build(&mut self) {
         let is_long =
             self.began.elapsed() > HINT_AFTER && self.terms.logs_progress && !self.terms.is_costly;
-        if env!("WRACK_PROFILE") == "debug" && is_long && !self.has_hinted {
+        if option_env!("WRACK_PROFILE") == Some("debug") && is_long && !self.has_hinted {
             self.has_hinted = true;
             self.clear();
             errln!(
