@@ -22,6 +22,7 @@ pub(crate) struct Task {
 
 impl Task {
     /// A search cannot be interrupted, so it gets a thread that is left behind at the limit.
+    #[expect(clippy::disallowed_methods, reason = "the thread only waits out a time limit")]
     pub fn judge_within(self, limit: Duration) -> (Judgement, Conflicts) {
         let (sender, receiver) = mpsc::channel();
         let search = thread::spawn(move || drop(sender.send(self.judge())));

@@ -94,9 +94,10 @@ impl Note {
         match self {
             // A run that does not repeat names the processor in a note of its own.
             Self::CpuidNotTrapped => Severity::Detail,
-            Self::Info(_) | Self::OneMemberServesReads | Self::TasksTakeTurns => Severity::Info,
+            Self::Info(_) | Self::OneMemberServesReads => Severity::Info,
             Self::NoIdempotencyKey { .. }
             | Self::CasNotMeasured
+            | Self::TasksTakeTurns
             | Self::TcpKeepsWrites
             | Self::UnevenLoad { .. }
             | Self::DefaultTimeout { .. }

@@ -8,7 +8,7 @@ use tokio::sync::{Mutex, mpsc, oneshot};
 use wrack::Host;
 use wrack::tcp::{TcpListener, TcpStream};
 
-use crate::store::{self, Scenario, Sets, assert_valid, service};
+use crate::store::{self, Scenario, Sets, service};
 
 service!(hosts: ["store", "front"], variants: ["drops_the_rest", "expects_whole_lines", "ignores_short_writes", "turmoil_sockets"]);
 
@@ -89,8 +89,10 @@ fn each_mistake_is_found_and_its_cause_names_what_tcp_did() {
         ),
         ("ignores_short_writes", &["should be `write_all`"]),
     ] {
-        let failure =
-            Scenario::new(variant, PAUSE).trial::<Tested>().seeds(0..12).outcome().unwrap_err();
+        let scenario = Scenario::new(variant, PAUSE);
+        let failure = (0..12)
+            .find_map(|seed| scenario.trial::<Tested>().seed(seed).outcome().err())
+            .expect(variant);
         let failure = Vec::from_iter(failure.split_whitespace()).join(" ");
         assert!(remarks.iter().any(|remark| failure.contains(remark)), "{variant}: {failure}");
     }
@@ -99,9 +101,11 @@ fn each_mistake_is_found_and_its_cause_names_what_tcp_did() {
 #[test]
 fn a_run_on_the_sockets_of_turmoil_says_that_framing_was_not_tested() {
     let has_warning = |variant| {
-        let run = Scenario::new(variant, "").run::<Tested>();
-        assert_valid(&run);
-        format!("{run:?}").contains("TcpKeepsWrites")
+        // A test prints the notes of a run only if it fails.
+        let missed = "slo = [{ metric = 'latency', quantile = 'p50', at_most = '1ms' }]";
+        Scenario::new(variant, missed)
+            .failure::<Tested>()
+            .contains("message framing was not tested")
     };
     assert!(has_warning("turmoil_sockets"));
     assert!(!has_warning("reference"));

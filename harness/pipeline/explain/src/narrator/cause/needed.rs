@@ -142,7 +142,13 @@ impl<'a> Needed<'a> {
                 Some(_) => needed.push(place),
             }
         }
-        // So do all faults before one with which a like anomaly can do.
+        // Without a slice, the last fault that decides this instance is likelier its cause than one that only led up to it.
+        if let Some(place) = shifting.filter(|place| {
+            touched.is_none() && needed.first().is_some_and(|latest| place > latest)
+        }) {
+            needed.insert(0, place);
+        }
+        // The faults before one that suffices for a like anomaly only decide which operations it hits, too.
         let mut can_begin =
             |place: &usize| self.without(0, *place).is_some_and(|shown| this.has_like_among(shown));
         if let Some(last) = needed[..needed.len().saturating_sub(1)].iter().position(&mut can_begin)
