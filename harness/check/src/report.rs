@@ -17,6 +17,7 @@ const STEP_COLUMNS: usize = 2;
 pub struct Report {
     history: Arc<History>,
     judgement: Judgement,
+    #[cfg_attr(not(feature = "html"), expect(dead_code, reason = "only the page draws them"))]
     conflicts: Conflicts,
     has_clock: bool,
 }

@@ -12,7 +12,7 @@ use crate::{disk, errors, fault, text};
 const LISTED_MAX: usize = 5;
 
 /// What a user can do about such [a finding](reported_exits).
-pub const EXIT_ADVICE: &str = "this exit does not affect the verdict; set the member's `exits` to \"forbidden\" to fail the run, or to \"accepted\" if it is intended";
+pub const EXIT_ADVICE: &str = "this exit does not affect the verdict; in a system file, set the member's `exits` to \"forbidden\" to fail the run, or to \"accepted\" if it is intended";
 
 /// Something that happened to a member, once or several times.
 pub struct Summary {

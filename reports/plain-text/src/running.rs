@@ -33,12 +33,10 @@ pub(crate) fn notes_from(run: &Run, lowest: Severity) -> Vec<String> {
     let notes = run.events.iter().filter_map(Event::note).filter(|note| note.severity() >= lowest);
     // Code that was not searched limits a pass, but cannot undo a violation.
     let is_moot = lowest > Severity::Detail && run.verdict == Verdict::Invalid;
-    let notes = notes.filter(|note| {
-        !(is_moot
-            && matches!(
-                note,
-                Note::RacesNotSearched { .. } | Note::TasksTakeTurns | Note::TcpKeepsWrites
-            ))
+    let notes = notes.filter(|note| match note {
+        Note::RacesNotSearched { .. } => !is_moot,
+        Note::TasksTakeTurns | Note::TcpKeepsWrites => run.verdict == Verdict::Valid,
+        _ => true,
     });
     let late = run.events.iter().filter_map(|event| match event.kind {
         EventKind::Settling(settling) => lateness(settling),

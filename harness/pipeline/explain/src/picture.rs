@@ -38,13 +38,13 @@ const STORIES_MAX: usize = 3;
 
 /// The charts, stories and causes of a run. Without a second run, only objectives and gauges have charts, from what the result keeps.
 pub fn draw(case: Case<'_>, run: &Run) -> Picture {
-    draw_with(case, run, Limit::None, |run, case| cause::find_within(run, case, Limit::None))
+    draw_with(case, run, |run, case| cause::find_within(run, case, Limit::None))
 }
 
 /// Like [`draw`], but a long or costly run, or that of a service, gets only the reruns that the budget grants.
 pub fn draw_within(case: Case<'_>, run: &Run, budget: &Budget<'_>) -> Picture {
     if case.design.abilities.is_costly {
-        return draw_with(case, run, Limit::None, |run, case| budget::find_all(run, case, budget));
+        return draw_with(case, run, |run, case| budget::find_all(run, case, budget));
     }
     let is_slow = rerun::is_long(run) || case.design.is_service;
     let was_denied = Cell::new(false);
@@ -53,7 +53,13 @@ pub fn draw_within(case: Case<'_>, run: &Run, budget: &Budget<'_>) -> Picture {
         was_denied.get()
     };
     let limit = Limit::Until(&is_over);
-    let mut picture = draw_with(case, run, limit, |run, case| cause::find_within(run, case, limit));
+    // The causes matter more than the charts, so they get the budget first.
+    let scenario = &swarm::draw(case.scenario, case.design, run.seed);
+    let why = cause::find_within(run, Case { scenario, ..case }, limit);
+    let second = (has_second_run(run, case) && !limit.is_over())
+        .then(|| of_second_run(run, case, limit, Some(why.clone())));
+    let mut picture = second.flatten().unwrap_or_else(|| of_result(run, case, limit, |_, _| why));
+    picture.logs.clone_from(&run.picture.logs);
     if was_denied.get() {
         budget.mark_incomplete(&mut picture.why);
     }
@@ -63,7 +69,7 @@ pub fn draw_within(case: Case<'_>, run: &Run, budget: &Budget<'_>) -> Picture {
 /// Like [`draw`]. For a run of a real program, it also returns what [`conditions::find_all`] does, which takes more runs.
 pub fn draw_with_conditions(case: Case<'_>, run: &Run) -> (Picture, Vec<Option<Conditions>>) {
     let mut all = Vec::new();
-    let picture = draw_with(case, run, Limit::None, |run, case| {
+    let picture = draw_with(case, run, |run, case| {
         if run.trace.is_none() || !case.design.abilities.repeats {
             return cause::find_within(run, case, Limit::None);
         }
@@ -74,30 +80,35 @@ pub fn draw_with_conditions(case: Case<'_>, run: &Run) -> (Picture, Vec<Option<C
     (picture, all)
 }
 
-fn draw_with(
-    case: Case<'_>,
+fn draw_with(case: Case<'_>, run: &Run, why: impl FnOnce(&Run, Case<'_>) -> Vec<Cause>) -> Picture {
+    let second = has_second_run(run, case).then(|| of_second_run(run, case, Limit::None, None));
+    let picture = second.flatten().unwrap_or_else(|| of_result(run, case, Limit::None, why));
+    Picture { logs: run.picture.logs.clone(), ..picture }
+}
+
+fn has_second_run(run: &Run, case: Case<'_>) -> bool {
+    case.is_cheap_to_repeat() && !run.judgements.is_empty()
+}
+
+/// The picture without a second run.
+fn of_result(
     run: &Run,
+    case: Case<'_>,
     limit: Limit<'_>,
     why: impl FnOnce(&Run, Case<'_>) -> Vec<Cause>,
 ) -> Picture {
-    let has_second_run = case.is_cheap_to_repeat() && !run.judgements.is_empty();
-    let picture = has_second_run.then(|| of_second_run(run, case, limit)).flatten();
-    let picture = picture.unwrap_or_else(|| {
-        let scenario = &swarm::draw(case.scenario, case.design, run.seed);
-        let drawn = Case { scenario, ..case };
-        let objectives = objectives::charts(&Trials::new(drawn, run, limit), &run.facts);
-        // The result of a design lacks facts that its guarantee needs.
-        let has_all_facts = case.design.abilities.is_black_box && !run.judgements.is_empty();
-        let promised = has_all_facts.then(|| staleness::of_guarantee(run, drawn, &run.facts));
-        let staleness = promised.flatten().unwrap_or_else(|| staleness::of_reads(run, drawn));
-        let mut series = gauges::measure(run, &run.facts, staleness);
-        series.extend(capacity::series(&run.usage));
-        let extents =
-            if has_all_facts { extents::count(run, drawn, &run.facts) } else { Vec::new() };
-        let cluster = cluster::collect(run, &run.facts, run.trace.as_ref());
-        Picture { objectives, series, extents, cluster, ..of_own_record(run, case, why) }
-    });
-    Picture { logs: run.picture.logs.clone(), ..picture }
+    let scenario = &swarm::draw(case.scenario, case.design, run.seed);
+    let drawn = Case { scenario, ..case };
+    let objectives = objectives::charts(&Trials::new(drawn, run, limit), &run.facts);
+    // The result of a design lacks facts that its guarantee needs.
+    let has_all_facts = case.design.abilities.is_black_box && !run.judgements.is_empty();
+    let promised = has_all_facts.then(|| staleness::of_guarantee(run, drawn, &run.facts));
+    let staleness = promised.flatten().unwrap_or_else(|| staleness::of_reads(run, drawn));
+    let mut series = gauges::measure(run, &run.facts, staleness);
+    series.extend(capacity::series(&run.usage));
+    let extents = if has_all_facts { extents::count(run, drawn, &run.facts) } else { Vec::new() };
+    let cluster = cluster::collect(run, &run.facts, run.trace.as_ref());
+    Picture { objectives, series, extents, cluster, ..of_own_record(run, case, why) }
 }
 
 /// A costly run is repeated for its messages, if it lacks them, and a few times without faults.
@@ -119,8 +130,13 @@ fn of_own_record(
     stories_and_messages(&Timeline::from_run(run), &explained(run), why)
 }
 
-/// `None` if the second run differs, because the scenario or the program has changed.
-fn of_second_run(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Option<Picture> {
+/// `None` if the second run differs, because the scenario or the program has changed. `why` has the causes if they are known.
+fn of_second_run(
+    run: &Run,
+    case: Case<'_>,
+    limit: Limit<'_>,
+    why: Option<Vec<Cause>>,
+) -> Option<Picture> {
     let Case { scenario, design: entry, .. } = case;
     let drawn = swarm::draw(scenario, entry, run.seed);
     let scenario = drawn.as_ref();
@@ -148,7 +164,7 @@ fn of_second_run(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Option<Picture>
     let (record, why) = if rerun::is_long(run) && limit.parallel_max(run) > 1 && !is_stored {
         parallel::beside(second_run, || Some(first_trials()))
     } else {
-        (second_run(), None)
+        (second_run(), why)
     };
     if format!("{:016x}", record.recording.trace_hash) != run.trace_hash {
         return None;

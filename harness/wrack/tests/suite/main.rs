@@ -36,6 +36,7 @@ mod numbers;
 mod one_answer;
 mod output;
 mod outside;
+mod own_invariants;
 mod play;
 mod program;
 mod reading;

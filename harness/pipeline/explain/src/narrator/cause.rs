@@ -80,7 +80,7 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
     let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, limit));
     if case.design.is_service && case.design.engine.name == "turmoil" {
-        tcp::add_remarks(&mut causes, case, run, limit);
+        tcp::add_findings(&mut causes, case, run, limit);
     }
     for cause in
         causes.iter_mut().take_while(|_| case.variant.anomaly.is_some() && !limit.is_over())

@@ -37,7 +37,10 @@ pub(crate) fn of_run(
     }
     let faults_ns = scenario.phases.faults_ns;
     let heal_ns = record.phases.heal_ns;
-    timers.extend(changed(TimerName::FaultPhase, faults_ns, heal_ns, TimerReason::Deploy));
+    // A run that was given up ends its fault phase earlier.
+    if heal_ns > faults_ns {
+        timers.extend(changed(TimerName::FaultPhase, faults_ns, heal_ns, TimerReason::Deploy));
+    }
     let end_ns = record.phases.end_ns;
     if record.had_overtime {
         timers.retain(|timer| timer.name != TimerName::FinalReadsDelay);

@@ -90,7 +90,7 @@ impl SweepErrors {
     pub fn text(&self) -> String {
         const SHOWN_MAX: usize = 10;
         let lines = wrack_plain_text::text::first_few(self.lines(), SHOWN_MAX);
-        let heading = (!self.is_empty()).then(|| "  errors:".to_owned());
+        let heading = (!self.is_empty()).then(|| "  errors and warnings:".to_owned());
         let lines = heading.into_iter().chain(lines.iter().map(|line| format!("    {line}")));
         wrack_plain_text::human::document(lines.collect())
     }

@@ -82,11 +82,8 @@ fn correct_framing_is_valid_in_every_seed() {
 #[test]
 fn each_mistake_is_found_and_its_cause_names_what_tcp_did() {
     for (variant, remarks) in [
-        ("drops_the_rest", &["no TCP read returns the data of several writes"][..]),
-        (
-            "expects_whole_lines",
-            &["no TCP write arrives in two parts", "a whole message", "frames messages"],
-        ),
+        ("drops_the_rest", &["a TCP read that returns the data of several writes"][..]),
+        ("expects_whole_lines", &["a whole message", "the end of a message"]),
         ("ignores_short_writes", &["should be `write_all`"]),
     ] {
         let scenario = Scenario::new(variant, PAUSE);
