@@ -60,7 +60,13 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
     let useless = group.ineffective.iter().chain(undrawn).map(|kind| kind.as_str());
     let missed = missed.iter().map(String::as_str).chain(useless);
     let _ = writeln!(text, "  never reached or without effect: {}", named(missed));
-    let hints = hints(design, swarm.parameters.iter().map(|(name, _)| name.as_str()).collect());
+    let hints = if case.design.is_service {
+        let roles = "roles such as leader: `Service::role`, with `roles` in its `INFO`";
+        let may_have_leader = design.roles.is_empty() && scenario.nodes.len() > 1;
+        Vec::from_iter(may_have_leader.then(|| roles.to_owned()))
+    } else {
+        hints(design, swarm.parameters.iter().map(|(name, _)| name.as_str()).collect())
+    };
     if !hints.is_empty() && !case.design.abilities.is_black_box {
         text += "  the search becomes stronger if the design declares more:\n";
         hints.iter().for_each(|hint| text += &format!("    {hint}\n"));

@@ -45,8 +45,9 @@ impl CauseBudget {
         }
     }
 
-    /// Starts to measure one explanation, which must stay on this thread.
-    pub fn meter(self) -> Meter {
+    /// Starts to measure one explanation, which must stay on this thread. Reruns on a thread of their own count in real time.
+    pub fn meter(mut self, has_own_threads: bool) -> Meter {
+        self.is_real_time |= has_own_threads;
         Meter {
             budget: self,
             began: now(),

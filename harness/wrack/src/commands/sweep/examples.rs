@@ -80,7 +80,7 @@ impl Analysis {
     fn explain(self, case: Case<'_>, mut example: Executed) -> Explained {
         let is_wanted = |(_, sighting)| self.wanted.has(&sighting) && !self.skipped.has(&sighting);
         let wanted = Vec::from_iter(Sighting::all(&example.run).into_iter().map(is_wanted));
-        let meter = RefCell::new(self.budget.meter());
+        let meter = RefCell::new(self.budget.meter(case.design.is_service));
         let budget = Budget {
             wanted: &wanted,
             grant_rerun: &|| meter.borrow_mut().grant_rerun(),
