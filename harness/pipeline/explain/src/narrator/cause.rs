@@ -66,7 +66,7 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
         let mut trials = Trials::new(case, &timeline, &is_over);
         return causes(&timeline, &mut trials);
     }
-    if !case.is_cheap_to_repeat() {
+    if !case.is_cheap_to_repeat() || case.design.is_service && limit.is_over() {
         return untested(&Timeline::from_run(run));
     }
     // A stored result lacks its conflicts.

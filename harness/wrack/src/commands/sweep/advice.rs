@@ -63,7 +63,8 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
     let hints = if case.design.is_service {
         let roles = "roles such as leader: `Service::role`, with `roles` in its `INFO`";
         let may_have_leader = design.roles.is_empty() && scenario.nodes.len() > 1;
-        Vec::from_iter(may_have_leader.then(|| roles.to_owned()))
+        let hints = [(design.tolerates.is_empty(), TOLERATES), (may_have_leader, roles)];
+        hints.into_iter().filter(|(applies, _)| *applies).map(|(_, hint)| hint.into()).collect()
     } else {
         hints(design, swarm.parameters.iter().map(|(name, _)| name.as_str()).collect())
     };
@@ -79,6 +80,8 @@ fn distinct<'a>(names: &[&'a str]) -> Vec<&'a str> {
     names.iter().copied().filter(|name| seen.insert(*name)).collect()
 }
 
+const TOLERATES: &str = "faults that it tolerates: `tolerates`; others are not injected";
+
 /// What the design could declare.
 fn hints(design: &DesignInfo, drawn: BTreeSet<&str>) -> Vec<String> {
     let has_range = |kind| matches!(kind, ParameterKind::Integer { .. } | ParameterKind::Duration);
@@ -86,10 +89,9 @@ fn hints(design: &DesignInfo, drawn: BTreeSet<&str>) -> Vec<String> {
     let fixed: Vec<&str> =
         fixed.map(|info| info.name).filter(|name| !drawn.contains(name)).collect();
     let ranges = format!("ranges for {}: `drawn_from(min, max)`", named(fixed.iter().copied()));
-    let few = "faults that it tolerates: `tolerates`; others are not injected";
     [
         (!fixed.is_empty(), ranges.as_str()),
-        (design.tolerates.is_empty(), few),
+        (design.tolerates.is_empty(), TOLERATES),
         (design.failpoints.is_empty(), "failpoints between two steps: `cx.failpoint(\"name\")`"),
         (design.roles.is_empty(), "roles such as leader: `cx.note(Fact::Role { … })`"),
         (design.situations.is_empty(), "situations worth reaching: `cx.sometimes(\"name\")`"),

@@ -45,9 +45,13 @@ impl CauseBudget {
         }
     }
 
-    /// Starts to measure one explanation, which must stay on this thread. Reruns on a thread of their own count in real time.
-    pub fn meter(mut self, has_own_threads: bool) -> Meter {
-        self.is_real_time |= has_own_threads;
+    /// The budget for a service whose runs take this long. They have threads of their own, so only real time measures them.
+    pub fn for_service(self, run_time: Duration) -> Self {
+        Self { is_real_time: true, time_each: self.time_each.saturating_sub(run_time), ..self }
+    }
+
+    /// Starts to measure one explanation, which must stay on this thread.
+    pub fn meter(self) -> Meter {
         Meter {
             budget: self,
             began: now(),

@@ -23,7 +23,7 @@ use wrack_sim::TraceLevel;
 use super::budget::CauseBudget;
 use super::findings::Finding;
 use crate::cli;
-use crate::commands::work::{Queue, SharedCase, Task, Work, unless_interrupted};
+use crate::commands::work::{Queue, SharedCase, Spent, Task, Work, unless_interrupted};
 use crate::exit::Failure;
 use crate::output::{self, Kind};
 use crate::results;
@@ -80,7 +80,7 @@ impl Analysis {
     fn explain(self, case: Case<'_>, mut example: Executed) -> Explained {
         let is_wanted = |(_, sighting)| self.wanted.has(&sighting) && !self.skipped.has(&sighting);
         let wanted = Vec::from_iter(Sighting::all(&example.run).into_iter().map(is_wanted));
-        let meter = RefCell::new(self.budget.meter(case.design.is_service));
+        let meter = RefCell::new(self.budget.meter());
         let budget = Budget {
             wanted: &wanted,
             grant_rerun: &|| meter.borrow_mut().grant_rerun(),
@@ -108,7 +108,13 @@ impl<'a> Examples<'a> {
     ) -> Result<(), Failure> {
         let run = &example.run;
         let (mut new, sightings): (Vec<_>, Vec<_>) = new_anomalies(run, known).into_iter().unzip();
-        let analysis = self.analysis(sightings.iter().map(KnownFinding::from).collect(), known);
+        let mut analysis = self.analysis(sightings.iter().map(KnownFinding::from).collect(), known);
+        if case.design.is_service {
+            let Spent { runs, cpu_seconds, .. } = work.spent();
+            analysis.budget = analysis
+                .budget
+                .for_service(Duration::from_secs_f64(cpu_seconds / runs.max(1) as f64));
+        }
         let mut rank = if new.is_empty() { Rank::WithoutAnomaly } else { Rank::Expected };
         new.retain(|anomaly| !may_break(&anomaly.code) && run.foreign.contains(&anomaly.code));
         let announced = new.first().copied().cloned();
