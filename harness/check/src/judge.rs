@@ -1,5 +1,7 @@
 //! Decides whether a history is linearizable, or refuses to.
 
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
@@ -45,9 +47,22 @@ impl Task {
             let known = Vec::from_iter(ALL.iter().map(|info| info.name)).join(", ");
             return unknown(format!("there is no model \"{model}\"; the models are {known}"));
         }
-        if let Some(operation) =
-            history.operations.iter().find(|one| is_ignored(one, specification))
-        {
+        let ignored = with_ignored_results(history, specification);
+        // The other keys can still show a violation.
+        let skipped = BTreeSet::from_iter(ignored.iter().map(|operation| &operation.key));
+        let mut history = Cow::Borrowed(&**history);
+        if !skipped.is_empty() {
+            history.to_mut().operations.retain(|operation| !skipped.contains(&operation.key));
+        }
+        let linearizability = by_code(CODE).expect("every build has this checker");
+        let evidence = Evidence { own_models, initial, ..Evidence::of_history(&history, model) };
+        let (mut judgement, conflicts) =
+            conflicts::collect(|| linearizability.judge(&evidence, &Settings::default()));
+        if own_model.is_some() {
+            // Only the built-in models say which functions are reads.
+            judgement.examined.remove("reads");
+        }
+        if let Some(operation) = ignored.first().filter(|_| judgement.verdict != Verdict::Invalid) {
             return unknown(format!(
                 "client {}'s {} returned {}, but the model {model} would ignore that result. Record `.ok(())` if it means \
                  nothing, or `.fail()` if the operation had no effect. To check it, use your own model",
@@ -56,12 +71,8 @@ impl Task {
                 operation.result
             ));
         }
-        let linearizability = by_code(CODE).expect("every build has this checker");
-        let evidence = Evidence { own_models, initial, ..Evidence::of_history(history, model) };
-        let (mut judgement, conflicts) =
-            conflicts::collect(|| linearizability.judge(&evidence, &Settings::default()));
         if judgement.verdict == Verdict::Valid
-            && let Some(reason) = vacuity::reason(&judgement, true, history, specification)
+            && let Some(reason) = vacuity::reason(&judgement, true, &history, specification)
         {
             judgement.doubt(reason);
         }
@@ -75,9 +86,22 @@ fn unknown(reason: String) -> (Judgement, Conflicts) {
     (judgement, Conflicts::default())
 }
 
+/// The operations whose results the model would ignore. A function that always echoes its argument only acknowledges it.
+fn with_ignored_results<'a>(
+    history: &'a History,
+    specification: Specification<'_>,
+) -> Vec<&'a Operation> {
+    let answered = || history.operations.iter().filter(|one| one.is_ok());
+    let differing = answered().filter(|one| one.result != one.argument);
+    let without_echo = BTreeSet::from_iter(differing.map(|one| &one.function));
+    answered()
+        .filter(|one| without_echo.contains(&one.function) && is_ignored(one, specification))
+        .collect()
+}
+
 /// Whether a change returned more than an acknowledgement, and the model would not look at it.
 fn is_ignored(operation: &Operation, specification: Specification<'_>) -> bool {
-    let Operation { function, argument, result, .. } = operation;
+    let Operation { function, result, .. } = operation;
     let is_acknowledgement = match result {
         Value::Nil => true,
         // As in Rust's collections, `true` can also say that the element was new, or was there.
@@ -88,7 +112,7 @@ fn is_ignored(operation: &Operation, specification: Specification<'_>) -> bool {
         }
         Value::Bool(true) => true,
         Value::Text(text) if text.eq_ignore_ascii_case("ok") => true,
-        _ => result == argument,
+        _ => false,
     };
     !is_acknowledgement && !observes(function) && !uses_result(operation, specification)
 }

@@ -61,6 +61,13 @@ impl Report {
             .map(|moment| moment.ns)
             .max()
             .unwrap_or(0);
+        // The page names processes. It can use the numbers of the clients if each client had a single process.
+        let mut history = History::clone(&self.history);
+        let pairs =
+            BTreeSet::from_iter(history.operations.iter().map(|one| (one.session, one.process)));
+        if BTreeSet::from_iter(pairs.iter().map(|(client, _)| client)).len() == pairs.len() {
+            history.operations.iter_mut().for_each(|one| one.process = one.session);
+        }
         let run = wrack_history::Run {
             verdict: self.verdict(),
             expected: "valid".into(),
@@ -68,7 +75,7 @@ impl Report {
             phases: wrack_history::run::Phases { end_ns, ..Default::default() },
             judgements: vec![self.judgement.clone()],
             conflicts: self.conflicts.clone(),
-            history: History::clone(&self.history),
+            history,
             ..Default::default()
         };
         let words = "the history has no clock: only the order of its events is used, and they are shown 1 ms apart".into();

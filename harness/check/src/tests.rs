@@ -73,6 +73,26 @@ fn a_result_that_the_model_would_ignore_is_refused() {
 }
 
 #[test]
+fn an_ignored_result_hides_no_violation_of_another_key_and_an_echo_must_be_consistent() {
+    let history = stale_read();
+    history.invoke(0, "write", "y", 1).ok(7);
+    assert_eq!(history.check("register").verdict(), Verdict::Invalid);
+    let history = History::new();
+    history.invoke(0, "write", "x", 1).ok(());
+    history.invoke(0, "write", "x", 2).ok(2);
+    history.invoke(0, "read", "x", ()).ok(2);
+    assert_eq!(history.check("register").verdict(), Verdict::Unknown);
+}
+
+#[test]
+fn an_own_model_that_returned_nothing_and_refuses_nothing_proves_nothing() {
+    let history = History::new();
+    history.invoke(0, "put", "pool", 1).ok(());
+    drop(history.invoke(1, "take", "pool", ()));
+    assert_eq!(history.check_object::<Pool>().verdict(), Verdict::Unknown);
+}
+
+#[test]
 fn a_lock_that_was_taken_only_once_proves_nothing() {
     let history = History::new();
     history.invoke(0, "acquire", "x", ()).ok(());

@@ -83,7 +83,9 @@ impl Function {
 
     fn count(&mut self, operation: &Operation, width_ns: u64) {
         let bins = &mut self.bins[operation.outcome as usize];
-        if let Some(bin) = bins.get_mut((counted_ns(operation) / width_ns) as usize) {
+        // The last operation can end exactly where the last bin does.
+        let index = ((counted_ns(operation) / width_ns) as usize).min(bins.len().saturating_sub(1));
+        if let Some(bin) = bins.get_mut(index) {
             *bin += 1;
         }
     }

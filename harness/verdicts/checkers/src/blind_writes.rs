@@ -12,7 +12,9 @@ const SAMPLE: usize = 100;
 /// Whether all operations that ended `ok` are blind writes.
 pub fn has_only_blind_writes(operations: &[Operation], specification: Specification<'_>) -> bool {
     let completed = || operations.iter().filter(|one| one.is_ok());
-    completed().all(|one| is_blind_write(one, specification))
+    // The names of a user's functions say nothing about what they do.
+    let is_silent = |one: &Operation| is_own(specification) && one.result.is_nil();
+    completed().all(|one| is_silent(one) || is_blind_write(one, specification))
         && !own_model_can_refuse(&Vec::from_iter(completed().take(SAMPLE)), specification)
 }
 
@@ -44,10 +46,14 @@ pub fn uses_result(operation: &Operation, specification: Specification<'_>) -> b
     }
 }
 
+fn is_own(specification: Specification<'_>) -> bool {
+    specification.own.iter().any(|own| own.info.name == specification.model)
+}
+
 /// Whether a user's model rejects these operations if they are repeated in reverse order. In such a
 /// model, for example a table with unique rows, the mere success of an `insert` is an observation.
 fn own_model_can_refuse(operations: &[&Operation], specification: Specification<'_>) -> bool {
-    if specification.own.iter().all(|own| own.info.name != specification.model) {
+    if !is_own(specification) {
         return false;
     }
     let Ok(mut model) = specification.any() else { return false };

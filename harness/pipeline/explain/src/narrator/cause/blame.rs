@@ -95,7 +95,7 @@ pub(super) fn remarks(
             );
         }
         Blame::Remote => {
-            "It disappears without faults, but Wrack found no necessary fault that touched these steps, so the faults may only affect timing".into()
+            "It disappears without faults, but Wrack could not trace these steps back to one of them".into()
         }
         Blame::Untested => {
             "Wrack ran out of reruns before it found which faults the anomaly needs".into()

@@ -132,6 +132,11 @@ impl Miss<'_> {
         // A queue that is emptied at intervals reaches about the same peak many times.
         let drained_ns = *ends[count(&ends, to_ns)..].iter().find(is_empty)?;
         let is_main = self.harm.is_mostly_in(Period { from_ns, to_ns: drained_ns });
+        // A backlog that soon levels off, as behind a fixed delay, grew only until then.
+        let is_nearly_full = |ns: &u64| *ns >= from_ns && 10 * level(ns) >= 9 * peak;
+        let full_ns = starts.iter().copied().find(is_nearly_full)?;
+        let to_ns = if full_ns < from_ns.midpoint(to_ns) { full_ns } else { to_ns };
+        let peak = level(&to_ns);
         (is_main && peak >= BACKLOG_MIN && to_ns - from_ns >= SECOND).then(|| Mechanism::Backlog {
             arrived: (count(&starts, to_ns) - count(&starts, from_ns)) as u64,
             processed: (count(&ends, to_ns) - count(&ends, from_ns)) as u64,

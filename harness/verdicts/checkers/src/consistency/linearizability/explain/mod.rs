@@ -89,6 +89,12 @@ pub(super) fn explain(
     (anomaly, conflict)
 }
 
+/// The conflict of operations that have no legal order once this one has completed.
+fn conflict_at(illegal: &Operation, all: &[&Operation]) -> Conflict {
+    let is_last = all.iter().all(|one| !one.is_ok() || one.complete <= illegal.complete);
+    if is_last { conflict_among(all) } else { Conflict::alone(illegal).mutual() }
+}
+
 fn ids(operations: &[&Operation]) -> Vec<u64> {
     let sorted: BTreeSet<(u64, u64)> =
         operations.iter().map(|operation| (operation.invoke.index, operation.id)).collect();
@@ -228,7 +234,7 @@ impl<'a> Explainer<'a> {
         let full: Vec<&Operation> = operations.map(|small| self.full(small)).collect();
         let answered = || full.iter().copied().filter(|one| one.is_ok());
         let last = illegal.or_else(|| answered().max_by_key(|one| one.complete));
-        let is_last = answered().all(|one| last.is_some_and(|last| one.complete <= last.complete));
+
         // The contradiction is at the end of a long list.
         let mut shown = full.clone();
         shown.order_by(|one| (Some(one.id) == last.map(|last| last.id), one.invoke));
@@ -256,9 +262,7 @@ impl<'a> Explainer<'a> {
         Explanation {
             text,
             proof: format!("no order of {these} is legal: {}{more}", lines.join("; ")),
-            conflict: last
-                .filter(|_| !is_last)
-                .map_or_else(|| conflict_among(&full), |last| Conflict::alone(last).mutual()),
+            conflict: last.map_or_else(|| conflict_among(&full), |last| conflict_at(last, &full)),
             operations: shown,
             at_ns: illegal.map(|one| one.complete.ns),
         }

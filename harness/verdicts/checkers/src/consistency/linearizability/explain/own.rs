@@ -9,8 +9,7 @@ use wrack_sequential::{AnyModel, Model, Specification};
 use super::super::call::{Answer, Call, calls};
 use super::super::decide;
 use super::super::shrink::{STATES_MAX, in_doubt};
-use super::{Explainer, Explanation, OPERATIONS_MAX};
-use crate::support::anomaly::conflict_among;
+use super::{Explainer, Explanation, OPERATIONS_MAX, conflict_at};
 use crate::support::words::{count, sentence, short};
 
 /// The sweep gives up after this many steps of the model.
@@ -66,9 +65,9 @@ impl<'a> Explainer<'a> {
         Some(Explanation {
             text: format!("Not linearizable: {}, {expected}", sentence(failing)),
             proof: format!("{after}the model's state is {shown}"),
-            conflict: conflict_among(&operations),
+            conflict: conflict_at(failing, &operations),
             operations,
-            at_ns: None,
+            at_ns: Some(failing.complete.ns),
         })
     }
 
@@ -100,8 +99,7 @@ impl<'a> Explainer<'a> {
     /// All operations if they are few, and otherwise the failing one with the latest others.
     fn around(&self, failing: &'a Operation) -> Vec<&'a Operation> {
         let mut operations = Vec::from_iter(self.small.iter().map(|one| self.full(one)));
-        // An operation that overlaps the failing one may have completed later.
-        operations.retain(|one| !one.is_ok() || one.complete <= failing.complete);
+
         if operations.len() > OPERATIONS_MAX {
             operations.order_by(|one| std::cmp::Reverse((one.id == failing.id, one.invoke)));
             operations.truncate(SHOWN_MAX);
