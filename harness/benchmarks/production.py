@@ -28,7 +28,7 @@ hypothesis = "h"
 design.name = "single-writer"
 workload = { name = "register", clients = 1, keys = 1, rate = "10/s" }
 phases = { faults = "500ms", quiet = "500ms" }
-minimum = { ok_operations = 1, overlapping_pairs = 0 }
+minimum = { ok_operations = 1, reads = 0, overlapping_pairs = 0 }
 """
 
 

@@ -28,6 +28,7 @@ pub mod slice;
 pub mod stack;
 mod story;
 pub mod summary;
+pub mod tcp;
 pub mod test_suite;
 pub mod text;
 pub mod timers;

@@ -52,7 +52,9 @@ fn exits(run: &Run) -> Vec<String> {
     let finding = |(event, exit)| format!("finding: {}", members::exit_finding(run, event, exit));
     let mut lines =
         text::first_few(members::reported_exits(run).into_iter().map(finding), LISTED_MAX);
-    lines.extend((!lines.is_empty()).then(|| members::EXIT_ADVICE.into()));
+    // Exits of a Rust service can add up to a violation, and it has no system file.
+    let is_service = matches!(run.engine.as_str(), "turmoil" | "madsim");
+    lines.extend((!lines.is_empty() && !is_service).then(|| members::EXIT_ADVICE.into()));
     lines
 }
 

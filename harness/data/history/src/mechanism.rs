@@ -9,10 +9,39 @@ use crate::capacity::Overload;
 use crate::setting::Setting;
 use crate::waterfall::{Subject, Wait};
 
+/// Something that real TCP does, and that a rerun of a service can leave out to see whether a violation needs it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TcpBehaviour {
+    /// A read returns the data of several writes.
+    JoinedReads,
+    /// A read returns a part of a write.
+    SplitReads,
+    /// A write takes only a part of its data.
+    ShortWrites,
+    /// A write waits while the peer does not read.
+    FullBuffers,
+    /// The peers of a host that lost power learn nothing until they send.
+    HalfOpenConnections,
+}
+
+impl TcpBehaviour {
+    /// Every behaviour.
+    pub const ALL: &[Self] = &[
+        Self::JoinedReads,
+        Self::SplitReads,
+        Self::ShortWrites,
+        Self::FullBuffers,
+        Self::HalfOpenConnections,
+    ];
+}
+
 /// Something that the run shows to have happened while an SLO suffered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mechanism {
+    /// A service meets the SLO in a rerun without these behaviours.
+    NeedsTcp { omitted: Vec<TcpBehaviour> },
     /// At most `connected` of the `voters` could talk to each other.
     NoQuorum { connected: u32, voters: u32, length_ns: u64 },
     /// No working node had an exclusive role. Without an `absence`, the `former` holder stepped down.

@@ -55,32 +55,6 @@ pub struct Start {
     pub first_caller: Option<usize>,
 }
 
-/// Something that real TCP does, and that a rerun of a service can leave out to see whether a violation needs it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TcpBehaviour {
-    /// A read returns the data of several writes.
-    JoinedReads,
-    /// A read returns a part of a write.
-    SplitReads,
-    /// A write takes only a part of its data.
-    ShortWrites,
-    /// A write waits while the peer does not read.
-    FullBuffers,
-    /// The peers of a host that lost power learn nothing until they send.
-    HalfOpenConnections,
-}
-
-impl TcpBehaviour {
-    /// Every behaviour.
-    pub const ALL: &[Self] = &[
-        Self::JoinedReads,
-        Self::SplitReads,
-        Self::ShortWrites,
-        Self::FullBuffers,
-        Self::HalfOpenConnections,
-    ];
-}
-
 /// What has an ordered connection of its own between a simulated client and a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Connections {

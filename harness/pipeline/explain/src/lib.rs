@@ -11,3 +11,4 @@ pub mod picture;
 mod rerun;
 pub mod resolve;
 mod slice;
+mod tcp;

@@ -51,6 +51,6 @@ pub use catalogue::{Catalogue, Own};
 pub use judge::STATES_MAX;
 pub use record::{Observed, Record, modelled};
 pub use request::{RunRequest, Sampling, phases};
-pub use wrack_driver::{Refusal, TcpBehaviour};
+pub use wrack_driver::Refusal;
 pub use wrack_engines::engines;
 pub use wrack_nemesis::profile as fault_profile;

@@ -1,7 +1,7 @@
 //! The request for a run: what to run, and what to keep of it.
 
-use wrack_driver::TcpBehaviour;
 use wrack_history::Settings;
+use wrack_history::mechanism::TcpBehaviour;
 use wrack_history::run::{Phases, Run};
 use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::{Cluster, TraceLevel};

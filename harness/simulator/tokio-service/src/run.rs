@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use wrack_clock::{Escape, Machine, Target};
-use wrack_driver::{Connections, Doubt, Driver, Refusal, Start, Stopped, TcpBehaviour};
+use wrack_driver::{Connections, Doubt, Driver, Refusal, Start, Stopped};
 use wrack_history::event::{ErrorClass, EventKind, Note};
+use wrack_history::mechanism::TcpBehaviour;
 use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::EventContent;
 use wrack_history::{Fact, FactRecord, Setting, SmolStr, TraceKind};

@@ -1,6 +1,6 @@
 //! Picks what TCP does in a run, of all that it may do.
 
-use wrack_driver::TcpBehaviour;
+use wrack_history::mechanism::TcpBehaviour;
 use wrack_io::simulated::connections::{Direction, Habits};
 use wrack_sim::chance::{Purpose, Stream};
 

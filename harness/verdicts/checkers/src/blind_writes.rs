@@ -2,7 +2,7 @@
 //! order, so it proves nothing about the system.
 
 use wrack_history::{Operation, Value};
-use wrack_sequential::{Model, Specification};
+use wrack_sequential::{Model, Specification, observes};
 
 use crate::{learns_nothing, phrase};
 
@@ -12,8 +12,9 @@ const SAMPLE: usize = 100;
 /// Whether all operations that ended `ok` are blind writes.
 pub fn has_only_blind_writes(operations: &[Operation], specification: Specification<'_>) -> bool {
     let completed = || operations.iter().filter(|one| one.is_ok());
-    // The names of a user's functions say nothing about what they do.
-    let is_silent = |one: &Operation| is_own(specification) && one.result.is_nil();
+    // A user's functions can have any names.
+    let is_silent =
+        |one: &Operation| is_own(specification) && one.result.is_nil() && !observes(&one.function);
     completed().all(|one| is_silent(one) || is_blind_write(one, specification))
         && !own_model_can_refuse(&Vec::from_iter(completed().take(SAMPLE)), specification)
 }

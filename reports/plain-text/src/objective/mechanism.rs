@@ -50,6 +50,7 @@ fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Opti
     let name = |node: &NodeIndex| text::node(run, *node);
     Some(match mechanism {
         Mechanism::Path(summary) => path::sentence(run, summary, is_first),
+        Mechanism::NeedsTcp { omitted } => crate::tcp::slo_is_met(omitted),
         Mechanism::WorkersHeld(call) => {
             format!("The workers of {} were tied up in calls to {}.", name(&call.node), path::part(run, call.peer))
         }

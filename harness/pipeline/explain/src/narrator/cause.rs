@@ -25,7 +25,6 @@ mod stalled;
 pub(crate) mod stop;
 pub mod suspects;
 pub(crate) mod targets;
-mod tcp;
 mod trials;
 mod trigger;
 
@@ -49,6 +48,7 @@ use stop::Stop;
 use trials::Trials;
 
 use crate::rerun::Limit;
+use crate::tcp::TcpReruns;
 
 /// The causes of a run of this case, whose scenario contains what its swarm drew. No rerun with fewer faults begins once the
 /// time `is_over`.
@@ -79,8 +79,8 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
     let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, limit));
-    if case.design.is_service && case.design.engine.name == "turmoil" {
-        tcp::add_findings(&mut causes, case, run, limit);
+    if let Some(mut reruns) = TcpReruns::new(case, run, limit) {
+        causes.iter_mut().for_each(|cause| reruns.add_finding(cause));
     }
     for cause in
         causes.iter_mut().take_while(|_| case.variant.anomaly.is_some() && !limit.is_over())

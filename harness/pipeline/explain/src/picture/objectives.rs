@@ -10,6 +10,7 @@ mod tests;
 mod trials;
 
 use wrack_history::duration::SECOND;
+use wrack_history::mechanism::Mechanism;
 use wrack_history::objective_chart::ObjectiveChart;
 use wrack_history::run::Slo;
 use wrack_history::{FactRecord, Run};
@@ -94,7 +95,12 @@ fn explain(
         trials,
     };
     let waterfall = paths.map(|paths| paths.typical.clone().condensed());
-    ObjectiveChart { mechanisms: miss.mechanisms(), waterfall, ..chart }
+    let mut mechanisms = miss.mechanisms();
+    if let Some(omitted) = trials.needed_tcp(place) {
+        mechanisms.retain(|mechanism| !matches!(mechanism, Mechanism::Occurrences { .. }));
+        mechanisms.push(Mechanism::NeedsTcp { omitted: omitted.into() });
+    }
+    ObjectiveChart { mechanisms, waterfall, ..chart }
 }
 
 /// The objectives of a run: those of its scenario, and then the error budget.

@@ -96,6 +96,13 @@ fn each_mistake_is_found_and_its_cause_names_what_tcp_did() {
 }
 
 #[test]
+fn a_missed_slo_names_what_tcp_did() {
+    let sections = format!("{PAUSE}\nslo = [{{ metric = 'availability', at_least = '90%' }}]");
+    let failure = Scenario::new("drops_the_rest", &sections).failure::<Tested>();
+    assert!(failure.contains("The SLO is met in a rerun in which no TCP read joins"), "{failure}");
+}
+
+#[test]
 fn a_run_on_the_sockets_of_turmoil_says_that_framing_was_not_tested() {
     let has_warning = |variant| {
         // A test prints the notes of a run only if it fails.

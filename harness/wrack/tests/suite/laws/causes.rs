@@ -168,7 +168,8 @@ fn scenario(weakness: &Weakness, number: u64) -> String {
             continue;
         }
         parts += section;
-        write = if stream.chance(300_000) {
+        // `no-orphans` refers to the first store of an endpoint.
+        write = if stream.chance(300_000) && name != "audit" {
             format!("{step}, {write}")
         } else {
             format!("{write}, {step}")
@@ -209,6 +210,9 @@ fn check_cause(number: u64, folder: &Path) -> Result<(), String> {
     let out = folder.join("out");
     let ran =
         run(&["run", path.to_str().unwrap(), "--keep", "none", "--out", out.to_str().unwrap()]);
+    if ran.code == 0 {
+        return Err(format!("the weakness had no effect: {ran}"));
+    }
     let cause = cause_in(&ran.out);
     let names_bystander = BYSTANDERS.iter().any(|(name, ..)| cause.contains(name));
     let names_fault = cause.contains("Triggered by") && cause.contains("F1");

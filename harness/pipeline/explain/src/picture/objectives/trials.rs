@@ -7,7 +7,7 @@ use std::rc::Rc;
 use wrack_history::Run;
 use wrack_history::action::is_action;
 use wrack_history::duration::{MILLISECOND, SECOND};
-use wrack_history::mechanism::ChangedSetting;
+use wrack_history::mechanism::{ChangedSetting, TcpBehaviour};
 use wrack_history::objective_chart::{Blame, ObjectiveChart};
 use wrack_history::run::Slo;
 use wrack_metrics::{Profile, Spans};
@@ -20,6 +20,7 @@ use wrack_scenario::slo::selection::TimeSpan;
 use super::harm::Harm;
 use super::{Sampled, suspects};
 use crate::rerun::{self, Limit, Trial};
+use crate::tcp::TcpReruns;
 
 /// The reruns for one question send about this many messages, within the bounds that the question has.
 const MESSAGES_MAX: u64 = 2_000_000;
@@ -63,6 +64,12 @@ impl<'a> Trials<'a> {
         if self.run.slos.iter().any(|slo| slo.met == Some(false)) {
             self.with(0, &[]);
         }
+    }
+
+    /// The behaviours of TCP without which a service meets the SLO at this place.
+    pub(super) fn needed_tcp(&self, place: usize) -> Option<&'static [TcpBehaviour]> {
+        let is_met = |rerun: &Run| rerun.slos.get(place).is_some_and(|slo| slo.met == Some(true));
+        TcpReruns::new(self.case, self.run, self.limit)?.needed(is_met)
     }
 
     /// The number of reruns that one question may take.
