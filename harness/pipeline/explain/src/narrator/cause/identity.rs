@@ -36,6 +36,8 @@ pub(super) struct Identity<'a> {
     /// Its last change, and its last operation. A final read counts only without a change, because it sees the harm of
     /// the whole run.
     marks: Vec<u64>,
+    /// Its last change, if that adds an element. The same read can miss other elements for other reasons.
+    added: Option<u64>,
     /// When its first operation was invoked, unless that is a final read.
     begin_ns: Option<u64>,
     origin_ns: Option<u64>,
@@ -48,12 +50,13 @@ impl<'a> Identity<'a> {
             .max_by_key(|one| one.invoke);
         let last = named(run, anomaly).max_by_key(|one| one.invoke);
         let last = last.filter(|one| change.is_none() || one.invoke.ns < run.phases.quiet_end_ns);
+        let added = change.filter(|one| one.function == "add").map(|one| one.id);
         let marks = change.into_iter().chain(last).map(|one| one.id).collect();
         let begin_ns = named(run, anomaly)
             .map(|one| one.invoke.ns)
             .min()
             .filter(|ns| *ns < run.phases.quiet_end_ns);
-        Self { anomaly, marks, begin_ns, origin_ns: origin_ns(anomaly, run) }
+        Self { anomaly, marks, added, begin_ns, origin_ns: origin_ns(anomaly, run) }
     }
 
     pub fn code(&self) -> &SmolStr {
@@ -76,7 +79,10 @@ impl<'a> Identity<'a> {
             && match (&self.marks[..], self.origin_ns) {
                 (_, None) => true,
                 ([], _) => one.anomaly.nodes == self.anomaly.nodes && self.is_near(one, SAME_NS),
-                (marks, _) => marks.iter().any(|id| one.anomaly.operations.contains(id)),
+                (marks, _) => {
+                    let marks = if self.added.is_some() { self.added.as_slice() } else { marks };
+                    marks.iter().any(|id| one.anomaly.operations.contains(id))
+                }
             }
     }
 
