@@ -26,7 +26,7 @@ TINY = """title = "t"
 story = "s"
 hypothesis = "h"
 design.name = "single-writer"
-workload = { name = "register", clients = 1, keys = 1, rate = "10/s" }
+workload = { name = "register", clients = 1, rate = "60/s", mix = { read = 1, write = 1 } }
 phases = { faults = "500ms", quiet = "500ms" }
 minimum = { ok_operations = 1, reads = 0, overlapping_pairs = 0 }
 """

@@ -11,7 +11,7 @@ use wrack_sequential::{Model, OwnModel};
 
 use crate::judge::Task;
 use crate::object::ObjectModel;
-use crate::{IntoValue, Report, Specification};
+use crate::{IntoValue, Object, Report, Specification};
 
 /// The operations of a test. A clone is the same history.
 #[derive(Clone, Default)]
@@ -113,8 +113,13 @@ impl History {
         self.judge(model, None)
     }
 
-    /// Checks the operations so far against your own model, which is an [`Object`](crate::Object) or a [`Specification`].
-    pub fn check_object<S: Specification>(&self) -> Report {
+    /// Checks the operations so far against your own model.
+    pub fn check_object<O: Object>(&self) -> Report {
+        self.check_specification::<O>()
+    }
+
+    /// The same, for a model that can refuse an operation or allow several results.
+    pub fn check_specification<S: Specification>(&self) -> Report {
         self.judge(ObjectModel::<S>::INFO.name, Some(OwnModel::of::<ObjectModel<S>>()))
     }
 

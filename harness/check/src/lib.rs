@@ -23,7 +23,7 @@
 //! | a definite refusal | [`Call::fail`] | had no effect |
 //! | a timeout, or a broken connection | nothing: drop the call | may take effect at any later time, or never |
 //!
-//! [`History::check`] takes the name of a built-in model, and [`History::check_object`] your own [`Object`] or [`Specification`].
+//! [`History::check`] takes the name of a built-in model, and [`History::check_object`] your own [`Object`].
 
 mod history;
 mod judge;

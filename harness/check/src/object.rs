@@ -64,7 +64,7 @@ pub trait Object: Clone + Debug + Default + Eq + Hash + 'static {
 /// history.invoke(0, "put", "pool", 1).ok(());
 /// history.invoke(0, "put", "pool", 2).ok(());
 /// history.invoke(1, "take", "pool", ()).ok(2);
-/// history.check_object::<Pool>().assert_ok();
+/// history.check_specification::<Pool>().assert_ok();
 /// ```
 pub trait Specification: Clone + Debug + Default + Eq + Hash + 'static {
     /// Each legal result of an operation, with the state after it. An empty list refuses the operation in this state.

@@ -89,7 +89,7 @@ fn an_own_model_that_returned_nothing_and_refuses_nothing_proves_nothing() {
     let history = History::new();
     history.invoke(0, "put", "pool", 1).ok(());
     drop(history.invoke(1, "take", "pool", ()));
-    assert_eq!(history.check_object::<Pool>().verdict(), Verdict::Unknown);
+    assert_eq!(history.check_specification::<Pool>().verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn the_counterexample_of_a_long_history_has_the_failing_operation_the_state_and_
     }
     history.invoke(2, "take", "pool", ()).ok(5);
     history.invoke(0, "put", "pool", 5).ok(());
-    let report = history.check_object::<Pool>();
+    let report = history.check_specification::<Pool>();
     let text = report.to_string();
     assert!(text.contains("but the model expects 98 or 99"), "{text}");
     assert!(
@@ -252,7 +252,7 @@ fn a_model_can_refuse_an_operation_and_an_unknown_result_can_be_any_legal_one() 
         (1..=puts).for_each(|element| history.invoke(0, "put", "pool", element).ok(()));
         drop(history.invoke(1, "take", "pool", ()));
         history.invoke(2, "take", "pool", ()).ok(result);
-        history.check_object::<Pool>()
+        history.check_specification::<Pool>()
     };
     take_after(2, 1).assert_ok();
     take_after(2, 2).assert_ok();
