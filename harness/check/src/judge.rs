@@ -47,6 +47,11 @@ impl Task {
             let known = Vec::from_iter(ALL.iter().map(|info| info.name)).join(", ");
             return unknown(format!("there is no model \"{model}\"; the models are {known}"));
         }
+        if own_model.is_some() && !initial.is_nil() {
+            return unknown(
+                "your own model starts at its `Default`, so remove `with_initial`".into(),
+            );
+        }
         let ignored = with_ignored_results(history, specification);
         // The other keys can still show a violation.
         let skipped = BTreeSet::from_iter(ignored.iter().map(|operation| &operation.key));

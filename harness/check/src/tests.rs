@@ -246,6 +246,16 @@ fn the_counterexample_of_a_long_history_has_the_failing_operation_the_state_and_
 }
 
 #[test]
+fn the_proof_says_that_overlapping_operations_led_to_the_state() {
+    let history = History::new();
+    history.invoke(0, "put", "pool", 1).ok(());
+    let takes = [1, 2].map(|client| history.invoke(client, "take", "pool", ()));
+    takes.into_iter().for_each(|take| take.ok(1));
+    let text = history.check_specification::<Pool>().to_string();
+    assert!(text.contains("after 1 earlier operation and any overlapping ones"), "{text}");
+}
+
+#[test]
 fn a_model_can_refuse_an_operation_and_an_unknown_result_can_be_any_legal_one() {
     let take_after = |puts: i64, result: i64| {
         let history = History::new();

@@ -38,9 +38,11 @@ impl<'a> Explainer<'a> {
         }
         let previous =
             certain().filter(|other| other.id != last.id).max_by_key(|other| other.complete);
+        let has_refused = self.whole.iter().any(|one| one.function == other && is_refused(one));
+        let not_refused = if has_refused { " and not refused" } else { "" };
         let text = format!(
             "{title}: one {kind}{} succeeded while {state}{PROOF}from {} on, when the mutex{} was \
-             {}, {} had completed by {}, but only {} had been invoked",
+             {}, {} had completed by {}, but only {} had been invoked{not_refused}",
             of(last),
             seconds(self.small[0].invoke.ns),
             of(last),

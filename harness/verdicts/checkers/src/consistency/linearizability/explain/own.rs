@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use wrack_history::sort::OrderBy;
-use wrack_history::{Operation, Value};
+use wrack_history::{Operation, Outcome, Value};
 use wrack_sequential::{AnyModel, Model, Specification};
 
 use super::super::call::{Answer, Call, calls};
 use super::super::decide;
 use super::super::shrink::{STATES_MAX, in_doubt};
 use super::{Explainer, Explanation, OPERATIONS_MAX, conflict_at};
+use crate::phrase::is_read;
 use crate::support::words::{count, sentence, short};
 
 /// The sweep gives up after this many steps of the model.
@@ -56,14 +57,23 @@ impl<'a> Explainer<'a> {
         };
         let failing = self.full(failing);
         let earlier = self.whole.iter().filter(|other| other.precedes(failing)).count();
+        let has_overlapping = self.small.iter().any(|one| {
+            one.id != failing.id && one.outcome != Outcome::Fail && !one.precedes(failing)
+        });
+        let overlapping =
+            if has_overlapping { " and any overlapping ones that came first" } else { "" };
         let after = match earlier {
             0 => String::new(),
-            _ => format!("after {}, ", count(earlier, "earlier operation")),
+            _ => format!("after {}{overlapping}, ", count(earlier, "earlier operation")),
         };
+        let has_hidden_result = failing.result.is_nil()
+            && !is_read(failing)
+            && legal.is_some_and(|all| !all.is_empty());
+        let result = if has_hidden_result { " without a result" } else { "" };
         let shown = alternatives(states.iter().map(|state| clipped(model.show(state))));
         let operations = self.around(failing);
         Some(Explanation {
-            text: format!("Not linearizable: {}, {expected}", sentence(failing)),
+            text: format!("Not linearizable: {}{result}, {expected}", sentence(failing)),
             proof: format!("{after}the model's state is {shown}"),
             conflict: conflict_at(failing, &operations),
             operations,
