@@ -140,6 +140,8 @@ pub struct SweepFinding {
     pub example: Option<SweepExample>,
     /// For an exit that breaks no guarantee: the last lines of the member.
     pub exit_lines: Option<Vec<String>>,
+    /// Whether the member that exited is a host of a Rust service.
+    pub is_of_rust_service: bool,
 }
 
 impl SweepFinding {

@@ -61,6 +61,7 @@ impl History {
     }
 
     /// Makes a check unknown if it takes longer than this. Its search then goes on in the background for a bounded number of steps.
+    /// Every key gets a short search first, so a hard key does not hide a violation on an easy one.
     #[must_use]
     pub fn with_time_limit(self, limit: Duration) -> Self {
         Self { time_limit: Some(limit), ..self }

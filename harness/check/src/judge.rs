@@ -13,6 +13,8 @@ use wrack_history::{Conflicts, History, Judgement, Operation, Settings, Value, V
 use wrack_sequential::{ALL, OwnModel, Specification, observes};
 
 const CODE: &str = "LIN";
+/// With a time limit, each key first gets searches of this many states, so that a hard key cannot hide an easy violation.
+const SHORT_SEARCHES: [u64; 2] = [1_000, 50_000];
 
 /// A history and the model to check it against.
 pub(crate) struct Task {
@@ -27,7 +29,11 @@ impl Task {
     #[expect(clippy::disallowed_methods, reason = "the thread only waits out a time limit")]
     pub fn judge_within(self, limit: Duration) -> (Judgement, Conflicts) {
         let (sender, receiver) = mpsc::channel();
-        let search = thread::spawn(move || drop(sender.send(self.judge())));
+        let search = thread::spawn(move || {
+            let mut short = SHORT_SEARCHES.into_iter().map(|states| self.search(Some(states)));
+            let decided = short.find(|(judgement, _)| judgement.verdict != Verdict::Unknown);
+            drop(sender.send(decided.unwrap_or_else(|| self.judge())));
+        });
         match receiver.recv_timeout(limit) {
             Ok(judged) => judged,
             Err(RecvTimeoutError::Timeout) => unknown(format!(
@@ -40,6 +46,11 @@ impl Task {
     }
 
     pub fn judge(&self) -> (Judgement, Conflicts) {
+        self.search(None)
+    }
+
+    /// Searches at most this many states for each key, or the usual number.
+    fn search(&self, states_max: Option<u64>) -> (Judgement, Conflicts) {
         let Self { history, model, own_model, initial } = self;
         let own_models = own_model.as_slice();
         let specification = Specification { model, initial, own: own_models };
@@ -60,7 +71,9 @@ impl Task {
             history.to_mut().operations.retain(|operation| !skipped.contains(&operation.key));
         }
         let linearizability = by_code(CODE).expect("every build has this checker");
-        let evidence = Evidence { own_models, initial, ..Evidence::of_history(&history, model) };
+        let usual = Evidence::of_history(&history, model);
+        let states_max = states_max.unwrap_or(usual.states_max);
+        let evidence = Evidence { own_models, initial, states_max, ..usual };
         let (mut judgement, conflicts) =
             conflicts::collect(|| linearizability.judge(&evidence, &Settings::default()));
         if own_model.is_some() {

@@ -1,4 +1,5 @@
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use proptest::prelude::*;
@@ -286,6 +287,44 @@ fn a_check_that_reaches_its_time_limit_is_unknown() {
     assert!(report.to_string().starts_with("unknown: the check did not end within 1ms"));
     let in_time = stale_read().with_time_limit(Duration::from_secs(600)).check("register");
     assert_eq!(in_time.verdict(), Verdict::Invalid);
+}
+
+#[test]
+fn a_key_that_takes_too_long_does_not_hide_a_violation_on_another_key() {
+    /// Remembers the order of all appends, and hangs once a search has tried many orders.
+    #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+    struct Log(Vec<Value>);
+
+    impl Object for Log {
+        fn apply(&mut self, function: &str, argument: &Value) -> Value {
+            static STEPS: AtomicU64 = AtomicU64::new(0);
+            while STEPS.fetch_add(1, Ordering::Relaxed) > 500_000 {
+                std::thread::park();
+            }
+            if function == "read" {
+                return Value::list(self.0.clone());
+            }
+            self.0.push(argument.clone());
+            Value::Nil
+        }
+    }
+
+    let history = History::new().with_time_limit(Duration::from_secs(60));
+    let appends = Vec::from_iter((0..12).map(|client| history.invoke(client, "append", "a", client)));
+    appends.into_iter().for_each(|append| append.ok(()));
+    history.invoke(0, "read", "a", ()).ok(Value::list((0..12).rev().map(Value::Integer)));
+    history.invoke(0, "append", "b", 1).ok(());
+    history.invoke(0, "read", "b", ()).ok(Value::list([]));
+    assert_eq!(history.check_object::<Log>().verdict(), Verdict::Invalid);
+}
+
+#[test]
+fn a_lock_that_refuses_all_clients_but_one_proves_nothing() {
+    for (granted, verdict) in [(0, Verdict::Unknown), (1, Verdict::Unknown), (2, Verdict::Invalid)] {
+        let history = History::new();
+        (0..5).for_each(|client| history.invoke(client, "acquire", "x", ()).ok(client < granted));
+        assert_eq!(history.check("mutex").verdict(), verdict, "{granted}");
+    }
 }
 
 proptest! {

@@ -14,6 +14,11 @@ const LISTED_MAX: usize = 5;
 /// What a user can do about such [a finding](reported_exits).
 pub const EXIT_ADVICE: &str = "this exit does not affect the verdict; in a system file, set the member's `exits` to \"forbidden\" to fail the run, or to \"accepted\" if it is intended";
 
+/// Whether [`EXIT_ADVICE`] is useless for a run, because a Rust service has no system file.
+pub fn is_rust_service(run: &Run) -> bool {
+    matches!(run.engine.as_str(), "turmoil" | "madsim")
+}
+
 /// Something that happened to a member, once or several times.
 pub struct Summary {
     /// A sentence without its full stop.

@@ -34,6 +34,7 @@ pub fn title(note: &Note) -> String {
         Note::PromisesNotChecked { .. } => "some promises were not checked".into(),
         Note::TasksTakeTurns => "races between threads were not tested".into(),
         Note::TcpKeepsWrites => "message framing was not tested".into(),
+        Note::StaticsNotChecked => "data in a `static` was not looked for".into(),
         Note::OneMemberServesReads => "convergence was not checked".into(),
     }
 }
@@ -71,6 +72,8 @@ pub fn details(note: &Note) -> Option<String> {
             to find such races, test the unmodified binary in virtual time".into(),
         Note::TcpKeepsWrites => "turmoil's sockets deliver each write as exactly one read; \
             import `TcpListener` and `TcpStream` from `wrack_io::tcp` instead".into(),
+        Note::StaticsNotChecked => "such data survives simulated crashes; Wrack can only find it on turmoil, \
+            if a key is both written and read, and the service answers within 2 s of a start with empty disks".into(),
         Note::OneMemberServesReads => "only one member serves reads".into(),
     })
 }

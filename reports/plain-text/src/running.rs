@@ -35,7 +35,9 @@ pub(crate) fn notes_from(run: &Run, lowest: Severity) -> Vec<String> {
     let is_moot = lowest > Severity::Detail && run.verdict == Verdict::Invalid;
     let notes = notes.filter(|note| match note {
         Note::RacesNotSearched { .. } => !is_moot,
-        Note::TasksTakeTurns | Note::TcpKeepsWrites => run.verdict == Verdict::Valid,
+        Note::TasksTakeTurns | Note::TcpKeepsWrites | Note::StaticsNotChecked => {
+            run.verdict == Verdict::Valid
+        }
         _ => true,
     });
     let late = run.events.iter().filter_map(|event| match event.kind {
@@ -52,9 +54,9 @@ fn exits(run: &Run) -> Vec<String> {
     let finding = |(event, exit)| format!("finding: {}", members::exit_finding(run, event, exit));
     let mut lines =
         text::first_few(members::reported_exits(run).into_iter().map(finding), LISTED_MAX);
-    // Exits of a Rust service can add up to a violation, and it has no system file.
-    let is_service = matches!(run.engine.as_str(), "turmoil" | "madsim");
-    lines.extend((!lines.is_empty() && !is_service).then(|| members::EXIT_ADVICE.into()));
+    if !lines.is_empty() && !members::is_rust_service(run) {
+        lines.push(members::EXIT_ADVICE.into());
+    }
     lines
 }
 

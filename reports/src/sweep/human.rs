@@ -47,7 +47,7 @@ fn details(finding: &SweepFinding, folder: &Path) -> Document {
     if let Some(lines) = &finding.exit_lines {
         document.push(finding.smallest.as_str());
         document.extend(lines.iter().map(|line| Line::from("  | ").verbatim(line)));
-        document.push(EXIT_ADVICE);
+        document.extend((!finding.is_of_rust_service).then_some(EXIT_ADVICE));
         return document;
     }
     if let Some(example) = &finding.example {

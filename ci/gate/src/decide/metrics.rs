@@ -229,14 +229,14 @@ impl<'a> Comparison<'a> {
             if overall.now.higher_is_better { numbers.min() } else { numbers.max() }
         };
         // Of very many seeds, only the first are known one by one.
-        if [self.baseline.seeds, self.group.seeds]
-            .iter()
-            .any(|seeds| *seeds > PAIRED_SEEDS_MAX as u64)
-        {
-            return overall;
-        }
-        let of_median = overall.with(median(before), median(now), " in the median seed");
-        let of_worst = overall.with(worst(before), worst(now), " in the worst seed");
+        let has_all_seeds = self.baseline.seeds.max(self.group.seeds) <= PAIRED_SEEDS_MAX as u64;
+        let (in_median, in_worst) = if has_all_seeds {
+            (" in the median seed", " in the worst seed")
+        } else {
+            (" in the median of the first 10,000 seeds", " in the worst of the first 10,000 seeds")
+        };
+        let of_median = overall.with(median(before), median(now), in_median);
+        let of_worst = overall.with(worst(before), worst(now), in_worst);
         // The worst of more seeds is worse even if nothing has changed.
         let has_more_seeds = now.len() > before.len();
         let mut clearest = overall;

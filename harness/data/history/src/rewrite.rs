@@ -57,6 +57,7 @@ impl Rewrite for Note {
             Self::CpuidNotTrapped
             | Self::TasksTakeTurns
             | Self::TcpKeepsWrites
+            | Self::StaticsNotChecked
             | Self::CasNotMeasured
             | Self::OneMemberServesReads
             | Self::UnevenLoad { clients: _ }

@@ -33,6 +33,16 @@ pub(crate) struct Probe {
     written: Vec<Value>,
 }
 
+/// What a probe has found out.
+pub(crate) enum Leftover {
+    /// The new hosts knew nothing of the run.
+    None,
+    /// They knew a written value. This is the reason to give up.
+    Found(String),
+    /// The probe could not run, or got no answer.
+    Unknown,
+}
+
 impl Reads {
     pub fn add(&mut self, server: NodeId, request: &Arc<Request>) {
         if request.function == "read" {
@@ -57,16 +67,18 @@ impl Reads {
 }
 
 impl Probe {
-    /// Reads from hosts that have just been created. If they know a written value, it returns the reason to give up.
-    pub fn find_leftover(&self, hosts: &mut Hosts) -> Option<String> {
-        let result = self.first_result(hosts)?;
+    /// Reads from hosts that have just been created.
+    pub fn find_leftover(&self, hosts: &mut Hosts) -> Leftover {
+        let Some(result) = self.first_result(hosts) else { return Leftover::Unknown };
         let elements = result.as_list().unwrap_or(std::slice::from_ref(&result));
-        let value = self.written.iter().find(|value| elements.contains(value))?;
+        let Some(value) = self.written.iter().find(|value| elements.contains(value)) else {
+            return Leftover::None;
+        };
         // An adapter may keep the cache of its client library in a `static`.
         if hosts.state.member(self.read.client).heard_ns.is_empty() {
-            return None;
+            return Leftover::Unknown;
         }
-        Some(format!(
+        Leftover::Found(format!(
             "the service keeps data outside of its hosts, probably in a `static`: after all hosts had started again with empty \
              disks, a read of {} still found {value}. No crash or partition reaches such data, and later runs inherit it. \
              Create the state in `start`, or test the unmodified binary in virtual time",

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use wrack_clock::{Escape, Machine, Target};
 use wrack_driver::{Connections, Doubt, Driver, Refusal, Start, Stopped};
-use wrack_history::event::{ErrorClass, EventKind, Note};
+use wrack_history::event::{Event, ErrorClass, EventKind, Note};
 use wrack_history::mechanism::TcpBehaviour;
 use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::EventContent;
@@ -24,6 +24,7 @@ use crate::context::{Context, Entered, lock};
 use crate::disks::Drive;
 use crate::engine::{Engine, Job, Panicked, TICK_NS};
 use crate::logs::Filter;
+use crate::leftovers::Leftover;
 use crate::state::State;
 use crate::supervisor::Supervisor;
 use crate::turmoil::Turmoil;
@@ -398,14 +399,23 @@ impl Driver for Run {
         // An engine with a sleeping thread could not stop its hosts.
         let can_probe =
             has_finished && setup.runtime == Runtime::Turmoil && !machine.has_sleeping_thread();
+        let mut leftover = Leftover::Unknown;
         if let Some(probe) = state.reads.into_probe(&recording.history).filter(|_| can_probe) {
             context.disks.iter().for_each(Disk::erase);
             let mut again =
                 Hosts::start(&setup, &wiring, &names, (context, machine), Recorder::default());
-            if let Some(why) = probe.find_leftover(&mut again) {
+            leftover = probe.find_leftover(&mut again);
+            again.engine.stop();
+        }
+        match leftover {
+            Leftover::None => {}
+            Leftover::Found(why) => {
                 state.doubts.insert(Refusal::GivenUp { at_ns: state.now_ns, why }.into());
             }
-            again.engine.stop();
+            Leftover::Unknown => {
+                let kind = EventKind::Note(Note::StaticsNotChecked);
+                state.events.push(Event { ns: state.now_ns, node: 0, kind });
+            }
         }
         Stopped {
             doubts: state.doubts.into_iter().collect(),

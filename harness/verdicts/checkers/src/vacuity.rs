@@ -1,7 +1,7 @@
 //! Recognises a recorded history that could not have violated a guarantee. `wrack check` and the crate `wrack-check` share this rule.
 
-use wrack_history::{History, Judgement};
-use wrack_sequential::Specification;
+use wrack_history::{History, Judgement, Operation};
+use wrack_sequential::{Specification, is_refused};
 
 use crate::blind_writes::has_only_blind_writes;
 use crate::learns_nothing;
@@ -37,6 +37,8 @@ fn too_few_operations(
     model: &str,
 ) -> Option<&'static str> {
     let examined = |what: &str| judgement.examined.get(what).copied();
+    let is_lock = matches!(model, "mutex" | "lock");
+    let is_granted = |one: &&Operation| one.is_ok() && !is_refused(one);
     match judgement.code.as_str() {
         "LOST" if examined("acknowledged writes") == Some(0) => {
             Some("no write was acknowledged, so none could be lost")
@@ -44,8 +46,11 @@ fn too_few_operations(
         "UNIQ" if examined("identifiers") == Some(1) => {
             Some("only one identifier was generated, so none could repeat")
         }
-        "LIN" if matches!(model, "mutex" | "lock") && history.counts().ok == 1 => {
+        "LIN" if is_lock && history.counts().ok == 1 => {
             Some("only one operation ended ok, so the lock could not have had two holders")
+        }
+        "LIN" if is_lock && history.operations.iter().filter(is_granted).count() <= 1 => {
+            Some("the lock granted at most one request, so it could not have had two holders")
         }
         _ => None,
     }

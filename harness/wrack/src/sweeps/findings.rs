@@ -111,6 +111,7 @@ fn told(
         with: finding.with.iter().map(|other| companion(other, finding)).collect(),
         smallest: smallest(finding),
         exit_lines: None,
+        is_of_rust_service: false,
         command: stored.peek().and_then(command).or_else(|| command(&any_run()?)),
         example: best(stored.filter_map(|(run, result)| example(&run, result, finding, skipped))),
     }
@@ -127,6 +128,7 @@ fn of_exit(group: &GroupReport, exit: &ExitTally) -> SweepFinding {
         smallest: format!("in seed {seed}, {}", exit.first),
         command: group.command.as_ref().map(|command| format!("{command} --seed {seed}")),
         exit_lines: Some(exit.lines.iter().map(ToString::to_string).collect()),
+        is_of_rust_service: exit.is_of_rust_service,
         ..SweepFinding::default()
     }
 }

@@ -64,6 +64,8 @@ pub enum Note {
     TasksTakeTurns,
     /// A service used turmoil's own TCP sockets, which deliver each write as one read.
     TcpKeepsWrites,
+    /// Wrack could not test whether a service keeps its data outside of its hosts.
+    StaticsNotChecked,
 }
 
 /// A member's claim to lead.
@@ -99,6 +101,7 @@ impl Note {
             | Self::CasNotMeasured
             | Self::TasksTakeTurns
             | Self::TcpKeepsWrites
+            | Self::StaticsNotChecked
             | Self::UnevenLoad { .. }
             | Self::DefaultTimeout { .. }
             | Self::PromisesNotChecked { .. }
@@ -122,6 +125,7 @@ impl Note {
             Self::PromisesNotChecked { .. } => "promises not checked",
             Self::TasksTakeTurns => "tasks take turns",
             Self::TcpKeepsWrites => "tcp keeps writes",
+            Self::StaticsNotChecked => "statics not checked",
             Self::CasNotMeasured => "cas not measured",
             Self::OneMemberServesReads => "one member serves reads",
         }

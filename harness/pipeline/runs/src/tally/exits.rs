@@ -20,6 +20,9 @@ pub struct ExitTally {
     pub first: String,
     /// The last lines of that member.
     pub lines: Vec<SmolStr>,
+    /// Whether the member is a host of a Rust service.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_rust_service: bool,
 }
 
 impl ExitTally {
@@ -41,6 +44,7 @@ impl SweepExits {
             name: exit_name(run, event.node, exit),
             seeds: [run.whole_seed()].into(),
             lines: exit.lines.clone(),
+            is_of_rust_service: members::is_rust_service(run),
         };
         let mut all = Self::default();
         all.add(&Self(members::reported_exits(run).into_iter().map(tally).collect()));
@@ -81,7 +85,9 @@ impl SweepExits {
             lines.push(format!("  finding in {runs}, first with seed {seed}: {}", exit.first));
             lines.extend(exit.lines.iter().map(|line| format!("    | {line}")));
         }
-        lines.extend((!self.is_empty()).then(|| format!("  {}", members::EXIT_ADVICE)));
+        if self.0.iter().any(|exit| !exit.is_of_rust_service) {
+            lines.push(format!("  {}", members::EXIT_ADVICE));
+        }
         document(lines)
     }
 }

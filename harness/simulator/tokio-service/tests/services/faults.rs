@@ -191,9 +191,12 @@ fn a_panic_or_an_error_is_an_anomaly_of_that_host_and_the_others_continue() {
             _ => None,
         });
         let failed: Vec<_> = failed.collect();
-        let [(node, message), ..] = failed[..] else { panic!("{variant}") };
-        assert!(message.contains(words), "{variant}: {message}");
-        assert_eq!(node, 2, "{variant}");
+        assert!(!failed.is_empty(), "{variant}");
+        // A host that is started again can fail again.
+        for (node, message) in failed {
+            assert!(message.contains(words), "{variant}: {message}");
+            assert_eq!(node, 2, "{variant}");
+        }
         let told = run.anomalies().next().expect("it is invalid");
         assert!(told.explanation.contains(words), "{variant}: {}", told.explanation);
         let later = run.history.operations.iter().filter(|operation| {

@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::io;
 use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
 
@@ -12,9 +13,10 @@ use wrack_io::signal::{self, unix};
 
 use crate::store::{self, Scenario, Sets, assert_valid, service, violates};
 
-service!(hosts: ["store"], variants: ["cannot_recover", "tokio_signal", "blocks_in_place", "in_a_static", "in_a_thread_local"]);
+service!(hosts: ["store"], variants: ["cannot_recover", "tokio_signal", "blocks_in_place", "in_a_static", "in_a_thread_local", "starts_only_once"]);
 
 static SETS: LazyLock<Mutex<Sets>> = LazyLock::new(Mutex::default);
+static HAS_STARTED: AtomicBool = AtomicBool::new(false);
 
 thread_local! {
     static LOCAL_SETS: RefCell<Sets> = RefCell::default();
@@ -30,6 +32,9 @@ async fn start(host: Host) -> io::Result<()> {
                 LOCAL_SETS.with_borrow_mut(|sets| sets.execute(&line))
             })
             .await;
+        }
+        "starts_only_once" if HAS_STARTED.swap(true, Ordering::Relaxed) => {
+            std::future::pending().await
         }
         "tokio_signal" => tokio::signal::ctrl_c().await?,
         "blocks_in_place" => tokio::task::block_in_place(|| ()),
@@ -103,4 +108,15 @@ fn what_the_simulation_cannot_test_gives_no_verdict_and_is_named() {
         assert_eq!(run.verdict, Verdict::Unknown, "{variant}");
         assert!(run.doubts[0].contains(words), "{variant}: {:?}", run.doubts);
     }
+}
+
+#[test]
+fn a_run_says_if_it_could_not_look_for_data_in_a_static() {
+    let has_note = |variant| {
+        let run = Scenario::new(variant, "").run::<Tested>();
+        assert_valid(&run);
+        run.events.iter().any(|event| event.note().is_some_and(|note| note.key() == "statics not checked"))
+    };
+    assert!(has_note("starts_only_once"));
+    assert!(!has_note("reference"));
 }

@@ -15,7 +15,7 @@ use wrack_history::typed_trace::UnansweredCall;
 use wrack_history::{NodeIndex, Operation, TraceKind};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::stack;
-use wrack_plain_text::text::{counted, moment};
+use wrack_plain_text::text::{counted, moment, short_duration};
 
 use super::Explanation;
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
@@ -32,6 +32,8 @@ struct Silence<'a> {
     operation: &'a Operation,
     node: NodeIndex,
     time: Range<u64>,
+    /// Whether the member sent something in the end, such as an error response.
+    has_ended: bool,
 }
 
 /// Reports the first request without an answer, the calls that it waited for, and the stacks of the stuck threads.
@@ -78,8 +80,12 @@ pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
     if is_running && !groups.iter().any(|group| group.node == last_member && is_stuck(group)) {
         explanation.remarks.push(TASKS_ARE_INVISIBLE.into());
     }
-    let unanswered =
-        format!("{} did not answer {}", context.name(silence.node), request(silence.operation));
+    let unanswered = format!(
+        "{} did not answer {}{}",
+        context.name(silence.node),
+        request(silence.operation),
+        silence.length()
+    );
     if let Some(group) = groups.first().filter(|_| has_stuck) {
         let place = stack::words(&group.stack);
         explanation.summary =
@@ -153,27 +159,36 @@ fn silence<'a>(context: &AnomalyContext<'_>, operation: &'a Operation) -> Option
     let timeline = context.timeline;
     let end_ns = operation.complete.ns.min(timeline.run.phases.end_ns);
     if let Some((node, sent_ns)) = timeline.unanswered(operation) {
-        return Some(Silence { operation, node, time: sent_ns..end_ns });
+        return Some(Silence { operation, node, time: sent_ns..end_ns, has_ended: false });
     }
     let caller = timeline.served(operation)?.caller;
     let events = timeline.events(operation.invoke.ns..=end_ns).iter();
     let own =
         events.filter(|it| it.kind == TraceKind::Deliver && [it.node, it.peer].contains(&caller));
-    let ends = own.clone().skip(1).map(|next| next.ns).chain([end_ns]);
-    let (asked, until_ns) = own
-        .zip(ends)
-        .find(|(one, until_ns)| one.peer == caller && one.ns + SILENCE_NS <= *until_ns)?;
-    Some(Silence { operation, node: asked.node, time: asked.ns..until_ns })
+    let ends = own.clone().skip(1).map(|next| (next.ns, next.node == caller));
+    let (asked, (until_ns, has_ended)) = own
+        .zip(ends.chain([(end_ns, false)]))
+        .find(|(one, (until_ns, _))| one.peer == caller && one.ns + SILENCE_NS <= *until_ns)?;
+    Some(Silence { operation, node: asked.node, time: asked.ns..until_ns, has_ended })
 }
 
 impl Silence<'_> {
+    /// ` for 2 s`, or nothing if the member never sent anything.
+    fn length(&self) -> String {
+        if !self.has_ended {
+            return String::new();
+        }
+        format!(" for {}", short_duration(self.time.end - self.time.start))
+    }
+
     fn step(&self, context: &AnomalyContext<'_>) -> Sentence {
         let asked_ns = self.time.start;
         let words = format!(
-            "{} was sent {} at {}, and did not answer",
+            "{} was sent {} at {}, and did not answer{}",
             context.name(self.node),
             request(self.operation),
-            moment(asked_ns)
+            moment(asked_ns),
+            self.length()
         );
         Sentence::at(asked_ns, words).mistake(self.node, "does not answer")
     }
