@@ -5,8 +5,10 @@
 //! Source: the fault-isolation boundaries of the AWS Builders' Library; the threshold for slow operations
 //! is ours.
 
-use std::collections::BTreeSet;
+use std::hash::Hash;
 
+use fixedbitset::FixedBitSet;
+use rustc_hash::FxHashMap;
 use wrack_history::served::{Backlog, Demand, Due, Outage, Pacing, due, outages};
 use wrack_history::{Run, SmolStr};
 
@@ -53,9 +55,9 @@ pub(crate) struct Affected {
 
 /// Distinct clients and keys: all of them, and those with an affected operation.
 #[derive(Default)]
-struct Seen<'a> {
-    clients: [BTreeSet<u32>; 2],
-    keys: [BTreeSet<&'a SmolStr>; 2],
+struct Seen {
+    clients: [FixedBitSet; 2],
+    keys: [FixedBitSet; 2],
 }
 
 impl Blast {
@@ -63,12 +65,14 @@ impl Blast {
         let (slow_ns, slow_is) = slow(run).unzip();
         let mut affected = vec![Affected::default(); bins.bins.len()];
         let mut whole = Affected::default();
-        let mut seen: Vec<Seen<'_>> = Vec::new();
+        let mut seen: Vec<Seen> = Vec::new();
         seen.resize_with(affected.len() + 1, Seen::default);
         let last = affected.len();
         let (workload_clients, readers) = summary::clients(run);
         let in_workload = |client: u32| readers == 0 || client < workload_clients;
         let is_open = Demand::pacing_of(run) == Some(Pacing::Open) && Backlog::of(run).is_none();
+        let mut key_numbers = FxHashMap::<&SmolStr, usize>::default();
+        let mut client_numbers = FxHashMap::<u32, usize>::default();
         for one in due(run) {
             let until_ns = if is_open { one.at_ns } else { one.until_ns };
             let kind = Kind::of(&one, slow_ns);
@@ -80,17 +84,16 @@ impl Blast {
             // While an operation waits to start, the one before it shows that its client is affected.
             let Some(operation) = one.operation else { continue };
             let open = place(operation.invoke.ns)..last.min(place(until_ns) + 1);
+            let key = number(&mut key_numbers, &operation.key);
+            let client = in_workload(one.client).then(|| number(&mut client_numbers, one.client));
             for place in open.chain([last]) {
-                seen[place].count(
-                    in_workload(one.client).then_some(one.client),
-                    &operation.key,
-                    kind,
-                );
+                seen[place].count(client, key, kind);
             }
         }
         for (affected, seen) in affected.iter_mut().chain([&mut whole]).zip(&seen) {
-            [affected.clients_all, affected.clients] = [0, 1].map(|i| seen.clients[i].len() as u64);
-            [affected.keys_all, affected.keys] = [0, 1].map(|i| seen.keys[i].len() as u64);
+            [affected.clients_all, affected.clients] =
+                [0, 1].map(|i| seen.clients[i].count_ones(..) as u64);
+            [affected.keys_all, affected.keys] = [0, 1].map(|i| seen.keys[i].count_ones(..) as u64);
         }
         let slow_is = slow_is.unwrap_or_default();
         Self { slow_ns, slow_is, bins: affected, whole, outages: outages(run, slow_ns) }
@@ -123,11 +126,17 @@ impl Affected {
     }
 }
 
-impl<'a> Seen<'a> {
-    fn count(&mut self, client: Option<u32>, key: &'a SmolStr, kind: Kind) {
+/// Numbers distinct things from 0, in the order in which they appear.
+fn number<T: Eq + Hash>(numbers: &mut FxHashMap<T, usize>, thing: T) -> usize {
+    let next = numbers.len();
+    *numbers.entry(thing).or_insert(next)
+}
+
+impl Seen {
+    fn count(&mut self, client: Option<usize>, key: usize, kind: Kind) {
         for set in 0..=usize::from(kind != Kind::Fine) {
             self.clients[set].extend(client);
-            self.keys[set].insert(key);
+            self.keys[set].grow_and_insert(key);
         }
     }
 }

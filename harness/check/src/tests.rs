@@ -310,7 +310,8 @@ fn a_key_that_takes_too_long_does_not_hide_a_violation_on_another_key() {
     }
 
     let history = History::new().with_time_limit(Duration::from_secs(60));
-    let appends = Vec::from_iter((0..12).map(|client| history.invoke(client, "append", "a", client)));
+    let appends =
+        Vec::from_iter((0..12).map(|client| history.invoke(client, "append", "a", client)));
     appends.into_iter().for_each(|append| append.ok(()));
     history.invoke(0, "read", "a", ()).ok(Value::list((0..12).rev().map(Value::Integer)));
     history.invoke(0, "append", "b", 1).ok(());
@@ -320,7 +321,8 @@ fn a_key_that_takes_too_long_does_not_hide_a_violation_on_another_key() {
 
 #[test]
 fn a_lock_that_refuses_all_clients_but_one_proves_nothing() {
-    for (granted, verdict) in [(0, Verdict::Unknown), (1, Verdict::Unknown), (2, Verdict::Invalid)] {
+    for (granted, verdict) in [(0, Verdict::Unknown), (1, Verdict::Unknown), (2, Verdict::Invalid)]
+    {
         let history = History::new();
         (0..5).for_each(|client| history.invoke(client, "acquire", "x", ()).ok(client < granted));
         assert_eq!(history.check("mutex").verdict(), verdict, "{granted}");

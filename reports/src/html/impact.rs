@@ -1,5 +1,7 @@
 //! The impact on clients in a few numbers.
 
+use std::collections::BTreeMap;
+
 use askama::Template;
 use wrack_history::served::{Demand, Ending, Pacing, availability, due, longest_recovery};
 use wrack_history::{Outcome, Run, Verdict};
@@ -105,11 +107,12 @@ pub(super) fn unsuccessful_requests(run: &Run) -> Option<Tile> {
     let (served, all) = availability(due(run));
     let unserved = all - served;
     let per_million = (unserved * 1_000_000).checked_div(all)?;
-    let ending_as = |outcome: Option<Outcome>| -> u64 {
-        let bad = due(run).filter(|one| one.is_counted && !one.is_served);
-        let alike = bad.filter(|one| one.operation.map(|operation| operation.outcome) == outcome);
-        alike.map(|one| one.count).sum()
-    };
+    let mut by_outcome = BTreeMap::<_, u64>::new();
+    for bad in due(run).filter(|one| one.is_counted && !one.is_served) {
+        *by_outcome.entry(bad.operation.map(|operation| operation.outcome)).or_default() +=
+            bad.count;
+    }
+    let ending_as = |outcome| by_outcome.get(&outcome).copied().unwrap_or(0);
     let failed = ending_as(Some(Outcome::Fail));
     let unknown = ending_as(Some(Outcome::Info));
     let endings = [

@@ -69,6 +69,7 @@ impl From<released::Run> for Run {
             demand: None,
             usage: Default::default(),
             call_graph: None,
+            chart_data: None,
             service_map: None,
             regions: Default::default(),
             expected_misses: Vec::new(),

@@ -5,6 +5,8 @@
 //!
 //! Clients record the difference as an error code. Stored histories contain these codes, so they must not change.
 
+use std::cell::LazyCell;
+
 use crate::{History, Moment, Operation};
 
 /// A retry was declined, and an earlier attempt may have taken effect.
@@ -32,10 +34,12 @@ pub const MISMATCH_OR_ERROR: &str = "a cas mismatch or an error: ";
 /// Selects the operations that count towards availability, latency and recovery.
 ///
 /// If mismatches look like errors, no cas counts: keeping only the successful ones would inflate availability.
-pub fn measurable(history: &History) -> impl Fn(&Operation) -> bool + use<> {
-    let excludes_cas =
-        history.operations.iter().any(|operation| has_code(operation, MISMATCH_OR_ERROR));
-    move |operation| was_tried(operation) && !(excludes_cas && operation.function == "cas")
+pub fn measurable(history: &History) -> impl Fn(&Operation) -> bool {
+    // This takes a pass over the history, which most histories do not need.
+    let excludes_cas = LazyCell::new(|| {
+        history.operations.iter().any(|operation| has_code(operation, MISMATCH_OR_ERROR))
+    });
+    move |operation| was_tried(operation) && !(operation.function == "cas" && *excludes_cas)
 }
 
 /// Whether the client tried the operation. One that it skipped says nothing about the service.

@@ -23,6 +23,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::event_order::{End, in_order};
 use crate::history::{History, NemesisEvent};
 use crate::operation::{Details, Moment, Operation, Outcome};
 use crate::shared::Shared;
@@ -195,6 +196,8 @@ impl Line {
 pub struct Writer<W: Write> {
     to: W,
     operations: u64,
+    /// A line is put together here, because many small writes are slow.
+    buffer: Vec<u8>,
 }
 
 impl<W: Write> Writer<W> {
@@ -206,7 +209,7 @@ impl<W: Write> Writer<W> {
     /// Starts a history whose first line contains its `truth`.
     pub fn with_truth(mut to: W, truth: Option<Truth>) -> io::Result<Self> {
         line(&mut to, &Header { format: FORMAT.into(), version: VERSION, truth })?;
-        Ok(Self { to, operations: 0 })
+        Ok(Self { to, operations: 0, buffer: Vec::new() })
     }
 
     /// Writes that an operation was invoked.
@@ -262,7 +265,9 @@ impl<W: Write> Writer<W> {
     }
 
     fn write(&mut self, content: Line) -> io::Result<()> {
-        line(&mut self.to, &content)
+        self.buffer.clear();
+        line(&mut self.buffer, &content)?;
+        self.to.write_all(&self.buffer)
     }
 }
 
@@ -278,38 +283,32 @@ impl Operation {
 }
 
 /// Writes a whole history in the order of its events.
-pub fn write(history: &History, to: impl Write) -> io::Result<()> {
-    write_all(history, Writer::new(to)?)
+pub fn write(history: &History, mut to: impl Write) -> io::Result<()> {
+    write_all(history, None, &mut to)
 }
 
 /// Writes a whole history, with its `truth` in the first line.
-pub fn write_with_truth(history: &History, truth: Truth, to: impl Write) -> io::Result<()> {
-    write_all(history, Writer::with_truth(to, Some(truth))?)
+pub fn write_with_truth(history: &History, truth: Truth, mut to: impl Write) -> io::Result<()> {
+    write_all(history, Some(truth), &mut to)
 }
 
-fn write_all(history: &History, mut writer: Writer<impl Write>) -> io::Result<()> {
-    enum Item<'a> {
-        Invoke(&'a Operation),
-        Complete(&'a Operation),
-        Nemesis(&'a NemesisEvent),
-    }
-    let operations = &history.operations;
-    let mut items = Vec::with_capacity(2 * operations.len() + history.nemesis.len());
-    for operation in operations {
-        items.push((operation.invoke.index, Item::Invoke(operation)));
-        if operation.complete_is_recorded() {
-            items.push((operation.complete.index, Item::Complete(operation)));
+/// Not generic, so that it is optimised even if its caller is not.
+fn write_all(history: &History, truth: Option<Truth>, to: &mut dyn Write) -> io::Result<()> {
+    let mut writer = Writer::with_truth(to, truth)?;
+    let mut faults = Vec::from_iter(&history.nemesis);
+    faults.sort_unstable_by_key(|event| event.at.index);
+    let mut faults = faults.into_iter().peekable();
+    for (operation, end) in in_order(&history.operations, |moment| moment.index) {
+        while let Some(event) = faults.next_if(|event| event.at.index < end.moment(operation).index)
+        {
+            writer.nemesis(event)?;
+        }
+        match end {
+            End::Invocation => writer.invoke(operation)?,
+            End::Completion => writer.complete(operation)?,
         }
     }
-    items.extend(history.nemesis.iter().map(|event| (event.at.index, Item::Nemesis(event))));
-    items.sort_unstable_by_key(|(index, _)| *index);
-    for (_, item) in items {
-        match item {
-            Item::Invoke(operation) => writer.invoke(operation)?,
-            Item::Complete(operation) => writer.complete(operation)?,
-            Item::Nemesis(event) => writer.nemesis(event)?,
-        }
-    }
+    faults.try_for_each(|event| writer.nemesis(event))?;
     writer.finish()?;
     Ok(())
 }

@@ -23,6 +23,7 @@ pub mod diagram;
 pub mod digest;
 pub mod duration;
 pub mod event;
+mod event_order;
 pub mod extent;
 pub mod fact;
 pub mod fault;

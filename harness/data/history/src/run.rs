@@ -144,6 +144,8 @@ pub struct Run {
     pub sometimes: BTreeMap<SmolStr, u64>,
     /// Facts that the report needs: roles, boots, crashes, pauses.
     pub facts: Vec<FactRecord>,
+    /// What the charts need. Only a long run measures it, because a short run is cheap to repeat. A stored result does not have it.
+    pub chart_data: Option<Arc<ChartData>>,
     /// What Wrack observed of real programs.
     pub events: Vec<Event>,
     /// What the functions of the workload do.
@@ -176,6 +178,17 @@ pub struct Run {
     pub picture: Picture,
     /// The trace, if it was requested.
     pub trace: Option<TypedTrace>,
+}
+
+/// What a run has measured for the charts of its report.
+#[derive(Debug, Default, PartialEq)]
+pub struct ChartData {
+    /// The facts that the nodes recorded.
+    pub facts: Vec<FactRecord>,
+    /// For each node: times, and the offset of its wall clock from true time.
+    pub clocks: Vec<Vec<(u64, i64)>>,
+    /// For each node: times, and the highest index that it knew to be committed.
+    pub commits: Vec<Vec<(u64, i64)>>,
 }
 
 impl Run {

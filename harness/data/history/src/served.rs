@@ -24,7 +24,7 @@ pub use recovery::{Ending, Recovery, longest_recovery};
 pub use service::Service;
 
 #[cfg(test)]
-mod testing {
+pub(crate) mod testing {
     use crate::duration::MILLISECOND;
     use crate::{History, Moment, Operation, Outcome, Value};
 

@@ -1,6 +1,6 @@
 //! Creates the charts and stories of a run by running it again with more measurements.
 //!
-//! The first run does not measure anything for reports, so it stays fast. The second one is
+//! A short run does not measure anything for reports, so it stays fast. Its second run is
 //! identical, because a run is a function of scenario, variant, seed and version. Memory is
 //! bounded: the trace is only kept around anomalies, and the number of samples is fixed.
 
@@ -11,6 +11,7 @@ mod extents;
 mod gauges;
 mod objectives;
 pub mod observation;
+mod second_run;
 mod series;
 mod staleness;
 mod syncs;
@@ -20,9 +21,10 @@ use std::collections::BTreeSet;
 
 use wrack_history::capacity::Usage;
 use wrack_history::picture::{Cause, Picture};
-use wrack_history::{Anomaly, Fact, History, Run};
+use wrack_history::{Anomaly, Fact, Run};
 use wrack_plain_text::summary;
-use wrack_runner::{Case, RunRequest, Sampling, excerpt, parallel, swarm};
+use wrack_runner::watch::Samples;
+use wrack_runner::{Case, Sampling, excerpt, parallel, swarm};
 use wrack_scenario::{Alerting, Objective, Scenario};
 use wrack_sim::TraceLevel;
 
@@ -31,9 +33,9 @@ use crate::narrator::cause::conditions::{self, Conditions};
 use crate::narrator::{Timeline, cause, messages, story};
 use crate::rerun::{self, Limit};
 use objectives::Trials;
+use second_run::SecondRun;
 
-/// The number of samples over the length of a run.
-const SAMPLES: u64 = 240;
+const SAMPLES: u64 = Sampling::COUNT;
 const STORIES_MAX: usize = 3;
 
 /// The charts, stories and causes of a run. Without a second run, only objectives and gauges have charts, from what the result keeps.
@@ -142,18 +144,10 @@ fn of_second_run(
     let scenario = drawn.as_ref();
     let case = Case { scenario, ..case };
     let explained = explained(run);
-    let step_ns = (run.phases.end_ns / SAMPLES).max(1);
+    let step_ns = Sampling::over(run.phases.end_ns).step_ns;
     let windows = explained.iter().flat_map(|anomaly| excerpt::windows(run, anomaly));
-    let sampling =
-        Sampling { windows: excerpt::joined(windows.collect()), step_ns, is_monitored: false };
-    let trace = if sampling.windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
-    let sampling = Some(&sampling);
-    let request = RunRequest { trace, sampling, ..RunRequest::repeating(case, run) };
-    let second_run = || {
-        let mut record = request.execute();
-        record.recording.history = History::default();
-        record
-    };
+    let windows = excerpt::joined(windows.collect());
+    let second_run = || SecondRun::record(case, run, windows);
     let trials = Trials::new(case, run, limit);
     let first_trials = || {
         trials.run_calm();
@@ -161,43 +155,44 @@ fn of_second_run(
     };
 
     let is_stored = run.service_map.is_some() && run.call_graph.is_none();
-    let (record, why) = if rerun::is_long(run) && limit.parallel_max(run) > 1 && !is_stored {
+    let (second, why) = if rerun::is_long(run) && limit.parallel_max(run) > 1 && !is_stored {
         parallel::beside(second_run, || Some(first_trials()))
     } else {
         (second_run(), why)
     };
-    if format!("{:016x}", record.recording.trace_hash) != run.trace_hash {
-        return None;
-    }
+    let SecondRun { data, trace, usage, call_graph } = second?;
     // A stored result lacks the parts of its architecture.
-    let graph = record.call_graph.filter(|_| run.call_graph.is_none());
+    let graph = call_graph.filter(|_| run.call_graph.is_none());
     let with_graph = graph.map(|graph| Run { call_graph: Some(graph.into()), ..run.clone() });
     let run = with_graph.as_ref().unwrap_or(run);
     let trials = trials.with_run(run);
-    let facts = &record.recording.facts;
+    let facts = &data.facts;
     let mut series = series::from_facts(facts, run, step_ns);
     let promised = staleness::of_guarantee(run, case, facts);
     series.extend(promised.iter().flat_map(|curve| staleness::to_series(run, curve, step_ns)));
     let staleness = promised.unwrap_or_else(|| staleness::of_reads(run, case));
     series.extend(gauges::measure(run, facts, staleness));
-    series.extend(series::of_samples(record.samples));
+    let clocks = data.clocks.clone();
+    let commits = data.commits.clone();
+    series.extend(series::of_samples(Samples { clocks, commits, ..Samples::default() }));
     // Facts about single log entries would crowd out all others in a timeline.
     let shown = facts.iter().filter(|one| {
         !matches!(one.fact, Fact::Appended { .. } | Fact::Committed { .. } | Fact::Applied { .. })
     });
-    let shown = Vec::from_iter(shown.cloned());
-    series.extend(capacity::series(&Usage { nodes: record.recording.usage, ..Usage::default() }));
+    // Only the story of an anomaly reads them.
+    let shown = if explained.is_empty() { Vec::new() } else { Vec::from_iter(shown.cloned()) };
+    series.extend(capacity::series(&Usage { nodes: usage, ..Usage::default() }));
     Some(Picture {
         series,
         objectives: objectives::charts(&trials, facts),
         extents: extents::count(run, case, facts),
-        cluster: cluster::collect(run, facts, Some(&record.recording.trace)),
+        cluster: cluster::collect(run, facts, Some(&trace)),
         metrics: wrack_metrics::others(run, facts),
         budget: alerting(scenario).and_then(|(alerting, declared)| {
             wrack_metrics::alerts::budget(&alerting, declared, run, step_ns)
         }),
         ..stories_and_messages(
-            &Timeline::new(run, &shown, &record.recording.trace),
+            &Timeline::new(run, &shown, &trace),
             &explained,
             why.unwrap_or_else(|| cause::find_within(run, case, limit)),
         )

@@ -10,12 +10,16 @@ use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::TraceLevel;
 
 use crate::catalogue::DesignEntry;
+use crate::drive::LAG_CHART_OPERATIONS_MAX;
 use crate::judge::{JudgedRecord, promises};
-use crate::request::RunRequest;
+use crate::request::{RunRequest, Sampling, phases};
 use crate::result::{command, describe_with_figures, is_cut_short};
 use crate::states::Moment;
 use crate::watch::Samples;
 use crate::{early, swarm};
+
+/// A longer run measures for its charts at once, which costs less than a second run.
+const MEASURED_OPERATIONS_MIN: u64 = 2 * LAG_CHART_OPERATIONS_MAX as u64;
 
 /// A variant of a scenario, over the design that the scenario names.
 #[derive(Clone, Copy)]
@@ -95,7 +99,14 @@ impl Case<'_> {
             && scenario.has_objectives()
             && scenario.slo_exemption(self.variant).is_none();
         let is_swept = matches!(purpose, Purpose::Sweep | Purpose::Comparison | Purpose::Search);
+        let keeps_chart_data = purpose == Purpose::Result
+            && self.is_cheap_to_repeat()
+            && !self.design.is_service
+            && scenario.operations_expected() > MEASURED_OPERATIONS_MIN;
+        let sampling = Sampling::over(phases(scenario).quiet_end_ns);
         let request = RunRequest {
+            sampling: keeps_chart_data.then_some(&sampling),
+            keeps_chart_data,
             trace: if let Purpose::Trace(level) = purpose { level } else { TraceLevel::Hash },
             observed: matches!(purpose, Purpose::Observation | Purpose::Comparison),
             states: purpose == Purpose::Search,
@@ -117,8 +128,9 @@ impl Case<'_> {
             let whole = if request.figures { Purpose::Sweep } else { Purpose::Result };
             return self.execute(seed, whole);
         }
-        let Samples { states, functions, logs, unconfirmed, .. } =
+        let Samples { states, functions, logs, unconfirmed, clocks, commits, .. } =
             std::mem::take(&mut judged.record.samples);
+        judged.record.samples = Samples { clocks, commits, ..Samples::default() };
         let is_cut_short = is_cut_short(&judged.record);
         let (run, figures) = describe_with_figures(&request, judged);
         (run, Reached { states, functions, figures, logs, is_cut_short, unconfirmed })

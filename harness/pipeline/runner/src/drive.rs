@@ -166,7 +166,7 @@ fn add_details(recording: &mut TypedRecording, faults: &[ResolvedFault]) {
 const LAG_METRICS: [&str; 4] =
     ["drain-time", "propagation", "replica-lag", "replica-lag-positions"];
 /// The report of a longer run shows the lag of followers only if an SLO asks for it.
-const LAG_CHART_OPERATIONS_MAX: usize = 100_000;
+pub(crate) const LAG_CHART_OPERATIONS_MAX: usize = 100_000;
 
 /// What a driver starts from, and the two parts that it shares.
 pub struct Prepared {

@@ -28,6 +28,8 @@ pub struct RunRequest<'a> {
     pub observed: bool,
     /// Measurements for the charts of a report, if needed.
     pub sampling: Option<&'a Sampling>,
+    /// Whether the result keeps those measurements and all facts.
+    pub keeps_chart_data: bool,
     /// Whether to note the states of the cluster.
     pub states: bool,
     /// Whether to note the functions that the members of a system enter.
@@ -61,6 +63,16 @@ pub struct Sampling {
     pub is_monitored: bool,
 }
 
+impl Sampling {
+    /// The number of samples over the length of a run.
+    pub const COUNT: u64 = 240;
+
+    /// Samples a run of this length, and keeps no trace.
+    pub fn over(length_ns: u64) -> Self {
+        Self { step_ns: (length_ns / Self::COUNT).max(1), ..Self::default() }
+    }
+}
+
 impl<'a> RunRequest<'a> {
     /// An ordinary run with this seed: it keeps no trace and continues to its end.
     pub fn new(Case { scenario, design, variant }: Case<'a>, seed: u64) -> Self {
@@ -72,6 +84,7 @@ impl<'a> RunRequest<'a> {
             trace: TraceLevel::Hash,
             observed: false,
             sampling: None,
+            keeps_chart_data: false,
             states: false,
             functions: false,
             figures: false,

@@ -8,7 +8,7 @@ use wrack_history::capacity::Usage;
 use wrack_history::event::LogEntry;
 use wrack_history::figure::Figure;
 use wrack_history::gameday::Standing;
-use wrack_history::run::{RESULT_FORMAT, Run, Slo};
+use wrack_history::run::{ChartData, RESULT_FORMAT, Run, Slo};
 use wrack_history::slo_terms::SloTerms;
 use wrack_history::{Fact, FactRecord, Judgement, Seed, SmolStr, Verdict, shell};
 use wrack_scenario::Objective;
@@ -20,6 +20,7 @@ use crate::record::Record;
 use crate::request::RunRequest;
 use crate::timing::derived;
 use crate::vacuity::Vacuity;
+use crate::watch::Samples;
 use crate::{
     Case, actions, architecture, demand, determinism, excerpt, functions, unsent, vacuity,
 };
@@ -154,7 +155,12 @@ pub(crate) fn describe_with_figures(
         true => wrack_metrics::figures::of_run(scenario, design.info, &run),
         false => Vec::new(),
     };
-    if request.trace < TraceLevel::Texts {
+    if request.keeps_chart_data && is_whole {
+        let for_report = run.facts.iter().filter(|one| is_for_the_report(one)).cloned().collect();
+        let facts = std::mem::replace(&mut run.facts, for_report);
+        let Samples { clocks, commits, .. } = record.samples;
+        run.chart_data = Some(Arc::new(ChartData { facts, clocks, commits }));
+    } else if request.trace < TraceLevel::Texts {
         run.facts.retain(is_for_the_report);
         run.facts.shrink_to_fit();
     }

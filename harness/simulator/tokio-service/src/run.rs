@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use wrack_clock::{Escape, Machine, Target};
 use wrack_driver::{Connections, Doubt, Driver, Refusal, Start, Stopped};
-use wrack_history::event::{Event, ErrorClass, EventKind, Note};
+use wrack_history::event::{ErrorClass, Event, EventKind, Note};
 use wrack_history::mechanism::TcpBehaviour;
 use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::EventContent;
@@ -23,8 +23,8 @@ use crate::clients::Client;
 use crate::context::{Context, Entered, lock};
 use crate::disks::Drive;
 use crate::engine::{Engine, Job, Panicked, TICK_NS};
-use crate::logs::Filter;
 use crate::leftovers::Leftover;
+use crate::logs::Filter;
 use crate::state::State;
 use crate::supervisor::Supervisor;
 use crate::turmoil::Turmoil;

@@ -1,5 +1,7 @@
 //! The single requests and changes behind the value of an SLO, and which of them count against it.
 
+use std::cell::LazyCell;
+
 use wrack_history::served::{Due, Latencies, due};
 use wrack_history::{Fact, FactRecord, NodeIndex};
 use wrack_scenario::Objective;
@@ -81,10 +83,12 @@ impl MetricSources<'_> {
         limit_ns: u64,
     ) -> Vec<Contributor> {
         let run = selected.run;
-        let quick = Latencies::of(due(run).filter(|request| request.is_served));
-        let slow_ns = quick.map_or(u64::MAX, |all| all.at(25).saturating_mul(SLOW_FACTOR));
+        let slow_ns = LazyCell::new(|| {
+            let quick = Latencies::of(due(run).filter(|request| request.is_served));
+            quick.map_or(u64::MAX, |all| all.at(25).saturating_mul(SLOW_FACTOR))
+        });
         let is_disrupted =
-            |request: &Due<'_>| !request.is_served || request.latency_ns > Some(slow_ns);
+            |request: &Due<'_>| !request.is_served || request.latency_ns > Some(*slow_ns);
         let is_in_fault = |ns| {
             let mut injected = run.faults.iter().filter(|fault| fault.injected_ns.is_some());
             injected.any(|fault| {
@@ -104,21 +108,22 @@ impl MetricSources<'_> {
                     && !is_in_fault(request.until_ns)
             }
         };
-        let requests = match bad {
-            BadRequest::FailedWrite => Vec::from_iter(clients::writes(run)),
-            _ => Vec::from_iter(due(run)),
+        let requests: Box<dyn Iterator<Item = Due<'_>>> = match bad {
+            BadRequest::FailedWrite => Box::new(clients::writes(run)),
+            _ => Box::new(due(run)),
         };
         // The run that stands for the calls between parts has no nodes.
         let are_calls = run.nodes.is_empty();
         let operations = &self.run.history.operations;
         let contributor = |request: &Due<'_>| {
-            let invoke = request.operation?.invoke;
+            let operation = request.operation?;
             let kind = if are_calls {
                 ContributorKind::Call
             } else {
-                ContributorKind::Request(
-                    operations.binary_search_by_key(&invoke, |one| one.invoke).ok()?,
-                )
+                // Unless the SLO has selected from a copy, the operation is an element of the history.
+                let search =
+                    || operations.binary_search_by_key(&operation.invoke, |one| one.invoke).ok();
+                ContributorKind::Request(operations.element_offset(operation).or_else(search)?)
             };
             Some(Contributor {
                 from_ns: request.at_ns,
@@ -128,11 +133,11 @@ impl MetricSources<'_> {
                 kind,
             })
         };
-        let is_selected = |request: &&Due<'_>| {
+        let is_selected = |request: &Due<'_>| {
             request.is_counted
                 && (are_calls || function.is_none_or(|name| request.function == name))
         };
-        requests.iter().filter(is_selected).filter_map(contributor).collect()
+        requests.filter(is_selected).filter_map(|request| contributor(&request)).collect()
     }
 
     fn flow(&self, flow: Flow, metric: &str) -> Vec<Delay> {

@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use wrack_history::duration::{SECOND, every};
 use wrack_history::objective_chart::{Curve, Points, Shape};
-use wrack_history::sort::OrderBy;
 
 use super::ages::oldest_ages;
 use super::{Spans, Wait, at_quantile};
@@ -70,7 +69,7 @@ impl Samples {
     /// Sorts the values by their times.
     pub fn new(fold: Fold, values: impl IntoIterator<Item = (u64, u64)>) -> Self {
         let mut values = Vec::from_iter(values);
-        values.order_by(|(ns, _)| *ns);
+        values.sort_by_key(|(ns, _)| *ns);
         Self {
             fold,
             values,
@@ -106,6 +105,12 @@ impl Samples {
             *value = sum;
         }
         samples
+    }
+
+    /// Adds samples that are later than all of these.
+    pub fn append(&mut self, later: &Self) {
+        self.values.extend(&later.values);
+        self.unfinished.extend(&later.unfinished);
     }
 
     /// The samples in these spans. A level carries over into a span, and a total starts again from zero.

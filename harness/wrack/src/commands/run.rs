@@ -231,7 +231,12 @@ impl<'a> ResultStore<'a> {
         self.found |= run.found();
         self.written.push((
             folder,
-            Run { history: Default::default(), picture: Default::default(), ..run },
+            Run {
+                history: Default::default(),
+                picture: Default::default(),
+                chart_data: None,
+                ..run
+            },
             index,
         ));
         Ok(())

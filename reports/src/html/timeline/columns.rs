@@ -71,7 +71,9 @@ fn nearest(run: &Run) -> Vec<&Operation> {
         let named = first.into_iter().flat_map(|first| bars::operations(run, first));
         let named = BTreeSet::from_iter(named.map(|one| one.id));
         let at_ns = first.and_then(|first| first.at_ns).or(run.first_fault_ns()).unwrap_or(0);
-        all.order_by(|one| (!named.contains(&one.id), one.invoke.ns.abs_diff(at_ns)));
+        all.select_nth_unstable_by_key(OPERATIONS_MAX, |one| {
+            (!named.contains(&one.id), one.invoke.ns.abs_diff(at_ns), one.invoke.index)
+        });
         all.truncate(OPERATIONS_MAX);
         all.order_by(|one| one.invoke.index);
     }

@@ -5,6 +5,7 @@
 
 use crate::answer::is_served;
 use crate::duration::SECOND;
+use crate::event_order::{End, in_order};
 use crate::{Moment, Operation, Outcome, Run};
 
 /// Minimum duration of an outage, however low the usual latency is.
@@ -55,18 +56,18 @@ pub fn outages(run: &Run, slow_ns: Option<u64>) -> Vec<Outage> {
 pub fn time_without_service(run: &Run) -> Vec<Outage> {
     let ok = run.history.operations.iter().filter(|one| one.is_ok());
     let mut times: Vec<u64> = ok.map(|one| one.complete.ns.saturating_sub(one.invoke.ns)).collect();
-    times.sort_unstable();
-    let usual_ns = times.get(times.len() / 2).copied().unwrap_or(0);
+    let middle = times.len() / 2;
+    let usual_ns = if times.is_empty() { 0 } else { *times.select_nth_unstable(middle).1 };
     without(is_served, run, usual_ns.saturating_mul(3))
 }
 
 fn without(is_response: fn(&Operation) -> bool, run: &Run, least_ns: u64) -> Vec<Outage> {
     let least_ns = least_ns.max(LEAST_NS);
-    let changes = changes(run, is_response);
-    let last_ns = changes.last().map_or(0, |(moment, _)| moment.ns);
+    let mut last_ns = 0;
     let mut waiting = Waiting::default();
     let mut outages = Vec::new();
-    for (moment, change) in changes {
+    for (moment, change) in changes(run, is_response) {
+        last_ns = moment.ns;
         if let Change::Answered { sent_ns } = change {
             outages
                 .extend(waiting.outage(waiting.until_ns(sent_ns, moment.ns, least_ns), least_ns));
@@ -82,20 +83,23 @@ fn without(is_response: fn(&Operation) -> bool, run: &Run, least_ns: u64) -> Vec
 }
 
 /// All invocations and completions until the workload ends, in order.
-fn changes(run: &Run, is_response: fn(&Operation) -> bool) -> Vec<(Moment, Change)> {
+fn changes(
+    run: &Run,
+    is_response: fn(&Operation) -> bool,
+) -> impl Iterator<Item = (Moment, Change)> {
     let end_ns = Some(run.phases.quiet_end_ns).filter(|ns| *ns > 0).unwrap_or(u64::MAX);
-    let changes = run.history.operations.iter().flat_map(|operation| {
-        let ends = operation.complete != Moment::NEVER;
-        let end = if is_response(operation) {
-            Change::Answered { sent_ns: operation.invoke.ns }
-        } else {
-            Change::GivenUp
+    let events = in_order(&run.history.operations, |moment| (moment.ns, moment.index));
+    let changes = events.map(move |(operation, end)| {
+        let change = match end {
+            End::Invocation => Change::Invoked { ends: operation.complete != Moment::NEVER },
+            End::Completion if is_response(operation) => {
+                Change::Answered { sent_ns: operation.invoke.ns }
+            }
+            End::Completion => Change::GivenUp,
         };
-        [(operation.invoke, Change::Invoked { ends }), (operation.complete, end)]
+        (end.moment(operation), change)
     });
-    let mut changes: Vec<_> = changes.filter(|(moment, _)| moment.ns < end_ns).collect();
-    changes.sort_unstable_by_key(|(moment, _)| (moment.ns, moment.index));
-    changes
+    changes.take_while(move |(moment, _)| moment.ns < end_ns)
 }
 
 impl Waiting {

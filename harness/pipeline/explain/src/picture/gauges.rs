@@ -81,9 +81,20 @@ fn changes_of_queues(facts: &[FactRecord]) -> Vec<(Option<NodeIndex>, (u64, i64)
 fn at_completion(run: &Run, ages: Vec<(u64, u64)>) -> Samples {
     let reads =
         run.history.operations.iter().filter(|one| one.is_ok() && run.functions.only_reads(one));
-    let ends = BTreeMap::from_iter(reads.map(|one| (one.invoke.ns, one.complete.ns)));
-    let moved = ages.into_iter().map(|(ns, age)| (ends.get(&ns).copied().unwrap_or(ns), age));
-    Samples::new(Fold::LARGEST, moved)
+    let mut reads = Vec::from_iter(reads.map(|one| (one.invoke.ns, one.complete.ns)));
+    reads.order_by(|(ns, _)| *ns);
+    let mut reads = reads.into_iter().peekable();
+    let mut latest = None;
+    let mut ages = Samples::new(Fold::LARGEST, ages).values;
+    for (ns, _) in &mut ages {
+        while let Some(read) = reads.next_if(|(invoked_ns, _)| invoked_ns <= ns) {
+            latest = Some(read);
+        }
+        if let Some((_, completed_ns)) = latest.filter(|(invoked_ns, _)| invoked_ns == ns) {
+            *ns = completed_ns;
+        }
+    }
+    Samples::new(Fold::LARGEST, ages)
 }
 
 /// The samples of each node in their order, or of all together if there are many nodes.

@@ -113,9 +113,9 @@ fn what_the_simulation_cannot_test_gives_no_verdict_and_is_named() {
 #[test]
 fn a_run_says_if_it_could_not_look_for_data_in_a_static() {
     let has_note = |variant| {
-        let run = Scenario::new(variant, "").run::<Tested>();
-        assert_valid(&run);
-        run.events.iter().any(|event| event.note().is_some_and(|note| note.key() == "statics not checked"))
+        // A test prints the notes of a run only if it fails.
+        let missed = "slo = [{ metric = 'latency', quantile = 'p50', at_most = '1ms' }]";
+        Scenario::new(variant, missed).failure::<Tested>().contains("`static` was not looked for")
     };
     assert!(has_note("starts_only_once"));
     assert!(!has_note("reference"));

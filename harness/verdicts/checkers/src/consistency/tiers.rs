@@ -7,6 +7,8 @@
 //! ```
 //! Invalid: the same with `read 1`.
 
+use std::borrow::Cow;
+
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, defaults};
 use wrack_history::duration::{self, SECOND};
 use wrack_history::{History, Judgement, Operation, Setting, Settings};
@@ -94,7 +96,12 @@ pub fn over_time(evidence: &Evidence<'_>, function: &str) -> StalenessSeries {
 }
 
 /// The history with the reads of one function as plain reads, without those of the others.
-fn of_tier(evidence: &Evidence<'_>, function: &str) -> History {
+fn of_tier<'a>(evidence: &Evidence<'a>, function: &str) -> Cow<'a, History> {
+    let is_plain = |one: &Operation| one.function == "read" || !only_observes(&one.function);
+    let history = evidence.history;
+    if function == "read" && history.operations.iter().all(is_plain) {
+        return Cow::Borrowed(history);
+    }
     let plain = |one: &Operation| match only_observes(&one.function) {
         true => {
             (one.function == function).then(|| Operation { function: "read".into(), ..one.clone() })
@@ -102,7 +109,7 @@ fn of_tier(evidence: &Evidence<'_>, function: &str) -> History {
         false => Some(one.clone()),
     };
     let operations = evidence.history.operations.iter().filter_map(plain).collect();
-    History { operations, nemesis: Vec::new() }
+    Cow::Owned(History { operations, nemesis: Vec::new() })
 }
 
 fn judge_tier(evidence: &Evidence<'_>, function: &str, bound_ns: Option<u64>) -> Judgement {

@@ -42,6 +42,7 @@ mod waits;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use rustc_hash::FxHashMap;
 use wrack_history::action::is_action_id;
 use wrack_history::answer::is_served;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
@@ -309,16 +310,16 @@ impl ResponseCheck {
         // never get a response count, too.
         let all = self.in_period(asked);
         let ends_ns = |one: &&Operation| Some(one.complete.ns).filter(|ns| *ns != u64::MAX);
-        let last_ns = all.iter().copied().filter_map(|one| ends_ns(&one)).max();
-        let is_late = last_ns.is_some_and(|ns| ns >= deadline_ns);
-        if !self.has_phases && is_late && !all.iter().any(|one| is_answer(one)) {
+        let is_late = || all.iter().filter_map(ends_ns).any(|ns| ns >= deadline_ns);
+        if !self.has_phases && is_late() && !all.iter().any(|one| is_answer(one)) {
             return Some(all.to_vec());
         }
         let asked = &asked[..asked.partition_point(|one| one.invoke.ns <= deadline_ns)];
+        if asked.iter().any(|one| one.complete.ns <= deadline_ns && is_answer(one)) {
+            return None;
+        }
         let waited_ns = asked.iter().map(|one| one.complete.ns.max(one.invoke.ns)).max()?;
-        let in_time = |one: &&Operation| one.complete.ns <= deadline_ns && is_answer(one);
-        let is_answered = asked.iter().any(in_time);
-        (!is_answered && waited_ns >= begins_ns + self.within_ns / 2).then(|| asked.to_vec())
+        (waited_ns >= begins_ns + self.within_ns / 2).then(|| asked.to_vec())
     }
 }
 
@@ -335,7 +336,7 @@ fn judge_period(
         return;
     }
     let all = check.in_period(operations);
-    let mut clients = BTreeMap::<u32, Vec<&Operation>>::new();
+    let mut clients = FxHashMap::<u32, Vec<&Operation>>::default();
     for operation in operations {
         clients.entry(operation.client(evidence.derived.clients)).or_default().push(operation);
     }
@@ -346,7 +347,7 @@ fn judge_period(
             contradict(judgement, check, &asked, &place("for", &asked[0].key));
         }
     }
-    for (session, operations) in clients {
+    for (session, operations) in BTreeMap::from_iter(clients) {
         // A final reader tries for long, and no load competes with it. But it can be unlucky with one key.
         let readers = evidence.derived.final_sessions.as_ref();
         let is_stuck_reader = readers.is_some_and(|all| all.contains(&session))

@@ -1,6 +1,7 @@
 //! Final reads: the reads that show the state at the end of a run.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{Moment, Operation, SmolStr};
@@ -22,7 +23,10 @@ pub(crate) fn final_reads<'a>(
     let is_read_again = evidence.derived.is_black_box && evidence.derived.final_sessions.is_some();
     let mut reads = BTreeMap::<&SmolStr, Vec<&Operation>>::new();
     for operation in &evidence.history.operations {
-        if operation.function != "read" {
+        let is_load = |readers: &Range<u32>| !readers.contains(&operation.session);
+        if evidence.derived.final_sessions.as_ref().is_some_and(is_load)
+            || operation.function != "read"
+        {
             continue;
         }
         // A reader of a running system reads again if changes are still under way.

@@ -60,7 +60,8 @@ pub(super) struct Harm<'a> {
 impl<'a> Harm<'a> {
     /// Without a bad contributor, the harm consists of the `losses` of the metric's samples.
     pub fn new(run: &'a Run, contributors: Vec<Contributor>, losses: &[(u64, u64)]) -> Self {
-        let (bad, good): (Vec<_>, Vec<_>) = contributors.into_iter().partition(|one| one.is_bad);
+        let mut good = contributors;
+        let bad = Vec::from_iter(good.extract_if(.., |one| one.is_bad));
         let mut periods = Vec::from_iter(bad.iter().map(Period::of));
         if bad.is_empty() {
             periods.extend(losses.iter().map(|(ns, _)| Period { from_ns: *ns, to_ns: *ns }));

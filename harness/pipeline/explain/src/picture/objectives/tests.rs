@@ -3,11 +3,13 @@
 use wrack_history::Run;
 use wrack_history::duration::SECOND;
 use wrack_history::objective_chart::Blame;
-use wrack_runner::{Case, Catalogue};
+use wrack_runner::{Case, Catalogue, RunRequest, Sampling, result};
 use wrack_sim::TraceLevel;
 
+use super::recovery::Recovery;
 use super::{Sampled, sampled, suspects};
 use crate::picture;
+use crate::rerun::{self, Trial};
 
 const OUTBOX: &str = "[design]\nname = 'outbox'\n[workload]\nname = 'append-set'\nrate = '20/s'\nmix = { add = 4, read = 1 }\n";
 const RAFT: &str =
@@ -128,4 +130,53 @@ fn the_samples_of_staleness_slices_and_the_budget_give_their_figures() {
             assert!(folded.abs_diff(figure) < figure / 50, "{folded} for {:?}", one.slo);
         }
     }
+}
+
+const AVAILABILITY: &str = "[[slo]]\nmetric = 'availability'\nat_least = '99%'\n";
+const P90: &str = "[[slo]]\nmetric = 'latency'\nquantile = 'p90'\nat_most = '300ms'\n";
+
+#[test]
+fn a_rerun_that_ends_at_the_recovery_predicts_the_whole_rerun() {
+    let raft = RAFT.replace("20/s", "200/s") + "clients = 20\nkeys = 50\n";
+    let crashes = ["n1", "n2"].map(|node| fault("crash", node, 1, 4)).concat();
+    on(&[&raft, AVAILABILITY, P90, &crashes], |case, run| {
+        assert_eq!(run.slos[0].met, Some(false));
+        let recovery = Recovery::find(case, &run).expect("it recovers");
+        for faults in [&[][..], &[0], &[1], &[0, 1]] {
+            let scenario = &rerun::scenario(case, &run, &Trial::with(faults.iter().copied()));
+            let whole = Case { scenario, ..case }.run(run.seed);
+            let short = Case { scenario: &recovery.shorten(scenario), ..case };
+            let predicted = recovery.extend(short, short.run(run.seed)).expect("it recovers");
+            for (predicted, whole) in predicted.slos.iter().zip(&whole.slos) {
+                assert_eq!(predicted.met, whole.met, "{faults:?}: {}", whole.name);
+                let [predicted, whole] = [predicted, whole].map(|slo| slo.measured.unwrap());
+                assert_eq!(predicted.events, whole.events, "{faults:?}");
+                assert!(predicted.number.abs_diff(whole.number) <= whole.number / 10, "{faults:?}");
+            }
+        }
+    });
+}
+
+#[test]
+fn a_run_that_recovers_late_or_has_another_kind_of_slo_is_rerun_whole() {
+    let crashes = |from, to| ["n1", "n2"].map(|node| fault("crash", node, from, to)).concat();
+    let churn = "[[slo]]\nmetric = 'leader-churn'\nat_most = 0\n";
+    let has_recovery =
+        |sections: &[&str]| on(sections, |case, run| Recovery::find(case, &run).is_some());
+    assert!(has_recovery(&[RAFT, AVAILABILITY, &crashes(1, 4)]));
+    assert!(!has_recovery(&[RAFT, AVAILABILITY, &crashes(1, 12)]));
+    assert!(!has_recovery(&[RAFT, AVAILABILITY, churn, &crashes(1, 4)]));
+}
+
+#[test]
+fn a_run_that_measures_for_its_charts_has_the_charts_of_a_second_run() {
+    let step = "[[fault]]\nkind = 'clock-step'\ntarget = 'n3'\noffset = '1s'\nat = '2s'\nfor = '5s'\nmin_effect = 0\n";
+    on(&[RAFT, AVAILABILITY, step, &fault("crash", "n1", 1, 4)], |case, run| {
+        let sampling = Some(&Sampling::over(run.phases.end_ns));
+        let request = RunRequest { sampling, keeps_chart_data: true, ..RunRequest::new(case, 0) };
+        let measured = result::describe(&request, request.execute_and_judge());
+        assert!(measured.chart_data.is_some() && run.chart_data.is_none());
+        assert_eq!(measured.facts, run.facts);
+        assert_eq!(picture::draw(case, &measured), run.picture);
+    });
 }

@@ -3,6 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, VecDeque};
 
+use rustc_hash::FxHashMap;
 use wrack_history::typed_trace::{Aside, EventContent, MessageContent};
 use wrack_history::{Fact, NodeIndex, TraceEvent, TraceKind};
 use wrack_sim::record::FaultEffect;
@@ -17,10 +18,10 @@ struct Builder<'a> {
     flow: Flow<'a>,
     /// The indices of the faults behind each handle.
     faults: Vec<Vec<usize>>,
-    by_number: BTreeMap<u64, MessageId>,
+    by_number: FxHashMap<u64, MessageId>,
     /// The requests and calls by their caller and their number.
-    calls: BTreeMap<(NodeIndex, u64), Vec<MessageId>>,
-    timers: BTreeMap<(NodeIndex, u64), StepId>,
+    calls: FxHashMap<(NodeIndex, u64), Vec<MessageId>>,
+    timers: FxHashMap<(NodeIndex, u64), StepId>,
     /// The open syncs by their node and their tag. A disk completes them in order.
     syncs: BTreeMap<(NodeIndex, u64), VecDeque<OpenSync>>,
     /// The steps of each node whose writes no sync covers yet.
@@ -69,9 +70,9 @@ impl<'a> Flow<'a> {
         let mut builder = Builder {
             flow,
             faults: effects.iter().map(owners).collect(),
-            by_number: BTreeMap::new(),
-            calls: BTreeMap::new(),
-            timers: BTreeMap::new(),
+            by_number: FxHashMap::default(),
+            calls: FxHashMap::default(),
+            timers: FxHashMap::default(),
             syncs: BTreeMap::new(),
             unsynced: BTreeMap::new(),
             window_end_ns: timeline.run.phases.end_ns,

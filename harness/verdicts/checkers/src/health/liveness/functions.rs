@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use rustc_hash::FxHashMap;
 use wrack_history::{Judgement, Operation};
 
 use super::{ResponseCheck, STREAK_MIN, contradict, invoked_from, is_definite, is_stuck};
@@ -15,14 +16,17 @@ pub(super) fn judge(
     within_ns: u64,
 ) {
     let load = &after[..after.partition_point(|one| one.invoke.ns < quiet.end)];
+    if load.iter().filter(|one| !is_definite(one)).count() < STREAK_MIN {
+        return;
+    }
     // A function on all keys, and then on each key.
-    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    let mut groups = FxHashMap::<_, Vec<_>>::default();
     for operation in load {
         for key in [None, Some(&operation.key)] {
             groups.entry((key, &operation.function)).or_default().push(*operation);
         }
     }
-    for ((key, function), own) in groups {
+    for ((key, function), own) in BTreeMap::from_iter(groups) {
         let hanging =
             &own[own.iter().rposition(|one| is_definite(one)).map_or(0, |last| last + 1)..];
         if hanging.len() < STREAK_MIN || !judgement.anomalies.is_empty() {
