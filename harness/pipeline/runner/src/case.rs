@@ -99,7 +99,7 @@ impl Case<'_> {
             && scenario.has_objectives()
             && scenario.slo_exemption(self.variant).is_none();
         let is_swept = matches!(purpose, Purpose::Sweep | Purpose::Comparison | Purpose::Search);
-        let keeps_chart_data = purpose == Purpose::Result
+        let keeps_chart_data = matches!(purpose, Purpose::Result | Purpose::Gate | Purpose::Sweep)
             && self.is_cheap_to_repeat()
             && !self.design.is_service
             && scenario.operations_expected() > MEASURED_OPERATIONS_MIN;
