@@ -104,14 +104,8 @@ pub fn trigger(run: &Run, place: usize) -> Option<String> {
     let response = (!actions.is_empty()).then(|| {
         format!("The response made it worse: without {}, the SLO is met.", actions.join(", and "))
     });
-    let shortcut = chart.reruns_end_ns.map(|ns| {
-        format!(
-            "The reruns ended after {}, when the system had recovered; Wrack took the later requests from this run.",
-            text::short_duration(ns)
-        )
-    });
-    let faults = faults(run, place, &chart.needed_faults);
-    let parts = Vec::from_iter([faults, response, shortcut].into_iter().flatten());
+    let parts =
+        Vec::from_iter(faults(run, place, &chart.needed_faults).into_iter().chain(response));
     (!parts.is_empty()).then(|| parts.join(" "))
 }
 

@@ -24,9 +24,6 @@ pub struct ObjectiveChart {
     /// A typical request or change that counts against the SLO.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waterfall: Option<Waterfall>,
-    /// When the load of the reruns ended, if the original run supplied the samples after that time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reruns_end_ns: Option<u64>,
 }
 
 /// Ascending times, each with the value from then on; `None` begins a gap.

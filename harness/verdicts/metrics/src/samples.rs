@@ -107,12 +107,6 @@ impl Samples {
         samples
     }
 
-    /// Adds samples that are later than all of these.
-    pub fn append(&mut self, later: &Self) {
-        self.values.extend(&later.values);
-        self.unfinished.extend(&later.unfinished);
-    }
-
     /// The samples in these spans. A level carries over into a span, and a total starts again from zero.
     pub(super) fn within(&self, spans: &Spans) -> Self {
         let inside = |(ns, _): &(u64, u64)| spans.contain(*ns);

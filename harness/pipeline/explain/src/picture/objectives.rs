@@ -4,7 +4,6 @@ mod harm;
 mod mechanism;
 mod path;
 mod reach;
-mod recovery;
 mod suspects;
 #[cfg(test)]
 mod tests;
@@ -101,7 +100,7 @@ fn explain(
         mechanisms.retain(|mechanism| !matches!(mechanism, Mechanism::Occurrences { .. }));
         mechanisms.push(Mechanism::NeedsTcp { omitted: omitted.into() });
     }
-    ObjectiveChart { mechanisms, waterfall, reruns_end_ns: trials.shortened_ns(), ..chart }
+    ObjectiveChart { mechanisms, waterfall, ..chart }
 }
 
 /// The objectives of a run: those of its scenario, and then the error budget.

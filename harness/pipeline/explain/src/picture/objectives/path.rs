@@ -350,10 +350,16 @@ fn summarise(run: &Run, waterfall: &Waterfall, good: &[Waterfall]) -> PathSummar
     PathSummary { subject, length_ns, waits, refusal: refusal.cloned(), is_majority: false }
 }
 
-/// What two waits have in common if they differ only in the replicas at which they were.
-fn likeness<'a>(run: &'a Run, wait: &Wait) -> (WaitKind, BTreeSet<&'a str>) {
+/// What two waits have in common if they differ only in the replicas at which they were. A link between regions is
+/// unlike a link within one.
+fn likeness<'a>(run: &'a Run, wait: &Wait) -> (WaitKind, BTreeSet<&'a str>, bool) {
     let stem = |node: NodeIndex| {
         run.nodes[usize::from(node)].trim_end_matches(|letter: char| letter.is_ascii_digit())
     };
-    (wait.kind.clone(), [wait.node, wait.peer].map(stem).into())
+    let region = |node: NodeIndex| {
+        let name = &run.nodes[usize::from(node)];
+        run.regions.iter().position(|region| region.members().any(|member| member == name))
+    };
+    let crosses_regions = wait.kind == WaitKind::Network && region(wait.node) != region(wait.peer);
+    (wait.kind.clone(), [wait.node, wait.peer].map(stem).into(), crosses_regions)
 }

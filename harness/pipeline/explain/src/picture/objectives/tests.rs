@@ -6,10 +6,8 @@ use wrack_history::objective_chart::Blame;
 use wrack_runner::{Case, Catalogue, RunRequest, Sampling, result};
 use wrack_sim::TraceLevel;
 
-use super::recovery::Recovery;
 use super::{Sampled, sampled, suspects};
 use crate::picture;
-use crate::rerun::{self, Trial};
 
 const OUTBOX: &str = "[design]\nname = 'outbox'\n[workload]\nname = 'append-set'\nrate = '20/s'\nmix = { add = 4, read = 1 }\n";
 const RAFT: &str =
@@ -133,40 +131,6 @@ fn the_samples_of_staleness_slices_and_the_budget_give_their_figures() {
 }
 
 const AVAILABILITY: &str = "[[slo]]\nmetric = 'availability'\nat_least = '99%'\n";
-const P90: &str = "[[slo]]\nmetric = 'latency'\nquantile = 'p90'\nat_most = '300ms'\n";
-
-#[test]
-fn a_rerun_that_ends_at_the_recovery_predicts_the_whole_rerun() {
-    let raft = RAFT.replace("20/s", "200/s") + "clients = 20\nkeys = 50\n";
-    let crashes = ["n1", "n2"].map(|node| fault("crash", node, 1, 4)).concat();
-    on(&[&raft, AVAILABILITY, P90, &crashes], |case, run| {
-        assert_eq!(run.slos[0].met, Some(false));
-        let recovery = Recovery::find(case, &run).expect("it recovers");
-        for faults in [&[][..], &[0], &[1], &[0, 1]] {
-            let scenario = &rerun::scenario(case, &run, &Trial::with(faults.iter().copied()));
-            let whole = Case { scenario, ..case }.run(run.seed);
-            let short = Case { scenario: &recovery.shorten(scenario), ..case };
-            let predicted = recovery.extend(short, short.run(run.seed)).expect("it recovers");
-            for (predicted, whole) in predicted.slos.iter().zip(&whole.slos) {
-                assert_eq!(predicted.met, whole.met, "{faults:?}: {}", whole.name);
-                let [predicted, whole] = [predicted, whole].map(|slo| slo.measured.unwrap());
-                assert_eq!(predicted.events, whole.events, "{faults:?}");
-                assert!(predicted.number.abs_diff(whole.number) <= whole.number / 10, "{faults:?}");
-            }
-        }
-    });
-}
-
-#[test]
-fn a_run_that_recovers_late_or_has_another_kind_of_slo_is_rerun_whole() {
-    let crashes = |from, to| ["n1", "n2"].map(|node| fault("crash", node, from, to)).concat();
-    let churn = "[[slo]]\nmetric = 'leader-churn'\nat_most = 0\n";
-    let has_recovery =
-        |sections: &[&str]| on(sections, |case, run| Recovery::find(case, &run).is_some());
-    assert!(has_recovery(&[RAFT, AVAILABILITY, &crashes(1, 4)]));
-    assert!(!has_recovery(&[RAFT, AVAILABILITY, &crashes(1, 12)]));
-    assert!(!has_recovery(&[RAFT, AVAILABILITY, churn, &crashes(1, 4)]));
-}
 
 #[test]
 fn a_run_that_measures_for_its_charts_has_the_charts_of_a_second_run() {
@@ -179,4 +143,17 @@ fn a_run_that_measures_for_its_charts_has_the_charts_of_a_second_run() {
         assert_eq!(measured.facts, run.facts);
         assert_eq!(picture::draw(case, &measured), run.picture);
     });
+}
+
+#[test]
+fn a_link_between_regions_is_not_compared_with_a_local_link() {
+    let design = RAFT.replace("nodes = 3", "nodes = 3\nfirst_leader = 'n1'");
+    let regions = "[regions.eu]\nnodes = ['n1']\nclients = 5\n[regions.us]\nnodes = ['n2', 'n3']\nclients = 0\n\
+        [[route]]\nbetween = 'eu'\nand = 'us'\nlatency = '30ms..35ms'\n";
+    let latency = "[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nat_most = '79ms'\n";
+    let cause = on(&[&design, regions, latency, &fault("crash", "n1", 2, 4)], |_, run| {
+        wrack_plain_text::objective::why(&run, 0).expect("the SLO is missed")
+    });
+    assert!(cause.contains("crossing regions, between client-"), "{cause}");
+    assert!(!cause.contains("normally"), "{cause}");
 }

@@ -1,6 +1,9 @@
 //! Reruns of a seed with fewer faults or with another setting. All SLOs of a run share them.
+//!
+//! These reruns are whole, even in a long run. A shorter lease can cause failovers hours later, and a fault can hide a later
+//! overload, so the time up to the recovery does not show whether an SLO is met.
 
-use std::cell::{Cell, OnceCell, RefCell};
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -18,7 +21,6 @@ use wrack_scenario::slo::DRAIN_TIME;
 use wrack_scenario::slo::selection::TimeSpan;
 
 use super::harm::Harm;
-use super::recovery::Recovery;
 use super::{Sampled, suspects};
 use crate::rerun::{self, Limit, Trial};
 use crate::tcp::TcpReruns;
@@ -40,9 +42,6 @@ pub(crate) struct Trials<'a> {
     was_denied: Cell<bool>,
     with_faults: RefCell<BTreeMap<Trial, Vec<Slo>>>,
     with_settings: RefCell<Vec<(ChangedSetting, Rc<Run>)>>,
-    /// Where the reruns of a long run can end, and whether one of them did.
-    recovery: OnceCell<Option<Recovery>>,
-    was_shortened: Cell<bool>,
 }
 
 impl<'a> Trials<'a> {
@@ -55,8 +54,6 @@ impl<'a> Trials<'a> {
             was_denied: Cell::new(false),
             with_faults,
             with_settings: RefCell::default(),
-            recovery: OnceCell::new(),
-            was_shortened: Cell::new(false),
         }
     }
 
@@ -76,25 +73,6 @@ impl<'a> Trials<'a> {
     pub(super) fn needed_tcp(&self, place: usize) -> Option<&'static [TcpBehaviour]> {
         let is_met = |rerun: &Run| rerun.slos.get(place).is_some_and(|slo| slo.met == Some(true));
         TcpReruns::new(self.case, self.run, self.limit)?.needed(is_met)
-    }
-
-    /// When the load of the reruns ended, if any was shortened.
-    pub(super) fn shortened_ns(&self) -> Option<u64> {
-        let recovery = self.recovery.get()?.as_ref()?;
-        self.was_shortened.get().then_some(recovery.end_ns)
-    }
-
-    /// Executes a case, if possible only until the recovery.
-    fn rerun(&self, case: Case<'_>, execute: impl Fn(Case<'_>) -> Run) -> Run {
-        let find = || Recovery::find(self.case, self.run);
-        let recovery = self.recovery.get_or_init(|| rerun::is_long(self.run).then(find).flatten());
-        let shortened = recovery.as_ref().and_then(|recovery| {
-            let scenario = &recovery.shorten(case.scenario);
-            let case = Case { scenario, ..case };
-            recovery.extend(case, execute(case))
-        });
-        self.was_shortened.update(|was| was || shortened.is_some());
-        shortened.unwrap_or_else(|| execute(case))
     }
 
     /// The number of reruns that one question may take.
@@ -196,14 +174,13 @@ impl<'a> Trials<'a> {
         let slos = known.entry(trial).or_insert_with_key(|trial| {
             let mut scenario = rerun::scenario(case, run, trial);
             scenario.slos.iter_mut().for_each(|slo| fix_times(slo, run));
-            // The other SLOs may count what a checker finds.
-            let skips_guarantees = scenario.slos.iter().all(is_about_requests);
-            let execute = |case: Case<'_>| {
-                let usual = RunRequest::new(case, run.seed);
-                let request = RunRequest { observed: true, skips_guarantees, ..usual };
-                result::describe(&request, request.execute_and_judge())
+            let request = RunRequest {
+                observed: true,
+                // The other SLOs may count what a checker finds.
+                skips_guarantees: scenario.slos.iter().all(is_about_requests),
+                ..RunRequest::new(Case { scenario: &scenario, ..case }, run.seed)
             };
-            self.rerun(Case { scenario: &scenario, ..case }, execute).slos
+            result::describe(&request, request.execute_and_judge()).slos
         });
         slos.get(place).cloned()
     }
@@ -219,7 +196,7 @@ impl<'a> Trials<'a> {
             && !self.limit.is_over()
         {
             let case = Case { scenario: &scenario, variant: &variant, ..self.case };
-            let run = self.rerun(case, |case| case.execute(self.run.seed, Purpose::Observation).0);
+            let (run, _) = case.execute(self.run.seed, Purpose::Observation);
             let run = Run { history: Default::default(), call_graph: None, ..run };
             known.push((setting.clone(), run.into()));
         }

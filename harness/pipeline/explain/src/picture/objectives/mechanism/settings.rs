@@ -14,17 +14,21 @@ use wrack_runner::tuning::{CallKnob, Knob};
 use super::{Miss, is_overload};
 use crate::picture::objectives::harm::Period;
 use crate::picture::objectives::reach::Reach;
+use crate::rerun;
 
-/// Each setting is changed by these factors, in this order.
-const FACTORS: [u32; 2] = [2, 5];
 /// The number of duration parameters that are tried for one wait.
 const TIMERS_MAX: usize = 2;
 
 impl Miss<'_> {
+    /// Each setting is changed by these factors, in this order. A long run begins with the change that most often suffices.
+    fn factors(&self) -> [u32; 2] {
+        if rerun::is_long(self.run) { [5, 2] } else { [2, 5] }
+    }
+
     /// The first change that meets the SLO, or else the best one that halves the damage.
     pub(super) fn deciding_setting(&self, found: &[Mechanism]) -> Option<Mechanism> {
         let knobs = self.knobs(found);
-        let changes = knobs.iter().flat_map(|knob| FACTORS.map(|factor| (knob, factor)));
+        let changes = knobs.iter().flat_map(|knob| self.factors().map(|factor| (knob, factor)));
         let reruns = changes.filter_map(|(knob, factor)| self.trials.turned(knob, factor));
         let whole = self.damage(self.run)?;
         let mut best = None;
@@ -53,7 +57,7 @@ impl Miss<'_> {
     pub(super) fn failover_timer(&self, gap: Period) -> Option<(SmolStr, Setting)> {
         let group = self.reach.group();
         self.timers_near(gap.length_ns(), group.start).into_iter().find_map(|knob| {
-            let (setting, rerun) = self.trials.turned(&knob, FACTORS[0])?;
+            let (setting, rerun) = self.trials.turned(&knob, self.factors()[0])?;
             let gaps =
                 Reach::new(self.run, &rerun.facts, &rerun.faults, group.clone()).leaderless();
             let same = gaps.into_iter().find(|other| other.overlaps(gap))?;
