@@ -46,11 +46,11 @@ pub struct StepRuns {
 }
 
 impl StepRuns {
-    /// Its dashboard, with the complaints of customers if they are known.
+    /// Its dashboard, with the complaints of customers and the retries of servers if they are known.
     fn dashboard(&self) -> Dashboard {
         let mut dashboard = Dashboard::of(&self.run);
         if let Some(evidence) = &self.evidence {
-            dashboard.add_complaints(&evidence.complaints);
+            dashboard.add(&evidence.observed);
         }
         dashboard
     }

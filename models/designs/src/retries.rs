@@ -254,6 +254,9 @@ impl Gateway<'_> {
         for attempt in 1.. {
             self.pass_breaker()?;
             self.pending.borrow_mut().insert(call.number, Pending::default());
+            if attempt > 1 {
+                node.log(|| format!("RETRY sending attempt {attempt} to the backend"));
+            }
             node.tell(BACKEND, &call);
             let has_ended = || state().reply.is_some() || state().is_rejected;
             node.within(self.rules.timeout, node.until(has_ended)).await;

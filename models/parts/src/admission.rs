@@ -21,6 +21,10 @@ use crate::spans::id_of;
 const ERRORS: &str = FaultKind::DownstreamFailure.name();
 /// How often a worker that a fault has stopped looks whether it may go on.
 const STOPPED_NS: u64 = 10 * MILLISECOND;
+/// A node logs a request whose own work, or whose wait for a worker, takes this long.
+const SLOW_NS: u64 = 250 * MILLISECOND;
+/// A node logs its state after this many requests.
+const REQUESTS_PER_LINE: u64 = 50;
 
 /// The workers of a node, and the limits in front of them.
 pub struct Admission {
@@ -32,6 +36,8 @@ pub struct Admission {
     quota_used: Cell<(u64, i64)>,
     /// The busy workers and the waiting requests that were last measured.
     measured: Cell<(usize, usize)>,
+    /// The requests that have got a worker since the process started.
+    handled: Cell<u64>,
 }
 
 /// A request that has a worker, and whose own work is done.
@@ -49,6 +55,7 @@ impl Admission {
             refilled_ns: Cell::new(0),
             quota_used: Cell::new((0, 0)),
             measured: Cell::new((0, 0)),
+            handled: Cell::new(0),
         }
     }
 
@@ -97,7 +104,10 @@ impl Process<'_> {
         work_ns: Option<u64>,
         deadline_ns: Option<u64>,
     ) -> Result<Admitted<'_>, SmolStr> {
-        let failed = |words: &str| SmolStr::from(format!("{}: {words}", self.part.name));
+        let failed = |words: &str| {
+            self.log(|| format!("ERROR failed to handle a request: {words}"));
+            SmolStr::from(format!("{}: {words}", self.part.name))
+        };
         let share = self.control(ERRORS).and_then(|fault| fault.per_million("share"));
         if self.chance(share.unwrap_or(0)) {
             self.touched(ERRORS, 1);
@@ -106,7 +116,10 @@ impl Process<'_> {
         if self.is_over_quota() || self.is_over_rate_limit() {
             return Err(self.shed("the rate limit is exceeded"));
         }
+        let arrived_ns = self.deployment.true_ns.get();
         let worker = self.worker(served).await?;
+        self.log_if_slow("waiting for a worker", arrived_ns);
+        self.log_progress();
         if deadline_ns.is_some_and(|deadline_ns| self.now() >= deadline_ns) {
             return Err(failed("deadline exceeded"));
         }
@@ -182,10 +195,34 @@ impl Process<'_> {
     /// Spends time on a request. The fault `slow-worker` makes that take longer, or stops it.
     async fn work(&self, served: RequestId, usual_ns: u64) {
         let _span = self.span(served, self.id(), || WaitKind::Work);
+        let start_ns = self.deployment.true_ns.get();
         let delay_ns = self.fault(SLOW_WORKER).and_then(|slow| slow.duration("delay"));
         self.sleep(usual_ns.saturating_add(delay_ns.unwrap_or(0))).await;
         while self.control(SLOW_WORKER).is_some_and(|slow| slow.flag("stopped") == Some(true)) {
             self.sleep(STOPPED_NS).await;
+        }
+        self.log_if_slow("on this node's own work", start_ns);
+    }
+
+    fn log_if_slow(&self, activity: &str, start_ns: u64) {
+        let took_ns = self.deployment.true_ns.get() - start_ns;
+        if took_ns >= SLOW_NS {
+            self.log(|| format!("WARN a request spent {} ms {activity}", took_ns / MILLISECOND));
+        }
+    }
+
+    fn log_progress(&self) {
+        let Admission { handled, workers, .. } = &self.admission;
+        handled.update(|count| count + 1);
+        if handled.get() % REQUESTS_PER_LINE == 1 {
+            self.log(|| {
+                format!(
+                    "handling request {} since the start: {} in progress, {} waiting",
+                    handled.get(),
+                    workers.taken(),
+                    workers.waiting()
+                )
+            });
         }
     }
 }

@@ -175,6 +175,10 @@ impl<'a> Caller<'a> {
             }
             let pick = |most| self.process.random(|stream| stream.between(0, most));
             self.back_off(call, backoff_ns(retries, attempts, pick)).await;
+            self.process.log(|| {
+                let callee = &self.process.architecture().part(self.last_callee(call)).name;
+                format!("RETRY attempt {} of a call to {callee}", attempts + 1)
+            });
             result = Box::pin(self.attempt(call)).await;
         }
         result

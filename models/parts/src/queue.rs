@@ -158,6 +158,11 @@ impl QueueNode<'_> {
             let due = subscription.borrow_mut().take(now_ns, self.settings.redelivery_ns);
             if let Some(delivery) = due {
                 if self.settings.attempts_max.is_none_or(|most| delivery.attempt <= most) {
+                    if delivery.attempt > 1 {
+                        process.log(|| {
+                            format!("WARN redelivering the event for {}", delivery.event.key)
+                        });
+                    }
                     return Some((delivery.offset, delivery.event));
                 }
                 self.set_aside(position, delivery.offset, &delivery.event);

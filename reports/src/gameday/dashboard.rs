@@ -11,17 +11,22 @@ mod traffic;
 
 use wrack_history::Run;
 use wrack_history::duration::SECOND;
-use wrack_history::extent::Mark;
+use wrack_history::monitoring::Observation;
 use wrack_history::served::{Demand, Pacing};
 use wrack_plain_text::gauge::interval_ns;
 use wrack_scenario::metric_of;
 
+use super::logs;
 use crate::graph::scale::Quantity;
 use traffic::Traffic;
 
 /// The title of the chart of wrong answers and missing effects.
 pub(super) const COMPLAINTS: &str = "Complaints";
+pub(super) const EVENT_LAG: &str = "Event lag";
+pub(super) const QUEUE_DEPTH: &str = "Queue depth";
+const RETRIES: &str = "Retries";
 
+#[derive(Clone)]
 pub(super) struct Dashboard {
     pub intervals: Intervals,
     pub charts: Vec<Chart>,
@@ -32,6 +37,27 @@ pub(super) struct Dashboard {
     /// Of lag and staleness, what the run has not measured.
     pub unmeasured: Vec<&'static str>,
     pub pacing: Option<Pacing>,
+}
+
+/// The times and numbers of events that only an observed run has.
+pub(super) struct Observed {
+    complaints: Vec<(u64, u64)>,
+    retries: Vec<(u64, u64)>,
+}
+
+impl Observed {
+    pub fn new(observation: &Observation) -> Self {
+        let retries = match &observation.run.call_graph {
+            Some(graph) => {
+                let calls = graph.calls.iter().flat_map(|log| &log.samples);
+                let retried = calls.filter(|call| call.attempts > 1);
+                retried.map(|call| (call.end_ns, u64::from(call.attempts - 1))).collect()
+            }
+            None => logs::retries_ns(observation).map(|ns| (ns, 1)).collect(),
+        };
+        let complaints = observation.complaints.iter().map(|mark| (mark.ns, mark.count));
+        Self { complaints: complaints.collect(), retries }
+    }
 }
 
 /// Intervals of one length from the start of a run; at least one.
@@ -60,6 +86,7 @@ pub(super) struct Line {
 }
 
 /// The state of a node, a client or an alert in each interval.
+#[derive(Clone)]
 pub(super) struct Lane {
     pub name: String,
     pub states: Vec<State>,
@@ -112,18 +139,17 @@ impl Dashboard {
         }
     }
 
-    /// Adds the chart of complaints, after those of requests and errors.
-    pub fn add_complaints(&mut self, complaints: &[Mark]) {
-        let mut counts = vec![0; self.intervals.count];
-        for mark in complaints {
-            if let Some(count) = counts.get_mut(self.intervals.index(mark.ns)) {
-                *count += mark.count;
-            }
-        }
-        let values = counts.into_iter().map(|count| Some(self.intervals.rate(count))).collect();
+    /// Adds the chart of complaints, after those of requests and errors, and the retries of servers.
+    pub fn add(&mut self, observed: &Observed) {
+        let values = self.intervals.rates(observed.complaints.iter().copied());
         let line = Line { name: "customers".into(), values };
         let chart = Chart::new(COMPLAINTS, "wrong or missing data", Quantity::Rate, vec![line]);
         self.charts.insert(self.charts.len().min(2), chart);
+        let values = self.intervals.rates(observed.retries.iter().copied());
+        let line = Line { name: "server retries".into(), values }.without_leading_zeros();
+        if let Some(chart) = self.charts.iter_mut().find(|chart| chart.title == RETRIES) {
+            chart.lines.push(line);
+        }
     }
 
     /// Only the complete intervals before this time, and only the charts that have had a value by then.
@@ -197,6 +223,17 @@ impl Intervals {
         (ns / self.length_ns) as usize
     }
 
+    /// The rate in each interval, from the times and numbers of events.
+    pub fn rates(self, events: impl Iterator<Item = (u64, u64)>) -> Vec<Option<u64>> {
+        let mut counts = vec![0; self.count];
+        for (ns, number) in events {
+            if let Some(count) = counts.get_mut(self.index(ns)) {
+                *count += number;
+            }
+        }
+        counts.into_iter().map(|count| Some(self.rate(count))).collect()
+    }
+
     /// A number of events in one interval, as a [`Quantity::Rate`].
     pub fn rate(self, count: u64) -> u64 {
         (u128::from(count) * 1_000 * u128::from(SECOND) / u128::from(self.length_ns)) as u64
@@ -223,6 +260,10 @@ impl Chart {
             Quantity::Rate => self.reduced(u64::saturating_add),
             _ => self.highest(),
         }
+    }
+
+    pub fn peak(&self) -> Option<u64> {
+        self.lines.iter().flat_map(|line| &line.values).flatten().copied().max()
     }
 
     /// The highest value of each interval.

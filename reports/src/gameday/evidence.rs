@@ -1,17 +1,18 @@
 //! What the stored pages of a step show besides charts: the diagram, the change log, and a sample of the logs.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use askama::Template;
 use wrack_history::NodeIndex;
-use wrack_history::extent::Mark;
 use wrack_history::monitoring::Observation;
 use wrack_history::sort::OrderBy;
-use wrack_scenario::Change;
+use wrack_scenario::{Change, Exercise};
 
 use super::changes;
-use super::dashboard::{Dashboard, Intervals};
+use super::dashboard::{Dashboard, Intervals, Observed};
 use super::logs::{self, Level};
+use super::play::ActionEffect;
 use super::system::SystemMap;
 use crate::text;
 
@@ -24,12 +25,17 @@ const COMPLAINTS_OF_INTERVAL_MAX: usize = 2;
 #[derive(Template)]
 #[template(path = "gameday-evidence.html")]
 pub struct Evidence {
-    map: SystemMap,
+    /// Each diagram that differs from the one before, with the intervals in which the page shows it.
+    maps: Vec<(Range<usize>, SystemMap)>,
     changes: Vec<Row>,
     /// The latest line first.
     lines: Vec<Row>,
     is_sample: bool,
-    pub(super) complaints: Vec<Mark>,
+    /// The titles of the step's actions, in alphabetical order.
+    actions: Vec<String>,
+    /// What each action does in `wrack play`, or why that is not known. Only the facilitator's page shows it.
+    pub action_effects: Result<Vec<ActionEffect>, String>,
+    pub(super) observed: Observed,
 }
 
 struct Row {
@@ -42,8 +48,11 @@ struct Row {
 }
 
 impl Evidence {
-    /// `of_story` has the changes that the game day's file adds.
-    pub fn new(observation: &Observation, of_story: &[Change]) -> Self {
+    /// The evidence of a step's run, without the effects of its actions.
+    pub fn new(observation: &Observation, exercise: &Exercise) -> Self {
+        let offered = exercise.actions.iter().filter(|action| action.has_button);
+        let mut actions = Vec::from_iter(offered.map(|action| action.title.clone()));
+        actions.sort();
         let intervals = Dashboard::of(&observation.run).intervals;
         let row =
             |ns, class, source, text| Row { ns, from: intervals.index(ns), class, source, text };
@@ -71,16 +80,30 @@ impl Evidence {
         }
         lines.order_by(|line| std::cmp::Reverse(line.ns));
         Self {
-            map: SystemMap::plain(observation),
-            changes: changes::until(observation, of_story, intervals.end_ns())
+            maps: maps(observation, intervals),
+            changes: changes::until(observation, &exercise.changes, intervals.end_ns())
                 .into_iter()
                 .map(change)
                 .collect(),
             lines,
             is_sample,
-            complaints: observation.complaints.clone(),
+            actions,
+            action_effects: Ok(Vec::new()),
+            observed: Observed::new(observation),
         }
     }
+}
+
+fn maps(observation: &Observation, intervals: Intervals) -> Vec<(Range<usize>, SystemMap)> {
+    let mut maps = Vec::<(Range<usize>, SystemMap)>::new();
+    for index in 0..intervals.count {
+        let map = SystemMap::recorded(observation, intervals.end_of(index));
+        match maps.last_mut() {
+            Some((shown, last)) if *last == map => shown.end = index + 1,
+            _ => maps.push((index..index + 1, map)),
+        }
+    }
+    maps
 }
 
 /// Some lines of each interval, and whether any were omitted. Warnings and rare kinds of lines come first.

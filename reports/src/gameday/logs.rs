@@ -16,6 +16,9 @@ use wrack_plain_text::operation;
 use crate::{fact, text};
 
 const LINE_CHARS_MAX: usize = 240;
+/// The words at the start of a line that the manual describes for `log`: two levels, and the mark of a retry.
+const WARNING_MARKS: [&str; 3] = ["WARN", "ERROR", RETRY_MARK];
+const RETRY_MARK: &str = "RETRY";
 
 /// How much attention a line deserves.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,9 +134,8 @@ pub(super) fn of_servers(
     let Observation { run, monitoring, .. } = observation;
     let output = &monitoring.logs[..monitoring.logs.partition_point(|line| line.ns < until_ns)];
     let output = output.iter().rev().map(|line| {
-        // This is the usual convention of logs, which the manual describes for `log`.
-        let is_warning =
-            line.output().is_some_and(|text| text.starts_with("WARN") || text.starts_with("ERROR"));
+        let is_marked = |mark: &&str| line.output().is_some_and(|text| text.starts_with(mark));
+        let is_warning = WARNING_MARKS.iter().any(is_marked);
         let level = if is_warning { Level::Warning } else { Level::Info };
         Entry { ns: line.ns, node: line.node, level, source: Source::Output(line) }
     });
@@ -148,6 +150,12 @@ pub(super) fn of_servers(
         Entry { ns: record.ns, node: record.node, level, source: Source::Fact(record) }
     });
     latest_first(latest_first(output, facts), of_hosts(observation, until_ns).into_iter().rev())
+}
+
+/// When nodes logged a retry.
+pub(super) fn retries_ns(observation: &Observation) -> impl Iterator<Item = u64> {
+    let is_retry = |line: &&LogLine| line.output().is_some_and(|text| text.starts_with(RETRY_MARK));
+    observation.monitoring.logs.iter().filter(is_retry).map(|line| line.ns)
 }
 
 /// The requests that ended before this time, the latest first.

@@ -3,6 +3,8 @@
 //! The server, or the simulator in the playground, renders each part as HTML. The script only sends commands and swaps
 //! the parts. A part for the team takes the current time, and contains nothing later.
 
+mod baseline;
+mod calls;
 mod charts;
 mod inspector;
 mod panels;
@@ -12,13 +14,15 @@ mod score;
 use askama::Template;
 
 pub use super::logs::Level;
+pub use super::system::Sight;
 use crate::html::frame::hash;
+pub use baseline::Baseline;
 pub use charts::Charts;
 pub use inspector::{LogQuery, SettingRow, changes, log, map, query, settings};
 pub use panels::{
     Button, Controls, Facilitation, Head, History, HistoryRow, Notes, Slider, verdict,
 };
-pub use postmortem::{ActionEffect, ActionItem, Moment, PlayedStep, Postmortem};
+pub use postmortem::{ActionEffect, ActionItem, Finding, Mode, Moment, PlayedStep, Postmortem};
 pub use score::{Impact, Score};
 
 const STYLE: &str = concat!(

@@ -9,6 +9,7 @@ use wrack_plain_text::timers;
 use super::StepRuns;
 use super::dashboard::Dashboard;
 use super::figures::Figures;
+use super::play::ActionEffect;
 use super::remedies::Remedies;
 use crate::plot::band::{Band, bands};
 use crate::{cause, headline, html, text};
@@ -22,6 +23,7 @@ pub(super) struct Reveal<'a> {
     about: Vec<(&'static str, String)>,
     replay: &'a str,
     figures: Figures,
+    action_effects: Result<&'a [ActionEffect], &'a String>,
     remedies: Remedies<'a>,
 }
 
@@ -54,6 +56,10 @@ impl<'a> Reveal<'a> {
             about,
             replay: &run.replay,
             figures: Figures::of(run, dashboard),
+            action_effects: runs
+                .evidence
+                .as_ref()
+                .map_or(Ok(&[]), |it| it.action_effects.as_deref()),
             remedies: Remedies::of(runs, dashboard),
         }
     }

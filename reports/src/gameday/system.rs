@@ -7,6 +7,8 @@ mod layout;
 use std::collections::BTreeMap;
 
 use askama::Template;
+use wrack_history::action::own_role;
+use wrack_history::call_graph::CallGraph;
 use wrack_history::duration::SECOND;
 use wrack_history::fact::is_exclusive;
 use wrack_history::monitoring::Observation;
@@ -21,7 +23,16 @@ const NODES_MAX: NodeIndex = 24;
 /// The colour of a link shows its messages in this time.
 const RECENT_NS: u64 = 2 * SECOND;
 
-#[derive(Template)]
+/// What a diagram knows about the links.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Sight {
+    /// The messages that arrived, and the errors that callers saw.
+    Monitoring,
+    /// Also the messages that the network lost, which give a fault away.
+    Network,
+}
+
+#[derive(PartialEq, Template)]
 #[template(path = "gameday-system.html")]
 pub(super) struct SystemMap {
     width: usize,
@@ -33,6 +44,7 @@ pub(super) struct SystemMap {
     is_live: bool,
 }
 
+#[derive(PartialEq)]
 struct NodeBox {
     name: String,
     /// The name as it fits into the box.
@@ -44,6 +56,7 @@ struct NodeBox {
     y: usize,
 }
 
+#[derive(PartialEq)]
 struct Link {
     ends: [String; 2],
     path: String,
@@ -56,31 +69,25 @@ struct Link {
 struct Recent {
     delivered: u64,
     lost: u64,
+    /// The calls between the parts of the two nodes, in an architecture.
+    calls: u64,
+    failed_calls: u64,
 }
 
 impl SystemMap {
     /// The nodes and links with their state just before this time.
-    pub fn live(observation: &Observation, until_ns: u64, selected: Option<NodeIndex>) -> Self {
-        Self::new(observation, until_ns, true, selected)
-    }
-
-    /// Only the nodes and links of a whole run, for a page whose charts show the states.
-    pub fn plain(observation: &Observation) -> Self {
-        Self::new(observation, observation.run.phases.quiet_end_ns, false, None)
-    }
-
-    fn new(
+    pub fn new(
         observation: &Observation,
         until_ns: u64,
-        is_live: bool,
+        sight: Sight,
         selected: Option<NodeIndex>,
     ) -> Self {
         let clients = logs::clients(observation);
         let shown = Vec::from_iter((0..clients.min(NODES_MAX)).chain([clients]));
-        let mut links = links(observation, until_ns);
+        let mut links = links(observation, until_ns, sight);
         links.retain(|ends, _| ends.iter().all(|node| shown.contains(node)));
         let layout = Layout::new(clients, &shown, links.keys().copied());
-        let states = if is_live { states(observation, until_ns) } else { BTreeMap::new() };
+        let states = states(observation, until_ns);
         let node_box = |node: &NodeIndex| {
             let (class, state) = states.get(node).cloned().unwrap_or(("is-up", String::new()));
             let name = if *node == clients {
@@ -104,8 +111,7 @@ impl SystemMap {
             let names = ends.map(|end| {
                 nodes[shown.binary_search(&end).expect("the node is shown")].name.clone()
             });
-            let (class, traffic) =
-                if is_live { recent.described() } else { ("is-flowing", String::new()) };
+            let (class, traffic) = recent.described();
             let words = format!("{} – {}{traffic}", names[0], names[1]);
             Link { path: layout.path(*ends), class, words, ends: names }
         };
@@ -115,29 +121,54 @@ impl SystemMap {
             links: links.iter().map(link).collect(),
             nodes,
             omitted: usize::from(clients.saturating_sub(NODES_MAX)),
-            is_live,
+            is_live: true,
         }
+    }
+
+    /// For a page on which nothing can be selected.
+    pub fn recorded(observation: &Observation, until_ns: u64) -> Self {
+        let mut map = Self::new(observation, until_ns, Sight::Monitoring, None);
+        map.is_live = false;
+        // With the numbers of messages, a page would need another diagram for each interval.
+        for link in &mut map.links {
+            link.words = link.ends.join(" – ");
+        }
+        map
     }
 }
 
 impl Recent {
     fn described(self) -> (&'static str, String) {
         let class = match (self.delivered, self.lost) {
+            (0, 1..) => "is-dead",
+            (_, 1..) => "is-lossy",
+            _ if self.failed_calls > 0 && self.failed_calls == self.calls => "is-dead",
+            _ if self.failed_calls * 100 > self.calls => "is-lossy",
             (0, 0) => "is-idle",
-            (_, 0) => "is-flowing",
-            (0, _) => "is-dead",
-            _ => "is-lossy",
+            _ => "is-flowing",
         };
-        let arrived = text::counted(self.delivered, "messages");
-        (
-            class,
-            format!(": in the last 2 s, {arrived} arrived and {} did not", text::count(self.lost)),
-        )
+        let mut words =
+            format!(": in the last 2 s, {} arrived", text::counted(self.delivered, "messages"));
+        if self.lost > 0 {
+            words += &format!(" and {} did not", text::count(self.lost));
+        }
+        if self.failed_calls > 0 {
+            let calls = text::counted(self.calls, "calls");
+            words += &format!(
+                "; {} of {calls} between these parts failed",
+                text::count(self.failed_calls)
+            );
+        }
+        (class, words)
     }
 }
 
 /// The pairs of nodes that have exchanged messages, the lower index first.
-fn links(observation: &Observation, until_ns: u64) -> BTreeMap<[NodeIndex; 2], Recent> {
+fn links(
+    observation: &Observation,
+    until_ns: u64,
+    sight: Sight,
+) -> BTreeMap<[NodeIndex; 2], Recent> {
     let mut links = BTreeMap::<_, Recent>::new();
     for traffic in
         observation.monitoring.traffic.iter().take_while(|traffic| traffic.ns <= until_ns)
@@ -149,10 +180,29 @@ fn links(observation: &Observation, until_ns: u64) -> BTreeMap<[NodeIndex; 2], R
             links.entry([traffic.from.min(traffic.to), traffic.from.max(traffic.to)]).or_default();
         if traffic.ns + RECENT_NS > until_ns {
             recent.delivered += u64::from(traffic.delivered);
-            recent.lost += u64::from(traffic.lost);
+            recent.lost += if sight == Sight::Network { traffic.lost.into() } else { 0 };
         }
     }
+    if let Some(graph) = &observation.run.call_graph {
+        add_calls(&mut links, graph, until_ns);
+    }
     links
+}
+
+fn add_calls(links: &mut BTreeMap<[NodeIndex; 2], Recent>, graph: &CallGraph, until_ns: u64) {
+    for log in &graph.calls {
+        let before = |ns: u64| log.samples.partition_point(|call| call.end_ns < ns);
+        let calls = &log.samples[before(until_ns.saturating_sub(RECENT_NS))..before(until_ns)];
+        let failed = calls.iter().filter(|call| call.error.is_some()).count();
+        for (ends, recent) in links.iter_mut() {
+            let has_end =
+                |part: usize| ends.iter().any(|end| graph.parts[part].nodes.contains(end));
+            if has_end(log.from) && has_end(log.to) {
+                recent.calls += calls.len() as u64;
+                recent.failed_calls += failed as u64;
+            }
+        }
+    }
 }
 
 /// The class and the words for the state of each server.
@@ -170,7 +220,7 @@ fn states(observation: &Observation, until_ns: u64) -> BTreeMap<NodeIndex, (&'st
                 are_down[node] = false;
                 roles[node] = None;
             }
-            Fact::Role { role, .. } => roles[node] = Some(role.as_str()),
+            Fact::Role { role, .. } => roles[node] = Some(own_role(role)),
             _ => {}
         }
     }

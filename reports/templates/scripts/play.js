@@ -8,12 +8,16 @@ const byId = id => document.getElementById(id);
 const isSandbox = document.body.classList.contains('sandbox');
 const viewForm = byId('view');
 const timeSlider = byId('time');
+const joinForm = byId('join');
 const shown = new Map();
 let clock = { now_ms: 0, end_ms: 0, is_running: false };
 let queue = Promise.resolve();
 let pending = 0;
 let isPointerDown = false;
 let isOffline = false;
+// In an exercise, the earlier time that only this page shows.
+let pastMs = null;
+let player = joinForm ? sessionStorage.getItem('player') : '';
 
 async function post(request) {
   if (typeof wrackTransport === 'function') return wrackTransport(request);
@@ -25,7 +29,7 @@ async function post(request) {
 function currentView() {
   const { node = '', tab, level, search, key, before } = Object.fromEntries(new FormData(viewForm));
   const beforeMs = before === '' ? null : Math.max(0, Math.round(Number(before) * 1000));
-  return { node, tab, level, search, key, before_ms: beforeMs };
+  return { node, tab, level, search, key, before_ms: beforeMs, at_ms: pastMs };
 }
 
 // Requests go one after the other, so that an older answer never replaces a newer one.
@@ -34,7 +38,7 @@ function send(command) {
   if (command) document.body.classList.add('is-busy');
   queue = queue.then(async () => {
     try {
-      const response = await post({ view: currentView(), command });
+      const response = await post({ view: currentView(), command, player });
       await endOfClick();
       show(response, Boolean(command));
       return !response.problem;
@@ -74,12 +78,17 @@ function show(response, wasCommand) {
 
 function showClock() {
   const seconds = ms => `${(ms / 1000).toFixed(1)} s`;
-  byId('now').textContent = `${seconds(clock.now_ms)} of ${Math.round(clock.end_ms / 1000)} s`;
+  if (pastMs >= clock.now_ms) pastMs = null;
+  const shownMs = pastMs ?? clock.now_ms;
+  for (const control of document.querySelectorAll('[data-needs]')) control.hidden = !clock[control.dataset.needs];
+  byId('present').hidden = pastMs === null;
+  byId('pace').textContent = clock.pace;
+  byId('now').textContent = `${seconds(shownMs)} of ${Math.round(clock.end_ms / 1000)} s`;
   byId('play').firstChild.textContent = clock.is_running ? 'Pause' : 'Play';
   byId('speed').value = clock.speed;
   timeSlider.max = clock.end_ms;
-  if (!isPointerDown) timeSlider.value = clock.now_ms;
-  timeSlider.setAttribute('aria-valuetext', seconds(clock.now_ms));
+  if (!isPointerDown) timeSlider.value = shownMs;
+  timeSlider.setAttribute('aria-valuetext', seconds(shownMs));
   byId('board').style.setProperty('--now', `${100 * clock.now_ms / clock.axis_ms}%`);
 }
 
@@ -87,7 +96,9 @@ function showNodes(names) {
   const select = viewForm.elements.node;
   if (shown.get(select) === names.join('\n')) return;
   shown.set(select, names.join('\n'));
-  select.replaceChildren(new Option('all nodes', ''), ...names.map(name => new Option(name, name)));
+  const options = first => [new Option(first, ''), ...names.map(name => new Option(name, name))];
+  select.replaceChildren(...options('all nodes'));
+  byId('diagnosis')?.elements.component.replaceChildren(...options('choose one'));
 }
 
 // A part stays while somebody presses a button or drags a slider, because the click would be lost with it.
@@ -128,7 +139,16 @@ function selectNode(name) {
 }
 
 function seek(ms) {
-  send({ type: 'seek', to_ms: Math.max(0, Math.round(ms)) });
+  const isPrivate = !isSandbox && (ms < clock.now_ms || !clock.can_control);
+  pastMs = isPrivate && ms < clock.now_ms ? ms : null;
+  send(isPrivate ? null : { type: 'seek', to_ms: Math.max(0, Math.round(ms)) });
+}
+
+function join(name) {
+  player = name;
+  sessionStorage.setItem('player', name);
+  joinForm.hidden = true;
+  send(null);
 }
 
 const stopOf = slider => slider.dataset.stops.split('|')[slider.valueAsNumber];
@@ -147,7 +167,8 @@ document.addEventListener('click', event => {
   if (node && isSandbox && event.detail === 2 && node !== 'clients') send({ type: 'act', move: 'crash', node });
   else if (node) selectNode(node);
   else if (link && isSandbox) send({ type: 'toggle-link', ends: [link, to] });
-  else if (command) send(JSON.parse(command));
+  // The second click of a double click can land on the button that has replaced the first one.
+  else if (command && event.detail < 2) send(JSON.parse(command));
   else if (skip) send({ type: 'skip', by_ms: Number(skip) });
 });
 document.addEventListener('keydown', event => {
@@ -170,15 +191,21 @@ document.addEventListener('change', event => {
 document.addEventListener('submit', event => {
   event.preventDefault();
   if (event.target === viewForm) look();
+  else if (event.target === joinForm) join(joinForm.elements.player.value);
   else if (event.target.dataset.command) submit(event.target);
 });
 document.addEventListener('pointerdown', () => { isPointerDown = true; });
 for (const type of ['pointerup', 'pointercancel']) document.addEventListener(type, () => { isPointerDown = false; });
 byId('play').addEventListener('click', () => send({ type: clock.is_running ? 'pause' : 'play' }));
 byId('speed').addEventListener('change', event => send({ type: 'speed', factor: Number(event.target.value) }));
+byId('present').addEventListener('click', () => {
+  pastMs = null;
+  send(null);
+});
 timeSlider.addEventListener('change', () => seek(timeSlider.valueAsNumber));
 if (isSandbox) byId('board').addEventListener('chart-time', event => seek(event.detail / 1e6));
 
 // Other people can act on the same exercise, so its page also asks while the time stands still.
-setInterval(() => { if (pending === 0 && (clock.is_running || !isSandbox || isOffline)) send(null); }, POLL_MS);
-send(null);
+setInterval(() => { if (pending === 0 && player !== null && (clock.is_running || !isSandbox || isOffline)) send(null); }, POLL_MS);
+if (!joinForm) send(null);
+else if (player !== null) join(player);

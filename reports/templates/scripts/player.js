@@ -20,7 +20,7 @@ function show(wanted) {
   for (const [element, frames] of texts) if (element.textContent !== frames[index]) element.textContent = frames[index];
   for (const [element, frames] of views) element.setAttribute('viewBox', frames[index]);
   for (const [element, pieces] of paths) element.setAttribute('d', pieces.slice(0, index + 1).join(' '));
-  for (const element of timed('[data-from]')) element.toggleAttribute('hidden', Number(element.dataset.from) > index);
+  for (const element of timed('[data-from]')) element.toggleAttribute('hidden', Number(element.dataset.from) > index || Number(element.dataset.before) <= index);
   played.style.setProperty('--later', `${100 * (last - index) / (last + 1)}%`);
   played.dataset.until = (index + 1) / (last + 1);
   slider.value = index;

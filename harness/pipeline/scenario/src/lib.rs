@@ -77,8 +77,8 @@ pub use overrides::{
     ALTERNATIVE, Axis, Override, appended_overrides, axes_in, overrides_of_system, with_overrides,
 };
 pub use playlist::{
-    Change, Check, Exercise, OfferedAction, PLAYLIST_SCHEMA, Plan, Playlist, Remedy, Role, Signal,
-    Step, Stop, is_playlist, read_playlist,
+    Cause, Change, Check, Exercise, FailureKind, OfferedAction, PLAYLIST_SCHEMA, Plan, Playlist,
+    Remedy, Role, Signal, Step, Stop, is_playlist, read_playlist,
 };
 pub use policy::{Allowance, Date, POLICY_SCHEMA, Policy, Tolerance, read_policy};
 pub use reader::{Given, design_of, read, read_for};

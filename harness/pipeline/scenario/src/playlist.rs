@@ -5,6 +5,7 @@
 //! scenario, and the scenarios that it names are read, too.
 //! `docs/reference/game-day-file.md` describes the format.
 
+mod cause;
 mod exercise;
 mod remedies;
 
@@ -23,6 +24,7 @@ use crate::reader::{File, read_file};
 use crate::scenario::{Expectation, Scenario};
 use crate::suggestion::position;
 use crate::{reader, value};
+pub use cause::{Cause, FailureKind};
 pub use exercise::{Change, Exercise, OfferedAction};
 pub use remedies::Remedy;
 

@@ -1,12 +1,16 @@
 //! The time that a page shows, which follows real time while it runs.
 
 use serde::{Deserialize, Serialize};
-use wrack_history::duration::MILLISECOND;
+use wrack_history::duration::{MILLISECOND, SECOND};
 
 use crate::protocol::{ClockView, TimeCommand};
 
 /// If no page asks for this long, nobody is watching, and the time does not run on.
 const UNWATCHED_MS: u64 = 10_000;
+/// The clock of an exercise runs so slowly that the step takes at least this long, unless that needs a larger slowdown than
+/// the next constant. Simulating as many minutes would make each move too slow.
+const EXERCISE_NS_MIN: u64 = 600 * SECOND;
+const SLOWDOWN_MAX: u64 = 20;
 const SPEED_MAX: u64 = 5;
 /// Moves have round times, which people can read in a saved scenario.
 const TICK_NS: u64 = 100 * MILLISECOND;
@@ -21,12 +25,21 @@ pub(crate) struct Clock {
     read_ms: Option<u64>,
     #[serde(skip)]
     span_ns: (u64, u64),
+    /// Whether it belongs to an exercise: it is slower than real time, and also runs while nobody watches.
+    #[serde(skip)]
+    is_timed: bool,
 }
 
 impl Clock {
     /// A paused clock at the start of the span that it can show.
     pub fn new(start_ns: u64, end_ns: u64) -> Self {
-        Self { now_ns: start_ns, speed: 1, read_ms: None, span_ns: (start_ns, end_ns) }
+        Self {
+            now_ns: start_ns,
+            speed: 1,
+            read_ms: None,
+            span_ns: (start_ns, end_ns),
+            is_timed: false,
+        }
     }
 
     /// Takes the time and the speed of a stored clock.
@@ -43,6 +56,35 @@ impl Clock {
         self.now_ns == self.span_ns.1
     }
 
+    pub fn set_timed(&mut self, is_timed: bool) {
+        self.is_timed = is_timed;
+    }
+
+    /// The real seconds for one simulated second, at the normal speed.
+    fn slowdown(&self) -> u64 {
+        let length_ns = (self.span_ns.1 - self.span_ns.0).max(1);
+        if self.is_timed { EXERCISE_NS_MIN.div_ceil(length_ns).min(SLOWDOWN_MAX) } else { 1 }
+    }
+
+    /// How much real time the team of an exercise has left.
+    fn pace(&self) -> String {
+        if !self.is_timed || self.is_at_end() {
+            return String::new();
+        }
+        let left_ns = (self.span_ns.1 - self.now_ns) * self.slowdown() / self.speed;
+        let seconds = left_ns.div_ceil(SECOND);
+        let state = if self.read_ms.is_some() { "" } else { "Paused with " };
+        format!("{state}{}:{:02} left", seconds / 60, seconds % 60)
+    }
+
+    /// Tells the team of an exercise how simulated time relates to its own.
+    pub fn slowdown_note(&self) -> Option<String> {
+        let slowdown = self.slowdown();
+        (slowdown > 1).then(|| {
+            format!("All times are simulated: one second takes {slowdown} s on your watch.")
+        })
+    }
+
     pub fn pause(&mut self) {
         self.read_ms = None;
     }
@@ -52,8 +94,9 @@ impl Clock {
         let Some(read_ms) = self.read_ms else { return };
         let elapsed_ms = real_ms.saturating_sub(read_ms);
         self.read_ms = Some(real_ms);
-        if elapsed_ms < UNWATCHED_MS {
-            self.set(self.now_ns + elapsed_ms * self.speed * MILLISECOND);
+        if self.is_timed || elapsed_ms < UNWATCHED_MS {
+            let elapsed_ns = elapsed_ms.saturating_mul(self.speed * MILLISECOND) / self.slowdown();
+            self.set(self.now_ns.saturating_add(elapsed_ns));
         }
     }
 
@@ -78,6 +121,9 @@ impl Clock {
             axis_ms: axis_ns / MILLISECOND,
             is_running: self.read_ms.is_some(),
             speed: self.speed,
+            pace: self.pace(),
+            can_control: true,
+            can_rewind: true,
         }
     }
 

@@ -1,27 +1,42 @@
 //! A game day as an exercise: a team investigates each step's incident, and acts while its time runs.
 
+mod check;
+mod diagnosis;
+mod generate;
 mod incident;
 mod journal;
 mod page;
 mod review;
 mod step;
+mod trials;
 
 use serde::{Deserialize, Serialize};
-use wrack_reports::play::{ActionItem, Postmortem, Role};
+use wrack_plain_text::text;
+use wrack_reports::play::{ActionItem, Mode, Postmortem, Role};
 use wrack_runner::Catalogue;
 use wrack_scenario::Playlist;
 
 use crate::Refusal;
 use crate::protocol::{Command, Request, Response};
+use crate::stage::Fit;
+pub use check::Flaw;
+pub use generate::{GeneratedDay, INCIDENT_FILE, generate};
+use journal::EntryKind;
+pub use review::action_effects;
 use step::{LiveStep, StepRecord};
 
 const ITEMS_MAX: usize = 200;
 const TEXT_CHARS_MAX: usize = 2_000;
+const NAME_CHARS_MAX: usize = 40;
 
 /// A game day, and what its team has done.
 pub struct Day {
     playlist: Playlist,
     designs: Catalogue,
+    fit: Option<Fit>,
+    mode: Mode,
+    /// What the check has found, with the number of each step.
+    flaws: Vec<(usize, Flaw)>,
     /// A step runs when the team first reaches it.
     steps: Vec<Option<LiveStep>>,
     current: usize,
@@ -31,33 +46,84 @@ pub struct Day {
 /// What has to be stored to continue a [`Day`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct DayRecord {
+    #[serde(default)]
+    mode: Mode,
     steps: Vec<Option<StepRecord>>,
     current: usize,
     items: Vec<Item>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+/// Who sends a request, when, and under which rules.
+#[derive(Clone, Copy)]
+struct Sender<'a> {
+    role: Role,
+    name: &'a str,
+    /// In milliseconds since 1970.
+    real_ms: u64,
+    mode: Mode,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Item {
     text: String,
     owner: String,
 }
 
 impl Day {
-    /// Runs the first step.
-    pub fn new(playlist: Playlist, designs: Catalogue) -> Result<Self, Refusal> {
+    /// Runs the first step. Steps with real programs need `fit`.
+    pub fn new(
+        playlist: Playlist,
+        designs: Catalogue,
+        mode: Mode,
+        fit: Option<Fit>,
+    ) -> Result<Self, Refusal> {
         for (index, step) in playlist.steps.iter().enumerate() {
-            incident::stage(step, &designs).map_err(|why| format!("step {}: {why}", index + 1))?;
+            incident::stage(step, &designs, fit)
+                .map_err(|why| format!("step {}: {why}", index + 1))?;
         }
         let steps = playlist.steps.iter().map(|_| None).collect();
-        let mut day = Self { playlist, designs, steps, current: 0, items: Vec::new() };
+        let mut day = Self {
+            playlist,
+            designs,
+            fit,
+            mode,
+            flaws: Vec::new(),
+            steps,
+            current: 0,
+            items: Vec::new(),
+        };
         day.open(0)?;
         Ok(day)
+    }
+
+    /// Checks that each step makes a good exercise, before anybody plays. Returns the flaws with the numbers of their steps.
+    pub fn check(&mut self) -> Result<&[(usize, Flaw)], Refusal> {
+        for (index, step) in self.playlist.steps.iter().enumerate() {
+            let flaws = match &mut self.steps[index] {
+                Some(live) => check::flaws(step, live),
+                None => LiveStep::new(step, &self.designs, self.fit)
+                    .and_then(|mut live| check::flaws(step, &mut live)),
+            };
+            let flaws = flaws.map_err(|why| format!("step {}: {why}", index + 1))?;
+            self.flaws.extend(flaws.into_iter().map(|flaw| (index + 1, flaw)));
+        }
+        Ok(&self.flaws)
+    }
+
+    /// The rules of its clock. A continued day keeps those with which it began.
+    pub fn mode(&self) -> Mode {
+        self.mode
     }
 
     /// What the team has done.
     pub fn record(&self) -> DayRecord {
         let steps = self.steps.iter().map(|step| step.as_ref().map(|step| step.record.clone()));
-        DayRecord { steps: steps.collect(), current: self.current, items: self.items.clone() }
+        DayRecord {
+            mode: self.mode,
+            steps: steps.collect(),
+            current: self.current,
+            items: self.items.clone(),
+        }
     }
 
     /// Continues where a record of the same day ended. Returns the numbers of the steps that now run differently.
@@ -71,6 +137,7 @@ impl Day {
                 changed.push(index + 1);
             }
         }
+        self.mode = record.mode;
         self.items = record.items;
         self.open(record.current)?;
         Ok(changed)
@@ -78,12 +145,22 @@ impl Day {
 
     /// Carries out a request of the team or the facilitator at this real time, in milliseconds since 1970.
     pub fn answer(&mut self, role: Role, request: Request, real_ms: u64) -> Response {
-        self.step().advance(real_ms);
-        let problem = self.apply(role, &request, real_ms).err();
+        let name = match role {
+            Role::Facilitator => "facilitator".into(),
+            _ => text::clip(request.player.as_deref().unwrap_or_default().trim(), NAME_CHARS_MAX),
+        };
+        let sender = Sender { role, name: &name, real_ms, mode: self.mode };
+        self.step().advance(sender);
+        let problem = self.apply(sender, &request).err();
+        // The command may have opened another step, or begun the debrief.
+        self.step().advance(sender);
+        let flaws = self.flaws.iter().filter(|(number, _)| *number == self.current + 1);
+        let warnings =
+            Vec::from_iter(flaws.map(|(_, flaw)| text::full_sentence(&flaw.to_string())));
         let step = self.steps[self.current].as_mut().expect("the current step is open");
         Response {
             problem,
-            ..page::response(&self.playlist, self.current, step, role, &request.view)
+            ..page::response(&self.playlist, self.current, step, sender, &request.view, &warnings)
         }
     }
 
@@ -105,27 +182,38 @@ impl Day {
         Ok(Postmortem {
             title: self.playlist.title.clone(),
             objective: self.playlist.objective.clone(),
+            mode: self.mode,
             steps,
             items: items.collect(),
         })
     }
 
-    fn apply(&mut self, role: Role, request: &Request, real_ms: u64) -> Result<(), Refusal> {
+    fn apply(&mut self, sender: Sender<'_>, request: &Request) -> Result<(), Refusal> {
         match &request.command {
             None => Ok(()),
+            Some(Command::Step { .. }) if !sender.can_change_step() => {
+                Err("In an exercise, only the facilitator changes the step.".into())
+            }
             Some(Command::Step { index }) => self.open(*index).map(drop),
             Some(Command::Item { .. }) if self.items.len() >= ITEMS_MAX => {
                 Err(format!("A day can have at most {ITEMS_MAX} action items."))
             }
             Some(Command::Item { text, owner }) => {
                 let owner = if owner.trim().is_empty() { String::new() } else { written(owner)? };
-                self.items.push(Item { text: written(text)?, owner });
-                self.step().note_item(text, real_ms);
+                let item = Item { text: written(text)?, owner };
+                if !self.items.contains(&item) {
+                    self.step().log(
+                        EntryKind::Noted,
+                        format!("Action item: {}", item.text),
+                        sender,
+                    );
+                    self.items.push(item);
+                }
                 Ok(())
             }
             Some(command) => {
                 let hints = self.playlist.steps[self.current].exercise.hints.len();
-                self.step().apply(role, command.clone(), &request.view, hints, real_ms)
+                self.step().apply(sender, command.clone(), &request.view, hints)
             }
         }
     }
@@ -138,13 +226,19 @@ impl Day {
     fn open(&mut self, index: usize) -> Result<&mut LiveStep, Refusal> {
         let step = self.playlist.steps.get(index).ok_or("The day has no such step.")?;
         if self.steps[index].is_none() {
-            self.steps[index] = Some(LiveStep::new(step, &self.designs)?);
+            self.steps[index] = Some(LiveStep::new(step, &self.designs, self.fit)?);
         }
         if let Some(left) = &mut self.steps[self.current] {
             left.record.clock.pause();
         }
         self.current = index;
         Ok(self.step())
+    }
+}
+
+impl Sender<'_> {
+    fn can_change_step(self) -> bool {
+        self.mode == Mode::Practice || self.role == Role::Facilitator
     }
 }
 

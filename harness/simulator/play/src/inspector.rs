@@ -8,7 +8,7 @@ use wrack_history::action::{RATE, VARIANT};
 use wrack_history::duration::MILLISECOND;
 use wrack_plain_text::fault::action_setting;
 use wrack_plain_text::text;
-use wrack_reports::play::{self, LogQuery, SettingRow};
+use wrack_reports::play::{self, LogQuery, Role, SettingRow, Sight};
 use wrack_scenario::{Change, settable_client_keys};
 
 use crate::moves::CLIENTS;
@@ -24,6 +24,7 @@ pub(crate) struct Inspector<'a> {
     pub changes: &'a [Change],
     pub now_ns: u64,
     pub view: &'a View,
+    pub role: Role,
 }
 
 impl Inspector<'_> {
@@ -39,9 +40,10 @@ impl Inspector<'_> {
         } else {
             format!("No alert is firing. Evaluated: {watched}")
         };
+        let sight = if self.role == Role::Sandbox { Sight::Network } else { Sight::Monitoring };
         let parts = BTreeMap::from([
-            ("map", play::map(observation, self.now_ns, self.node())),
-            ("controls", self.stage.controls(&self.view.node, observation, self.now_ns)),
+            ("map", play::map(observation, self.now_ns, sight, self.node())),
+            ("controls", self.stage.controls(&self.view.node, self.role, observation, self.now_ns)),
             ("inspector", self.looked_up()),
         ]);
         let nodes =
@@ -147,6 +149,13 @@ impl Inspector<'_> {
                 ),
             ]);
         }
+        let of_part =
+            self.server().map(|node| settings::of_part(scenario, node)).unwrap_or_default();
+        of_nodes.extend(of_part.into_iter().map(|(key, value)| SettingRow {
+            key,
+            value,
+            doc: String::new(),
+        }));
         if matches!(rules, Rules::Sandbox) {
             of_nodes.insert(0, row(VARIANT.into(), "The variant of the design."));
             of_clients.extend(

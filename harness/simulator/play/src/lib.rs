@@ -15,14 +15,15 @@ mod sandbox;
 mod settings;
 mod stage;
 
-pub use day::{Day, DayRecord};
+pub use day::{Day, DayRecord, Flaw, GeneratedDay, INCIDENT_FILE, action_effects, generate};
 pub use protocol::{Request, Response};
 pub use sandbox::{Sandbox, SandboxRecord};
-pub use wrack_reports::play::{Role, page};
+pub use stage::Fit;
+pub use wrack_reports::play::{Mode, Role, page};
 
 /// Why a command was not carried out, in words for the person who sent it.
 pub type Refusal = String;
 
-/// Why real programs and tokio services cannot be played.
-pub const ONLY_DESIGNS: &str = "only designs on the simulator can be played, because each move runs the scenario again; \
-                                to test a runbook on real programs, write its steps as `[[action]]` sections";
+/// Why a sandbox cannot have real programs or a tokio service.
+pub const ONLY_DESIGNS: &str = "a sandbox needs a design or an architecture, because each move runs the scenario again; \
+                                real programs can be played as a step of a game day, in virtual time";

@@ -58,6 +58,10 @@ pub(crate) enum Move {
         key: String,
         value: String,
     },
+    /// Adds a replica to a service of an architecture.
+    Scale {
+        service: String,
+    },
     Shed {
         percent: u32,
     },
@@ -77,6 +81,9 @@ pub(crate) struct TimedMove {
     /// When the player ended a lasting move.
     pub until_ns: Option<u64>,
     pub what: Move,
+    /// The name of the player who made it, if it is known.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub player: String,
 }
 
 /// The kind of section that a move becomes.
@@ -137,6 +144,9 @@ impl Move {
             }
             Self::Restart { node } => (Kind::Action(ActionKind::Restart), target(node)),
             Self::RollBack => (Kind::Action(ActionKind::RollBack), Table::new()),
+            Self::Scale { service } => {
+                (Kind::Action(ActionKind::Scale), target_and(service, "by", 1.into()))
+            }
             Self::Set { .. } => (Kind::Action(ActionKind::Set), Table::new()),
             Self::Shed { percent } => {
                 (Kind::Action(ActionKind::ShedLoad), key("share", format!("{percent}%").into()))
@@ -146,12 +156,17 @@ impl Move {
         })
     }
 
+    pub fn is_fault(&self) -> bool {
+        matches!(self.section(), Some((Kind::Fault(_), _)))
+    }
+
     /// How long a responder needs for it in an exercise. Fixing hardware takes longer than running a command.
     pub fn effort_ns(&self) -> u64 {
         match self {
+            _ if self.is_fault() => 0,
             Self::Repair { part: Part::Host, .. } => 20 * SECOND,
             Self::Repair { .. } | Self::AddWorkers { .. } => 10 * SECOND,
-            Self::RollBack => 5 * SECOND,
+            Self::RollBack | Self::Scale { .. } => 5 * SECOND,
             Self::Promote { .. } | Self::Set { .. } => 2 * SECOND,
             _ => SECOND,
         }
@@ -181,6 +196,7 @@ impl Move {
             Self::Repair { part, node: None } => format!("Repair every {} fault", part.name()),
             Self::Restart { node } => format!("Restart {}", name(node)),
             Self::RollBack => "Roll back the deploy".into(),
+            Self::Scale { service } => format!("Add a replica to {}", name(service)),
             Self::Set { key, value } => format!("Set {key} to {value}"),
             Self::Shed { percent } => format!("Shed {percent}% of the requests"),
             Self::Stop { node } => format!("Stop {}", name(node)),
@@ -191,7 +207,7 @@ impl Move {
 
 impl TimedMove {
     pub fn new(at_ns: u64, what: Move) -> Self {
-        Self { at_ns, until_ns: None, what }
+        Self { at_ns, until_ns: None, what, player: String::new() }
     }
 
     /// Whether the player has made it, and has not ended it, by this time.

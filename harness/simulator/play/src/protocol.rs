@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use wrack_history::duration::MILLISECOND;
 use wrack_reports::play::{Button, Level};
+use wrack_scenario::FailureKind;
 
 use crate::Refusal;
 use crate::moves::Move;
@@ -14,6 +16,8 @@ pub struct Request {
     #[serde(default)]
     pub(crate) view: View,
     pub(crate) command: Option<Command>,
+    /// The name that the player has entered.
+    pub(crate) player: Option<String>,
 }
 
 /// The state of a page's inspector. Each person has their own.
@@ -27,6 +31,15 @@ pub(crate) struct View {
     pub search: String,
     pub key: String,
     pub before_ms: Option<u64>,
+    /// In an exercise, an earlier time that only this page shows.
+    pub at_ms: Option<u64>,
+}
+
+impl View {
+    /// The time that the page shows, which is never in the future.
+    pub fn shown_ns(&self, now_ns: u64) -> u64 {
+        self.at_ms.map_or(now_ns, |ms| ms.saturating_mul(MILLISECOND).min(now_ns))
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -72,7 +85,11 @@ pub(crate) enum Command {
     Save,
     Acknowledge,
     Diagnose {
+        #[serde(default)]
         text: String,
+        #[serde(default)]
+        component: String,
+        kind: Option<FailureKind>,
     },
     Note {
         text: String,
@@ -86,7 +103,13 @@ pub(crate) enum Command {
         index: usize,
     },
     Hint,
+    /// The facilitator writes to the team.
+    Message {
+        text: String,
+    },
     Reveal,
+    /// Shows the revealed answer to the team.
+    Share,
     #[serde(untagged)]
     Time(TimeCommand),
 }
@@ -123,6 +146,10 @@ pub(crate) struct ClockView {
     pub axis_ms: u64,
     pub is_running: bool,
     pub speed: u64,
+    /// The real time that is left, in words.
+    pub pace: String,
+    pub can_control: bool,
+    pub can_rewind: bool,
 }
 
 /// A file that the browser saves.

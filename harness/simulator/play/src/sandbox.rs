@@ -7,7 +7,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::sort::OrderBy;
 use wrack_history::{ScheduledFault, When};
 use wrack_plain_text::text;
-use wrack_reports::play::{self, Head, History, HistoryRow};
+use wrack_reports::play::{self, Head, History, HistoryRow, Role};
 use wrack_runner::Case;
 
 use crate::clock::Clock;
@@ -41,7 +41,10 @@ pub struct SandboxRecord {
 impl Sandbox {
     /// Runs a case with this seed. `names` is the catalogue with which its scenario was read.
     pub fn new(case: Case<'_>, names: Catalogue, seed: u64) -> Result<Self, Refusal> {
-        let mut stage = Stage::new(case, names, seed, Rules::Sandbox)?;
+        if !Stage::is_simulated(case) {
+            return Err(crate::ONLY_DESIGNS.into());
+        }
+        let mut stage = Stage::new(case, names, seed, Rules::Sandbox);
         lengthen(&mut stage)?;
         stage.dials = settings::of_sandbox(&stage.scenario, stage.design.info);
         stage.dials.extend(settings::of_operators(&stage.scenario, stage.design.info));
@@ -150,6 +153,7 @@ impl Sandbox {
             changes: &[],
             now_ns: clock.now_ns(),
             view,
+            role: Role::Sandbox,
         };
         let mut response = inspector.response(clock.view(self.outcome.charts.end_ns()));
         let head = Head {

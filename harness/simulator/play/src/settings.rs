@@ -1,6 +1,6 @@
 //! The settings of a played system: their values at a time, and the values that a slider offers.
 
-use toml::Value;
+use toml::{Table, Value};
 use wrack_history::action::{ActionKind, RATE, VARIANT};
 use wrack_history::catalogue::{DesignInfo, ParameterInfo, ParameterKind};
 use wrack_history::duration::{MILLISECOND, SECOND};
@@ -81,6 +81,35 @@ pub(crate) fn at(scenario: &Scenario, run: &Run, node: Option<&str>, ns: u64) ->
         all.0.extend(own.map(|(key, value)| (key.clone(), value.clone())));
     }
     all
+}
+
+/// The dotted keys and the values that an architecture's file has for the part of this node.
+pub(crate) fn of_part(scenario: &Scenario, node: &str) -> Vec<(String, String)> {
+    let Some(architecture) = &scenario.architecture else { return Vec::new() };
+    let mut parts = architecture.parts.iter();
+    let part = parts.find(|part| architecture.nodes_of(part).iter().any(|name| name == node));
+    let sections: Table = architecture.source.parse().unwrap_or_default();
+    let mut rows = Vec::new();
+    for (kind, section) in &sections {
+        if let Some((name, keys)) =
+            part.and_then(|part| Some((&part.name, section.get(part.name.as_str())?)))
+        {
+            flatten(format!("{kind}.{name}"), keys, &mut rows);
+        }
+    }
+    rows
+}
+
+fn flatten(key: String, value: &Value, rows: &mut Vec<(String, String)>) {
+    match value {
+        Value::Table(table) => {
+            table.iter().for_each(|(name, value)| flatten(format!("{key}.{name}"), value, rows));
+        }
+        // A store's variant can name its bug.
+        _ if key.ends_with(".variant") => {}
+        Value::String(text) => rows.push((key, text.clone())),
+        other => rows.push((key, other.to_string())),
+    }
 }
 
 /// The dials of the clients and of the design.

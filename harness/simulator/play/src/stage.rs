@@ -14,7 +14,7 @@ use wrack_plain_text::text;
 use wrack_reports::play::Charts;
 use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::{Case, swarm};
-use wrack_scenario::{OfferedAction, Remarks, Scenario, read, section_of, write};
+use wrack_scenario::{OfferedAction, Remarks, Scenario, Subject, read, section_of, write};
 
 use crate::Refusal;
 use crate::moves::{Kind, Move, TimedMove};
@@ -26,6 +26,11 @@ const REQUESTS_MAX: u64 = 200_000;
 /// The cost of some designs grows faster than their load, so moves can only triple the requests, or raise them to this number.
 const RAISED_REQUESTS_MAX: u64 = 30_000;
 const EVENTS_MAX: u64 = 10_000_000;
+/// The number of actions that a team can carry out at the same time.
+const RESPONDERS: usize = 2;
+
+/// Puts real programs in the place of a scenario's design. Only a program that can start them has such a function.
+pub type Fit = fn(&Scenario, Subject, &wrack_runner::Catalogue) -> Result<Scenario, Refusal>;
 
 pub(crate) struct Stage {
     /// Has one variant, and no swarm.
@@ -35,6 +40,8 @@ pub(crate) struct Stage {
     pub seed: u64,
     pub dials: Vec<Dial>,
     pub rules: Rules,
+    /// Present if the scenario has real programs.
+    pub programs: Option<(Fit, wrack_runner::Catalogue)>,
 }
 
 pub(crate) enum Rules {
@@ -67,10 +74,7 @@ pub(crate) struct Outcome {
 
 impl Stage {
     /// A stage for what this seed draws from a case. It has no dials yet.
-    pub fn new(case: Case<'_>, names: Catalogue, seed: u64, rules: Rules) -> Result<Self, Refusal> {
-        if case.scenario.subject.is_some() || case.design.is_service || !case.is_cheap_to_repeat() {
-            return Err(crate::ONLY_DESIGNS.into());
-        }
+    pub fn new(case: Case<'_>, names: Catalogue, seed: u64, rules: Rules) -> Self {
         let mut scenario = swarm::draw(case.scenario, case.design, seed)
             .into_owned()
             .with_sessions(case.scenario.sessions_max());
@@ -79,7 +83,21 @@ impl Stage {
         scenario.revision = None;
         scenario.regression = Default::default();
         scenario.budget.events = scenario.budget.events.min(EVENTS_MAX);
-        Ok(Self { scenario, design: case.design.clone(), names, seed, dials: Vec::new(), rules })
+        let design = case.design.clone();
+        Self { scenario, design, names, seed, dials: Vec::new(), rules, programs: None }
+    }
+
+    /// Whether each move can run the case again on the simulator.
+    pub fn is_simulated(case: Case<'_>) -> bool {
+        case.scenario.subject.is_none() && !case.design.is_service && case.is_cheap_to_repeat()
+    }
+
+    /// Whether the variant is a broken one.
+    pub fn has_bug(&self) -> bool {
+        self.design
+            .info
+            .variant(&self.scenario.variants[0].variant)
+            .is_some_and(|variant| variant.broken)
     }
 
     /// Adds moves to the scenario's file. The reader of scenarios checks them.
@@ -102,22 +120,36 @@ impl Stage {
 
     /// Runs the scenario with these moves.
     pub fn run(&self, moves: &[TimedMove]) -> Result<Outcome, Refusal> {
-        let Composed { text, scenario, beyond_model } = self.compose(moves)?;
-        let case =
-            Case { scenario: &scenario, design: &self.design, variant: &scenario.variants[0] };
-        let too_long = |amount: String| {
-            format!(
-                "The run would have more than {amount}, which is too long to play. Lower the load, or shorten `phases.faults`."
-            )
-        };
         let requests_max =
             self.requests_expected(&[]).saturating_mul(3).clamp(RAISED_REQUESTS_MAX, REQUESTS_MAX);
+        let composed = self.compose(moves)?;
         if self.requests_expected(moves) > requests_max {
-            return Err(too_long(text::counted(requests_max, "requests")));
+            return Err(too_long(&text::counted(requests_max, "requests")));
         }
+        self.execute(composed)
+    }
+
+    /// Runs another scenario of the same system, with the same seed.
+    pub fn run_instead(&self, scenario: &Scenario) -> Result<Outcome, Refusal> {
+        if self.requests_expected(&[]) > REQUESTS_MAX {
+            return Err(too_long(&text::counted(REQUESTS_MAX, "requests")));
+        }
+        let (text, scenario) = self.read(scenario, "")?;
+        self.execute(Composed { text, scenario, beyond_model: None })
+    }
+
+    fn execute(
+        &self,
+        Composed { text, scenario, beyond_model }: Composed,
+    ) -> Result<Outcome, Refusal> {
+        let case =
+            Case { scenario: &scenario, design: &self.design, variant: &scenario.variants[0] };
         let observation = observe(case, self.seed);
+        if let Some(refusal) = &observation.run.refusal {
+            return Err(format!("The system did not start: {refusal}"));
+        }
         if observation.is_cut_short {
-            return Err(too_long(text::counted(scenario.budget.events, "events")));
+            return Err(too_long(&text::counted(scenario.budget.events, "events")));
         }
         Ok(Outcome { text, charts: Charts::new(&observation), observation, beyond_model })
     }
@@ -129,8 +161,8 @@ impl Stage {
         index: usize,
         what: &Move,
     ) -> Option<&'a ResolvedFault> {
-        let is_fault = matches!(what.section(), Some((Kind::Fault(_), _)));
-        let id = if is_fault { self.id(false, index) } else { FIRST_ID + self.id(true, index) };
+        let id =
+            if what.is_fault() { self.id(false, index) } else { FIRST_ID + self.id(true, index) };
         outcome.observation.run.faults.iter().find(|fault| fault.id == id)
     }
 
@@ -158,16 +190,32 @@ impl Stage {
         if matches!(self.rules, Rules::Sandbox) { 0 } else { what.effort_ns() }
     }
 
+    /// When a move takes effect.
+    pub fn effect_ns(&self, timed: &TimedMove) -> u64 {
+        timed.at_ns.saturating_add(self.takes_ns(&timed.what))
+    }
+
+    /// The first time from this one on at which a responder is free for another action.
+    pub fn next_free_ns(&self, moves: &[TimedMove], now_ns: u64) -> u64 {
+        let mut busy_until_ns = Vec::from_iter(moves.iter().map(|timed| self.effect_ns(timed)));
+        busy_until_ns.sort_unstable();
+        busy_until_ns.into_iter().nth_back(RESPONDERS - 1).map_or(now_ns, |ns| ns.max(now_ns))
+    }
+
+    /// The kind of a move that is an action.
+    pub fn action_kind(&self, what: &Move) -> Option<ActionKind> {
+        match what.section() {
+            Some((Kind::Action(kind), _)) => Some(kind),
+            _ => self.offered(what)?.kind(),
+        }
+    }
+
     /// Whether a move lasts until the player ends it.
     pub fn is_lasting(&self, what: &Move) -> bool {
-        let is_undone = |kind: ActionKind| kind.info().lasts == Lasting::For;
-        match (what.section(), self.offered(what)) {
-            (Some((Kind::Fault(_), _)), _) => true,
-            (Some((Kind::Action(kind), _)), _) => is_undone(kind),
-            (None, offered) => offered.is_some_and(|offered| {
-                offered.kind().is_some_and(is_undone) && !offered.keys.contains_key("for")
-            }),
-        }
+        let is_undone =
+            self.action_kind(what).is_some_and(|kind| kind.info().lasts == Lasting::For);
+        let has_end = self.offered(what).is_some_and(|offered| offered.keys.contains_key("for"));
+        what.is_fault() || is_undone && !has_end
     }
 
     /// The moves with this one ended at this time.
@@ -181,7 +229,7 @@ impl Stage {
             .get(index)
             .filter(|timed| self.is_lasting(&timed.what) && timed.stands_at(now_ns));
         let timed = timed.ok_or("That has already ended.")?;
-        if now_ns <= timed.at_ns + self.takes_ns(&timed.what) {
+        if now_ns <= self.effect_ns(timed) {
             return Err("That has not taken effect yet. Let some time pass first.".into());
         }
         let mut moves = moves.to_vec();
@@ -189,7 +237,7 @@ impl Stage {
         Ok(moves)
     }
 
-    fn offered(&self, what: &Move) -> Option<&OfferedAction> {
+    pub fn offered(&self, what: &Move) -> Option<&OfferedAction> {
         match (what, &self.rules) {
             (Move::Offered { index }, Rules::Exercise { offered, .. }) => offered.get(*index),
             _ => None,
@@ -206,13 +254,14 @@ impl Stage {
         }
         text += &write(scenario, &self.names, &Remarks::default());
         text += sections;
-        match read(&scenario.path, &text, &self.names) {
-            Ok(scenario) => Ok((text, scenario)),
-            Err(mistakes) => Err(mistakes
-                .list()
-                .first()
-                .map(|mistake| mistake.title.clone())
-                .unwrap_or_default()),
+        let read = read(&scenario.path, &text, &self.names).map_err(|mistakes| {
+            mistakes.list().first().map(|mistake| mistake.title.clone()).unwrap_or_default()
+        })?;
+        match (&self.programs, &scenario.subject) {
+            (Some((fit, designs)), Some(subject)) => {
+                Ok((text, fit(&read, Subject::clone(subject), designs)?))
+            }
+            _ => Ok((text, read)),
         }
     }
 
@@ -311,4 +360,10 @@ impl Stage {
             _ => None,
         }
     }
+}
+
+fn too_long(amount: &str) -> Refusal {
+    format!(
+        "The run would have more than {amount}, which is too long to play. Lower the load, or shorten `phases.faults`."
+    )
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use wrack_history::Seed;
 
-use super::Overrides;
+use super::{Overrides, TimeKind};
 
 #[derive(Debug, Args)]
 pub struct Play {
@@ -16,11 +16,23 @@ pub struct Play {
     /// Variant of a scenario; by default the reference
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
-    /// Seed of a scenario; by default the seed in its file, or 0
+    /// Seed of a scenario; by default the seed in its file, or 0. With --generate, it selects the incident, and is random by default
     #[arg(long, value_name = "N")]
     pub seed: Option<Seed>,
     #[command(flatten)]
     pub set: Overrides,
+    /// Generate a game day with a new incident from an architecture
+    #[arg(long, conflicts_with_all = ["variant", "system"])]
+    pub generate: bool,
+    /// Play a game day in practice mode, in which the team can pause and rewind
+    #[arg(long)]
+    pub practice: bool,
+    /// Real programs for a game day, which run in virtual time: a system file, or a name of `wrack list systems`
+    #[arg(long, value_name = "SYSTEM")]
+    pub system: Option<PathBuf>,
+    /// The time of real programs; only virtual time can be played
+    #[arg(long, value_enum)]
+    pub time: Option<TimeKind>,
     /// Address to listen on, such as 0.0.0.0:8080 for a team on other machines; by default a free port on loopback
     #[arg(long, value_name = "IP:PORT")]
     pub listen: Option<SocketAddr>,

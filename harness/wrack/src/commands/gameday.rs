@@ -21,8 +21,9 @@ use crate::exit::{Exit, Failure};
 use crate::output::{self, Kind, print, read_text};
 use crate::results;
 use crate::source::{self, Source};
-pub use playlist::read;
-use playlist::read_for;
+pub use playlist::{read, read_for};
+#[cfg(feature = "play")]
+pub use systems::place;
 
 /// The results of `run`, which `postmortem` reads.
 const JSON: &str = "gameday.json";

@@ -1,16 +1,17 @@
 //! `wrack play`: serves a sandbox or an exercise. The crate `wrack-play` has the game itself.
 
+mod day;
 mod guard;
 mod server;
 mod session;
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 
-use wrack_play::{Day, Role, Sandbox};
+use wrack_play::{Role, Sandbox};
 use wrack_runner::Catalogue;
 use wrack_scenario::Given;
 
-use super::{files, gameday, run};
+use super::{files, run};
 use crate::cli::Play;
 use crate::exit::{Exit, Failure};
 use crate::output::{browser, print};
@@ -21,8 +22,10 @@ use session::{Game, Session};
 /// Serves the page until the process is ended.
 pub fn play(designs: &Catalogue, options: &Play) -> Result<Exit, Failure> {
     let source = files::one(&options.file, &designs.names())?;
-    let (game, folder) = if files::is_gameday(&source)? {
-        day(designs, &source, options)?
+    let (game, folder) = if options.generate {
+        day::generated(designs, source, options)?
+    } else if files::is_gameday(&source)? {
+        day::written(designs, &source, options)?
     } else {
         sandbox(designs, source, options)?
     };
@@ -51,22 +54,13 @@ pub fn play(designs: &Catalogue, options: &Play) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// A game day, and the name of its session's folder.
-fn day(designs: &Catalogue, source: &Source, options: &Play) -> Result<(Game, String), Failure> {
-    if options.variant.is_some() || options.seed.is_some() || !options.set.single()?.is_empty() {
-        return Err(Failure::usage(
-            "--variant, --seed and --set apply to a scenario: a game day has them in its steps",
-        ));
-    }
-    let playlist = gameday::read(designs, source)?;
-    let folder = folder(&playlist.name, &playlist.hash);
-    let day = Day::new(playlist, designs.clone())
-        .map_err(|why| Failure::input(format!("{}: {why}", source.path().display())))?;
-    Ok((Game::Day(Box::new(day)), folder))
-}
-
 /// A sandbox, and the name of its session's folder.
 fn sandbox(designs: &Catalogue, source: Source, options: &Play) -> Result<(Game, String), Failure> {
+    if options.system.is_some() || options.time.is_some() || options.practice {
+        return Err(Failure::usage(wrack_history::shell::named(
+            "--system, --time and --practice apply to a game day: create one with `wrack new --gameday NAME`, and make this scenario a step",
+        )));
+    }
     let mut scenarios =
         files::read_for(vec![source], &designs.names(), Given::default(), &options.set.single()?)?;
     let seed = scenarios[0].start_with(options.seed.as_ref());

@@ -198,7 +198,11 @@ fn with_systems<'a>(
 /// The scenario with this system in the place of its design.
 ///
 /// Errors: the scenario depends on something that the system does not support.
-fn fitted(scenario: &Scenario, subject: Subject, designs: &Catalogue) -> Result<Scenario, Failure> {
+pub fn fitted(
+    scenario: &Scenario,
+    subject: Subject,
+    designs: &Catalogue,
+) -> Result<Scenario, Failure> {
     let unfit = |reasons: Vec<String>| {
         let lines = reasons.iter().map(|reason| format!("{}: {reason}", scenario.path));
         Failure::input(lines.collect::<Vec<_>>().join("\n"))

@@ -5,7 +5,7 @@ use wrack_history::picture::Series;
 use wrack_history::{Run, duration};
 use wrack_plain_text::gauge::Gauge;
 
-use super::{Chart, Intervals, Line, Quantity, limit};
+use super::{Chart, EVENT_LAG, Intervals, Line, QUEUE_DEPTH, Quantity, limit};
 use crate::text;
 
 const COUNTERS: [(Incident, &str); 3] = [
@@ -20,7 +20,7 @@ pub(super) fn lag(run: &Run, intervals: Intervals) -> [Chart; 3] {
     let queues = queues.map(|line| Line { name: format!("queued at {}", line.name), ..line });
     [
         Chart {
-            title: "Event lag",
+            title: EVENT_LAG,
             caption: "unprocessed events",
             quantity: Quantity::Ns,
             limit: limit(run, &["event-lag"]).or_else(|| limit(run, &["backlog-age"])),
@@ -34,7 +34,7 @@ pub(super) fn lag(run: &Run, intervals: Intervals) -> [Chart; 3] {
             lines: lines(Gauge::ReplicaLag, "slowest replica"),
         },
         Chart {
-            title: "Queue depth",
+            title: QUEUE_DEPTH,
             caption: "items",
             quantity: Quantity::Count,
             limit: limit(run, &["peak-backlog"]),

@@ -7,7 +7,7 @@ use wrack_history::run::{EXTERNAL, VIRTUAL};
 use wrack_history::served::{Due, Latencies, due};
 use wrack_history::{Moment, NodeIndex, Outcome, Run};
 
-use super::{Chart, Intervals, Lane, Line, Quantity, State, limit};
+use super::{Chart, Intervals, Lane, Line, Quantity, RETRIES, State, limit};
 use crate::text;
 
 /// With more clients, neighbours share a lane.
@@ -53,7 +53,7 @@ impl<'a> Traffic<'a> {
             Chart::new("Errors", "", Quantity::Rate, self.errors()),
             Chart { limit: limit(self.run, &["latency p99 of all"]), ..latency },
             Chart::new("In-flight requests", "", Quantity::Count, self.waiting()),
-            Chart::new("Retries", "", Quantity::Rate, self.retries()),
+            Chart::new(RETRIES, "", Quantity::Rate, self.retries()),
         ]
     }
 
@@ -96,7 +96,9 @@ impl<'a> Traffic<'a> {
     fn retries(&self) -> Vec<Line> {
         let retries = |one: &Due<'_>| one.operation?.details.as_ref()?.attempts?.checked_sub(1);
         let are_known = ![EXTERNAL, VIRTUAL].contains(&self.run.engine.as_str());
-        Vec::from_iter(are_known.then(|| self.rate("retries", |one| retries(one).unwrap_or(0))))
+        Vec::from_iter(
+            are_known.then(|| self.rate("client retries", |one| retries(one).unwrap_or(0))),
+        )
     }
 
     fn rate<N: Into<u64>>(&self, name: &str, count: impl Fn(&Due<'_>) -> N) -> Line {

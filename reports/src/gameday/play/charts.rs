@@ -7,9 +7,10 @@ use wrack_history::monitoring::Observation;
 use wrack_history::picture::series::CLOCK_OFFSET;
 use wrack_plain_text::gauge::Gauge;
 
+use super::calls;
 use crate::gameday::board::Board;
 use crate::gameday::board::plot::Plot;
-use crate::gameday::dashboard::{Chart, Dashboard, Intervals, Line, State};
+use crate::gameday::dashboard::{COMPLAINTS, Chart, Dashboard, Intervals, Line, Observed, State};
 use crate::gameday::logs;
 use crate::graph::axis::Axis;
 use crate::graph::scale::Quantity;
@@ -35,7 +36,7 @@ impl Charts {
     pub fn new(observation: &Observation) -> Self {
         let mut dashboard = Dashboard::of(&observation.run);
         let intervals = dashboard.intervals;
-        dashboard.add_complaints(&observation.complaints);
+        dashboard.add(&Observed::new(observation));
         let busiest = Vec::from_iter(
             observation.run.usage.nodes.iter().take(LINES_MAX).map(|usage| usage.node),
         );
@@ -72,15 +73,34 @@ impl Charts {
         firing.map(|lane| lane.name.clone()).collect()
     }
 
+    /// The symptom that a page at this time would report.
+    pub fn page(&self, until_ns: u64) -> &'static str {
+        let dashboard = self.dashboard.until(until_ns);
+        let has_any = |title| dashboard.chart(title).and_then(Chart::peak) > Some(0);
+        if has_any(COMPLAINTS) {
+            "Customers report wrong or missing data."
+        } else if has_any("Errors") {
+            "Requests are failing."
+        } else {
+            "No request has failed so far, but something is slower than usual."
+        }
+    }
+
     /// What the alerts watch; empty if the run has too few requests for any.
     pub fn watched(&self) -> String {
         self.dashboard.watched()
     }
 
-    /// The disk latency, clock offset, queue and messages of one node before this time.
+    /// The calls, disk latency, clock offset, queue and messages of one node before this time.
     pub fn of_node(&self, observation: &Observation, node: NodeIndex, until_ns: u64) -> String {
+        if observation.monitoring.traffic.is_empty() {
+            return "<p class=\"note\">Wrack has no charts for the nodes of this system. Read their logs instead.</p>".into();
+        }
         let intervals = self.dashboard.intervals.until(until_ns);
-        let mut charts = vec![messages(observation, node, intervals)];
+        let graph = observation.run.call_graph.as_deref();
+        let mut charts =
+            graph.map(|graph| calls::charts(graph, node, intervals)).unwrap_or_default();
+        charts.push(messages(observation, node, intervals));
         if node < logs::clients(observation) {
             charts
                 .extend([disk(observation, node, intervals), clock(observation, node, intervals)]);

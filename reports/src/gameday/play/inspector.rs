@@ -9,7 +9,7 @@ use wrack_scenario::Change;
 
 use super::clock;
 use crate::gameday::logs::{self, Level};
-use crate::gameday::system::SystemMap;
+use crate::gameday::system::{Sight, SystemMap};
 use crate::text;
 
 const LINES_MAX: usize = 150;
@@ -55,8 +55,13 @@ pub struct SettingRow {
 }
 
 /// The service map just before this time.
-pub fn map(observation: &Observation, until_ns: u64, selected: Option<NodeIndex>) -> String {
-    SystemMap::live(observation, until_ns, selected).to_string()
+pub fn map(
+    observation: &Observation,
+    until_ns: u64,
+    sight: Sight,
+    selected: Option<NodeIndex>,
+) -> String {
+    SystemMap::new(observation, until_ns, sight, selected).to_string()
 }
 
 /// The latest lines of a log, the latest first.

@@ -99,16 +99,17 @@ pub struct HistoryRow {
 #[template(path = "play-notes.html")]
 pub struct Notes<'a> {
     complaints: Vec<(String, String)>,
-    hints: &'a [String],
+    /// Hints and messages of the facilitator, each with its label.
+    messages: Vec<(&'static str, &'a str)>,
     runbook: Runbook<'a>,
 }
 
 impl<'a> Notes<'a> {
-    /// The latest complaints before this time, and the hints that the facilitator has given.
+    /// The latest complaints before this time, and what the facilitator has told the team.
     pub fn new(
         observation: &Observation,
         until_ns: u64,
-        hints: &'a [String],
+        messages: Vec<(&'static str, &'a str)>,
         runbook: &'a [(&'static str, Vec<String>)],
     ) -> Self {
         const COMPLAINTS_MAX: usize = 3;
@@ -117,7 +118,7 @@ impl<'a> Notes<'a> {
             earlier.map(|mark| (super::clock(mark.ns), logs::complaint(mark, observation)));
         Self {
             complaints: described.take(COMPLAINTS_MAX).collect(),
-            hints,
+            messages,
             runbook: Runbook { stages: runbook },
         }
     }
@@ -131,6 +132,8 @@ pub struct Facilitation<'a> {
     pub hints: &'a [String],
     /// The buttons of the facilitator.
     pub buttons: Vec<Button>,
+    /// What the check before play found wrong with this step.
+    pub warnings: &'a [String],
     /// What the team believes the cause to be.
     pub diagnosis: Option<&'a str>,
     /// The answer, once the facilitator has revealed it, with the run that the team has played.

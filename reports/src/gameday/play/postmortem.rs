@@ -3,7 +3,8 @@
 mod markdown;
 
 use askama::Template;
-use wrack_history::Verdict;
+use serde::{Deserialize, Serialize};
+use wrack_history::duration::SECOND;
 use wrack_history::setting::percent;
 
 use super::charts::Plots;
@@ -23,10 +24,42 @@ pub struct Postmortem {
     pub title: String,
     /// What the team wanted to learn.
     pub objective: String,
+    /// The rules under which the team played.
+    pub mode: Mode,
     /// Each step; `None` if nobody has played it.
     pub steps: Vec<Option<PlayedStep>>,
     /// The action items that people have written.
     pub items: Vec<ActionItem>,
+}
+
+/// The rules of a day's clock.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Mode {
+    /// The clock keeps going, and only the facilitator can pause it.
+    Exercise,
+    /// Everybody can pause and rewind. Sessions that name no mode were played like this.
+    #[default]
+    Practice,
+}
+
+/// How the team's diagnosis compares with the cause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Finding {
+    /// The team recorded none.
+    Missing,
+    /// It has only free text, or the step does not say what the cause is.
+    Unchecked,
+    /// Both the component and the kind of failure are wrong.
+    Wrong,
+    /// Only the kind of failure is right.
+    WrongComponent,
+    /// Only the component is right.
+    WrongKind,
+    /// The kind of failure is right, and the step does not say which component it hit.
+    RightKind,
+    /// Both are right.
+    Right,
 }
 
 /// A task that follows from the day.
@@ -60,10 +93,16 @@ pub struct PlayedStep {
     pub acknowledged: Option<Moment>,
     /// The team's last diagnosis.
     pub diagnosis: Option<Moment>,
+    /// Whether that diagnosis is right.
+    pub finding: Finding,
     /// Everything that the team looked at, did and noted, in order.
     pub timeline: Vec<Moment>,
     /// The number of times that the team went back in time.
     pub rewinds: usize,
+    /// The number of times that the facilitator paused an exercise.
+    pub pauses: usize,
+    /// The faults that the facilitator injected, which all compared runs have.
+    pub injected: Vec<(u64, String)>,
     /// The actions that stand after the last rewind.
     pub actions: Vec<ActionEffect>,
     /// The actions of the runbook, each with its time.
@@ -91,6 +130,8 @@ pub struct Moment {
     pub at_ns: u64,
     /// The real time since the team began the step, in milliseconds.
     pub real_ms: u64,
+    /// The name of the player; empty if it is not known.
+    pub player: String,
     /// `looked`, `acted`, `noted` and so on.
     pub kind: &'static str,
     /// The details.
@@ -107,6 +148,10 @@ pub struct ActionEffect {
     pub outcome: Option<String>,
     /// Whether it helped.
     pub impact: Impact,
+    /// Whether it ended a fault of the incident, or replaced the bad release.
+    pub removes_cause: bool,
+    /// Whether the comparison leaves out the later actions, because they hide its effect.
+    pub is_masked: bool,
     /// The costs that it clearly changed.
     pub differences: Vec<String>,
 }
@@ -126,12 +171,32 @@ impl Postmortem {
         if played == 0 {
             return "Nobody has played a step yet, so there is nothing to report.".into();
         }
-        let mitigated = self.played().filter(|step| step.was_mitigated_by_team()).count();
+        let mitigated = self.played().filter(|step| step.team.mitigates(&step.idle)).count();
         let steps = text::counted(self.steps.len() as u64, "steps");
-        format!(
-            "The team played {played} of {steps}. Its actions mitigated {}.",
-            text::counted(mitigated as u64, "incidents")
-        )
+        let named = self.played().filter(|step| step.finding >= Finding::RightKind).count();
+        let unchecked = self.played().filter(|step| step.finding == Finding::Unchecked).count();
+        let mode = match self.mode {
+            Mode::Exercise => "as an exercise, on a running clock",
+            Mode::Practice => "in practice mode, in which it could pause and rewind",
+        };
+        let mut words = format!(
+            "The team played {played} of {steps} {mode}. It diagnosed {} correctly",
+            text::counted(named as u64, "incidents")
+        );
+        if unchecked > 0 {
+            words += &format!(" (Wrack could not check {unchecked} more)");
+        }
+        words +=
+            &format!(". Its actions mitigated {}.", text::counted(mitigated as u64, "incidents"));
+        let actions = || self.played().flat_map(|step| &step.actions);
+        let harmful = actions().filter(|action| action.is_harmful()).count();
+        let needless = actions().filter(|action| action.is_needless()).count();
+        if harmful + needless > 0 {
+            let all = text::counted(actions().count() as u64, "actions");
+            words +=
+                &format!(" Of its {all}, {harmful} did harm and {needless} had no clear effect.");
+        }
+        words
     }
 
     /// The written action items, followed by those that the results suggest.
@@ -140,6 +205,20 @@ impl Postmortem {
         let suggested = suggested
             .map(|text| ActionItem { text: format!("Suggested: {text}"), owner: String::new() });
         self.items.iter().cloned().chain(suggested).collect()
+    }
+}
+
+impl Finding {
+    fn words(self) -> &'static str {
+        match self {
+            Self::Missing => "none recorded",
+            Self::Unchecked => "not checked",
+            Self::Wrong => "wrong",
+            Self::WrongComponent => "right kind of failure, wrong component",
+            Self::WrongKind => "right component, wrong kind of failure",
+            Self::RightKind => "right kind of failure; the component was not checked",
+            Self::Right => "correct",
+        }
     }
 }
 
@@ -158,24 +237,32 @@ impl ActionEffect {
         }
     }
 
-    fn effect(&self) -> String {
-        let word = match self.impact {
-            Impact::Helped => "Helped",
-            Impact::Harmed => "Made it worse",
-            Impact::Mixed => "Helped and harmed",
-            Impact::None => return "No clear effect".into(),
+    /// Whether it only did harm. The cost of a recovery is no fault of the action that removed the cause.
+    pub fn is_harmful(&self) -> bool {
+        self.impact == Impact::Harmed && !self.removes_cause
+    }
+
+    fn is_needless(&self) -> bool {
+        self.impact == Impact::None && !self.removes_cause
+    }
+
+    /// What it changed, in words.
+    pub fn effect(&self) -> String {
+        let word = match (self.impact, self.removes_cause) {
+            (Impact::Helped, _) => "Helped",
+            (Impact::Mixed, true) => "Helped, at a cost",
+            (Impact::Harmed, true) => "Removed the cause, but the recovery had a cost",
+            (Impact::None, true) => return "Removed the cause, with no clear effect".into(),
+            (Impact::Mixed, false) => "Helped and harmed",
+            (Impact::Harmed, false) => "Made it worse",
+            (Impact::None, false) => return "No clear effect".into(),
         };
-        format!("{word}: {}", self.differences.join(", "))
+        let scope = if self.is_masked { " (before later actions hid its effect)" } else { "" };
+        format!("{word}{scope}: {}", self.differences.join(", "))
     }
 }
 
 impl PlayedStep {
-    /// An incident that ends by itself is not to the team's credit.
-    fn was_mitigated_by_team(&self) -> bool {
-        self.team.is_mitigated()
-            && matches!(self.team.since(&self.idle).0, Impact::Helped | Impact::Mixed)
-    }
-
     fn columns(&self) -> Vec<(&'static str, &Score)> {
         let runbook = self.runbook.iter().map(|score| ("Runbook", score));
         [("Team", &self.team), ("Doing nothing", &self.idle)].into_iter().chain(runbook).collect()
@@ -188,11 +275,13 @@ impl PlayedStep {
         let of_scores = |value: &dyn Fn(&Score) -> String| {
             Vec::from_iter(columns.iter().map(|(_, score)| value(score)))
         };
-        let of_team = |moment: &Option<Moment>| {
-            let value = moment.as_ref().map_or("never".into(), |moment| {
-                format!("{} (real time {})", since_fault(moment.at_ns), moment.real_time())
-            });
+        let only_team = |value: String| {
             Vec::from_iter([value, "–".into(), "–".into()].into_iter().take(columns.len()))
+        };
+        let of_team = |moment: &Option<Moment>| {
+            only_team(moment.as_ref().map_or("never".into(), |moment| {
+                format!("{} (real time {})", since_fault(moment.at_ns), moment.real_time())
+            }))
         };
         let first_actions = [
             self.actions.first().map(|action| action.at_ns),
@@ -209,6 +298,7 @@ impl PlayedStep {
             })
         };
         let mut rows = vec![
+            ("Diagnosis".into(), only_team(self.finding.words().into())),
             ("Time to the first alert".into(), of_scores(&alerted)),
             ("Time to detect".into(), of_team(&self.acknowledged)),
             ("Time to diagnose".into(), of_team(&self.diagnosis)),
@@ -230,6 +320,7 @@ impl PlayedStep {
                     format!("{} of {}", text::count(score.failed), text::count(score.requests))
                 }),
             ),
+            ("Slow requests".into(), of_scores(&|score| text::count(score.slow))),
             ("Error budget spent".into(), of_scores(&budget)),
             ("Complaints".into(), of_scores(&|score| text::count(score.complaints))),
         ];
@@ -244,16 +335,16 @@ impl PlayedStep {
         }
         if codes.is_empty() {
             let word = |score: &Score| {
-                if score.verdict == Verdict::Valid { "passed" } else { "unknown" }.to_owned()
+                if score.are_guarantees_passed { "passed" } else { "unknown" }.to_owned()
             };
-            rows.push(("Guarantees".into(), of_scores(&word)));
+            rows.push(("Safety guarantees".into(), of_scores(&word)));
         }
         rows
     }
 
     /// The start of the incident. Without a fault, it is the first symptom, or else the call.
     fn origin_ns(&self) -> u64 {
-        let symptom_ns = self.idle.first_symptom_ns.map(|ns| ns - self.idle.intervals.length_ns);
+        let symptom_ns = self.idle.first_symptom_ns.map(|ns| ns - SECOND);
         self.idle.onset_ns.or(symptom_ns).unwrap_or(self.called_ns)
     }
 
@@ -266,7 +357,8 @@ impl PlayedStep {
         };
         let mut words = format!(
             "All runs use seed {}. {origin} {}; the team was called in at {}, and the exercise ends at {}. \
-             The time to detect ends when the team first responds. Guarantees are checked on the whole run, including its final reads.",
+             The time to detect ends when the team first responds. An incident is mitigated once the run stays as good as the same run without the incident. \
+             The counts and the guarantees include the recovery after the exercise.",
             self.seed,
             clock(self.origin_ns()),
             clock(self.called_ns),
@@ -283,6 +375,15 @@ impl PlayedStep {
                 " The team rewound {}. Its actions and their results are those of the last attempt, but a rewind does not change when it detected and diagnosed the incident.",
                 text::counted(self.rewinds as u64, "times")
             );
+        }
+        if self.pauses > 0 {
+            words += &format!(
+                " The facilitator paused the clock {}.",
+                text::counted(self.pauses as u64, "times")
+            );
+        }
+        for (ns, title) in &self.injected {
+            words += &format!(" The facilitator added “{title}” at {} to all runs.", clock(*ns));
         }
         if self.late_runbook_actions > 0 {
             words += &format!(
@@ -323,18 +424,26 @@ impl PlayedStep {
     fn suggestions(&self) -> Vec<String> {
         let number = self.number;
         let mut all = Vec::new();
-        let is_incident = self.idle.first_symptom_ns.is_some() || !self.idle.violations.is_empty();
-        if is_incident && self.idle.alert.is_none() {
+        if self.idle.is_incident() && self.idle.alert.is_none() {
             all.push(format!("add an alert for the incident of step {number}, which fired none."));
         }
-        for action in self.actions.iter().filter(|action| action.impact == Impact::Harmed) {
+        if self.finding == Finding::Missing && !self.actions.is_empty() {
+            all.push(format!(
+                "agree on a diagnosis before you act: step {number} had actions, but no diagnosis."
+            ));
+        }
+        for action in self.actions.iter().filter(|action| action.is_harmful()) {
             all.push(format!(
                 "warn in the runbook that “{}” made step {number} worse.",
                 action.title
             ));
         }
         let runbook = self.runbook.as_ref();
-        if !self.team.is_mitigated() && runbook.is_some_and(Score::is_mitigated) {
+        if !self.team.is_calm_after(u64::MAX)
+            && runbook.is_some_and(|runbook| {
+                runbook.mitigated_ns().is_some() && runbook.beats(&self.team)
+            })
+        {
             all.push(format!("practise step {number} again, because the runbook's response mitigates it and the team's did not."));
         }
         // A team that can pause the time is always faster than the runbook.

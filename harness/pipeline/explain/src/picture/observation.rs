@@ -38,7 +38,9 @@ fn monitored(case: Case<'_>, seed: u64, has_overtime: bool) -> Observation {
         ..RunRequest::new(case, seed)
     };
     let mut judged = request.execute_and_judge();
-    let monitoring = judged.record.recording.monitoring.take().unwrap_or_default();
+    let mut monitoring = judged.record.recording.monitoring.take().unwrap_or_default();
+    // These are the logs of real programs, without what Wrack has added to them.
+    monitoring.logs.extend(judged.record.logs.extract_if(.., |line| line.output().is_some()));
     let samples = std::mem::take(&mut judged.record.samples);
     let is_cut_short = is_cut_short(&judged.record);
     // Only a traced result keeps all its facts.

@@ -6,7 +6,7 @@ use wrack_history::action::ActionKind;
 use wrack_history::catalogue::Catalogue;
 use wrack_history::duration::{SECOND, format};
 
-use super::{Plan, limited};
+use super::{Cause, Plan, cause, limited};
 use crate::fields::{Fields, Item};
 use crate::overrides::owned;
 use crate::parse_error::ParseError;
@@ -21,6 +21,8 @@ const LENGTH_NS_MAX: u64 = 3_600 * SECOND;
 pub struct Exercise {
     /// The root cause in plain words. By default, it is the scenario's story and the documented bug of its variant.
     pub answer: String,
+    /// The diagnoses that count as correct. If there are none, Wrack derives them from the faults.
+    pub causes: Vec<Cause>,
     /// What the facilitator can tell a team that is stuck, in order.
     pub hints: Vec<String>,
     /// The simulated time that the team has, in nanoseconds.
@@ -44,6 +46,8 @@ pub struct OfferedAction {
     pub keys: Table,
     /// If it is part of the runbook's response: the time from the page or complaint until the runbook takes it.
     pub after_ns: Option<u64>,
+    /// Whether the team gets a button for it. Otherwise only the runbook takes it.
+    pub has_button: bool,
 }
 
 impl OfferedAction {
@@ -70,6 +74,9 @@ pub(super) fn read(fields: &mut Fields, plan: Option<&Plan>, catalogue: &Catalog
         limited(fields.list("action")).filter_map(|action| offered(action, scenario, catalogue));
     Exercise {
         actions: actions.collect(),
+        causes: limited(fields.list("cause"))
+            .filter_map(|one| cause::read(one, scenario))
+            .collect(),
         changes: limited(fields.list("change")).filter_map(|one| change(one, scenario)).collect(),
         answer: fields
             .read("answer", value::words)
@@ -139,13 +146,14 @@ fn offered(
 ) -> Option<OfferedAction> {
     let title = fields.read_required("title", value::title);
     let after_ns = fields.read("after", value::duration);
+    let has_button = fields.read("button", value::flag).unwrap_or(true);
     for key in ["at", "on"] {
         fields.refuse(key, "does not apply, because the team chooses the moment: use `after` for the runbook's response");
     }
     let entries = fields
         .entries()
         .into_iter()
-        .filter(|(key, ..)| !["title", "after", "at", "on"].contains(key));
+        .filter(|(key, ..)| !["title", "after", "button", "at", "on"].contains(key));
     let keys =
         Table::from_iter(entries.filter_map(|(key, _, item)| Some((key.to_owned(), owned(item)?))));
     if let Some(scenario) = scenario.filter(|scenario| scenario.subject.is_none()) {
@@ -160,7 +168,7 @@ fn offered(
             fields.report(mistake.help.iter().fold(located, ParseError::help));
         }
     }
-    Some(OfferedAction { title: title?, keys, after_ns })
+    Some(OfferedAction { title: title?, keys, after_ns, has_button })
 }
 
 /// The answer of a step that gives none: the scenario's story, and the documented bug of its variant.

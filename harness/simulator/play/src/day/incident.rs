@@ -1,21 +1,23 @@
 //! Turns the scenario of a step into an incident that waits for the team.
 
 use wrack_explain::picture::observation::DEFAULT_ALERTING;
-use wrack_history::action::{Part, is_action};
+use wrack_history::action::{Part, is_action, is_action_id};
 use wrack_history::catalogue::Lasting;
 use wrack_history::duration::SECOND;
 use wrack_history::{FaultKind, When};
-use wrack_reports::play::{Charts, Score, clock};
+use wrack_reports::play::{Baseline, Charts, Score, clock};
 use wrack_runner::{Case, Catalogue};
-use wrack_scenario::{Change, Exercise, Scenario, Step};
+use wrack_scenario::{Change, Exercise, Expectation, Scenario, Step};
 
-use crate::stage::{Outcome, Rules, Stage};
+use crate::stage::{Fit, Outcome, Rules, Stage};
 use crate::{Refusal, settings};
 
 /// The charts show at least this much of the healthy system.
 const CALM_NS: u64 = 10 * SECOND;
 /// Unless the step says otherwise, an exercise lasts this long, or as long as the scenario if that is longer.
 const LENGTH_NS: u64 = 90 * SECOND;
+/// Each move runs real programs again, so their exercises are shorter.
+const LENGTH_NS_OF_PROGRAMS: u64 = 40 * SECOND;
 /// Without an alert or a complaint, somebody notices a symptom after this time, and an incident without one after twice as long.
 const NOTICED_AFTER_NS: u64 = 5 * SECOND;
 /// If an alert fires this soon after the first symptom, the exercise starts with it.
@@ -28,11 +30,12 @@ pub(super) struct Call {
 }
 
 /// The stage of a step, and its change log in the time of the exercise.
-pub(super) fn stage(step: &Step, designs: &Catalogue) -> Result<(Stage, Vec<Change>), Refusal> {
+pub(super) fn stage(
+    step: &Step,
+    designs: &Catalogue,
+    fit: Option<Fit>,
+) -> Result<(Stage, Vec<Change>), Refusal> {
     let Step { plan, exercise, .. } = step;
-    if plan.scenario.subject.is_some() {
-        return Err(crate::ONLY_DESIGNS.into());
-    }
     let case = Case {
         scenario: &plan.scenario,
         design: designs.of(&plan.scenario),
@@ -40,7 +43,18 @@ pub(super) fn stage(step: &Step, designs: &Catalogue) -> Result<(Stage, Vec<Chan
     };
     let rules =
         Rules::Exercise { offered: exercise.actions.clone(), concealed: exercise.conceal.clone() };
-    let mut stage = Stage::new(case, designs.names(), plan.seeds.start, rules)?;
+    let mut stage = Stage::new(case, designs.names(), plan.seeds.start, rules);
+    let mut length_ns = LENGTH_NS;
+    if !Stage::is_simulated(case) {
+        let is_repeatable = plan.scenario.system().is_some_and(|system| system.abilities().repeats);
+        let fit = fit.filter(|_| is_repeatable).ok_or(
+            "each move runs the step again, which needs a design, an architecture, or real programs with `--time virtual`",
+        )?;
+        stage.programs = Some((fit, designs.clone()));
+        length_ns = LENGTH_NS_OF_PROGRAMS;
+        // Random stalls would differ between the runs that are compared.
+        stage.scenario.stalls_per_million.get_or_insert(0);
+    }
     let scenario = &mut stage.scenario;
     scenario.beyond_model = true;
     scenario.alert = scenario.alert.take().or(Some(DEFAULT_ALERTING));
@@ -48,12 +62,14 @@ pub(super) fn stage(step: &Step, designs: &Catalogue) -> Result<(Stage, Vec<Chan
     if scenario.has_endless_load() {
         delay_ns = delay(scenario);
         let usual_ns =
-            LENGTH_NS.max(scenario.phases.faults_ns + scenario.phases.quiet_ns + delay_ns);
+            length_ns.max(scenario.phases.faults_ns + scenario.phases.quiet_ns + delay_ns);
         scenario.phases.faults_ns =
             exercise.length_ns.unwrap_or(usual_ns).max(scenario.phases.faults_ns + delay_ns);
     }
     prolong_faults(scenario, exercise, &stage.names);
-    stage.dials = settings::of_operators(&stage.scenario, stage.design.info);
+    if stage.programs.is_none() {
+        stage.dials = settings::of_operators(&stage.scenario, stage.design.info);
+    }
     stage
         .dials
         .retain(|dial| !exercise.conceal.iter().any(|name| dial.key == format!("design.{name}")));
@@ -86,17 +102,50 @@ fn prolong_faults(scenario: &mut Scenario, exercise: &Exercise, names: &wrack_hi
     for entry in scenario.faults.iter_mut().filter(|entry| !is_action(&entry.fault.kind)) {
         let kind = &entry.fault.kind;
         let is_lasting = names.fault(kind).is_some_and(|info| info.lasts == Lasting::For);
-        // The length of these faults is the time in which they can strike, or that of a restore.
-        let is_scripted = [FaultKind::Failpoint, FaultKind::Restore]
-            .iter()
-            .any(|scripted| kind == scripted.name());
         let can_be_mitigated =
             Part::broken_by(kind).is_some() || kind == FaultKind::LoadSurge.name();
-        if is_lasting && !is_scripted && can_be_mitigated && !exercise.heals.contains(kind) {
+        if is_lasting && !is_scripted(kind) && can_be_mitigated && !exercise.heals.contains(kind) {
             entry.lasts_ns = None;
             entry.every_ns = None;
             entry.times = 1;
         }
+    }
+}
+
+/// Whether a fault keeps the timing of its scenario. Its length is the time in which it can strike, or that of a restore.
+fn is_scripted(kind: &str) -> bool {
+    kind == FaultKind::Failpoint.name() || kind == FaultKind::Restore.name()
+}
+
+/// Runs the step without its incident: without faults, scripted actions and the variant's bug.
+///
+/// If the incident is a bug, the crashes and restores that expose it stay, because no team can end them and the correct design
+/// has to cope with them. If there is neither a bug nor a fault, the incident is the change of the load.
+pub(super) fn baseline(stage: &Stage) -> Result<Baseline, Refusal> {
+    let mut healthy = stage.scenario.clone();
+    if stage.has_bug() {
+        healthy.variants = vec![correct_variant(&stage.scenario)];
+    } else if healthy.faults.iter().all(|entry| matches!(entry.when, When::OnCondition { .. })) {
+        healthy.load_shape.rate_changes.clear();
+    }
+    healthy.faults.retain(|entry| {
+        let is_automatic = is_action_id(entry.id) && matches!(entry.when, When::OnCondition { .. });
+        is_automatic || stage.has_bug() && is_scripted(&entry.fault.kind)
+    });
+    healthy.stays_down.clear();
+    let Outcome { observation, charts, .. } = stage.run_instead(&healthy)?;
+    Ok(Baseline::new(&observation, &charts, healthy.phases.faults_ns))
+}
+
+/// The variant `reference`, with the parameters of the scenario's first variant.
+pub(super) fn correct_variant(scenario: &Scenario) -> Expectation {
+    Expectation {
+        variant: "reference".into(),
+        anomaly: None,
+        misses: Default::default(),
+        share_per_million: 1_000_000,
+        follows: Vec::new(),
+        parameters: scenario.variants[0].parameters.clone(),
     }
 }
 

@@ -3,6 +3,9 @@
 use serde::{Deserialize, Serialize};
 use wrack_reports::play::Moment;
 
+use super::Sender;
+use super::diagnosis::Diagnosis;
+
 /// Later looks are not recorded, so that a session stays small.
 const LOOKS_MAX: usize = 1_000;
 const ENTRIES_MAX: usize = 3_000;
@@ -21,6 +24,12 @@ pub(super) struct Entry {
     pub real_ms: u64,
     pub kind: EntryKind,
     pub text: String,
+    /// The name of the player, if it is known.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub player: String,
+    /// The part of a diagnosis that Wrack can check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Diagnosis>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +43,10 @@ pub(super) enum EntryKind {
     Noted,
     Hinted,
     Revealed,
+    Paused,
+    Injected,
+    Messaged,
+    Shared,
 }
 
 impl Journal {
@@ -49,15 +62,35 @@ impl Journal {
         self.began_ms.get_or_insert(real_ms);
     }
 
-    pub fn add(&mut self, kind: EntryKind, text: String, at_ns: u64, real_ms: u64) {
-        self.begin(real_ms);
-        let is_repeated =
-            self.entries.last().is_some_and(|last| last.kind == kind && last.text == text);
-        if kind == EntryKind::Looked && (is_repeated || self.of(kind).count() >= LOOKS_MAX) {
+    /// Adds an entry, unless it repeats the last look or text, as a double click does.
+    pub fn add(
+        &mut self,
+        kind: EntryKind,
+        text: String,
+        diagnosis: Option<Diagnosis>,
+        at_ns: u64,
+        sender: Sender<'_>,
+    ) {
+        self.begin(sender.real_ms);
+        let is_same =
+            |last: &Entry| last.kind == kind && last.text == text && last.player == sender.name;
+        let is_move = matches!(
+            kind,
+            EntryKind::Acted | EntryKind::Injected | EntryKind::Rewound | EntryKind::Paused
+        );
+        let is_repeated = !is_move && self.entries.last().is_some_and(is_same);
+        if is_repeated || kind == EntryKind::Looked && self.of(kind).count() >= LOOKS_MAX {
             return;
         }
-        let real_ms = real_ms.saturating_sub(self.began_ms.unwrap_or(real_ms));
-        self.entries.push(Entry { at_ns, real_ms, kind, text });
+        let real_ms = sender.real_ms.saturating_sub(self.began_ms.unwrap_or(sender.real_ms));
+        self.entries.push(Entry {
+            at_ns,
+            real_ms,
+            kind,
+            text,
+            player: sender.name.into(),
+            diagnosis,
+        });
     }
 
     pub fn of(&self, kind: EntryKind) -> impl DoubleEndedIterator<Item = &Entry> {
@@ -70,9 +103,10 @@ impl Journal {
 
     /// The first sign that the team has noticed the incident.
     pub fn first_response(&self) -> Option<&Entry> {
-        self.entries.iter().find(|entry| {
-            !matches!(entry.kind, EntryKind::Hinted | EntryKind::Revealed | EntryKind::Rewound)
-        })
+        use EntryKind::{Acknowledged, Acted, Diagnosed, Looked, Noted};
+        self.entries
+            .iter()
+            .find(|entry| matches!(entry.kind, Acknowledged | Looked | Acted | Diagnosed | Noted))
     }
 }
 
@@ -85,9 +119,19 @@ impl Entry {
             EntryKind::Rewound => "rewound",
             EntryKind::Diagnosed => "diagnosed",
             EntryKind::Noted => "noted",
-            EntryKind::Hinted => "got a hint",
-            EntryKind::Revealed => "saw the answer",
+            EntryKind::Hinted => "gave",
+            EntryKind::Revealed => "revealed the answer",
+            EntryKind::Paused => "paused",
+            EntryKind::Injected => "injected",
+            EntryKind::Messaged => "wrote",
+            EntryKind::Shared => "shared the answer",
         };
-        Moment { at_ns: self.at_ns, real_ms: self.real_ms, kind, text: self.text.clone() }
+        Moment {
+            at_ns: self.at_ns,
+            real_ms: self.real_ms,
+            player: self.player.clone(),
+            kind,
+            text: self.text.clone(),
+        }
     }
 }

@@ -1,88 +1,124 @@
-//! The page of an exercise. Only `facilitation` may use the answer, the faults, or a time after the current one.
+//! The page of an exercise. Until the answer is shared, only `facilitation` may use the answer, the faults, or a time after the current one.
 
 use wrack_history::action::ActionKind;
 use wrack_history::action::outcome::ActionStatus;
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::fault::outcome;
-use wrack_reports::play::{Facilitation, Head, History, HistoryRow, Notes, Role, clock};
+use wrack_reports::play::{Facilitation, Head, History, HistoryRow, Mode, Notes, Role, clock};
 use wrack_scenario::{Playlist, Step};
 
 use super::journal::EntryKind;
-use super::review;
 use super::step::LiveStep;
+use super::{Sender, review};
 use crate::moves::TimedMove;
-use crate::protocol::{Command, Response, View};
+use crate::protocol::{ClockView, Command, Response, View};
 
 pub(super) fn response(
     playlist: &Playlist,
     index: usize,
     live: &mut LiveStep,
-    role: Role,
+    sender: Sender<'_>,
     view: &View,
+    warnings: &[String],
 ) -> Response {
     let step = &playlist.steps[index];
-    let now_ns = live.now_ns();
-    let mut response = live.inspector(view).response(live.record.clock.view(live.end_ns()));
-    let hints = &step.exercise.hints[..live.hints_given().min(step.exercise.hints.len())];
+    let is_facilitator = sender.role == Role::Facilitator;
+    let shown_ns = view.shown_ns(live.now_ns());
+    let clock = ClockView {
+        can_control: is_facilitator || !live.is_timed(sender.mode),
+        can_rewind: live.can_rewind(sender.mode),
+        ..live.record.clock.view(live.end_ns())
+    };
+    let mut response = live.inspector(view, sender.role).response(clock);
+    let hints =
+        step.exercise.hints.iter().take(live.hints_given()).map(|hint| ("Hint", hint.as_str()));
+    let messages = live.record.journal.of(EntryKind::Messaged);
+    let messages = hints.chain(messages.map(|entry| ("Facilitator", entry.text.as_str())));
+    let notes =
+        Notes::new(&live.outcome.observation, shown_ns, messages.collect(), &playlist.runbook);
     response.parts.extend([
-        ("head", head(playlist, index, live).to_string()),
-        ("history", history(live).to_string()),
-        (
-            "summary",
-            Notes::new(&live.outcome.observation, now_ns, hints, &playlist.runbook).to_string(),
-        ),
-        ("board", live.outcome.charts.until(now_ns)),
+        ("head", head(playlist, index, live, sender).to_string()),
+        ("history", history(live, sender.role).to_string()),
+        ("summary", notes.to_string()),
+        ("board", live.outcome.charts.until(shown_ns)),
     ]);
-    if role == Role::Facilitator {
-        response.parts.insert("facilitation", facilitation(step, index, live));
+    if is_facilitator {
+        response.parts.insert("facilitation", facilitation(step, index, live, warnings));
+    } else {
+        let played = live.is_shared().then(|| review::played(step, index, live).ok()).flatten();
+        response
+            .parts
+            .insert("reveal", played.map(|played| played.to_string()).unwrap_or_default());
     }
     response
 }
 
-fn head(playlist: &Playlist, index: usize, live: &LiveStep) -> Head {
+fn head(playlist: &Playlist, index: usize, live: &LiveStep, sender: Sender<'_>) -> Head {
     let mut buttons = Vec::new();
     if live.record.journal.first_response().is_none() {
         buttons.push(
             Command::Acknowledge.button("Acknowledge", "Records that you have seen the incident."),
         );
     }
-    if index > 0 {
+    if sender.can_change_step() && index > 0 {
         buttons.push(Command::Step { index: index - 1 }.button("Previous step", ""));
     }
-    if index + 1 < playlist.steps.len() {
+    if sender.can_change_step() && index + 1 < playlist.steps.len() {
         buttons.push(
             Command::Step { index: index + 1 }
                 .button("Next step", "Changes the step for everybody."),
         );
     }
-    let advice = if live.record.clock.is_at_end() {
-        "The time is up. Record your diagnosis, or rewind and try something else."
+    let advice = if live.is_revealed() {
+        "This is the debrief: what you try now does not change the post-mortem."
+    } else if live.record.clock.is_at_end() {
+        "The time is up. You can still record your diagnosis."
     } else {
-        "Find the cause and limit the damage. Each action shows how long it takes. You can pause, and rewind to try something else."
+        "Name the cause and limit the damage. Actions take time, and the team can carry out two at once."
     };
+    let mode = match sender.mode {
+        Mode::Exercise => "exercise",
+        Mode::Practice => "practice",
+    };
+    let lead = [live.call.words.clone(), advice.into()]
+        .into_iter()
+        .chain(live.record.clock.slowdown_note());
     Head {
-        context: format!("{} · step {} of {}", playlist.title, index + 1, playlist.steps.len()),
+        context: format!(
+            "{} · step {} of {} · {mode}",
+            playlist.title,
+            index + 1,
+            playlist.steps.len()
+        ),
         title: review::question(&playlist.steps[index]),
-        lead: format!("{} {advice}", live.call.words),
+        lead: Vec::from_iter(lead).join(" "),
         buttons,
     }
 }
 
-fn history(live: &LiveStep) -> History {
+/// The team does not see the faults that the facilitator has injected.
+fn history(live: &LiveStep, role: Role) -> History {
     let moves = &live.record.moves;
+    let signed = |text: String, player: &str| {
+        if player.is_empty() { text } else { format!("{text} ({player})") }
+    };
     let action = |(index, timed): (usize, &TimedMove)| {
         let can_end = live.stage.with_end(moves, index, live.now_ns()).is_ok();
         let buttons =
             Vec::from_iter(can_end.then(|| Command::End { index }.button("Undo it now", "")));
         let row = HistoryRow {
             time: clock(timed.at_ns),
-            text: live.stage.title(&timed.what),
+            text: signed(live.stage.title(&timed.what), &timed.player),
             result: progress(live, index, timed),
             buttons,
         };
         (timed.at_ns, row)
     };
-    let mut rows = Vec::from_iter(moves.iter().enumerate().map(action));
+    let shown = moves
+        .iter()
+        .enumerate()
+        .filter(|(_, timed)| role == Role::Facilitator || !timed.what.is_fault());
+    let mut rows = Vec::from_iter(shown.map(action));
     for (kind, label) in [
         (EntryKind::Diagnosed, "Diagnosis: "),
         (EntryKind::Noted, ""),
@@ -91,7 +127,7 @@ fn history(live: &LiveStep) -> History {
         rows.extend(live.record.journal.of(kind).map(|entry| {
             let row = HistoryRow {
                 time: clock(entry.at_ns),
-                text: format!("{label}{}", entry.text),
+                text: signed(format!("{label}{}", entry.text), &entry.player),
                 result: String::new(),
                 buttons: Vec::new(),
             };
@@ -100,7 +136,7 @@ fn history(live: &LiveStep) -> History {
     }
     rows.order_by(|(at_ns, _)| *at_ns);
     History {
-        title: "What you did",
+        title: "What the team did",
         rows: rows.into_iter().map(|(_, row)| row).collect(),
         empty: "Nothing yet.",
     }
@@ -108,7 +144,10 @@ fn history(live: &LiveStep) -> History {
 
 /// What the person who carries out an action reports. That does not name a fault.
 fn progress(live: &LiveStep, index: usize, timed: &TimedMove) -> String {
-    let due_ns = timed.at_ns + live.stage.takes_ns(&timed.what);
+    let due_ns = live.stage.effect_ns(timed);
+    if live.now_ns() < timed.at_ns {
+        return format!("waits for a free responder, and takes effect at {}", clock(due_ns));
+    }
     if live.now_ns() <= due_ns {
         return format!("takes effect at {}", clock(due_ns));
     }
@@ -137,7 +176,7 @@ fn progress(live: &LiveStep, index: usize, timed: &TimedMove) -> String {
     }
 }
 
-fn facilitation(step: &Step, index: usize, live: &mut LiveStep) -> String {
+fn facilitation(step: &Step, index: usize, live: &mut LiveStep, warnings: &[String]) -> String {
     let hints = step.exercise.hints.get(live.hints_given()..).unwrap_or_default();
     let mut buttons = Vec::new();
     let played = live.is_revealed().then(|| review::played(step, index, live).ok()).flatten();
@@ -147,10 +186,15 @@ fn facilitation(step: &Step, index: usize, live: &mut LiveStep) -> String {
                 Command::Hint.button("Give the next hint", "Shows it on the team's page.")
             }),
         );
-        buttons.push(Command::Reveal.button("Reveal the answer", "Shows it on this page only."));
+        buttons.push(Command::Reveal.button(
+            "Reveal the answer",
+            "Ends the exercise, and shows the answer on this page only.",
+        ));
+    } else if !live.is_shared() {
+        buttons.push(Command::Share.button("Show the answer to the team", ""));
     }
     let diagnosis =
         live.record.journal.of(EntryKind::Diagnosed).next_back().map(|entry| entry.text.as_str());
     let revealed = played.as_ref().map(|played| (played, &live.outcome.observation.run));
-    Facilitation { hints, buttons, diagnosis, revealed }.to_string()
+    Facilitation { hints, buttons, warnings, diagnosis, revealed }.to_string()
 }

@@ -1,11 +1,12 @@
 //! Compares what the team did in a step with doing nothing and with the runbook's response.
 
 use wrack_history::sort::OrderBy;
-use wrack_reports::play::{ActionEffect, PlayedStep};
+use wrack_reports::play::{ActionEffect, Finding, PlayedStep};
+use wrack_runner::Catalogue;
 use wrack_scenario::Step;
 
 use super::journal::{Entry, EntryKind};
-use super::step::LiveStep;
+use super::step::{Attempt, LiveStep};
 use crate::Refusal;
 use crate::moves::{Move, TimedMove};
 
@@ -18,79 +19,97 @@ pub(super) fn question(step: &Step) -> String {
     }
 }
 
+/// What each action of a step does by itself, if a team takes it as soon as it is called in. The titles are in alphabetical
+/// order.
+pub fn action_effects(
+    step: &Step,
+    designs: &Catalogue,
+    seed: u64,
+) -> Result<Vec<ActionEffect>, Refusal> {
+    let mut step = step.clone();
+    step.plan.seeds = seed..seed + 1;
+    let mut live = LiveStep::new(&step, designs, None)?;
+    let mut effects = Vec::new();
+    for index in 0..step.exercise.actions.len() {
+        let moves = [TimedMove::new(live.call.at_ns, Move::Offered { index })];
+        effects.push(live.trials.effect(&live.stage, &moves, 0)?);
+    }
+    effects.order_by(|effect| effect.title.clone());
+    Ok(effects)
+}
+
 pub(super) fn played(
     step: &Step,
     index: usize,
     live: &mut LiveStep,
 ) -> Result<PlayedStep, Refusal> {
-    let moves = live.record.moves.clone();
-    let mut actions = Vec::new();
-    for (earlier, timed) in moves.iter().enumerate() {
-        let (impact, differences) =
-            live.score(&moves[..=earlier])?.since(&live.score(&moves[..earlier])?);
-        actions.push(ActionEffect {
-            at_ns: timed.at_ns,
-            title: live.stage.title(&timed.what),
-            outcome: live.stage.result(&live.outcome, earlier, &timed.what),
-            impact,
-            differences,
-        });
-    }
+    let Attempt { moves, reached_ns } = live.scored_attempt();
     let runbook = runbook(step, live);
-    let runbook_score = if runbook.is_empty() { None } else { Some(live.score(&runbook)?) };
-    let team = live.score(&moves)?;
-    let idle = live.score(&[])?;
-    let journal = &live.record.journal;
-    // What a team writes after it has seen the answer is no diagnosis.
-    let blind = || journal.entries().iter().take_while(|entry| entry.kind != EntryKind::Revealed);
+    let end_ns = live.end_ns();
+    let LiveStep { stage, trials, record, causes, call, .. } = live;
+    let mut actions = Vec::new();
+    for (position, _) in moves.iter().enumerate().filter(|(_, timed)| !timed.what.is_fault()) {
+        actions.push(trials.effect(stage, &moves, position)?);
+    }
+    let injected = Vec::from_iter(moves.iter().filter(|timed| timed.what.is_fault()).cloned());
+    let runbook_score = (!runbook.is_empty())
+        .then(|| trials.score(stage, &[&injected[..], &runbook].concat()))
+        .transpose()?;
+    let trial = trials.run(stage, &moves)?;
+    let journal = &record.journal;
+    // What a team does after the answer is known belongs to the debrief.
+    let blind = |kind: EntryKind| {
+        let before = journal.entries().iter().take_while(|entry| entry.kind != EntryKind::Revealed);
+        before.filter(move |entry| entry.kind == kind)
+    };
+    let diagnosed = blind(EntryKind::Diagnosed).last();
+    let finding = diagnosed.map_or(Finding::Missing, |entry| {
+        entry.diagnosis.as_ref().map_or(Finding::Unchecked, |diagnosis| diagnosis.check(causes))
+    });
+    let titled = |moves: &[TimedMove]| {
+        moves.iter().map(|timed| (timed.at_ns, stage.title(&timed.what))).collect()
+    };
+    let planned = step.exercise.actions.iter().filter(|action| action.after_ns.is_some());
     Ok(PlayedStep {
         number: index + 1,
         title: step.title.clone(),
         question: question(step),
         answer: step.exercise.answer.clone(),
-        called_ns: live.call.at_ns,
-        reached_ns: live.now_ns(),
-        end_ns: live.end_ns(),
+        called_ns: call.at_ns,
+        reached_ns,
+        end_ns,
         acknowledged: journal.first_response().map(Entry::moment),
-        diagnosis: blind()
-            .filter(|entry| entry.kind == EntryKind::Diagnosed)
-            .last()
-            .map(Entry::moment),
+        diagnosis: diagnosed.map(Entry::moment),
+        finding,
         timeline: journal.entries().iter().map(Entry::moment).collect(),
-        rewinds: journal.of(EntryKind::Rewound).count(),
+        rewinds: blind(EntryKind::Rewound).count(),
+        pauses: blind(EntryKind::Paused).count(),
+        injected: titled(&injected),
         actions,
-        runbook_actions: runbook
-            .iter()
-            .map(|timed| (timed.at_ns, live.stage.title(&timed.what)))
-            .collect(),
-        late_runbook_actions: step
-            .exercise
-            .actions
-            .iter()
-            .filter(|action| action.after_ns.is_some())
-            .count()
-            - runbook.len(),
-        team,
-        idle,
+        runbook_actions: titled(&runbook),
+        late_runbook_actions: planned.count() - runbook.len(),
+        team: trials.score(stage, &moves)?,
+        idle: trials.score(stage, &injected)?,
         runbook: runbook_score,
-        seed: live.stage.seed,
-        scenario: live.outcome.text.clone(),
-        trace_hash: live.outcome.observation.run.trace_hash.clone(),
+        seed: stage.seed,
+        scenario: trial.text,
+        trace_hash: trial.trace_hash,
     })
 }
 
 /// The actions of the runbook that take effect before the exercise ends, in order of time.
-fn runbook(step: &Step, live: &LiveStep) -> Vec<TimedMove> {
+pub(super) fn runbook(step: &Step, live: &LiveStep) -> Vec<TimedMove> {
     let offered = step.exercise.actions.iter().enumerate();
-    let timed = offered.filter_map(|(index, action)| {
-        Some(TimedMove::new(
-            live.call.at_ns.saturating_add(action.after_ns?),
-            Move::Offered { index },
-        ))
-    });
-    let mut moves = Vec::from_iter(timed.filter(|timed| {
-        timed.at_ns.saturating_add(live.stage.takes_ns(&timed.what)) < live.end_ns()
+    let mut planned = Vec::from_iter(offered.filter_map(|(index, action)| {
+        Some((live.call.at_ns.saturating_add(action.after_ns?), Move::Offered { index }))
     }));
-    moves.order_by(|timed| timed.at_ns);
+    planned.order_by(|(ns, _)| *ns);
+    let mut moves = Vec::new();
+    for (ns, what) in planned {
+        let timed = TimedMove::new(live.stage.next_free_ns(&moves, ns), what);
+        if live.stage.effect_ns(&timed) < live.end_ns() {
+            moves.push(timed);
+        }
+    }
     moves
 }

@@ -1,63 +1,93 @@
 //! One step while it is played: its incident, its clock, and the team's actions.
 
 use serde::{Deserialize, Serialize};
+use wrack_history::duration::SECOND;
 use wrack_plain_text::text;
-use wrack_reports::play::{Role, Score, clock};
+use wrack_reports::play::{Baseline, Mode, Role, clock};
 use wrack_runner::Catalogue;
-use wrack_scenario::{Change, Step};
+use wrack_scenario::{Cause, Change, Step};
 
+use super::diagnosis::{self, Diagnosis};
 use super::incident::{self, Call};
 use super::journal::{EntryKind, Journal};
-use super::written;
+use super::trials::Trials;
+use super::{Sender, written};
 use crate::Refusal;
 use crate::clock::Clock;
 use crate::inspector::Inspector;
-use crate::moves::TimedMove;
+use crate::moves::{CLIENTS, Move, TimedMove};
 use crate::protocol::{Command, TimeCommand, View};
-use crate::stage::{Outcome, Stage};
-
-/// The scores of older attempts are measured again if somebody needs them.
-const SCORES_MAX: usize = 256;
+use crate::stage::{Fit, Outcome, Stage};
 
 pub(super) struct LiveStep {
     pub stage: Stage,
     pub changes: Vec<Change>,
     pub call: Call,
+    /// The diagnoses that count as correct.
+    pub causes: Vec<Cause>,
     pub record: StepRecord,
     /// The run with the team's actions.
     pub outcome: Outcome,
-    scores: Vec<(Vec<TimedMove>, Score)>,
+    pub trials: Trials,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StepRecord {
-    /// In order of time, and none after the current time.
+    /// In the order in which they were made. An action that waits for a responder has a time after the current one.
     pub moves: Vec<TimedMove>,
     pub clock: Clock,
     pub journal: Journal,
     pub trace_hash: String,
+    /// Whether the facilitator has paused an exercise.
+    #[serde(default)]
+    pub is_held: bool,
+    /// The attempt at the time of the reveal, which the debrief cannot change.
+    #[serde(default)]
+    scored: Option<Attempt>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Attempt {
+    pub moves: Vec<TimedMove>,
+    pub reached_ns: u64,
 }
 
 impl LiveStep {
-    pub fn new(step: &Step, designs: &Catalogue) -> Result<Self, Refusal> {
-        let (stage, changes) = incident::stage(step, designs)?;
+    pub fn new(step: &Step, designs: &Catalogue, fit: Option<Fit>) -> Result<Self, Refusal> {
+        let (stage, changes) = incident::stage(step, designs, fit)?;
+        let baseline = incident::baseline(&stage)?;
+        Self::with_baseline(step, stage, changes, baseline)
+    }
+
+    pub fn with_baseline(
+        step: &Step,
+        stage: Stage,
+        changes: Vec<Change>,
+        baseline: Baseline,
+    ) -> Result<Self, Refusal> {
         let end_ns = stage.scenario.phases.faults_ns;
         let outcome = stage.run(&[])?;
-        let score = Score::new(&stage.scenario, &outcome.observation, &outcome.charts, end_ns);
-        let call = incident::call(&outcome, &score, end_ns);
+        let mut trials = Trials::new(baseline);
+        let idle = trials.add(&stage, &[], &outcome).score;
+        let call = incident::call(&outcome, &idle, end_ns);
+        let causes = diagnosis::causes(&step.exercise.causes, &stage, &outcome.observation.run);
         let record = StepRecord {
             moves: Vec::new(),
             clock: Clock::new(call.at_ns, end_ns),
             journal: Journal::default(),
             trace_hash: outcome.observation.run.trace_hash.clone(),
+            is_held: false,
+            scored: None,
         };
-        Ok(Self { stage, changes, call, record, outcome, scores: vec![(Vec::new(), score)] })
+        Ok(Self { stage, changes, call, causes, record, outcome, trials })
     }
 
     pub fn restore(&mut self, stored: &StepRecord) -> Result<(), Refusal> {
         self.replay(stored.moves.clone())?;
         self.record.clock.restore(&stored.clock);
         self.record.journal = stored.journal.clone();
+        self.record.is_held = stored.is_held;
+        self.record.scored.clone_from(&stored.scored);
         Ok(())
     }
 
@@ -69,83 +99,84 @@ impl LiveStep {
         self.record.clock.now_ns()
     }
 
-    pub fn advance(&mut self, real_ms: u64) {
-        self.record.clock.advance(real_ms);
+    /// Whether the team plays against the clock. The debrief after the reveal has the rules of practice.
+    pub fn is_timed(&self, mode: Mode) -> bool {
+        mode == Mode::Exercise && !self.is_revealed()
     }
 
-    pub fn inspector<'a>(&'a self, view: &'a View) -> Inspector<'a> {
+    /// Lets the time pass. The clock of an exercise runs as soon as the team has seen the step.
+    pub fn advance(&mut self, sender: Sender<'_>) {
+        let is_timed = self.is_timed(sender.mode);
+        let StepRecord { clock, journal, is_held, .. } = &mut self.record;
+        clock.set_timed(is_timed);
+        clock.advance(sender.real_ms);
+        if is_timed && sender.role == Role::Team && !*is_held {
+            clock.apply(TimeCommand::Play, sender.real_ms);
+            journal.begin(sender.real_ms);
+        }
+    }
+
+    /// What a page shows: the present, or the past that its reader has chosen.
+    pub fn inspector<'a>(&'a self, view: &'a View, role: Role) -> Inspector<'a> {
         Inspector {
             stage: &self.stage,
             outcome: &self.outcome,
             changes: &self.changes,
-            now_ns: self.now_ns(),
+            now_ns: view.shown_ns(self.now_ns()),
             view,
+            role,
         }
     }
 
-    /// The cost of the incident with these moves.
-    pub fn score(&mut self, moves: &[TimedMove]) -> Result<Score, Refusal> {
-        if let Some((_, score)) = self.scores.iter().find(|(scored, _)| scored == moves) {
-            return Ok(score.clone());
-        }
-        let outcome =
-            if moves == self.record.moves { &self.outcome } else { &self.stage.run(moves)? };
-        let score =
-            Score::new(&self.stage.scenario, &outcome.observation, &outcome.charts, self.end_ns());
-        if self.scores.len() == SCORES_MAX {
-            self.scores.remove(1);
-        }
-        self.scores.push((moves.to_vec(), score.clone()));
-        Ok(score)
-    }
-
-    pub fn note_item(&mut self, text: &str, real_ms: u64) {
-        self.log(EntryKind::Noted, format!("Action item: {}", text.trim()), real_ms);
+    /// The attempt that the post-mortem judges.
+    pub fn scored_attempt(&self) -> Attempt {
+        let current = || Attempt { moves: self.record.moves.clone(), reached_ns: self.now_ns() };
+        self.record.scored.clone().unwrap_or_else(current)
     }
 
     /// `hints` is the number of hints that the step has.
     pub fn apply(
         &mut self,
-        role: Role,
+        sender: Sender<'_>,
         command: Command,
         view: &View,
         hints: usize,
-        real_ms: u64,
     ) -> Result<(), Refusal> {
-        let is_facilitator = role == Role::Facilitator;
-        let now_ns = self.now_ns();
-        let by = if is_facilitator { " (by the facilitator)" } else { "" };
-        if self.record.journal.is_full() && !matches!(command, Command::Look | Command::Reveal) {
+        let is_facilitator = sender.role == Role::Facilitator;
+        let is_always_allowed = matches!(command, Command::Look | Command::Reveal | Command::Share);
+        if self.record.journal.is_full() && !is_always_allowed {
             return Err("The timeline of this step is full.".into());
         }
-        match command {
-            Command::Look if is_facilitator => {}
-            Command::Look => self.log(EntryKind::Looked, self.inspector(view).described(), real_ms),
-            Command::Time(command) => self.move_clock(command, real_ms)?,
-            Command::Acknowledge => {
-                self.log(EntryKind::Acknowledged, "the incident".into(), real_ms)
+        let (kind, text) = match command {
+            Command::Look if is_facilitator => return Ok(()),
+            Command::Look => (EntryKind::Looked, self.inspector(view, sender.role).described()),
+            Command::Time(command) => return self.move_clock(command, sender),
+            Command::Act(what) => return self.act(what, sender),
+            Command::End { index } => return self.end(index, sender),
+            Command::Diagnose { text, component, kind } => {
+                return self.diagnose(
+                    &text,
+                    kind.map(|kind| Diagnosis { component, kind }),
+                    sender,
+                );
             }
-            Command::Diagnose { text } => self.log(EntryKind::Diagnosed, written(&text)?, real_ms),
-            Command::Note { text } => self.log(EntryKind::Noted, written(&text)?, real_ms),
-            Command::Act(what) => {
-                let title = self.stage.title(&what);
-                self.replay([&self.record.moves[..], &[TimedMove::new(now_ns, what)]].concat())?;
-                self.log(EntryKind::Acted, title + by, real_ms);
-            }
-            Command::End { index } => {
-                self.replay(self.stage.with_end(&self.record.moves, index, now_ns)?)?;
-                let title = self.stage.title(&self.record.moves[index].what);
-                self.log(EntryKind::Acted, format!("Undo “{title}”{by}"), real_ms);
-            }
+            Command::Acknowledge => (EntryKind::Acknowledged, "the incident".into()),
+            Command::Note { text } => (EntryKind::Noted, written(&text)?),
+            Command::Message { text } if is_facilitator => (EntryKind::Messaged, written(&text)?),
             Command::Hint if is_facilitator && self.hints_given() < hints => {
-                self.log(EntryKind::Hinted, format!("hint {}", self.hints_given() + 1), real_ms);
+                (EntryKind::Hinted, format!("hint {}", self.hints_given() + 1))
             }
             Command::Reveal if is_facilitator && !self.is_revealed() => {
                 self.record.clock.pause();
-                self.log(EntryKind::Revealed, "on the facilitator's page".into(), real_ms);
+                self.record.scored = Some(self.scored_attempt());
+                (EntryKind::Revealed, "on the facilitator's page".into())
+            }
+            Command::Share if is_facilitator && self.is_revealed() => {
+                (EntryKind::Shared, "with the team".into())
             }
             _ => return Err("That command is not available here.".into()),
-        }
+        };
+        self.log(kind, text, sender);
         Ok(())
     }
 
@@ -157,17 +188,102 @@ impl LiveStep {
         self.record.journal.of(EntryKind::Revealed).next().is_some()
     }
 
-    /// Going back in time takes back what the team did from then on.
-    fn move_clock(&mut self, command: TimeCommand, real_ms: u64) -> Result<(), Refusal> {
+    pub fn is_shared(&self) -> bool {
+        self.record.journal.of(EntryKind::Shared).next().is_some()
+    }
+
+    pub fn log(&mut self, kind: EntryKind, text: String, sender: Sender<'_>) {
+        let now_ns = self.now_ns();
+        self.record.journal.add(kind, text, None, now_ns, sender);
+    }
+
+    fn act(&mut self, what: Move, sender: Sender<'_>) -> Result<(), Refusal> {
+        let has_button = self.stage.offered(&what).is_none_or(|action| action.has_button);
+        if !has_button || what.is_fault() && sender.role != Role::Facilitator {
+            return Err("That action is not available here.".into());
+        }
+        let now_ns = self.now_ns();
+        let moves = &self.record.moves;
+        // A second click, or a second player with the same idea, does not repeat an action that is under way.
+        let is_under_way = |timed: &TimedMove| {
+            timed.what == what && now_ns < self.stage.effect_ns(timed).max(timed.at_ns + SECOND)
+        };
+        if moves.iter().any(is_under_way) {
+            return Ok(());
+        }
+        let title = self.stage.title(&what);
+        let (kind, at_ns) = if what.is_fault() {
+            (EntryKind::Injected, now_ns)
+        } else {
+            (EntryKind::Acted, self.stage.next_free_ns(moves, now_ns))
+        };
+        let timed = TimedMove { player: sender.name.into(), ..TimedMove::new(at_ns, what) };
+        self.replay([&moves[..], &[timed]].concat())?;
+        self.log(kind, title, sender);
+        Ok(())
+    }
+
+    fn end(&mut self, index: usize, sender: Sender<'_>) -> Result<(), Refusal> {
+        let is_fault = self.record.moves.get(index).is_some_and(|timed| timed.what.is_fault());
+        if is_fault && sender.role != Role::Facilitator {
+            return Err("That has already ended.".into());
+        }
+        self.replay(self.stage.with_end(&self.record.moves, index, self.now_ns())?)?;
+        let title = self.stage.title(&self.record.moves[index].what);
+        let kind = if is_fault { EntryKind::Injected } else { EntryKind::Acted };
+        self.log(kind, format!("Undo “{title}”"), sender);
+        Ok(())
+    }
+
+    fn diagnose(
+        &mut self,
+        details: &str,
+        diagnosis: Option<Diagnosis>,
+        sender: Sender<'_>,
+    ) -> Result<(), Refusal> {
+        let text = match &diagnosis {
+            None => written(details)?,
+            Some(Diagnosis { component, kind }) => {
+                if component != CLIENTS
+                    && !self.stage.scenario.nodes.iter().any(|node| node == component)
+                {
+                    return Err("Choose one of the system's components.".into());
+                }
+                let words = format!("{}: {}.", text::label(component), kind.words());
+                if details.trim().is_empty() {
+                    words
+                } else {
+                    format!("{words} {}", written(details)?)
+                }
+            }
+        };
+        let now_ns = self.now_ns();
+        self.record.journal.add(EntryKind::Diagnosed, text, diagnosis, now_ns, sender);
+        Ok(())
+    }
+
+    /// Whether the clock can go back. Each run of a real program takes seconds, so its steps never rewind.
+    pub fn can_rewind(&self, mode: Mode) -> bool {
+        !self.is_timed(mode) && self.stage.scenario.subject.is_none()
+    }
+
+    /// A rewind takes back what the team did from then on.
+    fn move_clock(&mut self, command: TimeCommand, sender: Sender<'_>) -> Result<(), Refusal> {
+        let is_timed = self.is_timed(sender.mode);
+        if is_timed && sender.role != Role::Facilitator {
+            return Err("In an exercise, only the facilitator controls the clock.".into());
+        }
         let before_ns = self.now_ns();
         let mut moved = self.record.clock.clone();
-        moved.apply(command, real_ms);
+        moved.apply(command, sender.real_ms);
         let now_ns = moved.now_ns();
         let is_rewind = match command {
             TimeCommand::Skip { by_ms } => by_ms < 0,
             _ => now_ns < before_ns,
         };
-        self.record.journal.begin(real_ms);
+        if is_rewind && !self.can_rewind(sender.mode) {
+            return Err("This clock cannot go back. Move the slider to look at the past.".into());
+        }
         if is_rewind {
             let mut kept = self.record.moves.clone();
             kept.retain(|timed| timed.at_ns < now_ns);
@@ -178,13 +294,19 @@ impl LiveStep {
             self.replay(kept)?;
             if taken_back > 0 || now_ns < before_ns {
                 let actions = text::counted(taken_back as u64, "actions");
-                self.log(
-                    EntryKind::Rewound,
-                    format!("to {}, which took back {actions}", clock(now_ns)),
-                    real_ms,
-                );
+                let text = format!("to {}, which took back {actions}", clock(now_ns));
+                self.log(EntryKind::Rewound, text, sender);
             }
         }
+        match command {
+            TimeCommand::Pause if is_timed && !self.record.is_held => {
+                self.record.is_held = true;
+                self.log(EntryKind::Paused, "the clock".into(), sender);
+            }
+            TimeCommand::Play => self.record.is_held = false,
+            _ => {}
+        }
+        self.record.journal.begin(sender.real_ms);
         self.record.clock = moved;
         Ok(())
     }
@@ -192,15 +314,10 @@ impl LiveStep {
     fn replay(&mut self, moves: Vec<TimedMove>) -> Result<(), Refusal> {
         if moves != self.record.moves {
             self.outcome = self.stage.run(&moves)?;
-            self.record.moves.clone_from(&moves);
+            self.trials.add(&self.stage, &moves, &self.outcome);
             self.record.trace_hash.clone_from(&self.outcome.observation.run.trace_hash);
-            self.score(&moves)?;
+            self.record.moves = moves;
         }
         Ok(())
-    }
-
-    fn log(&mut self, kind: EntryKind, text: String, real_ms: u64) {
-        let now_ns = self.now_ns();
-        self.record.journal.add(kind, text, now_ns, real_ms);
     }
 }

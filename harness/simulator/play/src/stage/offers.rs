@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use wrack_history::action::{ActionKind, PROMOTE, Part};
 use wrack_history::load::Pace;
 use wrack_history::monitoring::Observation;
+use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FaultKind, NodeIndex, Settings};
 use wrack_plain_text::fault::action_setting;
 use wrack_plain_text::text;
-use wrack_reports::play::{Button, Controls, Slider};
+use wrack_reports::play::{Button, Controls, Role, Slider};
 
 use super::{Rules, Stage};
 use crate::moves::{CLIENTS, Kind, Move};
@@ -37,9 +38,20 @@ impl Stage {
     }
 
     /// The controls for the selected node and for the whole system, at this time of a run.
-    pub fn controls(&self, node: &str, observation: &Observation, now_ns: u64) -> String {
+    pub fn controls(
+        &self,
+        node: &str,
+        role: Role,
+        observation: &Observation,
+        now_ns: u64,
+    ) -> String {
         let run = &observation.run;
-        let is_sensible = |what: &Move| self.is_sensible(what, observation, now_ns);
+        let is_sensible = |what: &Move| {
+            let has_button = self.offered(what).is_none_or(|action| action.has_button);
+            has_button
+                && !(role == Role::Team && what.is_fault())
+                && self.is_sensible(what, observation, now_ns)
+        };
         let buttons = |moves: Vec<Move>| {
             moves.into_iter().filter(is_sensible).map(|what| self.button(what)).collect()
         };
@@ -68,6 +80,9 @@ impl Stage {
             needs_confirmation: !self.is_sandbox(),
             ..Controls::default()
         };
+        if settings.sliders.is_empty() {
+            return format!("{of_node}{of_system}");
+        }
         format!("{of_node}{of_system}{settings}")
     }
 
@@ -95,7 +110,7 @@ impl Stage {
                     earlier.filter(|record| matches!(record.fact, Fact::Role { .. })).peekable();
                 roles.peek().is_none() || roles.any(|record| is_named(record.node, node))
             }
-            Move::Drain { node } => {
+            Move::Drain { node } if self.scenario.architecture.is_none() => {
                 let mut earlier =
                     monitoring.traffic.iter().take_while(|traffic| traffic.ns <= now_ns);
                 earlier.any(|traffic| {
@@ -119,48 +134,68 @@ impl Stage {
 
     fn of_node(&self, name: &str) -> Vec<Move> {
         let node = || name.to_owned();
-        let mut moves = Vec::new();
-        if self.is_sandbox() {
-            moves.extend([
-                Move::Crash { node: node() },
-                Move::Pause { node: node() },
-                Move::SlowDisk { node: node() },
-                Move::StepClock { node: node() },
-            ]);
+        let mut moves = vec![Move::Crash { node: node() }, Move::Pause { node: node() }];
+        if self.programs.is_none() {
+            moves.extend([Move::SlowDisk { node: node() }, Move::StepClock { node: node() }]);
         }
         moves.extend([
             Move::Restart { node: node() },
             Move::Stop { node: node() },
             Move::Isolate { node: node() },
-            Move::Drain { node: node() },
         ]);
-        if self.design.info.controls.iter().any(|control| control.name == PROMOTE) {
-            moves.push(Move::Promote { node: node() });
+        if self.scenario.architecture.is_some() {
+            moves.extend(self.of_part(name).into_iter().flatten());
+        } else if self.programs.is_none() {
+            moves.push(Move::Drain { node: node() });
+            if self.design.info.controls.iter().any(|control| control.name == PROMOTE) {
+                moves.push(Move::Promote { node: node() });
+            }
+            let capacity = self.scenario.capacity_of(name);
+            moves.extend(
+                capacity
+                    .map(|capacity| Move::AddWorkers { node: node(), workers: capacity.workers }),
+            );
         }
-        moves.extend(
-            self.scenario
-                .capacity_of(name)
-                .map(|capacity| Move::AddWorkers { node: node(), workers: capacity.workers }),
-        );
         if !self.is_sandbox() {
             moves.extend(Part::ALL.map(|part| Move::Repair { part, node: Some(node()) }));
         }
         moves
     }
 
+    /// The actions that depend on the kind of part to which a node of an architecture belongs.
+    fn of_part(&self, name: &str) -> Option<Vec<Move>> {
+        let architecture = self.scenario.architecture.as_deref()?;
+        let index = architecture.nodes.iter().position(|node| node == name)? as NodeIndex;
+        let part = architecture.part(architecture.part_of(index)?);
+        let node = || name.to_owned();
+        let mut moves = Vec::new();
+        if let Some(service) = part.service() {
+            moves.extend((part.nodes.len() > 1).then(|| Move::Drain { node: node() }));
+            moves.extend(service.scaling.map(|_| Move::Scale { service: part.name.to_string() }));
+        }
+        if part.store().is_some_and(|store| store.entries.contains(&index))
+            && !part.roles().is_empty()
+        {
+            moves.push(Move::Promote { node: node() });
+        }
+        moves.extend(
+            part.admission.workers.map(|workers| Move::AddWorkers { node: node(), workers }),
+        );
+        Some(moves)
+    }
+
     fn of_system(&self) -> Vec<Move> {
         let mut moves = Vec::new();
-        match &self.rules {
-            Rules::Exercise { offered, .. } => {
-                moves.extend((0..offered.len()).map(|index| Move::Offered { index }))
-            }
-            Rules::Sandbox
-                if self.scenario.operations.is_none()
-                    && self.scenario.workload.pace == Pace::Open =>
-            {
-                moves.extend(SURGE_MULTIPLIERS.map(|multiplier| Move::Surge { multiplier }));
-            }
-            Rules::Sandbox => {}
+        if let Rules::Exercise { offered, .. } = &self.rules {
+            moves.extend((0..offered.len()).map(|index| Move::Offered { index }));
+            // Authors tend to write the right action first.
+            moves.order_by(|what| self.title(what));
+        }
+        if self.programs.is_some() {
+            return moves;
+        }
+        if self.scenario.operations.is_none() && self.scenario.workload.pace == Pace::Open {
+            moves.extend(SURGE_MULTIPLIERS.map(|multiplier| Move::Surge { multiplier }));
         }
         moves.extend(SHED_PERCENTS.map(|percent| Move::Shed { percent }));
         let kinds = || self.scenario.faults.iter().map(|entry| entry.fault.kind.as_str());
@@ -186,7 +221,9 @@ impl Stage {
             None => "",
         };
         let mut label = self.title(&what);
-        if !self.is_sandbox() {
+        if !self.is_sandbox() && what.is_fault() {
+            label = format!("Inject a fault: {label}");
+        } else if !self.is_sandbox() {
             label += &format!(" ({})", text::short_duration(self.takes_ns(&what)));
         }
         Command::Act(what).button(label, doc.split("\n\n").next().unwrap_or_default())

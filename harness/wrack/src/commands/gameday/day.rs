@@ -199,7 +199,12 @@ impl DayRun<'_> {
             self.print_step(index + 1, &done, &group)?;
             self.day.steps.push(done);
             let stop = stopped(&playlist.stops, standing, &runs);
-            let evidence = plan::evidence(self.designs, step, &example_run);
+            let mut evidence = plan::evidence(self.designs, step, &example_run);
+            if let Some(evidence) = evidence.as_mut().filter(|_| !step.exercise.actions.is_empty())
+            {
+                evidence.action_effects =
+                    wrack_play::action_effects(step, self.designs, example_run.seed);
+            }
             let answer = step.exercise.answer.clone();
             let runs = StepRuns { index, run: example_run, remedies: Vec::new(), answer, evidence };
             self.run_remedies(step, runs, stop.is_some())?;

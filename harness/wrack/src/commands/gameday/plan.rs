@@ -95,7 +95,7 @@ pub fn evidence(designs: &Catalogue, step: &Step, example: &Run) -> Option<Evide
     let observed = observation::repeat(case, example);
     let is_same =
         observed.run.trace_hash == example.trace_hash && !observed.monitoring.traffic.is_empty();
-    is_same.then(|| Evidence::new(&observed, &step.exercise.changes))
+    is_same.then(|| Evidence::new(&observed, &step.exercise))
 }
 
 /// A game day shows the SLOs and alerts of broken variants, too.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
-use wrack_play::{Day, DayRecord, Request, Role, Sandbox, SandboxRecord};
+use wrack_play::{Day, DayRecord, Mode, Request, Role, Sandbox, SandboxRecord};
 use wrack_reports::play::Postmortem;
 
 use crate::commands::files;
@@ -62,14 +62,16 @@ impl Session {
         let access = Access { port: 0, token: token()?, facilitator_token: token()? };
         let mut session =
             Self { game, path: folder.join("session.json"), access, stored: String::new() };
-        if !session.path.exists() {
-            return Ok(session);
-        }
-        if is_fresh {
+        if is_fresh && session.path.exists() {
             session.set_aside()?;
-        } else {
+        }
+        if session.path.exists() {
             session.restore()?;
             errln!("Continuing the stored session. To start again, add --fresh.");
+        } else if let Game::Day(day) = &mut session.game {
+            for (number, flaw) in day.check().map_err(Failure::input)? {
+                errln!("warning: in step {number}, {flaw}");
+            }
         }
         Ok(session)
     }
@@ -155,7 +157,18 @@ impl Session {
             (Game::Sandbox(sandbox), Record::Sandbox(record)) => {
                 sandbox.restore(record).map(|()| Vec::new())
             }
-            (Game::Day(day), Record::Day(record)) => day.restore(record),
+            (Game::Day(day), Record::Day(record)) => {
+                let asked = day.mode();
+                day.restore(record).inspect(|_| match day.mode() {
+                    mode if mode == asked => {}
+                    Mode::Practice => {
+                        errln!("note: this session began in practice mode, and stays in it")
+                    }
+                    Mode::Exercise => {
+                        errln!("note: this session began as an exercise, and stays one")
+                    }
+                })
+            }
             _ => Err("it belongs to another file".into()),
         };
         for number in restored.map_err(|why| refuse(String::new(), &why))? {

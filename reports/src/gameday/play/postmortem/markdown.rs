@@ -44,7 +44,11 @@ fn of_step(step: &PlayedStep) -> Vec<String> {
     let header = ["Metric"].into_iter().chain(step.columns().into_iter().map(|(name, _)| name));
     let rows =
         step.rows().into_iter().map(|(name, values)| [name].into_iter().chain(values).collect());
-    parts.extend([table(&Vec::from_iter(header), rows), step.method(), "### Actions".into()]);
+    parts.extend([
+        table(&Vec::from_iter(header), rows),
+        markdown(&step.method()),
+        "### Actions".into(),
+    ]);
     let actions = step
         .actions
         .iter()
@@ -62,11 +66,17 @@ fn of_step(step: &PlayedStep) -> Vec<String> {
         parts.push(format!("The runbook's response: {}.", Vec::from_iter(actions).join("; ")));
     }
     let timeline = step.timeline.iter().map(|moment| {
-        vec![clock(moment.at_ns), moment.real_time(), moment.kind.into(), moment.text.clone()]
+        vec![
+            clock(moment.at_ns),
+            moment.real_time(),
+            moment.player.clone(),
+            moment.kind.into(),
+            moment.text.clone(),
+        ]
     });
     parts.extend([
         "### Timeline".into(),
-        table(&["Time", "Real time", "The team", "Details"], timeline),
+        table(&["Time", "Real time", "Who", "What", "Details"], timeline),
     ]);
     parts
 }

@@ -1,0 +1,70 @@
+//! The causes that a team can name in a step, and the check of its answer.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use wrack_history::action::is_action_id;
+use wrack_history::{Run, SmolStr};
+use wrack_reports::play::Finding;
+use wrack_scenario::{Cause, FailureKind};
+
+use crate::moves::CLIENTS;
+use crate::stage::Stage;
+
+/// The component and the kind of failure that a team has named.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Diagnosis {
+    pub component: String,
+    pub kind: FailureKind,
+}
+
+/// The correct answers: those that the step states, or else the faults of the run without actions.
+///
+/// There are none if Wrack would have to guess which of several faults is the cause, or which node has a variant's bug.
+pub(super) fn causes(stated: &[Cause], stage: &Stage, idle: &Run) -> Vec<Cause> {
+    let faults = || {
+        idle.faults.iter().filter(|fault| !is_action_id(fault.id) && fault.injected_ns.is_some())
+    };
+    let completed = |mut cause: Cause| {
+        if cause.components.is_empty() && cause.kind == FailureKind::Load {
+            cause.components.push(CLIENTS.into());
+        }
+        if cause.components.is_empty() {
+            let alike =
+                faults().filter(|fault| FailureKind::of_fault(&fault.kind) == Some(cause.kind));
+            let hit = BTreeSet::<&SmolStr>::from_iter(alike.flat_map(|fault| &fault.nodes));
+            let nodes = &stage.scenario.nodes;
+            // A fault that hits every node does not tell the components apart.
+            if nodes.len() == 1 || !nodes.iter().all(|node| hit.contains(node)) {
+                cause.components.extend(nodes.iter().filter(|node| hit.contains(node)).cloned());
+            }
+        }
+        cause
+    };
+    if !stated.is_empty() {
+        return stated.iter().cloned().map(completed).collect();
+    }
+    let mut kinds = Vec::from_iter(faults().map(|fault| FailureKind::of_fault(&fault.kind)));
+    kinds.dedup();
+    match kinds[..] {
+        [Some(kind)] if !stage.has_bug() => vec![completed(Cause { kind, components: Vec::new() })],
+        _ => Vec::new(),
+    }
+}
+
+impl Diagnosis {
+    /// How close it comes to any of the causes.
+    pub fn check(&self, causes: &[Cause]) -> Finding {
+        let against = |cause: &Cause| {
+            let has_component = cause.components.iter().any(|name| *name == self.component);
+            match (cause.kind == self.kind, has_component) {
+                (true, true) => Finding::Right,
+                (true, false) if cause.components.is_empty() => Finding::RightKind,
+                (true, false) => Finding::WrongComponent,
+                (false, true) => Finding::WrongKind,
+                (false, false) => Finding::Wrong,
+            }
+        };
+        causes.iter().map(against).max().unwrap_or(Finding::Unchecked)
+    }
+}

@@ -1,0 +1,216 @@
+//! Generates a day from an architecture: it searches for a fault that makes a good exercise, and tries actions against it.
+
+mod candidates;
+
+use toml::{Table, Value};
+use wrack_history::action::is_action;
+use wrack_history::duration::{SECOND, format};
+use wrack_history::{Run, When};
+use wrack_plain_text::text;
+use wrack_reports::play::{ActionEffect, Baseline, Score, clock};
+use wrack_runner::Catalogue;
+use wrack_scenario::{Remarks, Scenario, Step, read, read_playlist, section_of, write};
+
+use super::step::LiveStep;
+use super::{check, incident};
+use crate::Refusal;
+use crate::moves::{Kind, Move, TimedMove};
+use candidates::Candidate;
+
+/// The name under which a generated day refers to its scenario.
+pub const INCIDENT_FILE: &str = "incident.toml";
+/// The search gives up after this many faults.
+const CANDIDATES_MAX: usize = 20;
+const LENGTH_NS: u64 = 70 * SECOND;
+const QUIET_NS: u64 = 15 * SECOND;
+/// The time that the runbook needs for its diagnosis.
+const DIAGNOSIS_NS: u64 = 10 * SECOND;
+
+/// The files of a generated day.
+pub struct GeneratedDay {
+    /// The game day, with one step.
+    pub playlist: String,
+    /// The scenario of that step.
+    pub incident: String,
+}
+
+struct Search<'a> {
+    /// The architecture without faults.
+    healthy: Scenario,
+    designs: &'a Catalogue,
+    seed: u64,
+    /// All candidates share it.
+    baseline: Option<Baseline>,
+}
+
+/// The day of this seed. It passes the same check as a written day, and one of its actions does harm.
+pub fn generate(
+    scenario: &Scenario,
+    designs: &Catalogue,
+    seed: u64,
+) -> Result<GeneratedDay, Refusal> {
+    if scenario.architecture.is_none() || !scenario.has_endless_load() {
+        return Err("a day can be generated only from an architecture with a request rate, such as architectures/shop".into());
+    }
+    let mut search = Search { healthy: healthy(scenario), designs, seed, baseline: None };
+    let candidates = candidates::faults(scenario, seed);
+    for candidate in candidates.iter().take(CANDIDATES_MAX) {
+        if let Some(day) = search.try_fault(candidate)? {
+            return Ok(day);
+        }
+    }
+    Err(format!(
+        "none of {} broke an SLO or a guarantee in a way that a team can find and mitigate: try another --seed",
+        text::counted(candidates.len().min(CANDIDATES_MAX) as u64, "faults")
+    ))
+}
+
+/// Actions that a metric starts, such as autoscalers, are part of the system.
+fn healthy(scenario: &Scenario) -> Scenario {
+    let mut healthy = scenario.clone();
+    healthy.faults.retain(|entry| {
+        is_action(&entry.fault.kind) && matches!(entry.when, When::OnCondition { .. })
+    });
+    healthy.title = "A generated incident".into();
+    healthy.variants = vec![incident::correct_variant(scenario)];
+    healthy.swarm = None;
+    healthy.seed = None;
+    healthy.stays_down.clear();
+    healthy.beyond_model = true;
+    healthy.phases.faults_ns = LENGTH_NS;
+    healthy.phases.quiet_ns = QUIET_NS;
+    healthy
+}
+
+impl Search<'_> {
+    /// `None` if the fault makes a poor exercise.
+    fn try_fault(&mut self, candidate: &Candidate) -> Result<Option<GeneratedDay>, Refusal> {
+        let names = self.designs.names();
+        let incident = write(&self.healthy, &names, &Remarks::default())
+            + &section_of("fault", candidate.keys.clone());
+        // Not every node can have every fault.
+        let Ok(scenario) = read(INCIDENT_FILE, &incident, &names) else { return Ok(None) };
+        let mut actions = Vec::from(candidates::shortcuts(&scenario));
+        let mut live = self.open(&self.step(&scenario, &self.playlist(Table::new(), &actions))?)?;
+        let flaws = check::of_incident(&mut live)?;
+        if flaws.contains(&check::Flaw::Unhealthy) {
+            return Err(check::Flaw::Unhealthy.to_string());
+        }
+        let broken = broken_promises(&live.outcome.observation.run);
+        if !flaws.is_empty() || broken.is_empty() {
+            return Ok(None);
+        }
+        let at_ns = live.call.at_ns + DIAGNOSIS_NS;
+        let shortcuts = (0..actions.len()).map(|index| Move::Offered { index });
+        let mut tried = Vec::new();
+        for what in candidate.remedies(&scenario).into_iter().chain(shortcuts) {
+            let moves = [TimedMove::new(at_ns, what.clone())];
+            let Ok(effect) = live.trials.effect(&live.stage, &moves, 0) else { continue };
+            tried.push(Tried { score: live.trials.score(&live.stage, &moves)?, what, effect });
+        }
+        let idle = live.trials.score(&live.stage, &[])?;
+        let remedies = tried.iter().filter(|one| one.score.mitigates(&idle));
+        let best =
+            remedies.reduce(|best, one| if one.score.beats(&best.score) { one } else { best });
+        let Some(response) = best.and_then(|best| runbook_action(&best.what)) else {
+            return Ok(None);
+        };
+        if !tried.iter().any(|one| one.effect.is_harmful()) {
+            return Ok(None);
+        }
+        actions.push(response);
+        let playlist = self.playlist(texts(candidate, &live, &idle, &broken, &tried), &actions);
+        Ok(Some(GeneratedDay { playlist, incident }))
+    }
+
+    fn step(&self, scenario: &Scenario, playlist: &str) -> Result<Step, Refusal> {
+        let read =
+            read_playlist("day.toml", playlist, &self.designs.names(), |_, _| Ok(scenario.clone()));
+        Ok(read.map_err(|mistakes| mistakes.render(false))?.steps.remove(0))
+    }
+
+    fn open(&mut self, step: &Step) -> Result<LiveStep, Refusal> {
+        let (stage, changes) = incident::stage(step, self.designs, None)?;
+        let baseline = match &self.baseline {
+            Some(baseline) => baseline.clone(),
+            None => self.baseline.insert(incident::baseline(&stage)?).clone(),
+        };
+        LiveStep::with_baseline(step, stage, changes, baseline)
+    }
+
+    /// The text of the day. `step` has the keys that describe the incident.
+    fn playlist(&self, mut step: Table, actions: &[Table]) -> String {
+        step.insert("scenario".into(), INCIDENT_FILE.into());
+        step.insert("length".into(), format(LENGTH_NS).into());
+        step.insert("hidden".into(), true.into());
+        step.insert("action".into(), actions.to_vec().into());
+        let mut day = toml::toml! {
+            objective = "Can we find the failing component of our own system, and limit the damage?"
+        };
+        day.insert("title".into(), format!("Incident {}", self.seed).into());
+        day.insert("step".into(), vec![step].into());
+        format!("# Wrack generated this day. The file contains the answer.\n{day}")
+    }
+}
+
+struct Tried {
+    what: Move,
+    score: Score,
+    effect: ActionEffect,
+}
+
+/// The SLOs and guarantees that a run breaks.
+fn broken_promises(run: &Run) -> Vec<String> {
+    let missed = run.slos.iter().filter(|slo| slo.met == Some(false));
+    let violated = run.judgements.iter().filter(|judgement| !judgement.anomalies.is_empty());
+    let missed = missed.map(|slo| format!("the SLO {}", slo.name));
+    missed
+        .chain(violated.map(|one| format!("the guarantee {}", text::name_of(&one.code))))
+        .collect()
+}
+
+/// The runbook takes an action that the team also has, so a button of its own would only give the answer away.
+fn runbook_action(what: &Move) -> Option<Table> {
+    let (Kind::Action(kind), mut keys) = what.section()? else { return None };
+    keys.insert("title".into(), what.title().into());
+    keys.insert("kind".into(), kind.name().into());
+    keys.insert("takes".into(), format(what.effort_ns()).into());
+    keys.insert("after".into(), format(DIAGNOSIS_NS).into());
+    keys.insert("button".into(), false.into());
+    Some(keys)
+}
+
+/// The step's title, page, hints and answer.
+fn texts(
+    candidate: &Candidate,
+    live: &LiveStep,
+    idle: &Score,
+    broken: &[String],
+    tried: &[Tried],
+) -> Table {
+    let Candidate { node, predicate, .. } = candidate;
+    let mut answer = format!(
+        "From {} on, {node} {predicate}. Doing nothing breaks {}. Wrack tried each of these actions {} after the call.",
+        clock(idle.began_ns.unwrap_or(0)),
+        text::list(broken),
+        text::short_duration(DIAGNOSIS_NS),
+    );
+    for Tried { effect, .. } in tried {
+        answer += &format!(" “{}”: {}.", effect.title, effect.effect());
+    }
+    let hints = vec![
+        "Follow a request through the diagram. Which calls fail or take longer than before?"
+            .to_owned(),
+        format!("Read the log of {node}, and the logs of the nodes that call it."),
+    ];
+    let texts = [
+        ("title", Value::from(format!("{node} {predicate}"))),
+        (
+            "question",
+            format!("{} What is wrong?", live.outcome.charts.page(live.call.at_ns)).into(),
+        ),
+        ("answer", answer.into()),
+        ("hints", hints.into()),
+    ];
+    texts.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
+}

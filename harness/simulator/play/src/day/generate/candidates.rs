@@ -1,0 +1,106 @@
+//! The faults that a generated day can have, and the actions that a responder might try against each.
+
+use toml::{Table, Value};
+use wrack_history::action::Part;
+use wrack_history::digest::Digest;
+use wrack_history::sort::OrderBy;
+use wrack_history::{FaultKind, NodeIndex};
+use wrack_scenario::Scenario;
+
+use crate::moves::Move;
+
+/// A fault at one node, so that one repair ends it.
+pub(super) struct Candidate {
+    pub node: String,
+    pub kind: FaultKind,
+    /// The keys of its `[[fault]]`.
+    pub keys: Table,
+    /// What happened, as the rest of a sentence about the node.
+    pub predicate: String,
+}
+
+/// One of several values, which depends only on the seed and the purpose.
+pub(super) fn pick<T: Copy>(seed: u64, purpose: &str, values: &[T]) -> T {
+    values[(Digest::of(&(seed, purpose)) % values.len() as u64) as usize]
+}
+
+/// Each kind of fault at each node that runs from the start, in an order that depends on the seed.
+pub(super) fn faults(scenario: &Scenario, seed: u64) -> Vec<Candidate> {
+    let delay_ms = pick(seed, "delay", &[400, 800, 1_500, 3_000]);
+    let percent = pick(seed, "share", &[30, 50, 80, 100]);
+    let kinds = [
+        (FaultKind::Crash, Some(("kills", "host".to_owned())), "lost its host".to_owned()),
+        (FaultKind::Pause, None, "hung, and answered nothing".into()),
+        (FaultKind::Partition, None, "was cut off from the network".into()),
+        (
+            FaultKind::SlowWorker,
+            Some(("delay", format!("{delay_ms}ms"))),
+            format!("took {delay_ms} ms longer for each request"),
+        ),
+        (
+            FaultKind::DownstreamFailure,
+            Some(("share", format!("{percent}%"))),
+            format!("failed {percent}% of its requests"),
+        ),
+    ];
+    let at = format!("{}s", pick(seed, "start", &[10, 11, 12, 13, 14, 15]));
+    let parts = || scenario.architecture.iter().flat_map(|architecture| &architecture.parts);
+    let is_spare = |node: NodeIndex| {
+        parts().any(|part| part.nodes.contains(&node) && part.starts_as_spare(node))
+    };
+    let mut all = Vec::new();
+    for (node, _) in scenario.nodes.iter().zip(0..).filter(|(_, index)| !is_spare(*index)) {
+        for (kind, setting, predicate) in &kinds {
+            let common =
+                [("kind", kind.name().into()), ("target", node.to_string()), ("at", at.clone())];
+            let keys = common.into_iter().chain(setting.clone());
+            let keys = keys.map(|(key, value)| (key.to_owned(), Value::from(value))).collect();
+            all.push(Candidate {
+                node: node.to_string(),
+                kind: *kind,
+                keys,
+                predicate: predicate.clone(),
+            });
+        }
+    }
+    all.order_by(|candidate| Digest::of(&(seed, &candidate.node, candidate.kind.name())));
+    all
+}
+
+impl Candidate {
+    /// The actions of a responder who has found the node. The stage refuses those that do not fit it.
+    pub fn remedies(&self, scenario: &Scenario) -> Vec<Move> {
+        let node = || self.node.clone();
+        let repair =
+            Part::broken_by(self.kind.name()).map(|part| Move::Repair { part, node: Some(node()) });
+        let mut moves = Vec::from_iter(repair);
+        moves.extend([Move::Restart { node: node() }, Move::Drain { node: node() }]);
+        let peers = scenario.architecture.iter().flat_map(|architecture| {
+            let parts = architecture.parts.iter().map(|part| architecture.nodes_of(part));
+            parts.filter(|nodes| nodes.iter().any(|name| *name == self.node)).flatten()
+        });
+        let mut peers = peers.filter(|name| **name != self.node);
+        moves.extend(peers.next().map(|peer| Move::Promote { node: peer.to_string() }));
+        moves
+    }
+}
+
+/// The titles and the keys of actions for a responder who has not found the cause. They do not depend on the fault.
+pub(super) fn shortcuts(scenario: &Scenario) -> [Table; 2] {
+    let nodes = Vec::from_iter(scenario.nodes.iter().map(|node| node.as_str()));
+    let mut restart = toml::toml! {
+        title = "Restart everything"
+        kind = "restart"
+        takes = "3s"
+        down = "8s"
+    };
+    restart.insert("target".into(), nodes.into());
+    let maintenance = toml::toml! {
+        title = "Show the maintenance page for 15 s"
+        kind = "shed-load"
+        share = "100%"
+        takes = "2s"
+        for = "15s"
+    };
+    [restart, maintenance]
+}

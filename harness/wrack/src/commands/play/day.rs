@@ -1,0 +1,129 @@
+//! Opens a game day for `wrack play`: a written one, also on real programs, or one that Wrack generates.
+
+use std::path::Path;
+
+use wrack_play::{Day, INCIDENT_FILE, Mode};
+use wrack_runner::Catalogue;
+use wrack_scenario::{Given, Playlist, Scenario, Subject};
+
+use super::folder;
+use super::session::Game;
+use crate::cli::{Play, Running, TimeKind};
+use crate::commands::system::{self, Placement};
+use crate::commands::{files, gameday};
+use crate::exit::Failure;
+use crate::output::{self, Kind};
+use crate::source::Source;
+
+/// A random seed is short enough to be typed.
+const RANDOM_SEEDS: u32 = 1_000_000;
+/// The session folders of built-in days before their steps got causes and further actions. The stored moves still fit.
+const EARLIER_FOLDERS: [(&str, &str); 6] = [
+    ("gamedays/bad-deploy", "bad-deploy-72c80509"),
+    ("gamedays/leaders-go-away", "leaders-go-away-3164d6ef"),
+    ("gamedays/on-call", "on-call-581ce8cb"),
+    ("gamedays/public-incidents", "public-incidents-9dd58e4b"),
+    ("gamedays/stale-and-lost", "stale-and-lost-12c15bfa"),
+    ("gamedays/state-recovery", "state-recovery-c6e90e6f"),
+];
+
+/// A game day, and the name of its session's folder.
+pub fn written(
+    designs: &Catalogue,
+    source: &Source,
+    options: &Play,
+) -> Result<(Game, String), Failure> {
+    if options.variant.is_some() || options.seed.is_some() || !options.set.single()?.is_empty() {
+        return Err(Failure::usage(
+            "--variant, --seed and --set apply to a scenario: a game day has them in its steps",
+        ));
+    }
+    open(designs, source, options)
+}
+
+/// Generates a day into the output folder, unless it is there already, and opens it.
+pub fn generated(
+    designs: &Catalogue,
+    source: Source,
+    options: &Play,
+) -> Result<(Game, String), Failure> {
+    if files::is_gameday(&source)? {
+        return Err(Failure::usage("--generate needs an architecture, and this is a game day"));
+    }
+    let scenarios =
+        files::read_for(vec![source], &designs.names(), Given::default(), &options.set.single()?)?;
+    let scenario = &scenarios[0];
+    let seed = match &options.seed {
+        Some(seed) => seed.first,
+        None => {
+            let random = getrandom::u32().map_err(|error| Failure::file("a random seed", error))?;
+            (random % RANDOM_SEEDS).into()
+        }
+    };
+    let files = options.out.join(format!("{}-seed-{seed}", folder(&scenario.name, &scenario.hash)));
+    let path = files.join("day.toml");
+    if !path.exists() {
+        errln!("Searching for an incident. To get the same one again, add --seed {seed}.");
+        let day = wrack_play::generate(scenario, designs, seed)
+            .map_err(|why| Failure::input(format!("{}: {why}", scenario.path)))?;
+        output::write(&files.join(INCIDENT_FILE), Kind::New, day.incident)?;
+        output::write(&path, Kind::New, day.playlist)?;
+    }
+    errln!("The day is in {}, which contains the answer.", path.display());
+    open(designs, &Source::File(path), options)
+}
+
+fn open(designs: &Catalogue, source: &Source, options: &Play) -> Result<(Game, String), Failure> {
+    if options.time == Some(TimeKind::Real) {
+        return Err(Failure::usage(
+            "--time real cannot be played, because each move runs the step again: use --time virtual",
+        ));
+    }
+    let running = Running {
+        system: options.system.clone(),
+        time: options.time.or(options.system.as_ref().map(|_| TimeKind::Virtual)),
+        no_isolation: false,
+        allow: Vec::new(),
+    };
+    let paths = std::slice::from_ref(&options.file);
+    let mut placement = Placement::new(designs, &running, paths, &options.out)?;
+    // The team may see the terminal.
+    placement.is_secret = true;
+    let mut playlist = gameday::read_for(designs, source, placement.given())?;
+    let refuse = |why: &str| Failure::input(format!("{}: {why}", source.path().display()));
+    // Nothing runs the checks here, and placing a system in real time would start it on an isolated network.
+    playlist.checks.clear();
+    let mut systems = playlist.steps.iter().filter_map(|step| step.plan.scenario.system());
+    if running.time.is_none() && systems.any(|system| !system.abilities().repeats) {
+        return Err(refuse("real programs can be played only in virtual time: add --time virtual"));
+    }
+    let designs = gameday::place(&placement, designs, &mut playlist)?;
+    let folder = session_folder(
+        &playlist,
+        source,
+        placement.system().map(|system| &*system.source),
+        &options.out,
+    );
+    let mode = if options.practice { Mode::Practice } else { Mode::Exercise };
+    let day = Day::new(playlist, designs, mode, Some(fit)).map_err(|why| refuse(&why))?;
+    Ok((Game::Day(Box::new(day)), folder))
+}
+
+/// `system` is the description of the real programs that the command line names.
+fn session_folder(
+    playlist: &Playlist,
+    source: &Source,
+    system: Option<&str>,
+    out: &Path,
+) -> String {
+    let is_built_in = matches!(source, Source::BuiltIn { .. }) && system.is_none();
+    let earlier = EARLIER_FOLDERS.iter().find(|(name, _)| is_built_in && *name == playlist.name);
+    match earlier.filter(|(_, folder)| out.join(folder).is_dir()) {
+        Some((_, folder)) => (*folder).into(),
+        None => folder(&playlist.name, &[&playlist.hash, system.unwrap_or_default()].concat()),
+    }
+}
+
+fn fit(scenario: &Scenario, subject: Subject, designs: &Catalogue) -> Result<Scenario, String> {
+    system::fitted(scenario, subject, designs).map_err(|failure| failure.message)
+}
