@@ -149,7 +149,7 @@ class Browser:
         self.drag(selector, 0.5, 0.5)
 
     def key(self, key, code=None, shift=False):
-        known = {"Tab": 9, "Enter": 13, "Escape": 27, "ArrowLeft": 37, "ArrowRight": 39}
+        known = {"Tab": 9, "Enter": 13, "Escape": 27, "Home": 36, "ArrowLeft": 37, "ArrowRight": 39}
         common = {"key": key, "code": code or key, "windowsVirtualKeyCode": known.get(key, 0), "modifiers": 8 if shift else 0}
         text = {"text": "\r"} if key == "Enter" else {}
         self.send("Input.dispatchKeyEvent", type="keyDown", **common, **text)

@@ -114,31 +114,55 @@ def plays_a_sandbox(browser: Browser, url: str, axe: str, artifacts: pathlib.Pat
     check(not browser.complaints(), f"sandbox: {browser.complaints()}")
 
 
-def plays_a_day(browser: Browser, urls: list[str], axe: str, artifacts: pathlib.Path) -> None:
+def join(browser: Browser, url: str, player: str) -> None:
+    """Opens the team's page under a name, which this tab then remembers."""
+    browser.open(Address(url))
+    click(browser, "#join input")
+    browser.send("Input.insertText", text=player)
+    click(browser, "#join button")
+    await_text(browser, "#history", "What the team did")
+
+
+def choose(browser: Browser, selector: str, value: str) -> None:
+    browser.evaluate(f"document.querySelector({json.dumps(selector)}).value = {json.dumps(value)}")
+
+
+def plays_a_day(
+    browser: Browser, other: Browser, urls: list[str], axe: str, artifacts: pathlib.Path
+) -> None:
+    """Two players share a step, and the first browser then becomes the facilitator's."""
     team, facilitator = urls
+    join(browser, team, "first player")
+    join(other, team, MARKUP)
     look(browser, team, "exercise", axe, artifacts, "Firing: Page")
+    check(browser.each("#play", "e.hidden") == [True], "a player can pause an exercise")
     click(browser, '[data-node="lease"]')
     await_text(browser, "#inspector", "refused a bid")
     click(browser, '[data-node="owner-2"]')
     await_text(browser, "#controls", "Act on owner-2")
     press(browser, "Fail over to owner-2")
-    await_text(browser, "#history", "takes effect at")
-    click(browser, "textarea")
-    browser.send("Input.insertText", text=MARKUP)
-    press(browser, "Record the diagnosis")
-    await_text(browser, "#history", MARKUP)
-    press(browser, "Forward 1 s")
-    click(browser, "#play")
-    await_text(browser, "#history", "done")
-    click(browser, "#play")
-    await_text(browser, "#play", "Play")
-    browser.open(Address(team))
-    await_text(browser, "#history", MARKUP)
+    press(browser, "Fail over to owner-2")
+    await_text(other, "#history", "Fail over to owner-2 (first player)")
+    choose(other, "#diagnosis [name=component]", "owner-1")
+    choose(other, "#diagnosis [name=kind]", "host")
+    press(other, "Record the diagnosis")
+    await_text(browser, "#history", f"owner-1: a dead or hung host. ({MARKUP})")
+    other.evaluate("document.getElementById('time').focus()")
+    other.key("Home")
+    await_text(other, "#now", "0.0 s of")
+    check(other.text("#history").count("Fail over") == 1, "the past changes the team's actions")
+    check(not browser.text("#now").startswith("0.0 s"), "one player's past shows on another page")
+    click(other, "#present")
     look(browser, facilitator, "facilitator", axe, artifacts, "The team's diagnosis")
+    press(browser, "Forward 5 s")
+    await_text(other, "#history", "done")
     press(browser, "Reveal the answer")
     await_text(browser, "#facilitation", "The host of owner-1 died")
+    press(browser, "Show the answer to the team")
+    await_text(other, "#reveal", "The host of owner-1 died")
+    check(not other.complaints(), f"second player: {other.complaints()}")
     look(browser, facilitator + "postmortem.html", "exercise-postmortem", axe, artifacts, MARKUP)
-    await_text(browser, "main", "Helped")
+    await_text(browser, "main", "It diagnosed 1 incident correctly")
 
 
 @contextlib.contextmanager
@@ -158,15 +182,17 @@ def take_pictures(chromium: str, pictures: str, wrack: str, folder: str) -> None
     """Takes the pictures of the manual."""
     with online(chromium) as browser:
         for name, picture, node in [
-            ("on-call", "game-day", "lease"),
+            ("shop-day", "game-day", "api-1"),
             ("studies/overload", "sandbox", "owner-1"),
         ]:
             with serving(wrack, name, pathlib.Path(folder), 1) as urls:
+                if picture == "game-day":
+                    join(browser, urls[0], "on call")
                 browser.open(Address(urls[0]), size=(1400, 900))
                 await_text(browser, "#map", node)
                 if picture == "sandbox":
                     press(browser, "Multiply the load by 5")
-                press(browser, "Forward 5 s")
+                    press(browser, "Forward 5 s")
                 click(browser, f'[data-node="{node}"]')
                 await_text(browser, "#controls", f"Act on {node}")
                 browser.evaluate("scrollTo(0, 0)")
@@ -185,8 +211,8 @@ def main() -> None:
     with online(chromium) as browser:
         with serving(wrack, "training/owner-is-lost", folder, 1) as urls:
             plays_a_sandbox(browser, urls[0], axe, artifacts)
-        with serving(wrack, "on-call", folder, 2) as urls:
-            plays_a_day(browser, urls, axe, artifacts)
+        with serving(wrack, "on-call", folder, 2) as urls, online(chromium) as other:
+            plays_a_day(browser, other, urls, axe, artifacts)
     sys.exit(1 if failures else 0)
 
 

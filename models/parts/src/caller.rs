@@ -290,6 +290,7 @@ impl<'a> Caller<'a> {
                     OVERLOADED => self.failure(call, CallError::Overloaded),
                     _ => {
                         drop(self.span(call, WaitKind::Failed(CallError::Error)));
+                        self.log_failure(call, CallError::Error);
                         Failure { error: CallError::Error, reason }
                     }
                 }
@@ -310,8 +311,15 @@ impl<'a> Caller<'a> {
         let callee = &self.process.architecture().part(self.last_callee(call)).name;
         drop(self.span(call, WaitKind::Failed(error)));
         let reason = format!("{} -> {callee}: {}", self.process.part.name, error.words());
-        self.process.log(|| format!("WARN the call to {callee} failed: {}", error.words()));
+        self.log_failure(call, error);
         Failure { error, reason: reason.into() }
+    }
+
+    fn log_failure(&self, call: &OpenCall<'_>, error: CallError) {
+        self.process.log(|| {
+            let callee = &self.process.architecture().part(self.last_callee(call)).name;
+            format!("WARN the call to {callee} failed: {}", error.words())
+        });
     }
 
     /// The part that the latest attempt went to, or else the link's first callee.

@@ -25,6 +25,8 @@ pub(super) const COMPLAINTS: &str = "Complaints";
 pub(super) const EVENT_LAG: &str = "Event lag";
 pub(super) const QUEUE_DEPTH: &str = "Queue depth";
 const RETRIES: &str = "Retries";
+/// This line appears with the first retry, because a design need not report its retries.
+const SERVER_RETRIES: &str = "server retries";
 
 #[derive(Clone)]
 pub(super) struct Dashboard {
@@ -146,8 +148,10 @@ impl Dashboard {
         let chart = Chart::new(COMPLAINTS, "wrong or missing data", Quantity::Rate, vec![line]);
         self.charts.insert(self.charts.len().min(2), chart);
         let values = self.intervals.rates(observed.retries.iter().copied());
-        let line = Line { name: "server retries".into(), values }.without_leading_zeros();
-        if let Some(chart) = self.charts.iter_mut().find(|chart| chart.title == RETRIES) {
+        let line = Line { name: SERVER_RETRIES.into(), values };
+        if let Some(chart) = self.charts.iter_mut().find(|chart| chart.title == RETRIES)
+            && line.is_ever_above_zero()
+        {
             chart.lines.push(line);
         }
     }
@@ -166,6 +170,7 @@ impl Dashboard {
         for chart in &mut charts {
             chart.lines.iter_mut().for_each(|line| line.values.truncate(intervals.count));
             chart.lines.retain(|line| line.values.iter().any(Option::is_some));
+            chart.lines.retain(|line| line.name != SERVER_RETRIES || line.is_ever_above_zero());
         }
         charts.retain(Chart::has_values);
         Self {
@@ -279,6 +284,10 @@ impl Chart {
 }
 
 impl Line {
+    fn is_ever_above_zero(&self) -> bool {
+        self.values.iter().any(|value| *value > Some(0))
+    }
+
     /// A node has no line until it first reports something. Otherwise a legend would name the next leader.
     fn without_leading_zeros(mut self) -> Self {
         let leading = self.values.iter_mut().take_while(|value| value.is_none_or(|it| it == 0));

@@ -76,6 +76,9 @@ function show(response, wasCommand) {
   if (response.download) download(response.download);
 }
 
+// The facilitator can also pause an exercise whose clock waits for the first player.
+const canPause = () => clock.is_running || clock.is_waiting;
+
 function showClock() {
   const seconds = ms => `${(ms / 1000).toFixed(1)} s`;
   if (pastMs >= clock.now_ms) pastMs = null;
@@ -84,7 +87,7 @@ function showClock() {
   byId('present').hidden = pastMs === null;
   byId('pace').textContent = clock.pace;
   byId('now').textContent = `${seconds(shownMs)} of ${Math.round(clock.end_ms / 1000)} s`;
-  byId('play').firstChild.textContent = clock.is_running ? 'Pause' : 'Play';
+  byId('play').firstChild.textContent = canPause() ? 'Pause' : 'Play';
   byId('speed').value = clock.speed;
   timeSlider.max = clock.end_ms;
   if (!isPointerDown) timeSlider.value = shownMs;
@@ -196,7 +199,7 @@ document.addEventListener('submit', event => {
 });
 document.addEventListener('pointerdown', () => { isPointerDown = true; });
 for (const type of ['pointerup', 'pointercancel']) document.addEventListener(type, () => { isPointerDown = false; });
-byId('play').addEventListener('click', () => send({ type: clock.is_running ? 'pause' : 'play' }));
+byId('play').addEventListener('click', () => send({ type: canPause() ? 'pause' : 'play' }));
 byId('speed').addEventListener('change', event => send({ type: 'speed', factor: Number(event.target.value) }));
 byId('present').addEventListener('click', () => {
   pastMs = null;

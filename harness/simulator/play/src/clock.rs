@@ -73,7 +73,7 @@ impl Clock {
         }
         let left_ns = (self.span_ns.1 - self.now_ns) * self.slowdown() / self.speed;
         let seconds = left_ns.div_ceil(SECOND);
-        let state = if self.read_ms.is_some() { "" } else { "Paused with " };
+        let state = if self.read_ms.is_some() { "" } else { "Not running; " };
         format!("{state}{}:{:02} left", seconds / 60, seconds % 60)
     }
 
@@ -122,6 +122,7 @@ impl Clock {
             is_running: self.read_ms.is_some(),
             speed: self.speed,
             pace: self.pace(),
+            is_waiting: false,
             can_control: true,
             can_rewind: true,
         }

@@ -148,6 +148,8 @@ pub(crate) struct ClockView {
     pub speed: u64,
     /// The real time that is left, in words.
     pub pace: String,
+    /// Whether it will start when the first player joins.
+    pub is_waiting: bool,
     pub can_control: bool,
     pub can_rewind: bool,
 }

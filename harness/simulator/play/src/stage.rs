@@ -28,6 +28,8 @@ const RAISED_REQUESTS_MAX: u64 = 30_000;
 const EVENTS_MAX: u64 = 10_000_000;
 /// The number of actions that a team can carry out at the same time.
 const RESPONDERS: usize = 2;
+/// The exercises of real programs are short, so their general actions are quick.
+const EFFORT_NS_MAX_OF_PROGRAMS: u64 = 3 * duration::SECOND;
 
 /// Puts real programs in the place of a scenario's design. Only a program that can start them has such a function.
 pub type Fit = fn(&Scenario, Subject, &wrack_runner::Catalogue) -> Result<Scenario, Refusal>;
@@ -187,7 +189,11 @@ impl Stage {
                 .and_then(|text| duration::parse(text).ok())
                 .unwrap_or(0);
         }
-        if matches!(self.rules, Rules::Sandbox) { 0 } else { what.effort_ns() }
+        match self.rules {
+            Rules::Sandbox => 0,
+            _ if self.programs.is_some() => what.effort_ns().min(EFFORT_NS_MAX_OF_PROGRAMS),
+            _ => what.effort_ns(),
+        }
     }
 
     /// When a move takes effect.

@@ -1,8 +1,12 @@
 //! `wrack play`: sandboxes and exercises through their JSON, and the server around them.
 
+mod built_in;
 mod exercise;
+mod generated;
+mod laws;
 mod sandbox;
 mod server;
+mod team;
 
 use serde_json::{Value, json};
 

@@ -7,7 +7,7 @@ use crate::program::{Ran, root, wrack};
 /// Commands in `sh` blocks that this module does not run, and why.
 const ELSEWHERE: [(&str, &str); 3] = [
     (
-        "cargo wrack play on-call",
+        "cargo wrack play shop-day",
         "it serves a page until it is stopped, which `tools/play_browser.py` plays",
     ),
     ("bash ci/test.sh", "it runs this test"),

@@ -1,6 +1,6 @@
 //! The run without the incident, and the seconds in which another run is worse than it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::action::is_action_id;
 use wrack_history::duration::{MILLISECOND, SECOND};
@@ -22,6 +22,8 @@ const SLOWER_NS_MIN: u64 = 100 * MILLISECOND;
 /// Without an SLO for the event lag, a backlog is a symptom once it is this old, and has this many more events than usual.
 const BACKLOG_NS: u64 = 5 * SECOND;
 const BACKLOG_EVENTS: u64 = 20;
+/// A kind of log line stands out if it is this much more frequent than in the baseline.
+const LINES_FACTOR: u64 = 2;
 /// A search for evidence formats each line, so it stops after this many.
 const LINES_MAX: usize = 100_000;
 
@@ -34,7 +36,7 @@ pub struct Baseline {
     dashboard: Dashboard,
     /// Whether it has faults that the team cannot end. They strike at other moments in each run.
     has_faults: bool,
-    log_patterns: BTreeSet<(NodeIndex, String)>,
+    log_patterns: BTreeMap<(NodeIndex, String), u64>,
 }
 
 /// What users suffered in each second.
@@ -57,7 +59,7 @@ impl Baseline {
             counts: Counts::new(observation, slow_ns, end_ns),
             dashboard: charts.dashboard.until(end_ns),
             has_faults: run.faults.iter().any(|fault| !is_action_id(fault.id)),
-            log_patterns: log_patterns(observation, end_ns).collect(),
+            log_patterns: log_patterns(observation, end_ns),
         }
     }
 
@@ -110,8 +112,8 @@ impl Baseline {
         has_no_slo && is_above(EVENT_LAG, BACKLOG_NS) && is_above(QUEUE_DEPTH, BACKLOG_EVENTS)
     }
 
-    /// Whether a run's logs have a new kind of line that one of these nodes wrote, or that names one of them or its part.
-    /// Without nodes, any new kind of line counts.
+    /// Whether a run's logs have a new or much more frequent kind of line that one of these nodes wrote, or that names one of them or its part.
+    /// Without nodes, any such line counts.
     pub fn has_new_log_line(
         &self,
         observation: &Observation,
@@ -122,12 +124,13 @@ impl Baseline {
         let parts = parts.filter(|part| nodes.iter().any(|node| part.nodes.contains(node)));
         let names = nodes.iter().map(|node| without_digits(&logs::name(observation, *node)));
         let names = Vec::from_iter(names.chain(parts.map(|part| without_digits(&part.name))));
-        log_patterns(observation, end_ns).filter(|line| !self.log_patterns.contains(line)).any(
-            |(node, text)| {
-                let is_named = names.iter().any(|name| text.contains(name));
-                nodes.is_empty() || nodes.contains(&node) || is_named
-            },
-        )
+        log_patterns(observation, end_ns).iter().any(|(pattern, count)| {
+            let (node, text) = pattern;
+            let usual = self.log_patterns.get(pattern);
+            let stands_out = usual.is_none_or(|usual| *count > LINES_FACTOR * usual + STRAY_EVENTS);
+            let is_named = names.iter().any(|name| text.contains(name));
+            stands_out && (nodes.is_empty() || nodes.contains(node) || is_named)
+        })
     }
 }
 
@@ -201,13 +204,14 @@ pub(super) fn second_of(ns: u64) -> usize {
     (ns / SECOND) as usize
 }
 
-/// The writer and the text of the servers' log lines, without their numbers.
-fn log_patterns(
-    observation: &Observation,
-    end_ns: u64,
-) -> impl Iterator<Item = (NodeIndex, String)> {
+/// How often each server has logged each text, apart from its numbers.
+fn log_patterns(observation: &Observation, end_ns: u64) -> BTreeMap<(NodeIndex, String), u64> {
     let entries = logs::of_servers(observation, end_ns).filter(|entry| entry.level >= Level::Info);
-    entries.take(LINES_MAX).map(|entry| (entry.node, without_digits(&entry.text(observation))))
+    let mut counts = BTreeMap::new();
+    for entry in entries.take(LINES_MAX) {
+        *counts.entry((entry.node, without_digits(&entry.text(observation)))).or_default() += 1;
+    }
+    counts
 }
 
 fn without_digits(text: &str) -> String {

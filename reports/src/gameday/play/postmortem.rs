@@ -148,6 +148,8 @@ pub struct ActionEffect {
     pub outcome: Option<String>,
     /// Whether it helped.
     pub impact: Impact,
+    /// Whether the run without it is clearly the better one, all in all.
+    pub is_worse: bool,
     /// Whether it ended a fault of the incident, or replaced the bad release.
     pub removes_cause: bool,
     /// Whether the comparison leaves out the later actions, because they hide its effect.
@@ -237,9 +239,9 @@ impl ActionEffect {
         }
     }
 
-    /// Whether it only did harm. The cost of a recovery is no fault of the action that removed the cause.
+    /// Whether it did more harm than good. The cost of a recovery is no fault of the action that removed the cause.
     pub fn is_harmful(&self) -> bool {
-        self.impact == Impact::Harmed && !self.removes_cause
+        self.is_worse && !self.removes_cause
     }
 
     fn is_needless(&self) -> bool {
@@ -250,9 +252,12 @@ impl ActionEffect {
     pub fn effect(&self) -> String {
         let word = match (self.impact, self.removes_cause) {
             (Impact::Helped, _) => "Helped",
-            (Impact::Mixed, true) => "Helped, at a cost",
-            (Impact::Harmed, true) => "Removed the cause, but the recovery had a cost",
+            (Impact::Mixed, true) if !self.is_worse => "Helped, at a cost",
+            (Impact::Harmed | Impact::Mixed, true) => {
+                "Removed the cause, but the recovery had a cost"
+            }
             (Impact::None, true) => return "Removed the cause, with no clear effect".into(),
+            (Impact::Mixed, false) if self.is_worse => "Made it worse, all in all",
             (Impact::Mixed, false) => "Helped and harmed",
             (Impact::Harmed, false) => "Made it worse",
             (Impact::None, false) => return "No clear effect".into(),

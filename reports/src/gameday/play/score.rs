@@ -184,7 +184,7 @@ impl Score {
     }
 
     /// Whether this is clearly the better response. If each is better in some way, ending the symptoms counts most, then
-    /// the guarantees, and then the number of users who suffered.
+    /// the number of users who suffered, and then the guarantees, which any system keeps if it is switched off.
     pub fn beats(&self, other: &Self) -> bool {
         let impact = self.since(other).0;
         if impact != Impact::Mixed {
@@ -194,11 +194,11 @@ impl Score {
         if is_over != other.is_calm_after(u64::MAX) {
             return is_over;
         }
-        if self.passes_where_violated(other) || other.passes_where_violated(self) {
-            return self.violations.is_empty();
-        }
         let affected = |score: &Self| score.failed + score.slow + score.complaints;
-        affected(self) < affected(other) && is_clear(affected(self), affected(other))
+        if is_clear(affected(self), affected(other)) {
+            return affected(self) < affected(other);
+        }
+        self.passes_where_violated(other)
     }
 
     /// Whether only the other run has violations. A guarantee that could not be checked in this run may still be violated.

@@ -17,7 +17,7 @@ const CALM_NS: u64 = 10 * SECOND;
 /// Unless the step says otherwise, an exercise lasts this long, or as long as the scenario if that is longer.
 const LENGTH_NS: u64 = 90 * SECOND;
 /// Each move runs real programs again, so their exercises are shorter.
-const LENGTH_NS_OF_PROGRAMS: u64 = 40 * SECOND;
+const LENGTH_NS_OF_PROGRAMS: u64 = 30 * SECOND;
 /// Without an alert or a complaint, somebody notices a symptom after this time, and an incident without one after twice as long.
 const NOTICED_AFTER_NS: u64 = 5 * SECOND;
 /// If an alert fires this soon after the first symptom, the exercise starts with it.
@@ -119,7 +119,7 @@ fn is_scripted(kind: &str) -> bool {
 
 /// Runs the step without its incident: without faults, scripted actions and the variant's bug.
 ///
-/// If the incident is a bug, the crashes and restores that expose it stay, because no team can end them and the correct design
+/// If the incident is a bug, the recurring crashes and restores that expose it stay, because no team can end them and the correct design
 /// has to cope with them. If there is neither a bug nor a fault, the incident is the change of the load.
 pub(super) fn baseline(stage: &Stage) -> Result<Baseline, Refusal> {
     let mut healthy = stage.scenario.clone();
@@ -130,7 +130,9 @@ pub(super) fn baseline(stage: &Stage) -> Result<Baseline, Refusal> {
     }
     healthy.faults.retain(|entry| {
         let is_automatic = is_action_id(entry.id) && matches!(entry.when, When::OnCondition { .. });
-        is_automatic || stage.has_bug() && is_scripted(&entry.fault.kind)
+        let is_recurring =
+            entry.every_ns.is_some() || entry.fault.settings.integer("count") > Some(1);
+        is_automatic || stage.has_bug() && is_scripted(&entry.fault.kind) && is_recurring
     });
     healthy.stays_down.clear();
     let Outcome { observation, charts, .. } = stage.run_instead(&healthy)?;

@@ -25,6 +25,9 @@ pub(super) fn response(
     let is_facilitator = sender.role == Role::Facilitator;
     let shown_ns = view.shown_ns(live.now_ns());
     let clock = ClockView {
+        is_waiting: live.is_timed(sender.mode)
+            && !live.record.is_held
+            && !live.record.clock.is_at_end(),
         can_control: is_facilitator || !live.is_timed(sender.mode),
         can_rewind: live.can_rewind(sender.mode),
         ..live.record.clock.view(live.end_ns())

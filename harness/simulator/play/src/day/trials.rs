@@ -111,15 +111,14 @@ impl Trials {
             Vec::from_iter(kept.map(|(_, timed)| timed.clone()))
         };
         let trial = self.run(stage, moves)?;
-        let without = self.run(stage, &selected(&|other| other != index))?;
-        let mut difference = trial.score.since(&without.score);
-        let is_masked = difference.0 == Impact::None;
+        let mut with = trial.score;
+        let mut without = self.run(stage, &selected(&|other| other != index))?.score;
+        let is_masked = with.since(&without).0 == Impact::None;
         if is_masked {
-            let before = self.run(stage, &selected(&|other| other < index))?;
-            let after = self.run(stage, &selected(&|other| other <= index))?;
-            difference = after.score.since(&before.score);
+            with = self.run(stage, &selected(&|other| other <= index))?.score;
+            without = self.run(stage, &selected(&|other| other < index))?.score;
         }
-        let (impact, differences) = difference;
+        let (impact, differences) = with.since(&without);
         let changes_release = stage.action_kind(&timed.what) == Some(ActionKind::RollBack)
             || stage.offered(&timed.what).is_some_and(|action| action.keys.contains_key(VARIANT));
         Ok(ActionEffect {
@@ -127,6 +126,7 @@ impl Trials {
             title: stage.title(&timed.what),
             outcome: trial.results[index].clone(),
             impact,
+            is_worse: without.beats(&with),
             removes_cause: trial.have_repaired[index]
                 || changes_release && matches!(impact, Impact::Helped | Impact::Mixed),
             is_masked,

@@ -290,6 +290,23 @@ fn a_step_without_an_answer_or_an_alert_gets_the_documented_bug_the_logs_and_the
 }
 
 #[test]
+fn the_offline_pages_have_a_live_diagram_and_only_the_facilitator_has_the_effects_of_actions() {
+    let action = "[[step.action]]\ntitle = 'Replace <b>it</b>'\nkind = 'repair'\n";
+    let (_folder, path) = hidden(OUTAGE, &format!("length = '30s'\n{PAGE_SIGNAL}\n{action}"));
+    go("run", &path, &[]).exits(0);
+    let dashboard = left(&path, "dashboard-1.html");
+    // The order service is down from 4 s to 12 s, and an interval has 200 ms.
+    for map in dashboard.split("<div data-from=\"").skip(1) {
+        let from: u64 = map.split_once('"').unwrap().0.parse().unwrap();
+        let is_down = between(map, "<svg", "</svg>").contains("is-down");
+        assert_eq!(is_down, (20..60).contains(&from), "{from}");
+    }
+    assert!(dashboard.contains("node is-down") && dashboard.contains("Replace &#60;b"));
+    assert!(!dashboard.contains("Helped"));
+    assert!(left(&path, "facilitator-1.html").contains("Helped: unsuccessful requests"));
+}
+
+#[test]
 fn a_day_has_its_own_notes_and_deletes_the_pages_of_another() {
     let (folder, first) = hidden(LAG, LAG_SIGNAL);
     let identity = |name: &str| between(&left(&first, name), "data-day=\"", "\"").to_owned();

@@ -1,16 +1,15 @@
 //! An exercise: what the team is told, what its actions do, and what the post-mortem says.
 
 use serde_json::{Value, json};
-use wrack_play::{Day, Role};
+use wrack_play::{Day, Flaw, Mode, Role};
 use wrack_reports::play::Impact;
 use wrack_runner::Catalogue;
-use wrack_scenario::{Playlist, read, read_playlist};
+use wrack_scenario::{read, read_playlist};
 
 use super::{part, request};
-use crate::program::root;
 
 /// The order service is down from 12 s on. Its file says that it returns at 14 s.
-const OUTAGE: &str =
+pub(super) const OUTAGE: &str =
     "title = 'Secret title'\nstory = 'Secret story'\nhypothesis = 'Secret hypothesis'
 design = { name = 'outbox', relays = 1 }
 workload = { name = 'append-set', rate = '20/s', arrivals = 'even' }
@@ -18,11 +17,15 @@ client = { attempts = 1, timeout = '100ms' }
 phases = { faults = '35s', quiet = '5s' }
 [[fault]]\nkind = 'crash'\ntarget = 'orders'\nat = '12s'\nfor = '2s'\n";
 
-const STEP: &str = "title = 'A day'\nobjective = 'o'\n[[step]]\nscenario = 's'\nlength = '60s'\nanswer = 'Secret answer'\nhints = ['Secret hint']\n";
-const RUNBOOK: &str =
+pub(super) const STEP: &str = "title = 'A day'\nobjective = 'o'\n[[step]]\nscenario = 's'\nlength = '60s'\nanswer = 'Secret answer'\nhints = ['Secret hint']\n";
+pub(super) const RUNBOOK: &str =
     "[[step.action]]\ntitle = 'Replace <b>it</b>'\nkind = 'repair'\ntakes = '4s'\nafter = '3s'\n";
 
-fn open(day: &str, scenario: &str) -> Day {
+pub(super) fn open(day: &str, scenario: &str) -> Day {
+    open_in(Mode::Practice, day, scenario)
+}
+
+pub(super) fn open_in(mode: Mode, day: &str, scenario: &str) -> Day {
     let designs = Catalogue::builtin();
     let names = designs.names();
     let playlist =
@@ -32,14 +35,14 @@ fn open(day: &str, scenario: &str) -> Day {
             &names,
             |_, _| Ok(read("s.toml", scenario, &names).unwrap()),
         );
-    Day::new(playlist.unwrap(), designs).unwrap()
+    Day::new(playlist.unwrap(), designs, mode, None).unwrap()
 }
 
-fn send(day: &mut Day, role: Role, command: Value) -> Value {
+pub(super) fn send(day: &mut Day, role: Role, command: Value) -> Value {
     serde_json::to_value(day.answer(role, request(command), 0)).unwrap()
 }
 
-fn seek(day: &mut Day, to_ms: u64) -> Value {
+pub(super) fn seek(day: &mut Day, to_ms: u64) -> Value {
     send(day, Role::Team, json!({ "type": "seek", "to_ms": to_ms }))
 }
 
@@ -58,7 +61,7 @@ fn everything(day: &mut Day) -> String {
 }
 
 /// The values of a row of the post-mortem's table.
-fn row(day: &mut Day, name: &str) -> Vec<String> {
+pub(super) fn row(day: &mut Day, name: &str) -> Vec<String> {
     let markdown = day.postmortem().unwrap().markdown();
     let line = markdown.lines().find(|line| line.starts_with(&format!("| {name} |"))).expect(name);
     line.trim_matches('|').split('|').skip(1).map(|cell| cell.trim().to_owned()).collect()
@@ -149,79 +152,69 @@ fn an_incident_heals_only_if_the_step_says_so_and_that_is_not_to_the_credit_of_t
     assert!(day.postmortem().unwrap().markdown().contains("mitigated 0 incidents"));
 }
 
-fn built_in(name: &str, designs: &Catalogue) -> Playlist {
-    let names = designs.names();
-    let text = |name: &str| {
-        std::fs::read_to_string(root().join(format!("scenarios/{name}.toml"))).unwrap()
+#[test]
+fn the_check_names_what_keeps_a_step_from_being_an_exercise() {
+    let flaws = |day: &str, scenario: &str| {
+        Vec::from_iter(open(day, scenario).check().unwrap().iter().map(|(_, flaw)| *flaw))
     };
-    let open = |file: &str, alternative: Option<&str>| {
-        let chosen = alternative.map(wrack_scenario::Override::alternative);
-        Ok(read(file, &wrack_scenario::with_overrides(&text(file), chosen.as_slice()), &names)
-            .unwrap())
-    };
-    read_playlist(name, &text(&format!("gamedays/{name}")), &names, open).unwrap()
+    assert_eq!(flaws(STEP, OUTAGE), []);
+    let unnoticed = "kind = 'clock-step'\noffset = '+1ms'";
+    assert_eq!(flaws(STEP, &OUTAGE.replace("kind = 'crash'", unnoticed)), [Flaw::Harmless]);
+    assert_eq!(flaws(&format!("{STEP}heals = ['crash']"), OUTAGE), [Flaw::Hopeless]);
+    let flaky = SERVICES.replace("workers = 4", "errors = '50%'");
+    assert_eq!(flaws(STEP, &flaky), [Flaw::Unhealthy]);
+    let silent = SERVICES
+        .replace(
+            "kind = 'downstream-failure'\nshare = '100%'",
+            "kind = 'slow-worker'\ndelay = '200ms'",
+        )
+        .replace("workers = 4", "");
+    assert_eq!(flaws(STEP, &silent), [Flaw::Invisible]);
 }
 
-/// What the team has to find in each step: a line of a log, or an entry of the change log.
-const EVIDENCE: [(&str, &[&str]); 6] = [
-    (
-        "bad-deploy",
-        &["0 errors in 0 samples", "version 2 stored the price", "dropped the column euros"],
-    ),
-    ("leaders-go-away", &["with no heartbeat round", "health check: no answer"]),
-    ("on-call", &["refused a bid", "to consumer did not arrive", "did not arrive"]),
-    (
-        "public-incidents",
-        &["attempt 3 of a call", "starting an election", "wait for an acknowledgement"],
-    ),
-    ("stale-and-lost", &["did not arrive", "sent the event of order", "the store is at version"]),
-    ("state-recovery", &["has reset the log", "which makes", "machines have no label"]),
-];
+/// Each request calls `backend` up to three times, and all its calls fail from 12 s on.
+pub(super) const SERVICES: &str = "workload = { rate = '20/s', arrivals = 'even' }
+phases = { faults = '30s', quiet = '5s' }
+service.api = { calls = ['backend'], attempts = 3, time = '1ms' }
+[service.backend]\ntime = '5ms'\nworkers = 4
+[[fault]]\nkind = 'downstream-failure'\nshare = '100%'\ntarget = 'backend'\nat = '12s'\n";
 
 #[test]
-fn tier_ci_every_built_in_step_has_an_answer_evidence_alerts_and_a_runbook_that_helps() {
-    let designs = Catalogue::builtin();
-    assert_eq!(
-        std::fs::read_dir(root().join("scenarios/gamedays")).unwrap().count(),
-        EVIDENCE.len()
+fn each_part_of_an_architecture_has_logs_settings_and_charts_of_its_calls() {
+    let mut day = open(STEP, SERVICES);
+    seek(&mut day, 30_000);
+    let mut look = |node: &str, tab: &str| {
+        let asked = json!({ "view": { "node": node, "tab": tab } });
+        let response = day.answer(Role::Team, serde_json::from_value(asked).unwrap(), 0);
+        serde_json::to_value(response).unwrap()
+    };
+    assert!(part(&look("backend", "log"), "inspector").contains("failed to handle a request"));
+    assert!(part(&look("api", "log"), "inspector").contains("attempt 3 of a call to backend"));
+    assert!(part(&look("backend", "settings"), "inspector").contains("service.backend.workers"));
+    assert!(part(&look("backend", "charts"), "inspector").contains("Request queue"));
+    let page = look("api", "charts");
+    assert!(part(&page, "inspector").contains("Connection pool"));
+    assert!(
+        part(&page, "map").contains("class=\"link is-dead\" data-link=\"api\" data-to=\"backend\"")
     );
-    for (name, evidence) in EVIDENCE {
-        let playlist = built_in(name, &designs);
-        assert_eq!(playlist.steps.len(), evidence.len());
-        let steps = playlist.steps.clone();
-        let mut day = Day::new(playlist, designs.clone()).unwrap();
-        for (index, step) in steps.iter().enumerate() {
-            assert!(
-                !step.exercise.hints.is_empty()
-                    && !step.exercise.answer.contains(step.plan.scenario.story.trim()),
-                "{name} {index}"
-            );
-            assert_eq!(
-                send(&mut day, Role::Team, json!({ "type": "step", "index": index }))["problem"],
-                Value::Null
-            );
-            let asked =
-                json!({ "view": { "search": evidence[index] }, "command": { "type": "look" } });
-            let page = serde_json::to_value(day.answer(
-                Role::Team,
-                serde_json::from_value(asked).unwrap(),
-                0,
-            ))
-            .unwrap();
-            assert!(
-                part(&page, "inspector").contains(evidence[index]),
-                "{name} {index}: {}",
-                part(&page, "inspector")
-            );
-            assert!(page["alerts"].as_str().unwrap().contains("iring"), "{name} {index}");
-        }
-        for step in day.postmortem().unwrap().steps.into_iter().flatten() {
-            let (impact, differences) = step.runbook.unwrap().since(&step.idle);
-            assert!(
-                matches!(impact, Impact::Helped | Impact::Mixed),
-                "{name} {}: {differences:?}",
-                step.number
-            );
-        }
+    // Each of the 20 requests in a second is retried twice.
+    for (html, line) in
+        [(part(&page, "board"), "server retries"), (part(&page, "inspector"), "Retries and hedges")]
+    {
+        let legend = html.rsplit_once(line).unwrap().1.split_once("0 to ").unwrap().1;
+        let peak: u64 = legend.split_once("/s").unwrap().0.parse().unwrap();
+        assert!((40..=44).contains(&peak), "{line}: {peak}");
     }
+}
+
+#[test]
+fn the_retries_that_a_design_logs_are_charted() {
+    let storm = "title = 't'\nstory = 's'\nhypothesis = 'h'\ndesign = { name = 'retries' }
+workload = { name = 'register', rate = '10/s' }\nphases = { faults = '20s', quiet = '5s' }
+fault = [{ kind = 'pause', target = 'backend', at = '12s' }]";
+    let mut day = open(STEP, storm);
+    assert!(part(&seek(&mut day, 30_000), "board").contains("server retries"));
+    let before = serde_json::from_value(json!({ "view": { "at_ms": 11_000 } })).unwrap();
+    let before = serde_json::to_value(day.answer(Role::Team, before, 0)).unwrap();
+    assert!(!part(&before, "board").contains("server retries"));
 }

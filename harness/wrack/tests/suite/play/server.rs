@@ -114,7 +114,7 @@ fn a_killed_server_continues_its_session_under_the_same_tokens() {
             server.ask(&format!("{}/postmortem.md", server.tokens[1]), &server.headers(), "");
         response.split_once("\r\n\r\n").unwrap().1.to_owned()
     };
-    let first = Server::start(&day, &out, &[]);
+    let first = Server::start(&day, &out, &["--practice"]);
     for command in [
         r#"{"type":"act","move":"stop","node":"broker"}"#,
         r#"{"type":"skip","by_ms":3000}"#,
@@ -140,4 +140,71 @@ fn a_killed_server_continues_its_session_under_the_same_tokens() {
     let fresh = Server::start(&day, &out, &["--fresh"]);
     assert!(fresh.tokens != tokens && postmortem(&fresh).contains("Nobody has played"));
     assert!(session.join("session-1.json").exists());
+}
+
+/// The file is one that Wrack wrote before days had modes, names and checked diagnoses.
+#[test]
+fn a_session_from_before_the_modes_continues_in_practice_mode() {
+    let folder = tempfile::tempdir().unwrap();
+    let day = day(folder.path());
+    let out = inside(&folder, "out");
+    drop(Server::start(&day, &out, &[]));
+    let session = std::fs::read_dir(&out).unwrap().next().unwrap().unwrap().path();
+    let token = "1".repeat(32);
+    let stored = r#"{"format": "wrack-session-1",
+        "access": {"port": 0, "token": "00000000000000000000000000000000", "facilitator_token": "TOKEN"},
+        "game": {"day": {"current": 0, "items": [{"text": "An old item", "owner": ""}], "steps": [{
+            "moves": [{"at_ns": 19000000000, "until_ns": null, "what": {"move": "stop", "node": "broker"}}],
+            "clock": {"now_ns": 25000000000, "speed": 1},
+            "journal": {"began_ms": 5, "entries": [
+                {"at_ns": 19000000000, "real_ms": 0, "kind": "diagnosed", "text": "An old diagnosis"}]},
+            "trace_hash": ""}]}}}"#;
+    write(&session, "session.json", stored.replace("TOKEN", &token));
+    let server = Server::start(&day, &out, &[]);
+    let postmortem = server.ask(&format!("{token}/postmortem.md"), &server.headers(), "");
+    for words in [
+        "in practice mode",
+        "An old item",
+        "An old diagnosis",
+        "| 19.0 s | Stop broker |",
+        "stopped at 25.0 s",
+        "not checked",
+    ] {
+        assert!(postmortem.contains(words), "{words}: {postmortem}");
+    }
+}
+
+#[test]
+fn flags_that_do_not_fit_the_file_are_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = inside(&folder, "out");
+    let play = |words: &[&str]| run(&[&["play", "--out", &out], words].concat());
+    play(&["raft/leader-isolated", "--system", "redis"]).exits(64).eprints("new --gameday");
+    play(&["on-call", "--time", "real"]).exits(64).eprints("--time virtual");
+    play(&["on-call", "--generate"]).exits(64).eprints("needs an architecture");
+    play(&["raft/leader-isolated", "--generate"]).exits(65).eprints("architectures/shop");
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn tier_ci_a_step_on_real_redis_has_its_logs_and_credits_the_repair() {
+    use crate::systems::needs::{Need, lacks};
+    if lacks(&[Need::Namespaces, Need::Redis, Need::Sentinel]) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let text =
+        "title = 'A day'\nobjective = 'o'\n[[step]]\nscenario = 'systems/failover'\nlength = '30s'";
+    let day = write(&folder, "day.toml", text);
+    let server = Server::start(&day, &inside(&folder, "out"), &["--system", "redis"]);
+    let api = format!("{}/api", server.tokens[0]);
+    let send = |body: &str| server.ask(&api, &server.headers(), body);
+    assert!(send(r#"{"view":{"node":"n1"}}"#).contains("+sdown"));
+    send(r#"{"command":{"type":"diagnose","component":"n1","kind":"network"}}"#);
+    send(r#"{"command":{"type":"act","move":"repair","part":"network","node":"n1"}}"#);
+    let postmortem =
+        server.ask(&format!("{}/postmortem.md", server.tokens[1]), &server.headers(), "");
+    for words in ["| Diagnosis | correct |", "| Repair the network of n1 | Helped"] {
+        assert!(postmortem.contains(words), "{words}: {postmortem}");
+    }
 }

@@ -1,0 +1,108 @@
+//! Laws of the post-mortem, on generated incidents and sessions.
+
+use serde_json::json;
+use wrack_history::digest::Digest;
+use wrack_history::duration::SECOND;
+use wrack_play::Role;
+use wrack_reports::play::{Impact, PlayedStep};
+
+use super::exercise::{STEP, open, row, seek, send};
+use super::has_all_cases;
+
+/// A fault that lasts until it is repaired, at a node without which the system cannot serve its users.
+struct Incident {
+    scenario: String,
+    node: &'static str,
+    part: &'static str,
+}
+
+fn pick<T: Copy>(case: u64, purpose: &str, values: &[T]) -> T {
+    values[(Digest::of(&(case, purpose)) % values.len() as u64) as usize]
+}
+
+/// Even cases have a design, and odd ones an architecture that can fail requests without any fault.
+fn incident(case: u64) -> Incident {
+    let timeout = pick(case, "timeout", &["100ms", "1s", "5s"]);
+    let attempts = pick(case, "attempts", &[1, 2]);
+    let rate = pick(case, "rate", &[10, 20, 30]);
+    let at = pick(case, "at", &["10s", "12500ms", "15s"]);
+    let errors = pick(case, "errors", &[0, 1, 3]);
+    let faults = [("crash", "host"), ("pause", "host"), ("partition", "network")];
+    let (kind, part) = pick(case, "fault", &faults);
+    let (node, system) = if case.is_multiple_of(2) {
+        let design = "design = { name = 'outbox', relays = 1 }\nworkload.name = 'append-set'";
+        ("orders", design.to_owned())
+    } else {
+        let api = "service.api = { calls = ['backend'], timeout = '500ms' }";
+        ("backend", format!("{api}\nservice.backend = {{ time = '5ms', errors = '{errors}%' }}"))
+    };
+    let scenario = format!(
+        "title = 't'\nstory = 's'\nhypothesis = 'h'\nseed = {case}\n{system}\nworkload.rate = '{rate}/s'
+client = {{ timeout = '{timeout}', attempts = {attempts} }}\nphases = {{ faults = '20s', quiet = '15s' }}
+fault = [{{ kind = '{kind}', target = '{node}', at = '{at}' }}]"
+    );
+    Incident { scenario, node, part }
+}
+
+fn cases() -> impl Iterator<Item = (u64, Incident)> {
+    let count = if has_all_cases() { 40 } else { 6 };
+    (0..count).map(|case| (case, incident(case)))
+}
+
+/// Plays a step of 100 s with repairs of these parts, each this long after the call.
+fn played(incident: &Incident, repairs: &[(u64, &str)]) -> PlayedStep {
+    let mut day = open(&STEP.replace("60s", "100s"), &incident.scenario);
+    let called = send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
+    for (after_ms, part) in repairs {
+        seek(&mut day, called["clock"]["now_ms"].as_u64().unwrap() + after_ms);
+        let repair =
+            json!({ "type": "act", "move": "repair", "part": part, "node": incident.node });
+        assert!(send(&mut day, Role::Team, repair)["problem"].is_null());
+    }
+    assert_eq!(row(&mut day, "Time to mitigate")[1], "not mitigated", "{}", incident.scenario);
+    day.postmortem().unwrap().steps.remove(0).unwrap()
+}
+
+#[test]
+fn tier_ci_neither_waiting_nor_a_needless_action_mitigates_a_lasting_outage() {
+    for (case, incident) in cases() {
+        let step = played(&incident, &[(0, "clock")]);
+        assert_eq!(step.team.mitigated_ns(), None, "{case}");
+        assert_eq!(step.actions[0].impact, Impact::None, "{case}");
+    }
+}
+
+#[test]
+fn tier_ci_a_repair_helps_from_its_effect_on_and_an_earlier_one_is_never_worse() {
+    for (case, incident) in cases() {
+        let takes_ns = if incident.part == "host" { 20 * SECOND } else { 10 * SECOND };
+        let delays_ms = [pick(case, "early", &[0, 1_300]), pick(case, "late", &[4_000, 15_000])];
+        let [early, late] =
+            delays_ms.map(|after_ms| played(&incident, &[(after_ms, incident.part)]));
+        for step in [&early, &late] {
+            let effect_ns = step.actions[0].at_ns + takes_ns;
+            let mitigated_ns = step.team.mitigated_ns().expect(&incident.scenario);
+            // A request can take two attempts of 5 s.
+            assert!(
+                (effect_ns..effect_ns + 13 * SECOND).contains(&mitigated_ns),
+                "{case}: {mitigated_ns}"
+            );
+            assert!(step.team.mitigates(&step.idle), "{case}");
+            assert!(step.actions[0].effect().starts_with("Helped"), "{case}");
+        }
+        assert!(early.team.mitigated_ns() <= late.team.mitigated_ns(), "{case}");
+        assert!(!late.team.beats(&early.team), "{case}");
+    }
+}
+
+#[test]
+fn an_incident_that_pauses_is_not_mitigated_before_the_action_that_keeps_it_away() {
+    // The replica fails for a moment at 10 s, and again at 40 s.
+    let scenario = "workload.rate = '20/s'\nphases = { faults = '50s', quiet = '5s' }
+balancer.lb.to = 'api'\nservice.api = { replicas = 2, time = '5ms' }
+fault = [{ kind = 'downstream-failure', target = 'api-1', share = '100%', at = '10s', for = '3s', every = '30s', times = 2 }]";
+    let mut day = open(&format!("{STEP}heals = ['downstream-failure']"), scenario);
+    seek(&mut day, 29_000);
+    send(&mut day, Role::Team, json!({ "type": "act", "move": "drain", "node": "api-1" }));
+    assert_eq!(row(&mut day, "Time to mitigate")[0], "20 s");
+}
