@@ -135,7 +135,7 @@ def plays_a_day(
     join(browser, team, "first player")
     join(other, team, MARKUP)
     look(browser, team, "exercise", axe, artifacts, "Firing: Page")
-    check(browser.each("#play", "e.hidden") == [True], "a player can pause an exercise")
+    check(browser.count("#play") == 0, "a player can pause an exercise")
     click(browser, '[data-node="lease"]')
     await_text(browser, "#inspector", "refused a bid")
     click(browser, '[data-node="owner-2"]')

@@ -210,17 +210,18 @@ impl Score {
 
     /// What changed from an earlier score to this one, and the clear differences in words.
     pub fn since(&self, before: &Self) -> (Impact, Vec<String>) {
-        let mut costs = vec![
+        let mut clear = vec![
             ("unsuccessful requests", before.failed, self.failed),
             ("complaints", before.complaints, self.complaints),
             ("seconds with symptoms", before.symptoms, self.symptoms),
         ];
         // A request that no longer fails, but is slow, is no new cost.
-        if is_clear(before.slow, self.slow) {
-            let both = |score: &Self| score.failed + score.slow;
-            costs.insert(1, ("slow or unsuccessful requests", both(before), both(self)));
+        let [from, to] = [before, self].map(|score| score.failed + score.slow);
+        let repeats_failures = is_clear(before.failed, self.failed)
+            && before.failed.cmp(&self.failed) == from.cmp(&to);
+        if is_clear(before.slow, self.slow) && !repeats_failures {
+            clear.insert(1, ("slow or unsuccessful requests", from, to));
         }
-        let mut clear = costs;
         clear.retain(|(_, before, after)| is_clear(*before, *after));
         // Most numbers of violations are lower bounds, which cannot be compared. Whether there are any can.
         if self.passes_where_violated(before) || before.passes_where_violated(self) {

@@ -21,7 +21,7 @@ use candidates::Candidate;
 pub const INCIDENT_FILE: &str = "incident.toml";
 /// The search gives up after this many faults.
 const CANDIDATES_MAX: usize = 20;
-const LENGTH_NS: u64 = 70 * SECOND;
+const LENGTH_NS: u64 = 80 * SECOND;
 const QUIET_NS: u64 = 15 * SECOND;
 /// The time that the runbook needs for its diagnosis.
 const DIAGNOSIS_NS: u64 = 10 * SECOND;
@@ -101,25 +101,30 @@ impl Search<'_> {
             return Ok(None);
         }
         let at_ns = live.call.at_ns + DIAGNOSIS_NS;
-        let shortcuts = (0..actions.len()).map(|index| Move::Offered { index });
-        let mut tried = Vec::new();
-        for what in candidate.remedies(&scenario).into_iter().chain(shortcuts) {
-            let moves = [TimedMove::new(at_ns, what.clone())];
-            let Ok(effect) = live.trials.effect(&live.stage, &moves, 0) else { continue };
-            tried.push(Tried { score: live.trials.score(&live.stage, &moves)?, what, effect });
-        }
         let idle = live.trials.score(&live.stage, &[])?;
-        let remedies = tried.iter().filter(|one| one.score.mitigates(&idle));
-        let best =
-            remedies.reduce(|best, one| if one.score.beats(&best.score) { one } else { best });
-        let Some(response) = best.and_then(|best| runbook_action(&best.what)) else {
-            return Ok(None);
-        };
-        if !tried.iter().any(|one| one.effect.is_harmful()) {
+        let mut effects = Vec::new();
+        let mut best = None::<(TimedMove, Score)>;
+        for what in candidate.remedies(&scenario) {
+            let moves = [TimedMove::new(at_ns, what)];
+            let Ok(score) = live.trials.score(&live.stage, &moves) else { continue };
+            effects.push(live.trials.effect(&live.stage, &moves, 0)?);
+            if score.mitigates(&idle) && best.as_ref().is_none_or(|(_, best)| score.beats(best)) {
+                best = Some((moves[0].clone(), score));
+            }
+        }
+        let Some((response, _)) = best else { return Ok(None) };
+        // During a full outage nothing can make things worse, so a shortcut is tried together with the response.
+        for index in 0..actions.len() {
+            let moves = [response.clone(), TimedMove::new(at_ns, Move::Offered { index })];
+            let mut effect = live.trials.effect(&live.stage, &moves, 1)?;
+            effect.title += ", in addition to the runbook's response";
+            effects.push(effect);
+        }
+        if !effects.iter().any(ActionEffect::is_harmful) {
             return Ok(None);
         }
-        actions.push(response);
-        let playlist = self.playlist(texts(candidate, &live, &idle, &broken, &tried), &actions);
+        actions.extend(runbook_action(&response.what));
+        let playlist = self.playlist(texts(candidate, &live, &idle, &broken, &effects), &actions);
         Ok(Some(GeneratedDay { playlist, incident }))
     }
 
@@ -153,12 +158,6 @@ impl Search<'_> {
     }
 }
 
-struct Tried {
-    what: Move,
-    score: Score,
-    effect: ActionEffect,
-}
-
 /// The SLOs and guarantees that a run breaks.
 fn broken_promises(run: &Run) -> Vec<String> {
     let missed = run.slos.iter().filter(|slo| slo.met == Some(false));
@@ -186,7 +185,7 @@ fn texts(
     live: &LiveStep,
     idle: &Score,
     broken: &[String],
-    tried: &[Tried],
+    effects: &[ActionEffect],
 ) -> Table {
     let Candidate { node, predicate, .. } = candidate;
     let mut answer = format!(
@@ -195,8 +194,8 @@ fn texts(
         text::list(broken),
         text::short_duration(DIAGNOSIS_NS),
     );
-    for Tried { effect, .. } in tried {
-        answer += &format!(" “{}”: {}.", effect.title, effect.effect());
+    for effect in effects {
+        answer += &format!(" {}. {}.", effect.title, effect.effect());
     }
     let hints = vec![
         "Follow a request through the diagram. Which calls fail or take longer than before?"

@@ -1,7 +1,7 @@
 //! Every step of the built-in days is worth playing.
 
 use serde_json::{Value, json};
-use wrack_play::{Day, Mode, Role, action_effects};
+use wrack_play::{Day, Mode, Role};
 use wrack_reports::play::ActionEffect;
 use wrack_runner::Catalogue;
 use wrack_scenario::{Playlist, bring_in_files, read, read_playlist};
@@ -86,10 +86,9 @@ fn tier_ci_in_every_built_in_step_the_runbook_beats_doing_nothing_and_pressing_e
     let designs = Catalogue::builtin();
     for (name, _) in EVIDENCE {
         let playlist = built_in(name, &designs);
-        let mut day = Day::new(playlist.clone(), designs.clone(), Mode::Exercise, None).unwrap();
-        for (index, step) in playlist.steps.iter().enumerate() {
-            let effects = action_effects(step, &designs, step.plan.seeds.start).unwrap();
-            assert!(effects.iter().any(ActionEffect::is_harmful), "{name} {index}");
+        let count = playlist.steps.len();
+        let mut day = Day::new(playlist, designs.clone(), Mode::Exercise, None).unwrap();
+        for index in 0..count {
             send(&mut day, Role::Facilitator, json!({ "type": "step", "index": index }));
             let page = send(&mut day, Role::Team, Value::Null);
             for command in commands(part(&page, "controls")) {
@@ -99,6 +98,7 @@ fn tier_ci_in_every_built_in_step_the_runbook_beats_doing_nothing_and_pressing_e
             }
         }
         for step in day.postmortem().unwrap().steps.into_iter().flatten() {
+            assert!(step.actions.iter().any(ActionEffect::is_harmful), "{name} {}", step.number);
             let runbook = step.runbook.unwrap();
             assert!(runbook.beats(&step.idle), "{name} {}", step.number);
             assert!(runbook.beats(&step.team), "{name} {}", step.number);

@@ -96,11 +96,11 @@ pub(super) fn shortcuts(scenario: &Scenario) -> [Table; 2] {
     };
     restart.insert("target".into(), nodes.into());
     let maintenance = toml::toml! {
-        title = "Show the maintenance page for 15 s"
+        title = "Show the maintenance page for 30 s"
         kind = "shed-load"
         share = "100%"
         takes = "2s"
-        for = "15s"
+        for = "30s"
     };
     [restart, maintenance]
 }
