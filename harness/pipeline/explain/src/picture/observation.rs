@@ -34,6 +34,8 @@ fn monitored(case: Case<'_>, seed: u64, has_overtime: bool) -> Observation {
     let request = RunRequest {
         observed: true,
         has_overtime,
+        // Without a trace, real programs would run a second time to get one for their anomalies.
+        trace: if case.design.abilities.is_costly { TraceLevel::Texts } else { TraceLevel::Hash },
         sampling: Some(&sampling),
         ..RunRequest::new(case, seed)
     };

@@ -80,10 +80,11 @@ impl Stage {
             needs_confirmation: !self.is_sandbox(),
             ..Controls::default()
         };
-        if settings.sliders.is_empty() {
-            return format!("{of_node}{of_system}");
-        }
-        format!("{of_node}{of_system}{settings}")
+        let has_controls =
+            |group: &Controls| !group.buttons.is_empty() || !group.sliders.is_empty();
+        let groups =
+            [of_node].into_iter().chain([of_system, settings].into_iter().filter(has_controls));
+        groups.map(|group| group.to_string()).collect()
     }
 
     /// Whether a move could have an effect, judging by what anybody can see at this time.
