@@ -16,7 +16,7 @@ use askama::Template;
 pub use super::logs::Level;
 pub use super::system::Sight;
 use crate::html::frame::hash;
-pub use baseline::Baseline;
+pub use baseline::{Baseline, FAILED_PERCENT_MAX};
 pub use charts::Charts;
 pub use inspector::{LogQuery, SettingRow, changes, log, map, query, settings};
 pub use panels::{

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::action::is_action_id;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::monitoring::Observation;
-use wrack_history::served::{Due, Latencies, due};
+use wrack_history::served::{Due, Latencies, availability, due};
 use wrack_history::service_map::SLOW_FACTOR;
 use wrack_history::{Moment, NodeIndex};
 
@@ -17,6 +17,8 @@ use crate::gameday::logs::{self, Level};
 const WINDOWS: [usize; 3] = [1, 5, 20];
 /// The number of events by which a noisy measure can always differ.
 const STRAY_EVENTS: u64 = 2;
+/// A healthy system fails at most this share of its requests.
+pub const FAILED_PERCENT_MAX: u64 = 5;
 /// No request is slow unless it takes this much longer than the baseline's 99th percentile.
 const SLOWER_NS_MIN: u64 = 100 * MILLISECOND;
 /// Without an SLO for the event lag, a backlog is a symptom once it is this old, and has this many more events than usual.
@@ -54,9 +56,17 @@ impl Baseline {
         let run = &observation.run;
         let usual_ns = Latencies::of(due(run)).map_or(0, |latencies| latencies.at(99));
         let slow_ns = (usual_ns * SLOW_FACTOR).max(usual_ns + SLOWER_NS_MIN);
+        let mut counts = Counts::new(observation, slow_ns, end_ns);
+        // A baseline that has an outage of its own must not excuse one in another run.
+        let (served, all) = availability(due(run));
+        if (all - served) * 100 > all * FAILED_PERCENT_MAX {
+            let per_second = all / (run.phases.quiet_end_ns / SECOND).max(1);
+            let failed_max = (per_second * FAILED_PERCENT_MAX).div_ceil(100);
+            counts.failed.iter_mut().for_each(|count| *count = failed_max.min(*count));
+        }
         Self {
             slow_ns,
-            counts: Counts::new(observation, slow_ns, end_ns),
+            counts,
             dashboard: charts.dashboard.until(end_ns),
             has_faults: run.faults.iter().any(|fault| !is_action_id(fault.id)),
             log_patterns: log_patterns(observation, end_ns),

@@ -2,18 +2,16 @@
 
 use std::fmt;
 
-use wrack_history::NodeIndex;
 use wrack_history::action::Part;
 use wrack_history::served::{availability, due};
+use wrack_history::{NodeIndex, SmolStr};
+use wrack_reports::play::FAILED_PERCENT_MAX;
 use wrack_scenario::{Cause, FailureKind, Step};
 
 use super::review;
 use super::step::LiveStep;
 use crate::Refusal;
 use crate::moves::{Move, TimedMove};
-
-/// A system that fails more of its requests before the incident is not healthy.
-const FAILED_PERCENT_MAX: u64 = 5;
 
 /// Why a step makes a poor exercise. None of these gives its answer away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +65,7 @@ pub(super) fn of_incident(live: &mut LiveStep) -> Result<Vec<Flaw>, Refusal> {
 }
 
 fn is_visible(live: &LiveStep) -> bool {
-    let has_trace = |components: &[wrack_history::SmolStr]| {
+    let has_trace = |components: &[SmolStr]| {
         let nodes = live.stage.scenario.nodes.iter().zip(0..);
         let nodes = nodes.filter(|(name, _)| components.contains(name));
         let nodes: Vec<NodeIndex> = nodes.map(|(_, index)| index).collect();

@@ -106,3 +106,14 @@ fault = [{ kind = 'downstream-failure', target = 'api-1', share = '100%', at = '
     send(&mut day, Role::Team, json!({ "type": "act", "move": "drain", "node": "api-1" }));
     assert_eq!(row(&mut day, "Time to mitigate")[0], "20 s");
 }
+
+#[test]
+fn an_outage_that_goes_on_without_the_fault_is_not_mitigated() {
+    // From 15 s on, the load is twice what the service can handle.
+    let scenario = "workload.rate = ['10/s', { at = '15s', to = '40/s' }]
+phases = { faults = '20s', quiet = '5s' }\nservice.api = { time = '50ms', workers = 1, queue = 4 }
+fault = [{ kind = 'downstream-failure', target = 'api', share = '100%', at = '10s', for = '1s' }]";
+    let mut day = open(&format!("{STEP}heals = ['downstream-failure']"), scenario);
+    send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
+    assert_eq!(row(&mut day, "Time to mitigate"), ["not mitigated"; 2]);
+}
