@@ -34,11 +34,15 @@ fn monitored(case: Case<'_>, seed: u64, has_overtime: bool) -> Observation {
     let request = RunRequest {
         observed: true,
         has_overtime,
+        // Without a trace, real programs would run a second time to get one for their anomalies.
+        trace: if case.design.abilities.is_costly { TraceLevel::Texts } else { TraceLevel::Hash },
         sampling: Some(&sampling),
         ..RunRequest::new(case, seed)
     };
     let mut judged = request.execute_and_judge();
-    let monitoring = judged.record.recording.monitoring.take().unwrap_or_default();
+    let mut monitoring = judged.record.recording.monitoring.take().unwrap_or_default();
+    // These are the logs of real programs, without what Wrack has added to them.
+    monitoring.logs.extend(judged.record.logs.extract_if(.., |line| line.output().is_some()));
     let samples = std::mem::take(&mut judged.record.samples);
     let is_cut_short = is_cut_short(&judged.record);
     // Only a traced result keeps all its facts.
