@@ -18,11 +18,13 @@ use crate::source::Source;
 /// A random seed is short enough to be typed.
 const RANDOM_SEEDS: u32 = 1_000_000;
 /// The session folders of built-in days before their steps got causes and further actions. The stored moves still fit.
-const EARLIER_FOLDERS: [(&str, &str); 6] = [
+const EARLIER_FOLDERS: [(&str, &str); 8] = [
     ("gamedays/bad-deploy", "bad-deploy-72c80509"),
+    ("gamedays/bad-deploy", "bad-deploy-4a2dde5a"),
     ("gamedays/leaders-go-away", "leaders-go-away-3164d6ef"),
     ("gamedays/on-call", "on-call-581ce8cb"),
     ("gamedays/public-incidents", "public-incidents-9dd58e4b"),
+    ("gamedays/public-incidents", "public-incidents-f590fe88"),
     ("gamedays/stale-and-lost", "stale-and-lost-12c15bfa"),
     ("gamedays/state-recovery", "state-recovery-c6e90e6f"),
 ];
@@ -117,8 +119,9 @@ fn session_folder(
     out: &Path,
 ) -> String {
     let is_built_in = matches!(source, Source::BuiltIn { .. }) && system.is_none();
-    let earlier = EARLIER_FOLDERS.iter().find(|(name, _)| is_built_in && *name == playlist.name);
-    match earlier.filter(|(_, folder)| out.join(folder).is_dir()) {
+    let mut earlier =
+        EARLIER_FOLDERS.iter().filter(|(name, _)| is_built_in && *name == playlist.name);
+    match earlier.find(|(_, folder)| out.join(folder).is_dir()) {
         Some((_, folder)) => (*folder).into(),
         None => folder(&playlist.name, &[&playlist.hash, system.unwrap_or_default()].concat()),
     }
