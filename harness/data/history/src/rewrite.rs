@@ -129,6 +129,7 @@ impl Rewrite for Event {
                 }
             }
             EventKind::TestRun(run) => {
+                run.usual_errors.rewrite(change);
                 for crate::event::TestFailure { name, message, lines } in &mut run.failures {
                     rewrite!(change: name, message, lines);
                 }

@@ -74,6 +74,8 @@ pub struct RunningSystem {
     samplers: Vec<JoinHandle<Result<(), String>>>,
     /// The host that runs the test suite, and its thread.
     tests: Option<(NodeId, TestThread)>,
+    /// The errors that members logged while the suite passed in the smoke test.
+    usual_errors: Vec<SmolStr>,
 }
 
 type TestThread = JoinHandle<Result<Vec<test_suite::Ended>, String>>;
@@ -164,6 +166,7 @@ impl RunningSystem {
                 Sampler::new(&context, &context.system.invariants[invariant]).watch(&shared)
             })
         }));
+        let usual_errors = baseline.errors.clone();
         let tests = context.system.tests.clone().map(|suite| {
             let host = NodeId(hosts.end);
             let patience = setup.patience;
@@ -172,6 +175,8 @@ impl RunningSystem {
                 net.enter(host).expect("the hosts exist until the run ends");
                 assertions::start_on(host);
                 test_suite::Runner {
+                    net: &net,
+                    host,
                     context: &context,
                     shared: &shared,
                     suite: &suite,
@@ -204,6 +209,7 @@ impl RunningSystem {
             claims,
             samplers,
             tests,
+            usual_errors,
         })
     }
 
@@ -391,6 +397,7 @@ impl Driver for RunningSystem {
             subscribers,
             samplers,
             tests,
+            usual_errors,
             ..
         } = *self;
         let (net, context, shared) =
@@ -406,7 +413,7 @@ impl Driver for RunningSystem {
         testbed.report_background();
         if let Some((host, thread)) = tests {
             match joined(thread) {
-                Ok(runs) => test_suite::record(runs, host.index(), &mut testbed),
+                Ok(runs) => test_suite::record(runs, usual_errors, host.index(), &mut testbed),
                 Err(why) => _ = testbed.doubts.insert(Doubt::Mishap(why)),
             }
         }

@@ -120,6 +120,10 @@ impl Hosts {
         match self.0 {}
     }
 
+    pub fn monitor(&self, _: Option<NodeId>) -> Option<crate::Traffic> {
+        match self.0 {}
+    }
+
     pub fn health(&self) -> Health {
         match self.0 {}
     }

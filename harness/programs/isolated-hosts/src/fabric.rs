@@ -17,6 +17,7 @@ use crate::health::Health;
 use crate::port::PREAMBLE;
 use crate::reset;
 use crate::tap::Tap;
+use crate::traffic::{MonitoredPacket, PacketContent, TrafficMonitor};
 
 /// The offsets of the receiver's hardware address and of the receiver's IP address.
 const TO_HARDWARE: usize = PREAMBLE;
@@ -45,12 +46,13 @@ pub(crate) struct Fabric {
     /// The frames between relays and their members, which are due at once.
     pub hairpinned: Vec<(NodeId, Vec<u8>)>,
     pub tap: Option<Tap>,
+    pub monitor: Option<TrafficMonitor>,
     plan: Plan,
     flights: BinaryHeap<Reverse<Flight>>,
     held: Vec<(RuleId, Flight)>,
     /// The rules that refuse connections: the sender of a cut frame receives a TCP reset.
     refusing: Vec<RuleId>,
-    resets: Vec<(NodeId, Frame)>,
+    resets: Vec<((NodeId, NodeId), Frame)>,
     number: u64,
 }
 
@@ -68,6 +70,7 @@ impl Fabric {
             diversions: Diversions::default(),
             hairpinned: Vec::new(),
             tap: None,
+            monitor: None,
             plan,
             flights: BinaryHeap::new(),
             held: Vec::new(),
@@ -128,6 +131,11 @@ impl Fabric {
     }
 
     fn send(&mut self, (from, to): (NodeId, NodeId), frame: Frame, now_ns: u64) {
+        if let Some(monitor) = &mut self.monitor
+            && let Some(packet) = monitored((from, to), &frame)
+        {
+            monitor.note_sent(packet, now_ns);
+        }
         let class = self.class(from, to);
         if !self.refusing.is_empty() && self.refuses((from, to), class, &frame) {
             return;
@@ -163,7 +171,7 @@ impl Fabric {
         self.touch(fault);
         if let Some(mut answer) = reset::answer(frame) {
             answer[TO_HARDWARE..TO_HARDWARE + 6].copy_from_slice(&Plan::hardware(from));
-            self.resets.push((from, answer.into()));
+            self.resets.push(((to, from), answer.into()));
         }
         true
     }
@@ -171,8 +179,9 @@ impl Fabric {
     /// The next frame that is due, and its receiver. Frames that a newer rule stops are skipped.
     pub fn due(&mut self, now_ns: u64) -> Option<(NodeId, Frame)> {
         // Resets come from the link itself, so link rules do not apply to them.
-        if let Some(reset) = self.resets.pop() {
-            return Some(reset);
+        if let Some((link, reset)) = self.resets.pop() {
+            self.monitor_arrived(link, &reset, now_ns);
+            return Some((link.1, reset));
         }
         while self.next_ns().is_some_and(|at| at <= now_ns) {
             let Reverse(flight) = self.flights.pop()?;
@@ -182,6 +191,7 @@ impl Fabric {
                 None => {
                     self.stalled(now_ns - flight.at_ns);
                     self.tap.iter_mut().for_each(|tap| tap.keep((from, to), &flight.frame, now_ns));
+                    self.monitor_arrived((from, to), &flight.frame, now_ns);
                     return Some((to, flight.frame));
                 }
                 Some(Stop { rule, fault, is_held }) => {
@@ -193,6 +203,14 @@ impl Fabric {
             }
         }
         None
+    }
+
+    fn monitor_arrived(&mut self, link: (NodeId, NodeId), frame: &[u8], now_ns: u64) {
+        if let Some(monitor) = &mut self.monitor
+            && let Some(packet) = monitored(link, frame)
+        {
+            monitor.note_arrived(packet, now_ns);
+        }
     }
 
     /// From now on, the rule refuses the connections that it cuts.
@@ -243,6 +261,26 @@ fn ports(frame: &[u8]) -> Option<Ports> {
     let header = usize::from(packet[0] & 15) * 4;
     let bytes = packet.get(header..header + 4)?;
     Some([0, 2].map(|at| u16::from_be_bytes([bytes[at], bytes[at + 1]])))
+}
+
+/// `None` for a bare acknowledgement, and for other protocols than TCP and UDP.
+fn monitored((from, to): (NodeId, NodeId), frame: &[u8]) -> Option<MonitoredPacket<'_>> {
+    let [from_port, to_port] = ports(frame)?;
+    let packet = &frame[PREAMBLE + reset::ETHERNET..];
+    let segment = &packet[usize::from(packet[0] & 15) * 4..];
+    let content = if packet[9] == reset::TCP {
+        let flags = *segment.get(13)?;
+        match segment.get(usize::from(segment[12] >> 4) * 4..)? {
+            _ if flags & reset::RST != 0 => PacketContent::Reset,
+            _ if flags & reset::SYN != 0 => PacketContent::Open,
+            [] if flags & reset::FIN != 0 => PacketContent::Close,
+            [] => return None,
+            data => PacketContent::Data(data),
+        }
+    } else {
+        PacketContent::Datagram
+    };
+    Some(MonitoredPacket { from: (from, from_port), to: (to, to_port), content })
 }
 
 #[cfg(test)]

@@ -178,6 +178,11 @@ impl Hosts {
         self.switch().tap()
     }
 
+    /// Monitors the traffic of this host from now on, or of no host. Returns the traffic that was monitored before.
+    pub fn monitor(&self, host: Option<NodeId>) -> Option<crate::Traffic> {
+        self.switch().monitor(host, self.plan.servers)
+    }
+
     /// Frames, losses and delays of the switch so far.
     pub fn health(&self) -> Health {
         self.switch().health()

@@ -101,6 +101,7 @@ mod tenant;
 #[cfg(target_os = "linux")]
 #[cfg_attr(not(target_arch = "x86_64"), path = "no_tracer.rs")]
 mod tracer;
+mod traffic;
 #[cfg(target_os = "linux")]
 mod user;
 #[cfg(target_os = "linux")]
@@ -124,6 +125,9 @@ pub use self::names::{DOCKER_NAME_SERVER, OwnNames};
 pub use self::program::{Program, inherited};
 pub use self::surroundings::Surroundings;
 pub use self::tap::Tapped;
+pub use self::traffic::{
+    Incident, IncidentKind, MonitoredPacket, PacketContent, Traffic, TrafficMonitor,
+};
 #[cfg(target_os = "linux")]
 pub use self::{
     clock::check_clocks,

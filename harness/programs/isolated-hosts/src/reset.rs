@@ -6,9 +6,9 @@ pub(crate) const ETHERNET: usize = 14;
 /// The length of an IPv4 header without options, and of a TCP header without options.
 pub(crate) const HEADER: usize = 20;
 pub(crate) const TCP: u8 = 6;
-const FIN: u8 = 1;
+pub(crate) const FIN: u8 = 1;
 pub(crate) const SYN: u8 = 2;
-const RST: u8 = 4;
+pub(crate) const RST: u8 = 4;
 pub(crate) const ACK: u8 = 16;
 
 /// The reset that makes the sender of this frame close its connection. `None` if the frame is not TCP or is a reset

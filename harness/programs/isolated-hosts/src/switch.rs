@@ -18,6 +18,7 @@ use crate::fabric::Fabric;
 use crate::health::Health;
 use crate::port::{FRAME_MAX, Port};
 use crate::tap::{Tap, Tapped};
+use crate::traffic::{Traffic, TrafficMonitor};
 
 /// The maximum number of frames that are read from a port before the next port is served.
 const BURST: usize = 64;
@@ -99,6 +100,13 @@ impl Switch {
         let mut fabric = self.shared.fabric();
         let before = fabric.tap.replace(Tap::open(self.shared.now_ns()));
         before.map(|tap| tap.packets.into()).unwrap_or_default()
+    }
+
+    pub fn monitor(&self, host: Option<NodeId>, members: usize) -> Option<Traffic> {
+        let mut fabric = self.shared.fabric();
+        let now_ns = self.shared.now_ns();
+        let next = host.map(|host| TrafficMonitor::new(host, members, now_ns));
+        std::mem::replace(&mut fabric.monitor, next).map(|monitor| monitor.finish(now_ns))
     }
 
     pub fn health(&self) -> Health {

@@ -1,7 +1,7 @@
 //! Judges a run of real programs: like any other run, and then by what only they show.
 
 mod confirm;
-mod leftovers;
+mod control_runs;
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub(crate) fn execute_and_judge(request: &RunRequest<'_>) -> JudgedRecord {
 
 fn execute(request: &RunRequest<'_>, repeats_anomaly: bool) -> (JudgedRecord, Option<Report>) {
     let SystemRecord { mut record, report } = system::execute(request);
-    leftovers::rule_out(request, &mut record);
+    control_runs::rule_out(request, &mut record);
     let mut judged = judge_record(request, record);
     if !judged.record.is_void() {
         let system = &system::subject(request).system;

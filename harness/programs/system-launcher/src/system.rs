@@ -160,7 +160,11 @@ pub fn smoke_test_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Refusal> {
     // Some programs do not start with breakpoints, and the setup of some makes no fresh keys.
     let as_in_sweep =
         pages::smoke_test(&RunRequest { functions: true, is_one_of_many: true, ..request }, 0);
-    as_in_sweep.or_else(|_| smoke_test(case, 0)).map(drop)
+    match as_in_sweep {
+        // The members have started, and a test suite has no keys.
+        Err(unfit @ Refusal::Unfit(_)) if subject(&request).system.has_only_tests() => Err(unfit),
+        result => result.or_else(|_| smoke_test(case, 0)).map(drop),
+    }
 }
 
 pub(crate) fn smoke_test_here(

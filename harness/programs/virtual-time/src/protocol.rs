@@ -237,6 +237,9 @@ pub enum Request {
     Refuse(u32),
     /// Gives the connections that other members open to a member to the listener at this port there.
     Divert(NodeId, u16),
+    /// Monitors the traffic of this host from now on, or of no host. The monitored host also reaches members on `localhost`.
+    /// The answer is the traffic that was monitored before, an `Option<Traffic>`.
+    Monitor(Option<NodeId>),
     /// Removes a rule.
     RemoveRule(u32),
     /// The answer is the number of effects that a fault has had, a `u64`.

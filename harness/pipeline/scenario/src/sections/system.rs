@@ -146,7 +146,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     let services = services(&mut fields, &heading.here())?;
     let mut names = names(&mut fields, &services);
     let secrets = secrets(&mut fields, services.secrets.clone(), &mut names);
-    let Kinds { of_members: kinds, jobs } =
+    let Kinds { of_members: kinds, jobs, shared } =
         kinds::read(&mut fields, members.len(), &services.all, &names);
     let nodes: Vec<SmolStr> = match members.is_empty() {
         true => kinds.iter().flat_map(names_of).collect(),
@@ -163,7 +163,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     let leader = queries::leader(&mut fields, &names);
     let (client, inherited) = client(&mut fields, &kinds, &names, catalogue).unzip();
     let invariants = queries::invariants(&mut fields, &inherited.unwrap_or_default(), &names);
-    let tests = test_suite::read(&mut fields, &nodes, &names);
+    let tests = test_suite::read(&mut fields, &nodes, &shared, &names);
     let search = fields.section(search::SECTION.name);
     fields.finish();
     if root.findings.count() > before {

@@ -16,21 +16,27 @@ pub struct TestSuite {
     pub command: String,
     /// Its environment variables.
     pub environment: BTreeMap<String, String>,
+    /// The paths of files with further variables. A relative path begins at `{here}`.
+    #[serde(default)]
+    pub variable_files: Vec<String>,
     /// Its working folder; `{here}` if absent.
     pub folder: Option<String>,
     /// What it does while faults are active.
     pub during_faults: DuringFaults,
     /// The time limit of one run of the command, in nanoseconds.
     pub timeout_ns: Option<u64>,
+    /// Whether the run only repeats the suite, to find out whether its tests also fail without faults. No key sets this.
+    #[serde(default)]
+    pub is_control: bool,
 }
 
 /// What tests do while faults are active. They must always pass after the faults have ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DuringFaults {
-    /// Like [`Self::MayFail`], but data that an interrupted test has left behind must not explain the anomaly.
+    /// Like [`Self::MayFail`], but the verdict is unknown if a failure is neither clearly an outage nor clearly a bug.
     #[default]
     Auto,
-    /// They provide the load, and their failures do not count.
+    /// They provide the load, and may fail unless they get a wrong answer.
     MayFail,
     /// Any failure is an anomaly.
     MustPass,

@@ -1,4 +1,4 @@
-//! The environment variables that members get from files.
+//! The environment variables that members and tests get from files.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,6 +11,7 @@ impl System {
     /// The files that `environment` names.
     pub fn files_of_variables(&self) -> Vec<PathBuf> {
         let named = self.kinds.iter().chain(&self.jobs).flat_map(|kind| &kind.start.variables);
+        let named = named.chain(self.tests.iter().flat_map(|suite| &suite.variable_files));
         named.map(|path| locate(&self.here(), path)).collect()
     }
 
@@ -20,22 +21,29 @@ impl System {
     /// Errors: the first mistake in a file. It does not show the values there.
     pub fn take_variables(&mut self, texts: &BTreeMap<PathBuf, String>) -> Result<(), Diagnostics> {
         let here = self.here();
-        for kind in self.kinds.iter_mut().chain(&mut self.jobs) {
+        let mut read = |paths: &[String]| {
             let mut files = Dotenv::default();
-            for path in kind.start.variables.iter().map(|path| locate(&here, path)) {
+            for path in paths.iter().map(|path| locate(&here, path)) {
                 let text = texts[&path].trim_start_matches('\u{feff}');
                 files.read(text).map_err(|mistake| {
                     Diagnostics::new(&path.display().to_string(), &veiled(text), vec![mistake])
                 })?;
             }
-            files
-                .variables
-                .iter()
-                .for_each(|(name, value)| self.secrets.hide_variable(name, value));
+            for (name, value) in &files.variables {
+                self.secrets.hide_variable(name, value);
+            }
+            Ok::<_, Diagnostics>(files.variables)
+        };
+        for kind in self.kinds.iter_mut().chain(&mut self.jobs) {
             let mut variables = std::mem::take(&mut kind.start.inherited);
-            variables.append(&mut files.variables);
+            variables.append(&mut read(&kind.start.variables)?);
             variables.append(&mut kind.environment);
             kind.environment = variables;
+        }
+        if let Some(suite) = &mut self.tests {
+            let mut variables = read(&suite.variable_files)?;
+            variables.append(&mut suite.environment);
+            suite.environment = variables;
         }
         Ok(())
     }

@@ -169,6 +169,18 @@ impl UnmaskedLogs {
         self.lock().entry(name.into()).or_default().push((ns, entry));
     }
 
+    /// The number of lines in the log with this name.
+    pub fn length(&self, name: &str) -> usize {
+        self.lock().get(name).map_or(0, Vec::len)
+    }
+
+    /// The lines of a log that follow so many others, without their times.
+    pub fn lines_after(&self, name: &str, length: usize) -> Vec<LogLine> {
+        let logs = self.lock();
+        let entries = logs.get(name).into_iter().flatten().skip(length);
+        entries.map(|(_, entry)| LogLine { ns: 0, node: 0, entry: entry.clone() }).collect()
+    }
+
     /// The lines that the members with these names logged during the run, in their order.
     pub fn lines(&self, names: &[SmolStr]) -> Vec<LogLine> {
         let logs = self.lock();

@@ -15,7 +15,7 @@ use tokio::net::TcpSocket;
 use wrack_driver::Transfer;
 use wrack_history::SmolStr;
 use wrack_history::event::EventKind;
-use wrack_isolated_hosts::Health;
+use wrack_isolated_hosts::{Health, Traffic};
 use wrack_scenario::System;
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
@@ -139,6 +139,12 @@ pub(crate) trait Hosting: Send + Sync {
     /// Keeps what hosts send to each other from now on, if it can be seen here. Returns what it has kept before.
     fn tap(&self) -> Vec<Transfer> {
         Vec::new()
+    }
+
+    /// Monitors the traffic of this host from now on, or of no host. Returns the traffic that was monitored before, if it
+    /// can be seen here.
+    fn monitor(&self, _: Option<NodeId>) -> Option<Traffic> {
+        None
     }
 
     fn health(&self) -> Health {

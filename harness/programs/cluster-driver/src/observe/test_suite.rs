@@ -2,23 +2,31 @@
 //!
 //! ```text
 //! faults      ── crash ────── partition ──┤
-//! test runs   ✓  ✗ ✗ ✓   ✓    ✓ ✗   ✗     ✗  ✗   ✓     valid: they pass once the system has recovered
+//! test runs   ✓  ✗   ✓   ✓    ✓ ✗         ✗  ✗   ✓✓✓     valid: they keep passing once the system has recovered
 //! ```
 
+mod baseline;
 mod command;
+mod excuse;
 mod junit;
 mod verdict;
 
 use std::thread;
 use std::time::{Duration, Instant};
 
+use wrack_history::Fact;
 use wrack_history::duration::SECOND;
 use wrack_history::event::{TestOutcome, TestRun};
+use wrack_isolated_hosts::Traffic;
 use wrack_scenario::system::{DuringFaults, TestSuite};
+use wrack_sim::NodeId;
 
+pub(crate) use self::baseline::Baseline;
 pub(crate) use self::command::{CommandRun, run_once};
+use self::excuse::{Excuse, FailedRun, FaultTimes};
 pub(crate) use self::verdict::record;
 use crate::Patience;
+use crate::cluster::net::Net;
 use crate::context::SystemContext;
 use crate::shared::Shared;
 
@@ -27,19 +35,20 @@ use crate::shared::Shared;
 const RUNS_PER_FAULT_PHASE: u64 = 8;
 /// After the faults, each pause is this many times as long as the wait so far.
 const PAUSE_GROWTH: u64 = 3;
+/// The number of runs that must pass in a row after the faults, and that number if any run has failed.
+const PASSES_IN_A_ROW: usize = 3;
+const PASSES_AFTER_FAILURE: usize = 5;
+/// A control run repeats the suite this often, or a quarter as often if that takes longer than the time limit.
+const CONTROL_RUNS: usize = 20;
+const CONTROL_TIME: Duration = Duration::from_secs(120);
 /// Without `timeout`, a run may take this many times as long as without faults, and at least that long.
 const SLOWDOWN_MAX: u32 = 5;
 const TIMEOUT_MIN: Duration = Duration::from_secs(30);
 
-/// How the suite did in the smoke test.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Baseline {
-    pub duration: Duration,
-    pub passed: Option<u32>,
-}
-
 /// Runs the suite from the host of this thread.
 pub(crate) struct Runner<'a> {
+    pub net: &'a Net,
+    pub host: NodeId,
     pub context: &'a SystemContext,
     pub shared: &'a Shared,
     pub suite: &'a TestSuite,
@@ -47,74 +56,144 @@ pub(crate) struct Runner<'a> {
     pub patience: Patience,
 }
 
-/// A run of the suite, and the time of its end.
-pub(crate) type Ended = (u64, TestRun);
+/// A run of the suite.
+pub(crate) struct Ended {
+    ended_ns: u64,
+    run: TestRun,
+    /// What its traffic says about its failure; `None` unless it has failed.
+    excuse: Option<Excuse>,
+    /// Whether a fault was active at any time during the run.
+    overlaps_fault: bool,
+    /// The background workers that sent nothing.
+    silent_workers: Vec<NodeId>,
+}
+
+impl Ended {
+    fn has_failed(&self) -> bool {
+        self.run.outcome == TestOutcome::Failed
+    }
+
+    fn has_passed(&self) -> bool {
+        self.run.outcome == TestOutcome::Passed
+    }
+
+    /// Whether it is an anomaly, whatever later runs do.
+    fn is_inexcusable(&self, during_faults: DuringFaults) -> bool {
+        self.excuse == Some(Excuse::WrongAnswer)
+            || self.has_failed() && during_faults == DuringFaults::MustPass
+    }
+}
+
+/// Whether enough runs have passed in a row after the faults. If a suite has failed after some passes although no fault
+/// was active, it must pass twice as often as it did then.
+fn has_recovered(runs: &[Ended]) -> bool {
+    let mut needed = PASSES_IN_A_ROW;
+    let mut passes = 0;
+    for ended in runs {
+        if !ended.has_passed() {
+            let interrupted = if ended.overlaps_fault { 0 } else { passes };
+            needed = needed.max(PASSES_AFTER_FAILURE).max(2 * interrupted);
+        }
+        passes = if ended.has_passed() && !ended.overlaps_fault { passes + 1 } else { 0 };
+    }
+    let last = runs.iter().rev().take_while(|it| it.has_passed() && it.run.is_after_faults);
+    last.count() >= needed
+}
 
 impl Runner<'_> {
     /// Returns all runs.
     ///
     /// Errors: the command cannot be started.
     pub fn run(&self) -> Result<Vec<Ended>, String> {
-        let mut runs = self.during_faults()?;
-        let is_decided = self.suite.during_faults == DuringFaults::MustPass
-            && runs.last().is_some_and(has_failed);
-        if !is_decided {
-            runs.extend(self.after_faults()?);
+        let mut runs = Vec::new();
+        if self.suite.is_control {
+            self.as_control(&mut runs)?;
+            return Ok(runs);
+        }
+        if self.suite.during_faults != DuringFaults::Skip {
+            self.during_faults(&mut runs)?;
+        }
+        if !self.is_decided(&runs) {
+            self.after_faults(&mut runs)?;
         }
         Ok(runs)
     }
 
-    fn during_faults(&self) -> Result<Vec<Ended>, String> {
-        let mut runs = Vec::new();
-        if self.suite.during_faults == DuringFaults::Skip {
-            return Ok(runs);
+    fn is_decided(&self, runs: &[Ended]) -> bool {
+        runs.last().is_some_and(|last| last.is_inexcusable(self.suite.during_faults))
+    }
+
+    fn as_control(&self, runs: &mut Vec<Ended>) -> Result<(), String> {
+        while runs.len() < CONTROL_RUNS && !self.shared.is_read() {
+            self.run_suite(runs, true)?;
+            if runs.len() >= CONTROL_RUNS / 4 && self.shared.began.elapsed() > CONTROL_TIME {
+                break;
+            }
         }
+        Ok(())
+    }
+
+    fn during_faults(&self, runs: &mut Vec<Ended>) -> Result<(), String> {
         let interval_ns = (self.patience.heal_ns / RUNS_PER_FAULT_PHASE).max(1);
-        let must_pass = self.suite.during_faults == DuringFaults::MustPass;
-        let changes = || self.shared.lock().history().nemesis.len();
         let is_over = || self.shared.now_ns() > self.patience.heal_ns || self.shared.is_read();
         while !is_over() {
-            let due_ns = self.shared.now_ns() + interval_ns;
-            let changes_before = changes();
-            runs.push(self.run_suite(false)?);
-            if must_pass && runs.last().is_some_and(has_failed) {
+            let mut due_ns = self.shared.now_ns() + interval_ns;
+            let mut changes = self.changes();
+            self.run_suite(runs, false)?;
+            if self.is_decided(runs) {
                 break;
+            }
+            let now_ns = self.shared.now_ns();
+            if runs.last().is_some_and(Ended::has_failed) && self.fault_times().is_lasting(now_ns) {
+                // It would only fail again, until a fault begins or ends.
+                due_ns = u64::MAX;
+                changes = self.changes();
             }
             while self.shared.now_ns() < due_ns && !is_over() {
                 thread::sleep(Duration::from_nanos(interval_ns / 4));
-                if changes() > changes_before {
+                if self.changes() > changes {
                     break;
                 }
             }
         }
-        Ok(runs)
+        Ok(())
     }
 
-    /// Repeats the suite with growing pauses, until it passes or the time for a recovery is over.
-    fn after_faults(&self) -> Result<Vec<Ended>, String> {
+    /// Repeats the suite until it keeps passing, or fails when the time for a recovery is over. A growing pause follows
+    /// each failure.
+    fn after_faults(&self, runs: &mut Vec<Ended>) -> Result<(), String> {
         let shared = self.shared;
         shared.activity.sleep_until(|_| if shared.quiet().is_some() { 0 } else { u64::MAX });
         let since_ns = shared.quieten().since_ns;
         let bound_ns = self.context.system.settles_within_ns.unwrap_or(self.patience.recovery_ns);
         let last_ns = since_ns.saturating_add(bound_ns);
-        let mut runs = Vec::new();
-        while !shared.is_read() {
-            let (ended_ns, run) = self.run_suite(true)?;
-            let is_last = run.outcome == TestOutcome::Passed
-                || run.began_ns >= last_ns
-                || (run.outcome == TestOutcome::Failed
-                    && self.suite.during_faults == DuringFaults::MustPass);
-            runs.push((ended_ns, run));
-            if is_last {
+        while !shared.is_read() && !has_recovered(runs) && !self.is_decided(runs) {
+            self.run_suite(runs, true)?;
+            let Some(failed) = runs.last().filter(|last| !last.has_passed()) else { continue };
+            if failed.run.began_ns >= last_ns || self.is_decided(runs) {
                 break;
             }
-            let due_ns = (ended_ns + SECOND.max(PAUSE_GROWTH * (ended_ns - since_ns))).min(last_ns);
+            let pause_ns = SECOND.max(PAUSE_GROWTH * (failed.ended_ns - since_ns));
+            let due_ns = (failed.ended_ns + pause_ns).min(last_ns);
             shared.activity.sleep_until(|_| if shared.is_read() { 0 } else { due_ns });
         }
-        Ok(runs)
+        Ok(())
     }
 
-    fn run_suite(&self, is_after_faults: bool) -> Result<Ended, String> {
+    /// The number of times that a fault has begun or ended, or that a member has restarted.
+    fn changes(&self) -> usize {
+        let recorder = self.shared.lock();
+        let boots = recorder.facts().iter().filter(|one| matches!(one.fact, Fact::Booted { .. }));
+        recorder.history().nemesis.len() + boots.count()
+    }
+
+    fn fault_times(&self) -> FaultTimes {
+        let recorder = self.shared.lock();
+        FaultTimes::new(&recorder.history().nemesis, recorder.facts())
+    }
+
+    /// Runs the suite once, and adds that run to the earlier ones.
+    fn run_suite(&self, runs: &mut Vec<Ended>, is_after_faults: bool) -> Result<(), String> {
         let began_ns = self.shared.now_ns();
         let usual = TIMEOUT_MIN.max(self.baseline.duration * SLOWDOWN_MAX);
         let timeout = self.suite.timeout_ns.map_or(usual, Duration::from_nanos);
@@ -123,20 +202,34 @@ impl Runner<'_> {
         let from =
             if self.suite.timeout_ns.is_some() { Instant::now() } else { heal.max(Instant::now()) };
         self.shared.activity.note_operation();
-        let CommandRun { passed, failures, .. } =
-            run_once(self.context, self.suite, from + timeout)?;
+        let command = run_once((self.net, self.host), self.context, self.suite, from + timeout)?;
         self.shared.activity.note_operation();
-        let outcome = if !failures.is_empty() {
-            TestOutcome::Failed
-        } else if passed < self.baseline.passed {
-            TestOutcome::Skipped
-        } else {
-            TestOutcome::Passed
+        let ended_ns = self.shared.now_ns();
+        let outcome = self.baseline.outcome_of(&command);
+        let CommandRun { passed, failures, traffic, .. } = command;
+        let faults = self.fault_times();
+        let may_have_leftovers = self.suite.during_faults == DuringFaults::Auto
+            && runs.last().is_some_and(Ended::has_failed);
+        let excuse = |traffic: &Traffic| {
+            let span_ns = (began_ns, ended_ns);
+            FailedRun { span_ns, traffic, may_have_leftovers }.excuse(&self.baseline, &faults)
         };
-        Ok((self.shared.now_ns(), TestRun { began_ns, is_after_faults, outcome, passed, failures }))
+        let excuse = traffic.as_ref().map_or(Excuse::Outage, excuse);
+        runs.push(Ended {
+            ended_ns,
+            run: TestRun {
+                began_ns,
+                is_after_faults,
+                outcome,
+                passed,
+                failures,
+                usual_errors: Vec::new(),
+                silent_members: Vec::new(),
+            },
+            excuse: (outcome == TestOutcome::Failed).then_some(excuse),
+            overlaps_fault: faults.overlap((began_ns, ended_ns)),
+            silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),
+        });
+        Ok(())
     }
-}
-
-fn has_failed((_, run): &Ended) -> bool {
-    run.outcome == TestOutcome::Failed
 }

@@ -5,6 +5,7 @@
 //! sockets that they stand for ([`readiness_proxy`]).
 
 mod diversion;
+mod monitoring;
 mod options;
 mod ports;
 mod readiness_proxy;
@@ -15,7 +16,7 @@ mod tcp;
 mod traced;
 mod udp;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 use std::ops::{Index, IndexMut};
 use std::os::fd::OwnedFd;
@@ -28,6 +29,7 @@ use rustix::event::epoll;
 use rustix::io::{Errno, Result};
 use wrack_history::SmolStr;
 use wrack_history::duration::MICROSECOND;
+use wrack_isolated_hosts::TrafficMonitor;
 use wrack_sim::MessageClass;
 use wrack_sim::chance::{Digest, Noise};
 use wrack_sim::network::{FaultHandle, LinkRule, Network, RuleId, Stop};
@@ -152,6 +154,8 @@ struct Station {
     talks_to_itself: bool,
     /// The number of ports that it has chosen.
     ports: u16,
+    /// The TCP ports on which a member has ever listened for other hosts.
+    served_ports: BTreeSet<u16>,
     /// Of all that it has sent.
     digest: Digest,
 }
@@ -185,6 +189,7 @@ pub struct Net {
     pub knows_closes: bool,
     /// When the run began, and what was sent since the system started; only if that is traced.
     trace: Option<(Option<u64>, Vec<Segment>)>,
+    monitor: Option<TrafficMonitor>,
 }
 
 impl Index<SocketId> for Net {
@@ -253,6 +258,7 @@ impl Net {
             closes,
             knows_closes: false,
             trace: None,
+            monitor: None,
         })
     }
 
@@ -384,6 +390,7 @@ impl Net {
     }
 
     fn send(&mut self, packet: Packet, now: u64) {
+        self.monitor_sent(&packet, now);
         let delivery = self.route(&packet, now);
         self.suffer(delivery, packet, now);
     }
@@ -412,7 +419,9 @@ impl Net {
         }
     }
 
-    fn arrive(&mut self, Packet { link, addresses, port, payload }: Packet, now: u64) {
+    fn arrive(&mut self, packet: Packet, now: u64) {
+        self.monitor_arrived(&packet, now);
+        let Packet { link, addresses, port, payload } = packet;
         let answer = match payload {
             Payload::Segment(segment) => {
                 self.arrive_segment(link, addresses, segment, now).map(Payload::Segment)

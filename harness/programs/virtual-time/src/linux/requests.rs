@@ -73,6 +73,7 @@ pub fn answer(caller: &mut Caller<'_>, [question, length, answer, room]: [u64; 4
         Request::Touched(fault) => {
             postcard::to_stdvec(machine.net.touched.get(&fault).unwrap_or(&0))
         }
+        Request::Monitor(host) => postcard::to_stdvec(&machine.net.monitor(host, machine.now)),
         Request::Trapped => postcard::to_stdvec(&std::mem::take(&mut machine.traps.triggered)),
         Request::KnownPlace(turn) => postcard::to_stdvec(&machine.traps.known_place(turn)),
         Request::Awaited(pipe) => postcard::to_stdvec(&console::awaited(&machine.threads, pipe)),
@@ -149,6 +150,7 @@ impl Machine {
             Request::Awake
             | Request::AddRule(..)
             | Request::Touched(_)
+            | Request::Monitor(_)
             | Request::Trapped
             | Request::Timers
             | Request::Awaited(_)

@@ -16,6 +16,9 @@ const HERE: &str = "{here}/";
 /// The folders that belong to the operating system.
 const OF_DISTRIBUTION: [&str; 7] =
     ["/bin", "/etc", "/sbin", "/usr/bin", "/usr/lib", "/usr/sbin", "/usr/share"];
+/// The number of source files that are hashed before a sweep, and their largest size.
+const SOURCES_MAX: usize = 2_000;
+const SOURCE_SIZE_MAX: u64 = 256 << 10;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Programs {
@@ -35,6 +38,9 @@ pub struct Programs {
     /// Known only while the sweep runs.
     #[serde(skip)]
     pub system: Option<System>,
+    /// The hashes of the source files in its folder before the first run. They show whether a file was only touched.
+    #[serde(skip)]
+    pub sources_at_start: Hashes,
 }
 
 /// A file that no longer has the hash that a sweep stored.
@@ -52,6 +58,7 @@ impl Programs {
         for mut programs in cases.iter().filter_map(|case| Self::of(case.scenario)) {
             let Some(known) = all.iter_mut().find(|known| known.is_of_same_system(&programs))
             else {
+                programs.hash_sources();
                 all.push(programs);
                 continue;
             };
@@ -62,6 +69,15 @@ impl Programs {
             known.files.append(&mut programs.files);
         }
         all
+    }
+
+    fn hash_sources(&mut self) {
+        let Some(system) = self.system.as_ref().filter(|system| system.is_supervised) else { return };
+        let here = folder_of(system);
+        let is_small = |path: &PathBuf| path.metadata().is_ok_and(|it| it.len() <= SOURCE_SIZE_MAX);
+        let paths = sources::sources_below(here.clone()).into_iter().filter(is_small);
+        let entry = |path: PathBuf| Some((name_of(&path, &here), hash::of_path(&path)?));
+        self.sources_at_start = paths.take(SOURCES_MAX).filter_map(entry).collect();
     }
 
     fn is_of_same_system(&self, other: &Self) -> bool {
@@ -88,6 +104,7 @@ impl Programs {
             images: images(system),
             files: files.collect(),
             system: Some(system.clone()),
+            sources_at_start: Hashes::new(),
         })
     }
 

@@ -25,7 +25,8 @@ impl Recorder {
     pub fn record(&mut self, provenance: &mut Provenance) -> Result<bool, Differences> {
         let mut changed = Differences::default();
         let mut has_new = false;
-        for (index, Programs { system, files, .. }) in provenance.systems.iter_mut().enumerate() {
+        for (index, programs) in provenance.systems.iter_mut().enumerate() {
+            let Programs { system, files, sources_at_start, .. } = programs;
             let Some(system) = system else { continue };
             let here = folder_of(system);
             for (opened, version) in inputs(system, &here) {
@@ -40,6 +41,7 @@ impl Recorder {
                 let Some(hash) = hash_of(&name, &here) else { continue };
                 let has_changed = match files.get(&name) {
                     Some(known) => *known != hash,
+                    None if sources_at_start.get(&name) == Some(&hash) => false,
                     None => version.is_some() && path == opened && modified(&path) > version,
                 };
                 if has_changed && !path.is_dir() {

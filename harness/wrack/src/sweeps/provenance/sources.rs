@@ -109,7 +109,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The source files below a folder, the nearest first. Hidden folders are skipped.
-fn sources_below(root: PathBuf) -> Vec<PathBuf> {
+pub fn sources_below(root: PathBuf) -> Vec<PathBuf> {
     let mut sources = Vec::new();
     let mut folders = VecDeque::from([root]);
     let mut entries = 0;

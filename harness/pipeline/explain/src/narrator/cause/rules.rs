@@ -71,6 +71,7 @@ const OF_SYSTEMS: &[Rule] = &[
     trails::repeated_request,
     stall::race,
     failed_test::logged_error,
+    failed_test::silent_member,
     served::failover,
     served::unshared_add,
     trails::last_trace,

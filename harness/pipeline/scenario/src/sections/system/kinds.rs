@@ -36,7 +36,7 @@ const DISK_FAULT_FORM: Form = Form::Named {
 
 /// The value of a variable or the content of a file, which can be empty.
 const CONTENT: Form = Form::AnyOf(&[Form::Text, form::WORDS]);
-const VARIABLES_FORM: Form = Form::Named {
+pub(super) const VARIABLES_FORM: Form = Form::Named {
     name: "variables",
     doc: "Environment variables, the path of a file with them, or a list of both.",
     form: &Form::AnyOf(&[
@@ -90,7 +90,7 @@ pub(crate) const PORTS: Key = Key::optional(
 pub(crate) const ENVIRONMENT: Key = Key::optional(
     "environment",
     VARIABLES_FORM,
-    "Environment variables of the members. Those of `[system]` are for all services.",
+    "Environment variables of the members. Those of `[system]` are for all services and the tests.",
 );
 pub(crate) const FOLDER: Key = Key::optional(
     "folder",
@@ -146,6 +146,8 @@ pub(crate) const SECTION: Key = Key::optional(
 pub(super) struct Kinds {
     pub of_members: Vec<Kind>,
     pub jobs: Vec<Kind>,
+    /// Has the variables that `[system]` sets for all of them.
+    pub shared: Kind,
 }
 
 /// Without `[system.kinds]` and services, all members are of one kind. `given` is the number of members that already run.
@@ -159,12 +161,13 @@ pub(super) fn read(
         if given > 0 { Kind::default() } else { surroundings(fields, &Kind::default(), names) };
     let Some(item) = fields.get(SECTION.name).or(fields.get(keys::COMPOSE.name)) else {
         let kind = match given {
-            0 => members(fields, shared, names),
+            0 => members(fields, shared.clone(), names),
             _ => {
-                Some(Kind { members: 0..given, ready: ready::read(fields, None, names), ..shared })
+                let ready = ready::read(fields, None, names);
+                Some(Kind { members: 0..given, ready, ..Kind::default() })
             }
         };
-        return Kinds { of_members: Vec::from_iter(kind), jobs: Vec::new() };
+        return Kinds { of_members: Vec::from_iter(kind), jobs: Vec::new(), shared };
     };
     let why = ("belongs in a service of `[system.kinds]`", "describes all members");
     exclude(fields, &[&KIND_KEYS[..], &container::TABLE.names()].concat(), item, why);
@@ -175,7 +178,7 @@ pub(super) fn read(
         section.accept(kinds.judge(item.span()));
         section.accept(kinds.judge_names(item.span()));
     }
-    kinds
+    Kinds { shared, ..kinds }
 }
 
 /// The services, and then the other kinds of `[system.kinds]`.
@@ -319,7 +322,7 @@ fn job(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
 }
 
 /// Reads `environment` and `folder`, over those of the table around them.
-fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) -> Kind {
+pub(super) fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) -> Kind {
     let mut kind = outer.clone();
     kind.start.folder = fields.parse(FOLDER, |item| filled(item, names)).or(kind.start.folder);
     for item in fields.get(ENVIRONMENT.name).into_iter().flat_map(one_or_more) {

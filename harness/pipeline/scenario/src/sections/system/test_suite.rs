@@ -3,12 +3,12 @@
 use wrack_history::SmolStr;
 use wrack_history::run::TEST_RUNNER;
 
-use super::{filled, texts_of};
+use super::{filled, kinds};
 use crate::fields::{Fields, Item};
 use crate::form::{self, Form};
 use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
-use crate::system::{DuringFaults, JUNIT, TestSuite};
+use crate::system::{DuringFaults, JUNIT, Kind, TestSuite};
 use crate::value;
 
 const DURING_FAULTS_FORM: Form = Form::Named {
@@ -20,10 +20,13 @@ const DURING_FAULTS_FORM: Form = Form::Named {
 const COMMAND: Key = Key::required(
     "command",
     form::PLAIN_WORDS,
-    "Runs all tests once. `{junit}` is the file from which Wrack reads a JUnit report.",
+    "Runs all tests once. `{junit}` is the file or folder from which Wrack reads JUnit reports.",
 );
-const ENVIRONMENT: Key =
-    Key::optional("environment", Form::Map(&Form::Text), "Its environment variables.");
+const ENVIRONMENT: Key = Key::optional(
+    "environment",
+    kinds::VARIABLES_FORM,
+    "Its environment variables, in addition to those of `[system]`.",
+);
 const FOLDER: Key =
     Key::optional("folder", form::PLAIN_WORDS, "Its working folder; `{here}` if absent.");
 const DURING_FAULTS: Key = Key::optional(
@@ -46,7 +49,13 @@ pub(crate) const SECTION: Key = Key::optional(
     "An existing test suite, which provides the load and must pass.",
 );
 
-pub(super) fn read(fields: &mut Fields, members: &[SmolStr], names: &[&str]) -> Option<TestSuite> {
+/// `shared` has the variables of `[system]`.
+pub(super) fn read(
+    fields: &mut Fields,
+    members: &[SmolStr],
+    shared: &Kind,
+    names: &[&str],
+) -> Option<TestSuite> {
     let item = fields.get(SECTION.name)?;
     if members.iter().any(|name| name == TEST_RUNNER) {
         let title = format!("the host of the tests is named `{TEST_RUNNER}`, and so is a member");
@@ -55,8 +64,9 @@ pub(super) fn read(fields: &mut Fields, members: &[SmolStr], names: &[&str]) -> 
     let mut tests = Fields::of(item, fields.path_of(SECTION.name), fields.findings);
     let names = &[names, &[JUNIT]].concat();
     let command = tests.parse(COMMAND, |item| command(item, names));
-    let environment = texts_of(tests.section(ENVIRONMENT.name), names);
-    let folder = tests.parse(FOLDER, |item| filled(item, names));
+    let mut inherited = shared.clone();
+    inherited.start.folder = None;
+    let Kind { environment, start, .. } = kinds::surroundings(&mut tests, &inherited, names);
     let during_faults = tests.choice(DURING_FAULTS);
     let timeout_ns = tests.parse(TIMEOUT, value::duration);
     if timeout_ns == Some(0) {
@@ -64,7 +74,15 @@ pub(super) fn read(fields: &mut Fields, members: &[SmolStr], names: &[&str]) -> 
     }
     tests.finish();
     let during_faults = during_faults.as_deref().map(DuringFaults::from_name).unwrap_or_default();
-    Some(TestSuite { command: command?, environment, folder, during_faults, timeout_ns })
+    Some(TestSuite {
+        command: command?,
+        environment,
+        variable_files: start.variables,
+        folder: start.folder,
+        during_faults,
+        timeout_ns,
+        is_control: false,
+    })
 }
 
 /// No shell runs the command, so `one && two` would silently run only the first suite.

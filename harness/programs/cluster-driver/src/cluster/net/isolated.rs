@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use tokio::net::TcpSocket;
 use wrack_driver::Transfer;
-use wrack_isolated_hosts::{Health, Hosts, Process, Program, Shown, Tapped, check_clocks};
+use wrack_isolated_hosts::{Health, Hosts, Process, Program, Shown, Tapped, Traffic, check_clocks};
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 use wrack_virtual_time::Request;
@@ -99,6 +99,10 @@ impl Hosting for Isolated {
         let transfer = |one: Tapped| Transfer::in_packet(one.ns, [one.from, one.to], &one.packet);
         let is_of_run = |one: &Tapped| one.from.max(one.to).index() < self.first_job;
         self.hosts.tap().into_iter().filter(is_of_run).filter_map(transfer).collect()
+    }
+
+    fn monitor(&self, host: Option<NodeId>) -> Option<Traffic> {
+        self.hosts.monitor(host)
     }
 
     fn health(&self) -> Health {

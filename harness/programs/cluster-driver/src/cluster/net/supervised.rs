@@ -6,7 +6,7 @@ use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use wrack_history::SmolStr;
-use wrack_isolated_hosts::{Hosts, Shown};
+use wrack_isolated_hosts::{Hosts, Shown, Traffic};
 use wrack_scenario::System;
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
@@ -114,6 +114,10 @@ impl Hosting for Supervised {
 
     fn trapped(&self) -> Vec<Trapped> {
         ask(&Request::Trapped)
+    }
+
+    fn monitor(&self, host: Option<NodeId>) -> Option<Traffic> {
+        ask(&Request::Monitor(host))
     }
 
     fn timers_ns(&self) -> Vec<u64> {

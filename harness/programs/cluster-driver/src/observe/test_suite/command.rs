@@ -6,13 +6,16 @@ use std::{fs, thread};
 
 use wrack_history::event::TestFailure;
 use wrack_history::run::TEST_RUNNER;
+use wrack_isolated_hosts::Traffic;
 use wrack_plain_text::text::short_duration;
 use wrack_scenario::system::{JUNIT, TestSuite};
+use wrack_sim::NodeId;
 
 use super::junit;
 use crate::clients::output::Excerpt;
 use crate::clients::protocol::command::{Ended, Running};
 use crate::cluster::log;
+use crate::cluster::net::Net;
 use crate::context::SystemContext;
 use crate::observe::assertions;
 
@@ -29,12 +32,15 @@ pub(crate) struct CommandRun {
     /// Whether a report was expected, and is missing or cannot be read.
     pub lacks_report: bool,
     pub failures: Vec<TestFailure>,
+    /// `None` if Wrack does not carry the traffic.
+    pub traffic: Option<Traffic>,
 }
 
 /// Runs the command on the host of this thread, and kills it at that time.
 ///
 /// Errors: it cannot be started.
 pub(crate) fn run_once(
+    (net, host): (&Net, NodeId),
     context: &SystemContext,
     suite: &TestSuite,
     until: Instant,
@@ -45,6 +51,7 @@ pub(crate) fn run_once(
         .map_err(|error| format!("cannot create a folder for the tests: {error}"))?;
     let report = scratch.join("junit.xml");
     let began = Instant::now();
+    net.monitor(Some(host));
     let mut running = start(context, suite, &scratch, &report)
         .map_err(|error| format!("cannot start the tests: {error}"))?;
     while running.exit_status().is_none() && Instant::now() < until {
@@ -56,13 +63,13 @@ pub(crate) fn run_once(
     let Ended { status, out, err, .. } = running
         .wait(Instant::now() + KILLED_WITHIN)
         .map_err(|error| format!("cannot stop the tests: {error}"))?;
+    let traffic = net.monitor(None);
     let output = format!("{out}\n{err}");
     log::append(TEST_RUNNER, output.trim(), context);
 
-    let xml = fs::read(&report).ok();
-    let results = xml.as_deref().and_then(junit::read);
+    let results = junit::read_all(&report);
     let is_announced = suite.command.contains(&format!("{{{JUNIT}}}"));
-    let lacks_report = results.is_none() && (xml.is_some() || is_announced);
+    let lacks_report = results.is_none() && (report.exists() || is_announced);
     let passed = results.as_ref().map(|results| results.passed);
     let failed = results.into_iter().flat_map(|results| results.failed);
     let mut failures = Vec::from_iter(failed.map(|test| {
@@ -85,7 +92,22 @@ pub(crate) fn run_once(
             lines,
         });
     }
-    Ok(CommandRun { duration, passed, lacks_report, failures })
+    Ok(CommandRun { duration, passed, lacks_report, failures, traffic })
+}
+
+/// pytest writes only one report, so its own option would override the one in `PYTEST_ADDOPTS`.
+fn redirect_report(words: &mut [String], report: &str) {
+    const OPTIONS: [&str; 2] = ["--junitxml", "--junit-xml"];
+    let mut follows_option = false;
+    for word in words {
+        if follows_option {
+            report.clone_into(word);
+        } else if let Some((option, _)) = word.split_once('=').filter(|it| OPTIONS.contains(&it.0))
+        {
+            *word = format!("{option}={report}");
+        }
+        follows_option = OPTIONS.contains(&word.as_str());
+    }
 }
 
 fn start(
@@ -98,7 +120,8 @@ fn start(
     let report = report.display().to_string();
     let placeholder = format!("{{{JUNIT}}}");
     let fill = |text: &str| context.fill(member, &text.replace(&placeholder, &report));
-    let words = context.argv(member, &suite.command.replace(&placeholder, &report));
+    let mut words = context.argv(member, &suite.command.replace(&placeholder, &report));
+    redirect_report(&mut words, &report);
     let folder = context.here().join(suite.folder.as_deref().map(fill).unwrap_or_default());
     if !folder.is_dir() {
         return Err(std::io::Error::other(format!("there is no folder {}", folder.display())));
@@ -106,7 +129,7 @@ fn start(
     let own_options = suite.environment.get("PYTEST_ADDOPTS").map(|options| fill(options));
     // Files in the project's folder or in /tmp would make a run depend on the runs before it.
     let pytest_options =
-        format!("-p no:cacheprovider --junitxml={report} {}", own_options.unwrap_or_default());
+        format!("-p no:cacheprovider {} --junitxml={report}", own_options.unwrap_or_default());
     Running::start_group_with(&words, |command| {
         command.current_dir(folder).env("TMPDIR", scratch);
         command.envs([assertions::variable_of_client(context)]);

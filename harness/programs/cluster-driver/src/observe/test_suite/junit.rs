@@ -1,4 +1,7 @@
-//! Reads the results of single tests from a JUnit report.
+//! Reads the results of single tests from a JUnit report, or from a folder of reports.
+
+use std::fs;
+use std::path::{Path, PathBuf};
 
 use quick_xml::escape::unescape;
 use quick_xml::events::{BytesStart, Event};
@@ -29,8 +32,35 @@ struct Case {
     printed: String,
 }
 
-/// `None` if the report is incomplete or not well-formed. The exit code of the command still counts then.
-pub(super) fn read(xml: &[u8]) -> Option<Results> {
+/// Reads a report, or all XML files below a folder, where Surefire and Gradle write one for each test class. `None` if
+/// there is no report, or if any report is incomplete. The exit code of the command still counts then.
+pub(super) fn read_all(path: &Path) -> Option<Results> {
+    let reports = if path.is_dir() { reports_below(path) } else { vec![path.to_owned()] };
+    let mut all = (!reports.is_empty()).then(Results::default)?;
+    for report in reports {
+        let results = read(&fs::read(report).ok()?)?;
+        all.passed += results.passed;
+        all.failed.extend(results.failed);
+    }
+    Some(all)
+}
+
+fn reports_below(folder: &Path) -> Vec<PathBuf> {
+    let mut reports = Vec::new();
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            reports.extend(reports_below(&path));
+        } else if path.extension().is_some_and(|extension| extension == "xml") {
+            reports.push(path);
+        }
+    }
+    reports.sort();
+    reports
+}
+
+/// `None` if the report is incomplete or not well-formed.
+fn read(xml: &[u8]) -> Option<Results> {
     let xml = String::from_utf8_lossy(xml);
     let mut reader = Reader::from_str(&xml);
     reader.config_mut().expand_empty_elements = true;

@@ -1,17 +1,21 @@
 //! Decides which failures of a test suite are anomalies. Ordinary tests fail while their service is down, so by default
-//! only a failure that outlasts the faults counts.
+//! a failure counts only if the tests got a wrong answer, or if it outlasts the faults.
 
 use wrack_driver::Doubt;
 use wrack_history::event::{EventKind, TestFailure, TestOutcome};
-use wrack_history::{Fact, FactRecord};
-use wrack_plain_text::text::short_duration;
+use wrack_history::{Fact, FactRecord, SmolStr};
+use wrack_plain_text::text::{moment, short_duration};
 use wrack_scenario::system::DuringFaults;
 
-use super::{Ended, has_failed};
+use super::excuse::Excuse;
+use super::{Ended, has_recovered};
 use crate::testbed::Testbed;
 
 /// The number of failed tests of one run that a result keeps.
 const FAILURES_MAX: usize = 5;
+/// A test that also passes after the faults is an anomaly only if it fails this often.
+const RELAPSES_MIN: usize = 3;
+const DID_NOT_RUN: &str = "the tests did not run often enough after the faults";
 
 /// What the verdict depends on, beside the runs.
 struct Circumstances {
@@ -31,18 +35,19 @@ enum Verdict {
     Failed(Vec<TestFailure>, String),
 }
 
-/// Records the runs on the host of the tests, and the anomalies or the doubt that follow from them.
-pub(crate) fn record(mut runs: Vec<Ended>, host: usize, testbed: &mut Testbed) {
+/// Records the runs on the host of the tests, and the anomalies or the doubt that follow from them. `usual_errors` are
+/// those that members also logged in the smoke test.
+pub(crate) fn record(
+    mut runs: Vec<Ended>,
+    usual_errors: Vec<SmolStr>,
+    host: usize,
+    testbed: &mut Testbed,
+) {
     let shared = &testbed.shared;
+    let suite = testbed.context.system.tests.as_ref().expect("the tests have run");
     let is_down = |member: usize| !testbed.is_free(member);
     let circumstances = Circumstances {
-        during_faults: testbed
-            .context
-            .system
-            .tests
-            .as_ref()
-            .map(|suite| suite.during_faults)
-            .unwrap_or_default(),
+        during_faults: suite.during_faults,
         first_fault_ns: shared.lock().history().nemesis.first().map(|event| event.at.ns),
         heal_ns: testbed.restarts.patience.heal_ns,
         cannot_recover: testbed.cannot_recover() || (0..testbed.context.names.len()).any(is_down),
@@ -52,12 +57,18 @@ pub(crate) fn record(mut runs: Vec<Ended>, host: usize, testbed: &mut Testbed) {
         Verdict::Unknown(why) => _ = testbed.doubts.insert(Doubt::Untested(why)),
         Verdict::Failed(failures, remark) => {
             // The anomaly begins with the first failure that no fault excuses.
-            let first = runs.iter().find(|(_, run)| run.is_after_faults);
-            let (ended_ns, _) = *first.or(runs.last()).expect("a run has failed");
-            let (_, last) = runs.last_mut().expect("a run has failed");
+            let first = runs.iter().position(|it| it.run.is_after_faults && it.has_failed());
+            let first = first.unwrap_or(runs.len() - 1);
+            let mut silent = runs[first].silent_workers.clone();
+            silent.retain(|member| {
+                runs[first].run.is_after_faults
+                    && runs[first..].iter().all(|later| later.silent_workers.contains(member))
+            });
+            runs[first].run.silent_members = silent.into_iter().map(|member| member.0).collect();
+            runs[first].run.usual_errors = usual_errors;
             // An anomaly finds its test by its time.
             for (ns, TestFailure { name, message, .. }) in
-                (ended_ns..).zip(failures.iter().take(FAILURES_MAX))
+                (runs[first].ended_ns..).zip(failures.iter().take(FAILURES_MAX))
             {
                 let fact = Fact::AssertionFailed {
                     name: name.clone(),
@@ -65,38 +76,49 @@ pub(crate) fn record(mut runs: Vec<Ended>, host: usize, testbed: &mut Testbed) {
                 };
                 shared.lock().fact(FactRecord { ns, node: host as u16, fact });
             }
-            last.failures = failures;
+            runs.last_mut().expect("a run has failed").run.failures = failures;
         }
     }
-    let first_failed = runs.iter().position(has_failed);
+    let first_failed = runs.iter().position(Ended::has_failed);
     let last = runs.len().checked_sub(1);
-    for (index, (ended_ns, mut run)) in runs.into_iter().enumerate() {
-        let is_shown = [first_failed, last].contains(&Some(index));
-        run.failures.truncate(if is_shown { FAILURES_MAX } else { 0 });
+    for (index, Ended { ended_ns, mut run, .. }) in runs.into_iter().enumerate() {
+        if !suite.is_control {
+            let is_shown = [first_failed, last].contains(&Some(index));
+            run.failures.truncate(if is_shown { FAILURES_MAX } else { 0 });
+        }
         testbed.shared.observe_at(ended_ns, host, EventKind::TestRun(run));
     }
 }
 
 fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
-    let Some((_, last)) = runs.last() else {
+    let Some(Ended { run: last, excuse, .. }) = runs.last() else {
         return Verdict::Unknown("the tests did not run".into());
     };
     let is_before_faults =
-        |ended_ns: u64| circumstances.first_fault_ns.is_none_or(|ns| ended_ns < ns);
-    if let Some((_, run)) = runs.iter().find(|run| has_failed(run) && is_before_faults(run.0)) {
-        let TestFailure { name, message, .. } = &run.failures[0];
+        |ended: &Ended| circumstances.first_fault_ns.is_none_or(|ns| ended.ended_ns < ns);
+    if let Some(early) = runs.iter().find(|ended| ended.has_failed() && is_before_faults(ended)) {
+        let TestFailure { name, message, .. } = &early.run.failures[0];
         return Verdict::Unknown(format!(
             "{name} failed without any fault, although it had passed in the smoke test. It is flaky, or has found a race: {message}"
         ));
     }
     match last.outcome {
-        TestOutcome::Passed if last.is_after_faults => Verdict::Passed,
-        TestOutcome::Passed => Verdict::Unknown("the tests did not run after the faults".into()),
+        TestOutcome::Passed if has_recovered(runs) => unclear_failure(runs, circumstances),
+        TestOutcome::Passed => Verdict::Unknown(DID_NOT_RUN.into()),
+        TestOutcome::Skipped if last.passed.is_none() => Verdict::Unknown(
+            "after the faults, the test command succeeded without most of its usual requests or without its report, so \
+             tests were probably skipped"
+                .into(),
+        ),
         TestOutcome::Skipped => Verdict::Unknown(
             "tests that pass without faults were still skipped after the faults had ended".into(),
         ),
         TestOutcome::Failed if circumstances.during_faults == DuringFaults::MustPass => {
             Verdict::Failed(last.failures.clone(), String::new())
+        }
+        TestOutcome::Failed if *excuse == Some(Excuse::WrongAnswer) => {
+            let remark = "; no request of the tests was refused, reset or delayed, and none got a server error";
+            Verdict::Failed(last.failures.clone(), remark.into())
         }
         TestOutcome::Failed if circumstances.cannot_recover => {
             let TestFailure { name, message, .. } = &last.failures[0];
@@ -108,28 +130,54 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
     }
 }
 
-/// The tests that failed in every run after the faults.
-fn lasting_failures(runs: &[Ended], heal_ns: u64) -> Verdict {
-    let after = Vec::from_iter(runs.iter().map(|(_, run)| run).filter(|run| run.is_after_faults));
-    let Some((ended_ns, last)) = runs.last().filter(|_| !after.is_empty()) else {
-        return Verdict::Unknown("the tests did not run after the faults".into());
-    };
-    // A run without a report does not say which tests passed.
-    let never_passed = |failure: &&TestFailure| {
-        after.iter().all(|run| {
-            let has_it = run.failures.iter().any(|other| other.name == failure.name);
-            has_it || run.passed.is_none() || last.passed.is_none()
-        })
-    };
-    let lasting = Vec::from_iter(last.failures.iter().filter(never_passed).cloned());
-    if lasting.is_empty() {
-        return Verdict::Unknown(
-            "no run of the tests passed after the faults, but different tests failed each time"
-                .into(),
-        );
+/// The verdict on a suite that has recovered. By default, each of its failures needs an excuse.
+fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
+    for Ended { ended_ns, run, excuse, .. } in runs {
+        if let (Some(Excuse::Unclear(why)), DuringFaults::Auto) =
+            (excuse, circumstances.during_faults)
+        {
+            let TestFailure { name, message, .. } = &run.failures[0];
+            return Verdict::Unknown(format!(
+                "{name} failed at {}, although its traffic shows no outage: {message}. {why}. If such failures are \
+                 acceptable, set `during_faults = \"may-fail\"` in `[system.tests]`",
+                moment(*ended_ns)
+            ));
+        }
     }
+    Verdict::Passed
+}
+
+/// The tests that failed in every run after the faults, or else those that kept failing between passes.
+fn lasting_failures(runs: &[Ended], heal_ns: u64) -> Verdict {
+    let after = Vec::from_iter(runs.iter().filter(|ended| ended.run.is_after_faults));
+    let Some(Ended { ended_ns, run: last, .. }) = after.last() else {
+        return Verdict::Unknown(DID_NOT_RUN.into());
+    };
+    let count = |failure: &TestFailure| {
+        let has_it = |Ended { run, .. }: &&&Ended| {
+            // A failed run without a report does not say which tests passed.
+            let is_unnamed = run.passed.is_none() || last.passed.is_none();
+            run.failures.iter().any(|other| other.name == failure.name || is_unnamed)
+        };
+        after.iter().filter(has_it).count()
+    };
+    let failing = |least: usize| {
+        Vec::from_iter(last.failures.iter().filter(|failure| count(failure) >= least).cloned())
+    };
     let waited = short_duration(ended_ns.saturating_sub(heal_ns));
-    Verdict::Failed(lasting, format!("; it still failed {waited} after the faults had ended"))
+    let lasting = failing(after.len());
+    if !lasting.is_empty() {
+        let remark = format!("; it still failed {waited} after the faults had ended");
+        return Verdict::Failed(lasting, remark);
+    }
+    let recurring = failing(RELAPSES_MIN);
+    if recurring.is_empty() {
+        let why =
+            "the tests did not keep passing after the faults, but no single test kept failing";
+        return Verdict::Unknown(why.into());
+    }
+    let remark = format!("; it still failed intermittently {waited} after the faults had ended");
+    Verdict::Failed(recurring, remark)
 }
 
 #[cfg(test)]
@@ -138,8 +186,8 @@ mod tests {
 
     use super::*;
 
-    /// Each word is a run that takes a second: `.` passes, `s` skips, and other letters are failed tests. The faults
-    /// begin during the second run, and end at `|`.
+    /// Each word is a run that takes a second: `.` passes, `s` skips, and other letters are failed tests. Their failure is
+    /// a wrong answer if it is `w`, and unclear if it is `u`. The faults begin during the second run, and end at `|`.
     fn verdict(words: &str, during_faults: DuringFaults, cannot_recover: bool) -> String {
         let (during, after) = words.split_once('|').unwrap_or((words, ""));
         let all = during
@@ -147,10 +195,12 @@ mod tests {
             .map(|word| (word, false))
             .chain(after.split_whitespace().map(|word| (word, true)));
         let runs = Vec::from_iter((0..).zip(all).map(|(began_ns, (word, is_after_faults))| {
-            let outcome = match word {
-                "." => TestOutcome::Passed,
-                "s" => TestOutcome::Skipped,
-                _ => TestOutcome::Failed,
+            let (outcome, excuse) = match word {
+                "." => (TestOutcome::Passed, None),
+                "s" => (TestOutcome::Skipped, None),
+                "w" => (TestOutcome::Failed, Some(Excuse::WrongAnswer)),
+                "u" => (TestOutcome::Failed, Some(Excuse::Unclear(""))),
+                _ => (TestOutcome::Failed, Some(Excuse::Outage)),
             };
             let names = word.chars().filter(|_| outcome == TestOutcome::Failed);
             let failure = |name: char| TestFailure {
@@ -158,16 +208,17 @@ mod tests {
                 message: "".into(),
                 lines: vec![],
             };
-            (
-                began_ns + 1,
-                TestRun {
-                    began_ns,
-                    is_after_faults,
-                    outcome,
-                    passed: Some(0),
-                    failures: names.map(failure).collect(),
-                },
-            )
+            let run = TestRun {
+                began_ns,
+                is_after_faults,
+                outcome,
+                passed: Some(0),
+                failures: names.map(failure).collect(),
+                usual_errors: Vec::new(),
+                silent_members: Vec::new(),
+            };
+            let overlaps_fault = !is_after_faults;
+            Ended { ended_ns: began_ns + 1, run, excuse, overlaps_fault, silent_workers: vec![] }
         }));
         match decide(
             &runs,
@@ -182,14 +233,19 @@ mod tests {
     }
 
     #[test]
-    fn by_default_only_a_test_that_never_passes_after_the_faults_is_an_anomaly() {
+    fn a_test_that_gets_a_wrong_answer_or_keeps_failing_after_the_faults_is_an_anomaly() {
         for (runs, expected) in [
-            (". a ab | .", "valid"),
-            (". a | a a .", "valid"),
+            (". . | . . .", "valid"),
+            (". a ab | . . . . .", "valid"),
+            (". a | a a . . . . .", "valid"),
+            (". u | . . . . .", "valid"),
+            (". w", "w"),
             (". . | ab ac ab", "a"),
+            (". . | a . a . a", "a"),
+            (". . | . a", "unknown"),
             (". . | a b", "unknown"),
             (". . | a s", "unknown"),
-            ("a . | .", "unknown"),
+            ("a . | . . . . .", "unknown"),
             ("a a | a a", "unknown"),
             (". .", "unknown"),
             ("", "unknown"),
@@ -197,12 +253,22 @@ mod tests {
             assert_eq!(verdict(runs, DuringFaults::MayFail, false), expected, "{runs}");
         }
         assert_eq!(verdict(". a | a a", DuringFaults::MayFail, true), "unknown");
+        assert_eq!(verdict(". u | . . . . .", DuringFaults::Auto, false), "unknown");
+    }
+
+    #[test]
+    fn a_suite_that_fails_periodically_is_not_valid_at_any_point() {
+        for (period, length) in (2..=5).flat_map(|period| (0..40).map(move |it| (period, it))) {
+            let after = (1..=length).map(|nth| if nth % period == 0 { "a " } else { ". " });
+            let runs = format!(". a | {}", String::from_iter(after));
+            assert_ne!(verdict(&runs, DuringFaults::MayFail, false), "valid", "{runs}");
+        }
     }
 
     #[test]
     fn tests_that_must_pass_may_be_skipped_but_may_not_fail() {
         for (runs, expected) in
-            [(". ab", "ab"), (". s | .", "valid"), (". . | a", "a"), ("a", "unknown")]
+            [(". ab", "ab"), (". s | . . . . .", "valid"), (". . | a", "a"), ("a", "unknown")]
         {
             assert_eq!(verdict(runs, DuringFaults::MustPass, false), expected, "{runs}");
         }

@@ -83,6 +83,7 @@ impl Net {
             self.check_free(id, self[id].name())?;
             rustix::net::listen(&handle.file, BACKLOG_MAX as i32)?;
         }
+        self.note_listener(id);
         self[id].is_spent = true;
         self[id].backlog.get_or_insert_default().length = length.min(BACKLOG_MAX) as usize;
         Ok(())
@@ -91,6 +92,7 @@ impl Net {
     pub fn connect(&mut self, handle: &Handle, to: SocketAddr, now: u64) -> Result<()> {
         self.notice_closes(now);
         let (id, switchboard) = (handle.id, SocketAddrUnix::new(self.folder.join(SWITCHBOARD))?);
+        let to = self.destination(id, to);
         let addresses = self.choose_addresses(id, to, now)?;
         rustix::net::connect(&handle.file, &switchboard)?;
         self.connect_proxy(id, rustix::net::accept_with(&self.switchboard, OWN_FLAGS)?)?;

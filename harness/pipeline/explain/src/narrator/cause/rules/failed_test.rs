@@ -1,10 +1,11 @@
 //! A test of the system's own suite has failed. What a member logged during that run of the suite often says why.
 
-use wrack_history::event::Event;
+use wrack_history::event::{Errors, Event, TestRun};
 use wrack_history::run::TEST_RUNNER;
 use wrack_plain_text::text::{clip, moment};
 
-use super::{Explanation, members};
+use super::Explanation;
+use super::members::{self, FaultHit};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 
 const TITLE_CHARS_MAX: usize = 160;
@@ -12,16 +13,7 @@ const TITLE_CHARS_MAX: usize = 160;
 /// An error that began after the needed faults did, and that went on while the test failed.
 pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let run = context.timeline.run;
-    let host = *context.anomaly.nodes.first()?;
-    if run.nodes.get(usize::from(host))? != TEST_RUNNER {
-        return None;
-    }
-    let failed = run
-        .events
-        .iter()
-        .filter(|event| event.ns <= context.at_ns)
-        .rev()
-        .find_map(Event::test_run)?;
+    let failed = failed_run(context)?;
     // In real time, no rerun says which faults are needed.
     let fault_ns = if context.is_tested {
         context.needed().filter_map(|(_, fault)| fault.injected_ns).min()?
@@ -33,18 +25,57 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
         errors.class.is_logged()
             && (fault_ns..=context.at_ns).contains(&event.ns)
             && errors.last_ns >= failed.began_ns
+            && !failed.usual_errors.iter().any(|usual| is_like(errors, usual))
     });
     let (first, errors) = fitting.max_by_key(|(_, errors)| errors.count)?;
     let name = context.name(first.node);
     let title = clip(errors.title.trim_end_matches('.'), TITLE_CHARS_MAX);
     let hits = members::hits(context);
-    let after = match hits.last() {
-        Some(hit) => format!("After {} {}", context.name(hit.stop.node), hit.stop.verb()),
-        None => "After the faults began".into(),
-    };
+    let after = after(context, &hits);
     let summary = format!("{after}, {name} logged this error while the test failed: {title}");
     let sentence =
         Sentence::at(first.ns, format!("{name} first logged it at {}", moment(first.ns)))
             .mistake(first.node, format!("logs {title}"));
     Some(Explanation::new(summary, [sentence]).and(members::harm(context, &hits)))
+}
+
+/// A background worker that was active in the smoke test, and has sent nothing since the faults ended.
+pub fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation> {
+    let silent = &failed_run(context)?.silent_members;
+    if silent.is_empty() {
+        return None;
+    }
+    let hits = members::hits(context);
+    let summary = format!(
+        "{}, {} went silent. In the smoke test it called other members, but it sent nothing in any test run after the \
+         faults, so it may be waiting on a dead connection",
+        after(context, &hits),
+        context.name(silent[0])
+    );
+    Some(Explanation::new(summary, []).and(members::harm(context, &hits)))
+}
+
+/// The run of the suite with which the anomaly begins, if it is a failed test.
+fn failed_run<'a>(context: &AnomalyContext<'a>) -> Option<&'a TestRun> {
+    let run = context.timeline.run;
+    let host = *context.anomaly.nodes.first()?;
+    if run.nodes.get(usize::from(host))? != TEST_RUNNER {
+        return None;
+    }
+    run.events.iter().filter(|event| event.ns <= context.at_ns).rev().find_map(Event::test_run)
+}
+
+fn after(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> String {
+    match hits.last() {
+        Some(hit) => format!("After {} {}", context.name(hit.stop.node), hit.stop.verb()),
+        None => "After the faults began".into(),
+    }
+}
+
+/// Whether two titles differ only in their numbers, and in at most one word of four, such as a name that a test has generated.
+fn is_like(errors: &Errors, usual: &str) -> bool {
+    let [own, usual] = [&errors.title, usual].map(|title| Errors::shape(errors.class, title));
+    let [own, usual] = [&own, &usual].map(|shape| Vec::from_iter(shape.split(' ')));
+    let differences = own.iter().zip(&usual).filter(|(one, other)| one != other).count();
+    own.len() == usual.len() && differences <= usize::from(own.len() >= 4)
 }

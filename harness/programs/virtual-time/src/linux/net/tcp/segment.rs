@@ -1,5 +1,7 @@
 //! What the ends of a connection send to each other. Source: RFC 9293, section 3.1.
 
+use wrack_isolated_hosts::PacketContent;
+
 /// The sequence numbers of a socket begin at a multiple of this, which no other socket has.
 pub const NUMBERS: u64 = 1 << 40;
 
@@ -77,6 +79,17 @@ impl Segment {
 
     pub fn data(&self) -> Option<&[u8]> {
         if let Content::Data(bytes) = &self.content { Some(bytes) } else { None }
+    }
+
+    /// What a traffic monitor sees of it.
+    pub fn monitored(&self) -> Option<PacketContent<'_>> {
+        Some(match &self.content {
+            Content::Open => PacketContent::Open,
+            Content::Data(bytes) => PacketContent::Data(bytes),
+            Content::Close => PacketContent::Close,
+            Content::Reset => PacketContent::Reset,
+            Content::Probe | Content::Nothing => return None,
+        })
     }
 
     /// What a trace shows of it; nothing of a bare acknowledgement.

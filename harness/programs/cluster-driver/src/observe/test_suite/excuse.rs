@@ -1,0 +1,216 @@
+//! Decides from the traffic of a failed test run whether an outage explains the failure, or the tests got a wrong answer.
+
+use wrack_history::duration::MILLISECOND;
+use wrack_history::{Fact, FactRecord, FaultKind, NemesisEvent};
+use wrack_isolated_hosts::{Incident, IncidentKind, Traffic};
+use wrack_sim::NodeId;
+
+use super::Baseline;
+use super::baseline::count;
+
+/// Packets that a fault has affected can arrive this long after its end.
+const IN_FLIGHT_NS: u64 = 20 * MILLISECOND;
+/// A wait is unusual if it takes this much longer than twice the longest wait of the smoke test.
+const UNUSUAL_NS: u64 = 200 * MILLISECOND;
+/// After these faults, tokens and caches expire early or late, which changes the right answer.
+const TIME_FAULTS: [FaultKind; 3] = [FaultKind::ClockStep, FaultKind::Drift, FaultKind::IdlePeriod];
+
+/// The first and the last moment, in nanoseconds of the run.
+type Span = (u64, u64);
+
+/// What the traffic says about a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Excuse {
+    /// A request was refused, reset, delayed or answered with an error.
+    Outage,
+    /// The traffic shows no outage, but the system may be correct for this reason.
+    Unclear(&'static str),
+    /// A member was down, and yet each request got a prompt answer that reported no failure.
+    WrongAnswer,
+}
+
+/// When faults were active, and when members were down. What has not ended lasts until `u64::MAX`.
+#[derive(Default)]
+pub(super) struct FaultTimes {
+    /// Each with whether it changes the time.
+    faults: Vec<(Span, bool)>,
+    downtimes: Vec<(NodeId, Span)>,
+}
+
+impl FaultTimes {
+    pub fn new(events: &[NemesisEvent], facts: &[FactRecord]) -> Self {
+        let mut times = Self::default();
+        for (index, start) in events.iter().enumerate().filter(|(_, event)| event.injected) {
+            let is_end = |event: &&NemesisEvent| {
+                !event.injected
+                    && event.fault == start.fault
+                    && event.occurrence == start.occurrence
+            };
+            let end = events[index..].iter().find(is_end);
+            let end_ns = end.map_or(u64::MAX, |end| end.at.ns + IN_FLIGHT_NS);
+            let changes_time = TIME_FAULTS.iter().any(|kind| start.name == *kind);
+            times.faults.push(((start.at.ns, end_ns), changes_time));
+        }
+        for (index, crash) in facts.iter().enumerate().filter(|(_, it)| it.fact == Fact::Crashed) {
+            let is_boot =
+                |it: &&FactRecord| it.node == crash.node && matches!(it.fact, Fact::Booted { .. });
+            let end_ns = facts[index..].iter().find(is_boot).map_or(u64::MAX, |boot| boot.ns);
+            times.downtimes.push((NodeId(crash.node), (crash.ns, end_ns)));
+        }
+        times
+    }
+
+    /// Whether a fault was active at any time of a span.
+    pub fn overlap(&self, span: Span) -> bool {
+        self.faults.iter().any(|(fault, _)| overlap(*fault, span))
+    }
+
+    /// Whether a fault has begun before this time, and has not ended yet.
+    pub fn is_lasting(&self, ns: u64) -> bool {
+        self.faults.iter().any(|((start_ns, end_ns), _)| *start_ns < ns && *end_ns == u64::MAX)
+    }
+
+    fn down_in(&self, span: Span) -> impl Iterator<Item = NodeId> {
+        self.downtimes.iter().filter(move |(_, down)| overlap(*down, span)).map(|(it, _)| *it)
+    }
+}
+
+fn overlap(one: Span, other: Span) -> bool {
+    one.0 <= other.1 && other.0 <= one.1
+}
+
+pub(super) struct FailedRun<'a> {
+    pub span_ns: Span,
+    pub traffic: &'a Traffic,
+    /// Whether the run before it was interrupted, and may have left data behind.
+    pub may_have_leftovers: bool,
+}
+
+impl FailedRun<'_> {
+    pub fn excuse(&self, baseline: &Baseline, faults: &FaultTimes) -> Excuse {
+        if self.met_outage(baseline, faults) {
+            return Excuse::Outage;
+        }
+        self.doubt(baseline, faults).map_or(Excuse::WrongAnswer, Excuse::Unclear)
+    }
+
+    fn met_outage(&self, baseline: &Baseline, faults: &FaultTimes) -> bool {
+        let is_outage = |incident: &Incident| match &incident.kind {
+            IncidentKind::Closed => false,
+            _ if faults.overlap(self.span_of(incident)) => true,
+            // A member needs time to recover, and a pool can keep broken connections for long.
+            kind @ (IncidentKind::Refused | IncidentKind::Reset | IncidentKind::ServerError(_)) => {
+                count(self.traffic, kind) > baseline.count(kind)
+            }
+            IncidentKind::Delayed => {
+                self.traffic.wait_ns_max > 2 * baseline.wait_ns_max() + UNUSUAL_NS
+            }
+            IncidentKind::ClientError | IncidentKind::Unreadable => false,
+        };
+        let (began_ns, ended_ns) = self.span_ns;
+        let has_waited = ended_ns - began_ns > baseline.duration.as_nanos() as u64 + UNUSUAL_NS;
+        let gave_up_on_background_work =
+            baseline.has_background_work() && has_waited && faults.overlap((ended_ns, ended_ns));
+        let mut time_faults = faults.faults.iter().filter(|(_, changes_time)| *changes_time);
+        self.traffic.incidents.iter().any(is_outage)
+            || gave_up_on_background_work
+            || time_faults.any(|(fault, _)| overlap(*fault, self.span_ns))
+    }
+
+    /// Why a correct system can fail a test without any sign in its traffic.
+    fn doubt(&self, baseline: &Baseline, faults: &FaultTimes) -> Option<&'static str> {
+        let has =
+            |is_wanted: &dyn Fn(&Incident) -> bool| self.traffic.incidents.iter().any(is_wanted);
+        let was_cut = |incident: &Incident| {
+            let (from_ns, to_ns) = self.span_of(incident);
+            let mut down = faults.down_in((from_ns, to_ns + IN_FLIGHT_NS));
+            incident.kind == IncidentKind::Closed && down.any(|member| member == incident.member)
+        };
+        let is_usual_failure = |incident: &Incident| {
+            !matches!(incident.kind, IncidentKind::Closed | IncidentKind::ClientError)
+        };
+        let doubts = [
+            (self.traffic.reached.is_empty(), "The tests sent no request in that run"),
+            (self.traffic.has_gaps, "The tests made too many requests to follow them all"),
+            (
+                has(&|incident| incident.kind == IncidentKind::Unreadable),
+                "Wrack cannot read the protocol, so an answer may have reported an error",
+            ),
+            (
+                baseline.has_background_work(),
+                "The system works in the background, so the result may only have been late",
+            ),
+            (self.may_have_leftovers, "An interrupted test may have left data behind"),
+            (has(&was_cut), "A crash also closed one of the tests' connections"),
+            (has(&is_usual_failure), "Some answers were slow or errors, as in the smoke test"),
+            (
+                faults.down_in(self.span_ns).next().is_none(),
+                "No member was down in that run, so the test may be flaky or depend on timing",
+            ),
+        ];
+        doubts.into_iter().find_map(|(applies, why)| applies.then_some(why))
+    }
+
+    fn span_of(&self, incident: &Incident) -> Span {
+        (self.span_ns.0 + incident.span_ns.0, self.span_ns.0 + incident.span_ns.1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use IncidentKind::{ClientError, Closed, Delayed, Refused, Reset, ServerError, Unreadable};
+
+    use super::*;
+
+    const STORE: NodeId = NodeId(0);
+    const OUTAGE_NS: Span = (400 * MILLISECOND, 600 * MILLISECOND);
+
+    /// The traffic of a run with these incidents, each at its millisecond.
+    fn traffic(incidents: &[(IncidentKind, u64)]) -> Traffic {
+        let incidents = incidents.iter().map(|(kind, ms)| Incident {
+            member: STORE,
+            kind: kind.clone(),
+            count: 1,
+            span_ns: (ms * MILLISECOND, ms * MILLISECOND),
+        });
+        Traffic { reached: [STORE].into(), incidents: incidents.collect(), ..Traffic::default() }
+    }
+
+    /// The store is down for a part of a run that takes a second.
+    fn excuse(seen: &Traffic, usual: Traffic) -> Excuse {
+        let faults =
+            FaultTimes { faults: vec![(OUTAGE_NS, false)], downtimes: vec![(STORE, OUTAGE_NS)] };
+        let duration = Duration::from_secs(1);
+        let baseline =
+            Baseline { duration, traffic: vec![usual], members: 1, ..Baseline::default() };
+        FailedRun { span_ns: (0, 1_000 * MILLISECOND), traffic: seen, may_have_leftovers: false }
+            .excuse(&baseline, &faults)
+    }
+
+    #[test]
+    fn only_prompt_and_readable_answers_are_wrong_answers() {
+        assert_eq!(excuse(&traffic(&[]), traffic(&[])), Excuse::WrongAnswer);
+        let kinds =
+            [Refused, Reset, Delayed, ServerError("503".into()), ClientError, Unreadable, Closed];
+        for (kind, ms) in kinds.iter().flat_map(|kind| [100, 500, 900].map(|ms| (kind, ms))) {
+            let seen = traffic(&[(kind.clone(), ms)]);
+            for usual in [traffic(&[]), seen.clone()] {
+                let is_usual = !usual.incidents.is_empty();
+                let found = excuse(&seen, usual);
+                let is_failure = matches!(kind, Refused | Reset | ServerError(_));
+                let is_excused = ms == 500 && *kind != Closed || is_failure && !is_usual;
+                assert_eq!(found == Excuse::Outage, is_excused, "{kind:?} at {ms}");
+                let is_wrong = ms != 500 && matches!(kind, ClientError | Closed);
+                assert_eq!(found == Excuse::WrongAnswer, is_wrong, "{kind:?} at {ms}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_system_that_works_in_the_background_is_not_accused_of_a_late_result() {
+        let usual = Traffic { has_background_work: true, ..traffic(&[]) };
+        assert!(matches!(excuse(&traffic(&[]), usual), Excuse::Unclear(_)));
+    }
+}

@@ -1,0 +1,112 @@
+//! Rules out that a test suite is flaky, or has broken itself.
+//!
+//! A failed test counts only if it keeps passing in a control run without faults. And if a fault keeps a test from
+//! deleting the user that it has created, the test fails from then on, although the system is correct. So a lasting
+//! failure must also occur when no test runs during the faults.
+
+use std::sync::Arc;
+
+use wrack_driver::Doubt;
+use wrack_history::event::{Event, TestOutcome};
+use wrack_history::run::TEST_RUNNER;
+use wrack_history::{Fact, FactRecord, SmolStr};
+use wrack_runner::{Record, RunRequest};
+use wrack_scenario::Scenario;
+use wrack_scenario::system::{DuringFaults, TestSuite};
+use wrack_sim::TraceLevel;
+
+use crate::system;
+
+/// Turns the failures of tests into a doubt, unless control runs confirm them.
+pub(super) fn rule_out(request: &RunRequest<'_>, record: &mut Record) {
+    if request.is_trial || first_failure(record).is_none() {
+        return;
+    }
+    let doubt = remove_flaky_tests(request, record).or_else(|| remove_leftovers(request, record));
+    record.doubts.extend(doubt.map(Doubt::Untested));
+}
+
+/// Removes the failures of tests that also fail without faults. Returns a doubt if no other failure remains.
+fn remove_flaky_tests(request: &RunRequest<'_>, record: &mut Record) -> Option<String> {
+    let (name, message) = first_failure(record)?;
+    let mut scenario = request.scenario.clone();
+    scenario.faults.clear();
+    let control = control_run(request, scenario, |suite| suite.is_control = true);
+    let runs = Vec::from_iter(control.events.iter().filter_map(Event::test_run));
+    let failures = |name: &str| {
+        runs.iter().filter(|run| run.failures.iter().any(|failure| failure.name == name)).count()
+    };
+    let names = &record.names;
+    let is_flaky =
+        |fact: &FactRecord| failed_test(fact, names).is_some_and(|it| failures(&it.0) > 0);
+    record.recording.facts.retain(|fact| !is_flaky(fact));
+    first_failure(record).is_none().then(|| {
+        format!(
+            "{name} is flaky, or has found a race: it also failed in {} of {} runs without any fault: {message}",
+            failures(&name),
+            runs.len()
+        )
+    })
+}
+
+/// Removes lasting failures that need an interrupted test run, and returns the doubt that replaces them.
+fn remove_leftovers(request: &RunRequest<'_>, record: &mut Record) -> Option<String> {
+    let suite = system::subject(request).system.tests.as_ref()?;
+    let runs = Vec::from_iter(record.events.iter().filter_map(Event::test_run));
+    let was_interrupted =
+        runs.iter().any(|run| !run.is_after_faults && run.outcome != TestOutcome::Passed);
+    // A wrong answer ends the test runs before the faults end.
+    let is_lasting = runs.last()?.is_after_faults;
+    if !was_interrupted || !is_lasting || suite.during_faults != DuringFaults::Auto {
+        return None;
+    }
+    let (name, message) = first_failure(record)?;
+    let skip = |suite: &mut TestSuite| suite.during_faults = DuringFaults::Skip;
+    if first_failure(&control_run(request, request.scenario.clone(), skip)).is_some() {
+        return None;
+    }
+    let names = &record.names;
+    record.recording.facts.retain(|fact| failed_test(fact, names).is_none());
+    Some(format!(
+        "{name} keeps failing, but only if the tests also run during the faults: {message}. Either the system does not recover from \
+         these requests, or an interrupted test has left data behind. If your tests use fresh names or clean up before they start, \
+         set `during_faults = \"may-fail\"` in `[system.tests]`, and this becomes an anomaly"
+    ))
+}
+
+/// Runs a scenario with a changed suite. It logs to another folder, so that the original logs remain.
+fn control_run(
+    request: &RunRequest<'_>,
+    mut scenario: Scenario,
+    change: fn(&mut TestSuite),
+) -> Record {
+    let subject = Arc::make_mut(scenario.subject.as_mut().expect("it was fitted to a system"));
+    subject.system.tests.iter_mut().for_each(change);
+    let has_folder = !subject.folder.as_os_str().is_empty();
+    if has_folder {
+        subject.folder.push(format!(".control-run-{}-{}", std::process::id(), request.seed));
+    }
+    let folder = subject.folder.clone();
+    let control = RunRequest {
+        scenario: &scenario,
+        trace: TraceLevel::Hash,
+        sampling: None,
+        functions: false,
+        ..*request
+    };
+    let record = system::execute(&control).record;
+    if has_folder {
+        let _ = std::fs::remove_dir_all(folder);
+    }
+    record
+}
+
+/// The name and the message of the first test that violates `assertions`.
+fn first_failure(record: &Record) -> Option<(SmolStr, SmolStr)> {
+    record.recording.facts.iter().find_map(|fact| failed_test(fact, &record.names))
+}
+
+fn failed_test(record: &FactRecord, names: &[SmolStr]) -> Option<(SmolStr, SmolStr)> {
+    let Fact::AssertionFailed { name, message } = &record.fact else { return None };
+    (names.get(usize::from(record.node))? == TEST_RUNNER).then(|| (name.clone(), message.clone()))
+}
