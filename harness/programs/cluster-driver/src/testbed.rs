@@ -23,7 +23,6 @@ use crate::faults::background::Background;
 use crate::faults::damage::Damages;
 use crate::faults::dns::Outages;
 use crate::faults::failpoints::ArmedFailpoints;
-use crate::faults::full_disks::Counted;
 use crate::faults::ledger;
 use crate::faults::membership::Changes;
 use crate::faults::stops::Stops;
@@ -59,7 +58,7 @@ pub(crate) struct Testbed {
     /// Active pauses, and for each the time up to which its milliseconds were counted.
     pub pauses: BTreeMap<FaultHandle, u64>,
     /// Disks that faults fill up, and for each the time up to which its milliseconds were counted.
-    pub full: BTreeMap<(FaultHandle, usize), Counted>,
+    pub full: BTreeMap<(FaultHandle, usize), u64>,
     /// Wrong clocks, and for each the time up to which its milliseconds were counted.
     pub wrong: BTreeMap<(FaultHandle, usize), u64>,
     /// For each member, how far its wall clock is ahead.

@@ -304,6 +304,7 @@ fn name_effect(fault: &mut ResolvedFault, system: &System, targets: u64) {
         fault.effect = 0;
     }
     match FaultKind::from_name(&fault.kind) {
+        Some(FaultKind::DiskFull) if system.is_supervised => fault.unit = "calls failed".into(),
         Some(FaultKind::DiskFull) => fault.unit = "milliseconds without free space".into(),
         Some(FaultKind::ClockStep | FaultKind::Drift) => {
             fault.unit = "milliseconds with a wrong clock".into()

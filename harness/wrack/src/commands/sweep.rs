@@ -132,6 +132,9 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     if is_cut {
         let why = match () {
             () if is_interrupted => "interrupted",
+            () if is_found && exit == Exit::AsExpected => {
+                "stopped at an exit that breaks no guarantee"
+            }
             () if is_found => "stopped at a finding",
             () if time_limit.is_none() && is_limited => "CPU limit reached",
             () => "time limit reached",
@@ -358,6 +361,13 @@ impl Store<'_> {
                         .try_for_each(|one| self.keep(one, &mut runs));
                 }
                 Poll::Ready(None) => return Ok(()),
+                Poll::Pending if runs.work.is_overspent() => {
+                    runs.work.end();
+                    runs.work
+                        .tell("abandoned the runs in progress, which would exceed the budget\n");
+                    let ended = runs.take_ended();
+                    return ended.into_iter().try_for_each(|one| self.keep(one, &mut runs));
+                }
                 Poll::Pending => {}
             }
             self.examples.attend(runs.work)?;

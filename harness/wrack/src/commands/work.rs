@@ -4,6 +4,7 @@
 //! that no command mistakes a part of its work for the whole. The processes of a run end with this process.
 
 mod progress;
+mod running;
 pub mod signal;
 
 use std::sync::Arc;
@@ -46,7 +47,7 @@ pub struct Terms {
     pub runs: Option<u64>,
     /// Those of them that an earlier command has done.
     pub runs_before: u64,
-    /// No run begins after this time. Those that are under way still count.
+    /// No run begins after this time. Those that are under way still count, unless a sweep abandons them.
     pub time_limit: Option<Duration>,
     /// The same for the CPU time that is [`Spent`].
     pub cpu_limit: Option<Duration>,
@@ -177,6 +178,11 @@ impl Work {
     /// Whether the time is over, or a signal has arrived.
     pub fn is_over(&self) -> bool {
         self.progress.is_time_over() || signal::has_arrived()
+    }
+
+    /// Whether costly runs are still in progress although a limit was passed some time ago.
+    pub fn is_overspent(&mut self) -> bool {
+        self.progress.terms.is_costly && self.progress.is_overspent()
     }
 
     /// Errors: a signal has arrived.

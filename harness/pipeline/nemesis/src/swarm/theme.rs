@@ -15,6 +15,8 @@ pub use script::{Action, OwnFault, PlannedOutage, last_restart};
 const CLOCK_STEP: &str = FaultKind::ClockStep.name();
 const CONNECTION_RESET: &str = FaultKind::ConnectionReset.name();
 pub(super) const CRASH: &str = FaultKind::Crash.name();
+const DISK_ERROR: &str = FaultKind::DiskError.name();
+const DISK_FULL: &str = FaultKind::DiskFull.name();
 pub(super) const FAILPOINT: &str = FaultKind::Failpoint.name();
 const GRACEFUL_STOP: &str = FaultKind::GracefulStop.name();
 const IDLE_PERIOD: &str = FaultKind::IdlePeriod.name();
@@ -58,16 +60,21 @@ pub enum Theme {
     LostResponses,
     /// The disk or one thread stalls, the other threads go on, and then the member fails.
     DuringStall,
+    /// Writes or syncs fail briefly, the member carries on, and then it restarts.
+    DiskErrors,
+    /// The same, but each failure hits the call at one of the next few known places.
+    DiskErrorsAtPlaces,
     /// An action that the description offers, with failures in it. Only the cycles of such systems get it.
     Operators,
 }
 
 /// The order in which seeds take the themes. A theme that more bugs need occurs twice.
-const CYCLE: [Theme; 22] = [
+const CYCLE: [Theme; 24] = [
     Theme::AfterAnswer,
     Theme::Races,
     Theme::LostResponses,
     Theme::Chance,
+    Theme::DiskErrors,
     Theme::AtPlaces(POWER_FAILURE),
     Theme::LeaderCutOff,
     Theme::AtPlaces(CRASH),
@@ -80,6 +87,7 @@ const CYCLE: [Theme; 22] = [
     Theme::Chance,
     Theme::LeaderPauses,
     Theme::MemberLags,
+    Theme::DiskErrorsAtPlaces,
     Theme::Restarts,
     Theme::ClockSteps,
     Theme::IdlePeriods,
@@ -94,9 +102,12 @@ impl Theme {
     pub fn cycle(swarm: &Swarm, members: usize, has_transactions: bool) -> Vec<Self> {
         let has = |kind: &str| swarm.faults.iter().any(|name| name == kind);
         let can_fail = has(CRASH) || has(POWER_FAILURE);
+        let has_disk_errors = has(CRASH) && (has(DISK_FULL) || has(DISK_ERROR));
         let can_act = |theme: &Self| match *theme {
             Self::Races | Self::Chance | Self::Operators | Self::Outage => true,
             Self::LostResponses => members > 1 && has(CONNECTION_RESET),
+            Self::DiskErrors => has_disk_errors,
+            Self::DiskErrorsAtPlaces => has_disk_errors && has(FAILPOINT) && has(PAUSE),
             Self::DuringStall => can_fail && has(FAILPOINT),
             Self::AfterAnswer | Self::InRecovery => can_fail,
             Self::AtPlaces(action) => has(FAILPOINT) && (action == STALL || has(action)),
@@ -134,6 +145,8 @@ impl Theme {
             Self::Outage => "outages",
             Self::LostResponses => "lost responses",
             Self::DuringStall => "failures during a stall",
+            Self::DiskErrors => "disk errors before a restart",
+            Self::DiskErrorsAtPlaces => "disk errors at each call site",
             Self::Operators => "actions of an operator",
         }
     }
@@ -150,7 +163,8 @@ mod tests {
     use crate::swarm::Conditions;
     use crate::swarm::tests::{FAULTS_NS, with_conditions};
 
-    const KINDS: [&str; 10] = [
+    const KINDS: [&str; 11] = [
+        DISK_FULL,
         CONNECTION_RESET,
         CLOCK_STEP,
         IDLE_PERIOD,

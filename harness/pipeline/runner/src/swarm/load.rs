@@ -1,7 +1,7 @@
 //! Draws the shape of a run on a running system, for `vary` of a swarm: its theme, its length and its load.
 //!
 //! Theme and length follow from the number of the seed. Consecutive seeds therefore have different themes, and most of them are
-//! short: the lengths of a theme go 1, 2, 1, 4, 1, 2, 1, 8 …, so that each gets the same time (Luby, Sinclair and Zuckerman,
+//! short. Every second cycle has only short runs. In the other cycles, the lengths of a theme go 1, 2, 1, 4, 1, 2, 1, 8 …, so that each gets the same time (Luby, Sinclair and Zuckerman,
 //! "Optimal speedup of Las Vegas algorithms", 1993).
 
 use wrack_history::catalogue::DesignInfo;
@@ -63,7 +63,8 @@ impl SeedTheme {
         let cycles = number / cycle.len() as u64;
         let position = number % cycle.len() as u64;
         // The position keeps neighbours from being long together.
-        let level = if cycles == 0 { 0 } else { (cycles + position).trailing_ones().min(HALVINGS) };
+        let level = (cycles.div_ceil(2) + position).trailing_ones().min(HALVINGS);
+        let level = if cycles.is_multiple_of(2) { 0 } else { level };
         Self { theme: cycle[position as usize], turn, cycles, level }
     }
 
@@ -86,9 +87,12 @@ impl SeedTheme {
             Theme::ClockSteps if self.cycles % 2 == 1 => return 1,
             Theme::Operators => return u32::from(self.level < 3),
             Theme::ClockSteps | Theme::IdlePeriods => return HALVINGS - 1 - self.level.min(1),
-            Theme::AfterAnswer | Theme::AtPlaces(_) | Theme::Chance | Theme::DuringStall => {
-                HALVINGS - 1
-            }
+            Theme::AfterAnswer
+            | Theme::AtPlaces(_)
+            | Theme::Chance
+            | Theme::DiskErrors
+            | Theme::DiskErrorsAtPlaces
+            | Theme::DuringStall => HALVINGS - 1,
             // Systems wait for seconds before they replace a leader.
             _ => HALVINGS - 2,
         };
@@ -129,7 +133,7 @@ pub(super) fn draw(
     let absent_per_million = match seed_theme.theme {
         Theme::Chance => swarm.absent_per_million,
         Theme::Races | Theme::Burst | Theme::Operators => never,
-        Theme::Outage | Theme::LostResponses if seed_theme.cycles == 0 => never,
+        Theme::Outage | Theme::LostResponses if seed_theme.cycles.is_multiple_of(2) => never,
         _ => one_of(stream, [never, never, never, seldom]),
     };
     Swarm { absent_per_million, ..swarm.clone() }
@@ -343,14 +347,15 @@ mod tests {
         for size in 1..=16 {
             let cycle = vec![Theme::InRecovery; size];
             let mut time = [0; HALVINGS as usize + 1];
-            for seed in (size..).step_by(size).take(32) {
+            for seed in (size..).step_by(2 * size).take(32) {
                 let seed_theme = SeedTheme::new(Turn::Cycle(seed as u64), &cycle);
                 time[seed_theme.level as usize] += 16 >> seed_theme.halvings();
             }
             assert_eq!(time, [16, 16, 16, 16, 32]);
-            assert!(
-                (0..size as u64).all(|seed| SeedTheme::new(Turn::Cycle(seed), &cycle).level == 0)
-            );
+            let short = (0..64 * size).filter(|seed| (seed / size).is_multiple_of(2));
+            for seed in short {
+                assert_eq!(SeedTheme::new(Turn::Cycle(seed as u64), &cycle).level, 0);
+            }
         }
     }
 }

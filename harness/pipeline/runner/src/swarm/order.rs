@@ -1,6 +1,7 @@
 //! Gives each seed of a system's search its theme. Only the number of the seed decides, so seeds and shards are independent.
 //!
-//! Seeds go through a cycle of themes for ever. The steps of the outage plan are interleaved with the first seeds.
+//! Seeds form blocks. Each block takes the cycle of themes at least twice, and the steps of the outage plan are interleaved
+//! with its first seeds. Any range of seeds that is as long as a block therefore tries everything.
 
 use wrack_history::Swarm;
 use wrack_nemesis::swarm::Theme;
@@ -23,6 +24,21 @@ pub(super) struct ThemeOrder<'a> {
 struct Spacing {
     steps: u64,
     every: u64,
+    /// The number of themes in the cycle.
+    themes: u64,
+}
+
+impl Spacing {
+    /// The number of seeds, counted from the start of a block, that cover the plan and one cycle.
+    fn first_round(self) -> u64 {
+        let last_step = FIRST_OUTAGE_SEED + self.every * self.steps.saturating_sub(1);
+        (self.themes + self.steps).max(last_step + 1)
+    }
+
+    /// The seeds of a block that follow the cycle. Cycles of short runs and of longer runs alternate.
+    fn positions(self) -> u64 {
+        (self.first_round() - self.steps).next_multiple_of(2 * self.themes)
+    }
 }
 
 /// Where a seed is in the order.
@@ -36,6 +52,14 @@ pub(super) enum Turn {
 
 impl Turn {
     fn of(seed: u64, plan: Spacing) -> Self {
+        let block = plan.steps + plan.positions();
+        match Self::in_block(seed % block, plan) {
+            Self::Cycle(position) => Self::Cycle(seed / block * plan.positions() + position),
+            planned => planned,
+        }
+    }
+
+    fn in_block(seed: u64, plan: Spacing) -> Self {
         let Some(offset) = seed.checked_sub(FIRST_OUTAGE_SEED) else { return Self::Cycle(seed) };
         if offset.is_multiple_of(plan.every) && offset / plan.every < plan.steps {
             return Self::Planned(offset / plan.every);
@@ -57,7 +81,8 @@ impl<'a> ThemeOrder<'a> {
         super::operators::insert(&mut cycle, scenario, swarm);
         // An outage costs as much as several other seeds. In a cluster without dependencies, most themes already stop a member.
         let every = if system.kinds.len() > 1 { 2 } else { 4 };
-        Self { spacing: Spacing { steps: plan.seeds(), every }, cycle, plan }
+        let spacing = Spacing { steps: plan.seeds(), every, themes: cycle.len() as u64 };
+        Self { spacing, cycle, plan }
     }
 
     pub fn theme(&self, seed: u64) -> SeedTheme {
@@ -66,9 +91,7 @@ impl<'a> ThemeOrder<'a> {
 
     /// The number of seeds, counted from 0, that cover the plan and one cycle.
     pub fn first_round(&self) -> u64 {
-        let Spacing { steps, every } = self.spacing;
-        (self.cycle.len() as u64 + steps)
-            .max(FIRST_OUTAGE_SEED + every * steps.saturating_sub(1) + 1)
+        self.spacing.first_round()
     }
 }
 
@@ -77,13 +100,22 @@ mod tests {
     use super::{Spacing, Turn};
 
     #[test]
-    fn seeds_take_each_step_and_each_position_once_and_in_order() {
+    fn any_range_as_long_as_a_block_takes_each_step_once_and_continues_the_cycle() {
         for (planned, every) in (0..24).flat_map(|steps| [(steps, 2), (steps, 4)]) {
-            let (steps, positions): (Vec<_>, Vec<_>) = (0..100)
-                .map(|seed| Turn::of(seed, Spacing { steps: planned, every }))
-                .partition(|turn| turn.planned_step().is_some());
-            assert_eq!(steps, Vec::from_iter((0..planned).map(Turn::Planned)));
-            assert_eq!(positions, Vec::from_iter((0..100 - planned).map(Turn::Cycle)));
+            for (themes, first) in [(2, 0), (22, 0), (22, 9_000), (13, 77), (5, u64::MAX - 999)] {
+                let spacing = Spacing { steps: planned, every, themes };
+                let seeds = first..first + planned + spacing.positions();
+                let (steps, positions): (Vec<_>, Vec<_>) = seeds
+                    .map(|seed| Turn::of(seed, spacing))
+                    .partition(|turn| turn.planned_step().is_some());
+                let mut steps = Vec::from_iter(steps.into_iter().filter_map(Turn::planned_step));
+                steps.sort_unstable();
+                assert_eq!(steps, Vec::from_iter(0..planned));
+                let Turn::Cycle(start) = positions[0] else { panic!("it is not planned") };
+                assert!(first > 0 || start == 0);
+                let expected = (start..start + spacing.positions()).map(Turn::Cycle);
+                assert_eq!(positions, Vec::from_iter(expected));
+            }
         }
     }
 }

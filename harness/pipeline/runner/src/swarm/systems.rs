@@ -1,7 +1,7 @@
 //! Makes the faults that a swarm has drawn for a running system act on it.
 
 use wrack_history::duration::SECOND;
-use wrack_history::{FaultKind, ScheduledFault, Setting, Target};
+use wrack_history::{FaultKind, ScheduledFault, Setting, Target, When};
 use wrack_nemesis::http_failure::{ACTIONS, OF_ACTIONS};
 use wrack_nemesis::swarm::stream;
 use wrack_scenario::System;
@@ -26,12 +26,20 @@ fn aim_at_one_member(faults: &mut Vec<ScheduledFault>, system: &System, seed: u6
         kinds.flat_map(|kind| kind.members.clone()).filter(|one| !system.is_spare(*one)),
     );
     let Some(&member) = stream(seed, "damaged member", 0).pick(&members) else { return };
+    let target = Setting::Target(Target::Node(system.nodes[member].clone()));
+    // A disk error that waits for a pause at a call site needs that pause on its own member.
+    let waits_for_pause = faults.iter().any(|one| {
+        matches!(&one.when, When::OnFact { fact, .. } if fact == "paused")
+            && system.tolerates(&one.fault.kind)
+    });
     faults.retain_mut(|ScheduledFault { fault, .. }| {
+        if waits_for_pause && fault.kind == FaultKind::Failpoint {
+            fault.settings.0.insert("target".into(), target.clone());
+        }
         if !system.tolerates(&fault.kind) {
             return true;
         }
-        let target = Setting::Target(Target::Node(system.nodes[member].clone()));
-        fault.settings.0.insert("target".into(), target);
+        fault.settings.0.insert("target".into(), target.clone());
         system.kind_of(member).tolerates.contains(&fault.kind)
     });
 }

@@ -24,7 +24,6 @@ use crate::clients::client::Input;
 use crate::cluster::roster::Status;
 use crate::faults::background::Job;
 use crate::faults::commands::FaultCommands;
-use crate::faults::full_disks::Counted;
 use crate::testbed::{ROLES, Testbed};
 
 /// Wrack does not know the records of a program, and chooses the places of bit rot itself. This only limits their number.
@@ -349,8 +348,8 @@ impl World for Testbed {
         if let Err(error) = disk.fill(spare_bytes as u64) {
             return self.failed(member, "given a full disk", &error);
         }
-        let counted = Counted { until_ns: self.now_ns(), refusals: self.net.touched(fault) };
-        self.full.insert((fault, member), counted);
+        self.links.entry(fault).or_default();
+        self.full.insert((fault, member), self.now_ns());
     }
 
     fn remove_disk_fault(&mut self, fault: FaultHandle, node: NodeId) {

@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use wrack_checkers::EXIT;
 use wrack_explain::narrator::cause::budget::Budget;
 use wrack_explain::picture;
-use wrack_history::event::{Event, EventKind};
+use wrack_history::event::{Event, EventKind, ExitPolicy};
 use wrack_history::{Anomaly, Run, Seed};
 use wrack_plain_text::document::{Document, Line};
-use wrack_plain_text::{cause, human, text};
+use wrack_plain_text::{cause, human, members, text};
 use wrack_runner::{Case, Purpose, parallel};
 use wrack_runs::pipeline::{Executed, NOT_REPEATED, Plan};
 use wrack_runs::tally::exits::ExitTally;
@@ -65,6 +66,8 @@ struct Awaited {
 
 enum Explained {
     Whole(Executed),
+    /// A run without an anomaly, and why a member exited in it.
+    WithExit(Executed, Document),
     /// Nothing can be learnt from further runs.
     NotRepeated(Executed),
 }
@@ -78,6 +81,8 @@ struct Analysis {
 
 impl Analysis {
     fn explain(self, case: Case<'_>, mut example: Executed) -> Explained {
+        let has_only_exits = example.run.anomalies().next().is_none()
+            && !members::reported_exits(&example.run).is_empty();
         let is_wanted = |(_, sighting)| self.wanted.has(&sighting) && !self.skipped.has(&sighting);
         let wanted = Vec::from_iter(Sighting::all(&example.run).into_iter().map(is_wanted));
         let meter = RefCell::new(self.budget.meter());
@@ -87,8 +92,26 @@ impl Analysis {
             command: &case.command(&example.run.whole_seed()),
         };
         example.run.picture = picture::draw_within(case, &example.run, &budget);
-        Explained::Whole(example)
+        match has_only_exits.then(|| cause_of_exit(case, example.run.seed, &budget)).flatten() {
+            Some(cause) => Explained::WithExit(example, cause),
+            None => Explained::Whole(example),
+        }
     }
+}
+
+/// Only anomalies get causes, so this repeats the seed with exits forbidden.
+fn cause_of_exit(case: Case<'_>, seed: u64, budget: &Budget<'_>) -> Option<Document> {
+    let mut scenario = with_logs_in(Path::new(""), case.scenario);
+    let kinds = Arc::make_mut(scenario.subject.as_mut()?).system.kinds.iter_mut();
+    for kind in kinds.filter(|kind| kind.exits == ExitPolicy::Reported) {
+        kind.exits = ExitPolicy::Forbidden;
+    }
+    let case = Case { scenario: &scenario, ..case };
+    let mut run = whole_run(case, seed).run;
+    let exit = run.anomalies().find(|anomaly| anomaly.code == EXIT)?.clone();
+    let wanted = Vec::from_iter(Sighting::all(&run).into_iter().map(|(one, _)| *one == exit));
+    run.picture = picture::draw_within(case, &run, &Budget { wanted: &wanted, ..*budget });
+    cause_of(&run, &exit)
 }
 
 impl<'a> Examples<'a> {
@@ -257,6 +280,7 @@ impl<'a> Examples<'a> {
         let Awaited { name, announced, .. } = self.awaited.pop_front().expect("each task has one");
         let (said, mut example) = match explained {
             Explained::Whole(it) => (announced.and_then(|one| cause_of(&it.run, &one)), it),
+            Explained::WithExit(it, cause) => (Some(cause), it),
             Explained::NotRepeated(it) => (Some(Document::from(NOT_REPEATED)), it),
         };
         let report = store(&mut example, &self.options.out)?.join("report.html");

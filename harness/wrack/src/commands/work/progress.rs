@@ -10,6 +10,7 @@ use wrack_plain_text::text::counted;
 use wrack_runner::progress::{self, RunProgress};
 
 use super::Terms;
+use super::running::{RunningCpuTime, from_stat};
 use crate::commands::now;
 use crate::commands::system::supervised_cpu_time;
 
@@ -46,6 +47,7 @@ pub struct Progress {
     watched: Option<(RunProgress, Instant)>,
     /// Whether the hint about an unoptimised build was printed.
     has_hinted: bool,
+    running: RunningCpuTime,
 }
 
 impl Progress {
@@ -61,6 +63,7 @@ impl Progress {
             shown: None,
             watched: None,
             has_hinted: false,
+            running: RunningCpuTime::default(),
         }
     }
 
@@ -85,6 +88,15 @@ impl Progress {
         self.runs >= runs_min
             && (time_limit.is_some_and(|limit| self.began.elapsed() >= limit)
                 || cpu_limit.is_some_and(|limit| self.cpu_time() >= limit))
+    }
+
+    /// Whether the runs in progress have taken the command a tenth beyond a limit. Their CPU time counts, too.
+    pub fn is_overspent(&mut self) -> bool {
+        let Terms { time_limit, cpu_limit, runs_min, .. } = self.terms;
+        let exceeds = |time: Duration, limit: Duration| time >= limit.saturating_add(limit / 10);
+        self.runs >= runs_min
+            && (time_limit.is_some_and(|limit| exceeds(self.began.elapsed(), limit))
+                || cpu_limit.is_some_and(|it| exceeds(self.cpu_time() + self.running.time(), it)))
     }
 
     pub fn done(&self) -> String {
@@ -210,12 +222,8 @@ fn describe(name: &str, first_share: f64, share: f64, elapsed: Duration) -> Stri
 
 /// The processor time of the child processes that have ended; `None` on systems that do not tell it like Linux.
 fn of_children() -> Option<Duration> {
-    /// The unit of `/proc`, whatever the kernel uses itself.
-    const TICK: Duration = Duration::from_millis(10);
-    let status = std::fs::read_to_string("/proc/self/stat").ok()?;
-    // `cutime` and `cstime` in proc_pid_stat(5). The name of the program can contain anything.
-    let fields = status.rsplit_once(") ")?.1.split(' ').skip(13).take(2);
-    fields.map(|ticks| Some(TICK * ticks.parse().ok()?)).sum()
+    // `cutime` and `cstime`.
+    from_stat("self", 13..15)
 }
 
 impl fmt::Display for Spent {

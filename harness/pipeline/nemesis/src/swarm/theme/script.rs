@@ -1,6 +1,7 @@
 //! Draws the faults of each theme. A run pays for the start of its system, so it repeats its incident while it lasts.
 
 mod burst;
+mod disk_errors;
 mod moments;
 mod operators;
 mod outage;
@@ -66,9 +67,14 @@ pub(in crate::swarm) fn draw(
         Theme::Outage => script.outage(),
         Theme::LostResponses => script.lost_responses(),
         Theme::DuringStall => script.during_stalls(turn),
+        Theme::DiskErrors => script.disk_errors(),
+        Theme::DiskErrorsAtPlaces => script.disk_errors_at_places(turn),
         Theme::IdlePeriods => script.idle_periods(),
         Theme::Burst => script.burst(turn),
         Theme::Operators => script.operators(turn),
+    }
+    if theme == Theme::ClockSteps {
+        script.stall_across_clock_steps();
     }
     if matches!(theme, Theme::LeaderCutOff | Theme::LeadersFail | Theme::MemberLags) {
         script.at_new_place();

@@ -71,3 +71,14 @@ fn a_shortened_write_is_an_effect_although_its_space_is_free_again_at_once() {
         check(of_python(&(program + &store_in_python()), &full).path(), &RUN, code, part);
     }
 }
+
+#[test]
+fn a_full_disk_that_fails_no_call_has_no_effect() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let overwriting =
+        store_in_python().replace("os.write(log, ", "os.lseek(log, 0, 0), os.write(log, ");
+    let store = overwriting.replace(" | os.O_APPEND", "");
+    check(of_python(&store, &fault("disk-full", "")).path(), &RUN, 2, "0 calls failed");
+}

@@ -96,7 +96,11 @@ fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_f
     // The sweep stops before its second seed, so it is inconclusive.
     case.sweep(2, &format!("{finding} 1: a member exits with code 1, KeyError"))
         .prints("| KeyError: 'half an entry'")
-        .prints(&format!("stopped at a {finding}"));
+        .prints(&format!("stopped at a {finding}"))
+        .eprints("cause: n1 failed to recover after it crashed");
+    let unlimited = [&["sweep"], &RUN[1..], &["--jobs", "1", "--until-found"]].concat();
+    let ran = check(case.0.path(), &unlimited, 0, "stopped at an exit that breaks no guarantee");
+    assert!(!ran.out.contains("stopped at a finding"), "{}", ran.out);
     assert!(
         !case.with("exits = 'accepted'").sweep(0, "valid in 2 of 2 seeds").out.contains(finding)
     );

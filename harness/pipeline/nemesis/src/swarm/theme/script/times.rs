@@ -1,12 +1,14 @@
 //! Clock steps and idle periods. A run that climbs through all orders of magnitude has its first anomaly at the smallest size.
 
 use wrack_history::duration::{MILLISECOND as MS, SECOND};
-use wrack_history::{Setting, Target};
+use wrack_history::fault::failpoints::KNOWN_PLACE;
+use wrack_history::{Setting, Target, When};
 
 use super::{Script, Span};
 use crate::clock_step::TO_TIMER;
+use crate::failpoint::STALL;
 use crate::swarm::probability;
-use crate::swarm::theme::{CLOCK_STEP, IDLE_PERIOD};
+use crate::swarm::theme::{CLOCK_STEP, FAILPOINT, IDLE_PERIOD};
 
 const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
@@ -15,6 +17,8 @@ const SIZES_NS: [u64; 6] = [20 * MS, 2 * SECOND, 20 * SECOND, 4 * MINUTE, HOUR, 
 const EPISODES: u64 = SIZES_NS.len() as u64 - 1;
 /// The longest time of the run that an idle period takes.
 const IDLE_NS_MAX: u64 = 500 * MS;
+/// A thread can stall from this long before a clock step, and then stalls for twice as long.
+const STALL_LEAD_NS: u64 = 100 * MS;
 
 impl Script<'_> {
     pub(super) fn clock_steps(&mut self) {
@@ -36,6 +40,23 @@ impl Script<'_> {
         let size_ns = self.size(episode);
         self.clock_step(span, size_ns);
         self.let_pass(size_ns, self.phase_ns - self.phase_ns / 32);
+    }
+
+    /// Holds a thread at one of its call sites while the clock jumps, so that it continues with a time from before the jump.
+    pub(super) fn stall_across_clock_steps(&mut self) {
+        let steps = self.faults.iter().filter(|one| one.fault.kind == CLOCK_STEP);
+        let times =
+            steps.filter_map(|one| if let When::At(ns) = one.when { Some(ns) } else { None });
+        for step_ns in Vec::from_iter(times.filter(|_| self.has(FAILPOINT))) {
+            let at_ns = (step_ns - self.conditions.from_ns).saturating_sub(STALL_LEAD_NS);
+            let point = format!("{KNOWN_PLACE}{}", self.stream.below(1_000));
+            let settings = [
+                ("point", Setting::Choice(point.into())),
+                ("action", Setting::Choice(STALL.into())),
+                ("down", Setting::Duration(2 * STALL_LEAD_NS)),
+            ];
+            self.add(FAILPOINT, Span { at_ns, lasts_ns: STALL_LEAD_NS }, settings);
+        }
     }
 
     fn clock_step(&mut self, span: Span, size_ns: u64) {
