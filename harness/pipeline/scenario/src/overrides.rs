@@ -83,6 +83,11 @@ impl Override {
         }
     }
 
+    /// The path, if this names a system file: `system = "shop.toml"`.
+    pub fn system_file(&self) -> Option<&str> {
+        self.value.as_str().filter(|_| self.path == ["system"])
+    }
+
     /// The section of the file that it belongs to: `design`.
     pub fn section(&self) -> &str {
         &self.path[0]

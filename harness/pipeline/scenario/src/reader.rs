@@ -60,6 +60,10 @@ pub fn read_for(
     if scenario.overrides.is_empty() && given.system.is_none() {
         for alternative in &scenario.alternatives {
             let text = with_overrides(text, &[Override::alternative(&alternative.name)]);
+            // The command reads the system file of an alternative only when it runs that alternative.
+            if overrides::overrides_of_system(&text).iter().any(|one| one.system_file().is_some()) {
+                continue;
+            }
             let help = format!("this concerns the alternative `{}`", alternative.name);
             read_chosen(path, &text, catalogue, given).map_err(|all| all.with_help(&help))?;
         }

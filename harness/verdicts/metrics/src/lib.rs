@@ -66,6 +66,7 @@ mod settling;
 mod sources;
 mod spans;
 mod usage;
+mod visibility;
 mod windows;
 
 /// Returns the samples of `staleness` for an SLO. That takes another run of its checker, which only the runner can set up.
@@ -389,9 +390,13 @@ fn age_of_reads(objective: &Objective, sources: &MetricSources<'_>) -> Observed 
 }
 
 fn of_delays(objective: &Objective, sources: &MetricSources<'_>, quantile: f64) -> Observed {
-    let (metric, phases) = (objective.metric.as_str(), sources.run.phases);
+    let metric = objective.metric.as_str();
+    let measure = |all: &[Delay]| measure_delays(objective, sources.run, all, quantile);
     let all = sources.delays(metric);
     if all.is_empty() {
+        if let Some(observed) = visibility::observe(objective, sources.run, measure) {
+            return observed;
+        }
         return match metric {
             "convergence" => Observed::Nothing("no replica reported its updates"),
             "event-lag-as-seen" => Observed::Nothing("no node reported the lag of its events"),
@@ -399,12 +404,17 @@ fn of_delays(objective: &Objective, sources: &MetricSources<'_>, quantile: f64) 
             _ => Observed::Nothing("nothing was queued"),
         };
     }
+    measure(&all)
+}
+
+fn measure_delays(objective: &Objective, run: &Run, all: &[Delay], quantile: f64) -> Observed {
+    let (metric, phases) = (objective.metric.as_str(), run.phases);
     match (metric, objective.deadline_ns) {
-        ("backlog", _) => delays::left_over(&all, phases.quiet_end_ns),
-        ("peak-backlog", _) => delays::peak(&all),
+        ("backlog", _) => delays::left_over(all, phases.quiet_end_ns),
+        ("peak-backlog", _) => delays::peak(all),
         ("reconciliation", None) => Observed::Nothing("it needs a `deadline`"),
-        ("reconciliation", Some(ns)) => delays::in_time(&all, phases.end_ns, ns),
-        _ => match delays::at_quantile(&all, phases.end_ns, quantile) {
+        ("reconciliation", Some(ns)) => delays::in_time(all, phases.end_ns, ns),
+        _ => match delays::at_quantile(all, phases.end_ns, quantile) {
             // Flags and configurations change too rarely for a minimum of events.
             Observed::Time { ns, events } if metric == "propagation" => {
                 Observed::Span { ns, beside: format!("{events} changes") }

@@ -3,6 +3,7 @@
 mod faults;
 mod guarantees;
 mod operators;
+mod outbox;
 mod own;
 mod regions;
 mod test_suite;
@@ -73,6 +74,7 @@ pub fn fit(
         fitting.add_deletes();
     }
     fitting.replace_failpoints();
+    fitting.translate_outbox_faults();
     fitting.fit_faults();
     fitting.check_regions();
     fitting.fit_routes();

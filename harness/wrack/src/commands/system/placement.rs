@@ -129,7 +129,8 @@ impl<'a> Placement<'a> {
         files::read_for(sources, &designs.names(), self.given(), overrides)
     }
 
-    /// Reads the system of the command line again if it has other settings, and then also renews its general search.
+    /// Reads the system of the command line again if it has other settings, and then also renews its general search. An
+    /// alternative can name another system file, which then runs in virtual time by default.
     ///
     /// Errors: the settings are wrong, or the alternatives of two scenarios change the system in different ways.
     fn override_system(
@@ -138,23 +139,29 @@ impl<'a> Placement<'a> {
         overrides: &[Override],
         designs: &Catalogue,
     ) -> Result<(), Failure> {
-        let (Some(file), Some(system)) = (&self.running.system, self.system()) else {
-            return Ok(());
-        };
-        let search = Path::new(SEARCH).join(system.name.as_str());
         let mut of_each = Vec::new();
         for source in &*sources {
-            of_each.push(overrides_of_system(&with_overrides(&files::text(source)?, overrides)));
+            let mut own = overrides_of_system(&with_overrides(&files::text(source)?, overrides));
+            let named = own.extract_if(.., |one| one.system_file().is_some()).last();
+            let file = named.and_then(|one| Some(file_beside(source, one.system_file()?)));
+            let file = file.or_else(|| self.running.system.clone());
+            of_each.push(file.map(|file| (file, own)));
         }
         of_each.dedup();
         if of_each.len() > 1 {
             let message = "the scenarios change the system in different ways: run them separately";
             return Err(Failure::usage(message));
         }
-        let Some(own) = of_each.pop().filter(|own| !own.is_empty()) else { return Ok(()) };
-        let subject = self.subject_of(description::read(file, &own, designs)?)?;
+        let Some((file, own)) = of_each.pop().flatten() else { return Ok(()) };
+        if self.running.system.as_ref() != Some(&file) {
+            self.time.get_or_insert(cli::TimeKind::Virtual);
+        } else if own.is_empty() {
+            return Ok(());
+        }
+        let search = self.system().map(|system| Path::new(SEARCH).join(system.name.as_str()));
+        let subject = self.subject_of(description::read(&file, &own, designs)?)?;
         if let [Source::Search { path, text }] = sources
-            && *path == search
+            && Some(&*path) == search.as_ref()
         {
             *text = search_of_system(&subject.system, &designs.names());
         }
@@ -253,6 +260,12 @@ impl<'a> Placement<'a> {
         }
         Ok(subject)
     }
+}
+
+/// The system file that a scenario names, from the scenario's folder. Any other name may be a built-in system.
+fn file_beside(scenario: &Source, name: &str) -> PathBuf {
+    let path = scenario.path().with_file_name(name);
+    if path.is_file() || name.contains(['.', '/']) { path } else { name.into() }
 }
 
 fn isolates_command(subject: &Subject) -> bool {

@@ -66,3 +66,45 @@ fn a_sweep_compares_the_settings_of_a_system_and_a_result_keeps_them() {
         .exits(65)
         .eprints("has no effect");
 }
+
+/// A set whose elements become visible after a second.
+const LATE_SET: &str = r#"
+import json, socket, time
+server, added = socket.create_server(("", 8080)), []
+while True:
+    with server.accept()[0] as client:
+        if words := client.recv(4096).split():
+            _, key, *values = words[1].split(b"/")
+            added += [(time.time() + 1, key, int(value)) for value in values]
+            visible = [value for due, own, value in added if due <= time.time() and own == key]
+            client.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(visible).encode())
+"#;
+
+#[test]
+fn tier_ci_an_alternative_names_a_system_whose_event_lag_comes_from_its_history() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let system =
+        SYSTEM.replace("write =", "add =").replace("time = \"virtual\"", "settles_within = '5s'");
+    write(&folder, "store.toml", &system);
+    write(&folder, "store.py", LATE_SET);
+    let scenario = "design.name = 'outbox'
+        workload = { name = 'append-set', keys = 1, rate = '60/s', mix = { add = 1, read = 1 } }
+        phases = { faults = '4s', quiet = '2s' }
+        minimum = { overlapping_pairs = 0, reads = 0 }
+        slo = [{ metric = 'event-lag', quantile = 'p50', at_most = '800ms' }]
+        alternatives.real.system = 'store.toml'";
+    write_scenario(&folder, "case.toml", scenario);
+    let run = |command: &str| run_in(&folder, &Vec::from_iter(command.split(' ')));
+    run("run case.toml").exits(0);
+    run("sweep case.toml --seeds 0..1").exits(0).prints("Only base meets every SLO.");
+    let real = "run case.toml --set alternative=real";
+    run(real).exits(1).prints("event-lag was 1.0");
+    run("replay wrack-out/case/reference/0").exits(0);
+    run(&format!("{real} --set slo.0.at_most=2s")).exits(0);
+    run(&format!("{real} --set slo.0.at_most=1001ms --set workload.mix.add=19"))
+        .exits(2)
+        .prints("reads were too rare");
+}

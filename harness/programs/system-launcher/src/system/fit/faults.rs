@@ -7,6 +7,7 @@ use wrack_history::stack::Hit;
 use wrack_history::{Fault, FaultKind, ScheduledFault, Setting, SmolStr, Target, When};
 use wrack_nemesis::DESCRIBED;
 use wrack_nemesis::profile::FaultProfile;
+use wrack_plain_text::text::counted;
 use wrack_runner::undirected::without_failpoint;
 use wrack_scenario::FaultLayer;
 use wrack_scenario::system::{GRACEFUL_STOP, Proxy};
@@ -238,7 +239,7 @@ impl Fitting<'_> {
     }
 
     fn fit_trigger(&mut self, entry: &mut ScheduledFault) {
-        let When::OnFact { fact, by, delay_ns, .. } = &mut entry.when else { return };
+        let When::OnFact { fact, by, nth, delay_ns, .. } = &mut entry.when else { return };
         match fact.strip_prefix("role.") {
             Some(role) if self.system.tells_leader() => {
                 *fact = format!("role.{}", role_of(role)).into();
@@ -246,6 +247,10 @@ impl Fitting<'_> {
             Some(_) => entry.when = When::At(*delay_ns),
             None if NOTED.contains(&fact.as_str()) => {
                 by.iter_mut().for_each(|target| self.fit_target(target));
+            }
+            None if fact == "queued" && by.is_none() && *nth == 1 => {
+                self.left_out.add("waiting for the first queued event: the time counts from the start of the load");
+                entry.when = When::At(*delay_ns);
             }
             None => self.refused.add(format!(
                 "the fault {} waits for \"{fact}\", which only a design records",
@@ -273,10 +278,14 @@ impl Fitting<'_> {
     fn require_member(&mut self, name: &SmolStr) {
         if !name.starts_with("client-") && !self.system.nodes.contains(name) {
             let count = self.system.nodes.len();
-            self.refused.add(format!(
-                "a fault targets {name}, but the system has {count} members: \
-                 set `nodes` in `[system]`"
-            ));
+            let advice = if name.ends_with(|c: char| c.is_ascii_digit()) {
+                "set `nodes` in `[system]`".into()
+            } else {
+                format!("name one of its services `{name}`, or change the target with --set")
+            };
+            let members = counted(count as u64, "members");
+            self.refused
+                .add(format!("a fault targets {name}, but the system has {members}: {advice}"));
         }
     }
 }
