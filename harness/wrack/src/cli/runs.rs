@@ -40,6 +40,8 @@ pub struct Run {
     #[arg(help_heading = "Seeds")]
     pub repeat: Option<u64>,
     /// Run only the smoke test: start the system, and show each request and how its answer is read
+    ///
+    /// Without a scenario, also show what a search would leave out. In virtual time, run three seeds to estimate its cost.
     #[arg(long, conflicts_with_all = ["seeds", "repeat", "format"])]
     #[arg(help_heading = "Real programs")]
     pub rehearse: bool,

@@ -1,5 +1,7 @@
 //! `wrack run`: runs scenarios, and stores and prints the results.
 
+mod rehearsal;
+
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
@@ -15,8 +17,8 @@ use wrack_runs::group::{Group, GroupSummary};
 use wrack_runs::pipeline::{Executed, Plan};
 use wrack_scenario::Scenario;
 
-use super::system::{Placement, smoke_test};
-use super::work::{self, SharedCase, Terms, Work, unless_interrupted};
+use super::system::Placement;
+use super::work::{self, Terms, Work, unless_interrupted};
 use super::{files, with_engine};
 use crate::cli::{self, Format, Keep};
 use crate::exit::{Exit, Failure, headline, objectives, outcome, shortfalls};
@@ -47,8 +49,7 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
     let _claim = output::claim_seeds(&options.out, seeds)?;
     if options.rehearse {
         for case in cases {
-            let seed = options.seeds_of(case.scenario).start;
-            print(work::wait_for(SharedCase::of(case).task(move |case| smoke_test(case, seed)))??)?;
+            rehearsal::rehearse(case, options.seeds_of(case.scenario).start)?;
         }
         return Ok(Exit::AsExpected);
     }

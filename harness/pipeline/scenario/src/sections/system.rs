@@ -10,6 +10,7 @@ pub(crate) mod programs;
 mod provider;
 mod queries;
 mod ready;
+mod ready_made;
 pub(crate) mod requests;
 mod search;
 pub(crate) mod test_suite;

@@ -72,7 +72,9 @@ impl Programs {
     }
 
     fn hash_sources(&mut self) {
-        let Some(system) = self.system.as_ref().filter(|system| system.is_supervised) else { return };
+        let Some(system) = self.system.as_ref().filter(|system| system.is_supervised) else {
+            return;
+        };
         let here = folder_of(system);
         let is_small = |path: &PathBuf| path.metadata().is_ok_and(|it| it.len() <= SOURCE_SIZE_MAX);
         let paths = sources::sources_below(here.clone()).into_iter().filter(is_small);

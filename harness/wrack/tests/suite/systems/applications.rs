@@ -7,6 +7,7 @@ mod standbys;
 mod start;
 mod test_suite;
 mod tls;
+mod traffic;
 
 use std::fs;
 use std::path::PathBuf;

@@ -7,7 +7,8 @@ use wrack_history::SmolStr;
 use wrack_history::event::ExitPolicy;
 
 use super::{
-    DEFAULT_NODES, KIND_KEYS, container, exclude, filled, keys, operator, provider, ready, texts_of,
+    DEFAULT_NODES, KIND_KEYS, container, exclude, filled, keys, operator, provider, ready,
+    ready_made, texts_of,
 };
 use crate::diagnostic::Span;
 use crate::fault_support::Searched;
@@ -132,7 +133,9 @@ pub(crate) const SETUP: Key = Key::optional(
 const NAMED_KIND_FORM: Form = Form::Named {
     name: "named_kind",
     doc: "A service among others, or a job.",
-    form: &Form::Table(&Table::of(&[AFTER, SETUP]).including(&[TABLE, provider::TABLE])),
+    form: &Form::Table(
+        &Table::of(&[AFTER, SETUP, ready_made::SERVICE]).including(&[TABLE, provider::TABLE]),
+    ),
 };
 
 pub(crate) const SECTION: Key = Key::optional(
@@ -226,6 +229,7 @@ fn judge_own(name: &str, span: &Span, item: &Item, services: &[&str]) -> Result<
         container::IMAGE.name,
         container::BUILD.name,
         provider::PROVIDES.name,
+        ready_made::SERVICE.name,
     ]
     .iter()
     .any(has);
@@ -249,7 +253,10 @@ impl Kinds {
         }
         let kind = match provides {
             Some(item) => provider::read(fields, item, kind),
-            None => members(fields, kind, names),
+            None => match ready_made::read(fields, &kind) {
+                Some(server) => members(fields, server, names),
+                None => members(fields, kind, names),
+            },
         };
         if let Some(kind) = kind {
             let first = self.of_members.last().map_or(0, |before| before.members.end);
@@ -339,7 +346,7 @@ pub(super) fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) ->
 /// Reads how the members of a kind are started.
 fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
     let of_member = |item: &Item| filled(item, names);
-    let ready = ready::read(fields, Some(&kind), names);
+    let ready = ready::read(fields, Some(&kind), names).or(kind.ready.clone());
     let count = fields.whole(NODES);
     let count = count.unwrap_or(if kind.members.is_empty() {
         DEFAULT_NODES
@@ -350,6 +357,9 @@ fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
     let container = container::read(fields, kind.container.as_ref(), names);
     let command = match container {
         Some(_) => fields.parse(COMMAND, of_member).or(Some(kind.command)),
+        None if fields.get(ready_made::SERVICE.name).is_some() && !kind.command.is_empty() => {
+            Some(kind.command)
+        }
         None => fields.read_required(COMMAND.name, of_member),
     };
     let restart = fields.parse(RESTART, |item| restart(item, names));

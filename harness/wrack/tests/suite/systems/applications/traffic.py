@@ -1,0 +1,68 @@
+"""A store in memory, its worker and its tests. usage: traffic.py serve | traffic.py work | traffic.py TEST [JUNIT_FOLDER]
+
+After a restart, the store fails one request in FAILS_EVERY.
+"""
+
+import os
+import socket
+import sys
+import time
+
+role = sys.argv[1]
+
+
+def ask(request):
+    with socket.create_connection((os.environ.get("STORE", "localhost"), 8000), 1) as link:
+        link.sendall(request.encode())
+        return int(link.recv(99).split()[1])
+
+
+if role == "serve":
+    fails_every = int(os.environ.get("FAILS_EVERY", 0)) * os.path.exists("started")
+    open("started", "w").close()
+    server, keys = socket.create_server(("", 8000)), set()
+    for count in range(1, 10**6):
+        connection = server.accept()[0]
+        verb, _, key = connection.recv(99).decode().partition(" ")
+        if verb == "WAIT":
+            waiting = connection
+        if verb in ("", "WAIT"):
+            continue
+        keys.update([key] * (verb == "PUT"))
+        status = 200 if key in keys else 404
+        if verb == "JOB":
+            print("ERROR no such order", key, flush=True)
+            status = 200 if "waiting" in globals() and waiting.send(b"!") else 409
+        if fails_every and count % fails_every == 0:
+            status = 503
+        with connection:
+            connection.sendall(b"HTTP/1.0 %d -\r\n\r\n" % status)
+
+key = os.urandom(4).hex() + "0"
+if role == "work":
+    link = socket.create_connection(("web", 8000))
+    link.sendall(b"WAIT")
+    while link.recv(9):
+        link.sendall(b"done")
+elif role == "job":
+    assert ask(f"JOB {key}") == 200
+    time.sleep(0.02)
+elif role == "write":
+    assert ask(f"PUT {key}") == 200
+elif role == "reread":
+    assert ask(f"PUT {key}") == 200
+    time.sleep(1)
+    assert ask(f"GET {key}") == 200, "the value is gone"
+elif role == "flaky":
+    # It counts its runs in the store's folder, and passes only in the smoke test.
+    with open(os.environ["RUNS"], "a") as runs:
+        assert ask(f"PUT {key}") == 200 and runs.write("x") and runs.tell() <= 2
+elif role == "skip":
+    if ask("PUT probe") == 200:
+        assert ask(f"PUT {key}") == 200
+elif role == "report":
+    os.makedirs(f"{sys.argv[2]}/module")
+    failure = "" if ask(f"PUT {key}") == 200 else "<failure/>"
+    for path, name, body in [("TEST-a.xml", "adds", ""), ("module/TEST-b.xml", "pays", failure)]:
+        with open(f"{sys.argv[2]}/{path}", "w") as report:
+            report.write(f'<testsuite><testcase classname="Shop" name="{name}">{body}</testcase></testsuite>')

@@ -1,0 +1,129 @@
+//! A test suite is judged by its traffic. The system is `traffic.py`.
+
+use super::super::needs::{Need, lacks};
+use super::{RUN, Shop};
+
+const SERVER: &str = "[system.kinds.web]\nnodes = 1\ncommand = 'python3 -S {here}/traffic.py serve'\nready = 'tcp://web:8000'\n";
+const CRASH: &str =
+    "[[fault]]\nkind = 'crash'\ntarget = 'web'\nat = '500ms'\nfor = '200ms'\nmin_effect = 0\n";
+
+/// `variables` are those of the whole system.
+fn shop(test: &str, variables: &str) -> Option<Shop> {
+    let tests = format!("[system.tests]\ncommand = 'python3 -S traffic.py {test}'\n");
+    let rest =
+        format!("settles_within = '6s'\nenvironment = {{ {variables} }}\n{SERVER}{tests}{CRASH}");
+    let shop = Shop::new("own", &rest)?;
+    shop.write("traffic.py", include_str!("traffic.py"));
+    shop.edit("workload = { name = 'own', clients = 3, keys = 2, rate = '20/s' }\n", "");
+    Some(shop)
+}
+
+#[test]
+fn tier_ci_a_prompt_wrong_answer_is_an_anomaly_but_a_refused_connection_is_not() {
+    let Some(shop) = shop("reread", "STORE = 'web'") else { return };
+    shop.edit("for = '200ms'", "for = '10ms'");
+    shop.expect(RUN, 1, &["the value is gone", "no request of the tests was refused"]);
+    shop.edit("reread", "write").edit("1500ms", "4s").edit("for = '10ms'", "for = '2s'");
+    // The suite is not restarted while the crash lasts.
+    shop.expect("run ./case.toml -v", 0, &["the tests reached web", " 1 failed)"]);
+    shop.edit("'virtual'", "'real'").expect("run ./case.toml -v", 0, &["first failure: "]);
+}
+
+#[test]
+fn tier_ci_a_service_that_keeps_failing_some_requests_has_not_recovered() {
+    for every in [2, 4] {
+        let Some(shop) = shop("write", &format!("FAILS_EVERY = '{every}'")) else { return };
+        shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
+        shop.expect(RUN, 1, &["it still failed intermittently"]);
+    }
+}
+
+#[test]
+fn tests_that_skip_themselves_without_a_report_are_unknown() {
+    let Some(shop) = shop("skip", "FAILS_EVERY = '1'") else { return };
+    shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'skip'");
+    shop.expect(RUN, 2, &["tests were probably skipped"]);
+}
+
+#[test]
+fn tests_that_reach_no_member_are_a_setup_error_that_is_shown_at_once() {
+    let Some(shop) = shop("nothing", "") else { return };
+    shop.expect(RUN, 65, &["passed without reaching any member"]);
+    shop.write(
+        "traffic.py",
+        &include_str!("traffic.py").replace("\"job\":", "\"job\":\n    1 / 0"),
+    );
+    shop.edit("nothing", "job").expect(RUN, 65, &["ZeroDivisionError"]);
+    assert_eq!(shop.log("test-runner").matches("ZeroDivisionError").count(), 1);
+}
+
+#[test]
+fn tier_ci_a_test_that_also_fails_without_faults_is_flaky() {
+    let Some(shop) = shop("flaky", "RUNS = '{data}/runs'") else { return };
+    shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'skip'");
+    shop.expect(RUN, 2, &["is flaky, or has found a race: it also failed in 20 of 20 runs"]);
+}
+
+#[test]
+fn tier_ci_the_cause_names_a_silent_worker_and_no_error_of_the_smoke_test() {
+    let Some(shop) = shop("job", "") else { return };
+    let worker = "[system.kinds.worker]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py work'\n";
+    shop.edit("[system.tests]", &format!("{worker}[system.tests]\nduring_faults = 'skip'"));
+    shop.edit("'crash'", "'power-failure'");
+    let output = shop.expect(RUN, 1, &["After web lost power, worker went silent"]);
+    assert!(!output.contains("logged this error"), "{output}");
+}
+
+#[test]
+fn tier_ci_a_folder_of_reports_names_the_failed_test() {
+    let Some(shop) = shop("report {junit}", "FAILS_EVERY = '1'") else { return };
+    shop.expect(RUN, 1, &["Test failed: Shop::pays"]);
+}
+
+#[test]
+fn tests_get_the_variables_of_the_system_and_of_their_own_file() {
+    let Some(shop) = shop("write", "STORE = 'nowhere'") else { return };
+    let rehearse = format!("{RUN} --rehearse");
+    shop.expect(&rehearse, 65, &["the tests sent nothing to a member"]);
+    shop.write("test.env", "STORE=web\n");
+    shop.edit("STORE = 'nowhere'", "")
+        .edit("[system.tests]", "[system.tests]\nenvironment = 'test.env'");
+    shop.edit("'virtual'", "'real'").expect(&rehearse, 0, &["reached   web"]);
+}
+
+#[test]
+fn tier_ci_a_rehearsal_describes_the_search_and_a_touched_file_does_not_end_it() {
+    let Some(shop) = shop("write", "") else { return };
+    let server = SERVER.replace(
+        "{here}/traffic.py serve'",
+        "-m traffic serve'\nenvironment.PYTHONPATH = '{here}'",
+    );
+    let tests =
+        "[system.tests]\ncommand = 'sh -c \"touch traffic.py; python3 -S -m traffic write\"'\n";
+    shop.write("system.toml", &format!("{server}{tests}"));
+    shop.expect(
+        "run --system system.toml --time virtual --rehearse",
+        0,
+        &["disk-full, disk-loss: list them in a service's `tolerates`", "on one core buy roughly"],
+    );
+    shop.expect("sweep --system system.toml --seeds 1..2", 0, &["valid in 1 of 1"]);
+}
+
+#[test]
+fn tier_ci_ready_made_services_keep_their_data_in_a_power_failure() {
+    let Some(shop) = shop("", "").filter(|_| !lacks(&[Need::PostgreSql, Need::Redis])) else {
+        return;
+    };
+    let services = "[system.kinds]\ncache.service = 'redis'\ndb.service = 'postgresql'\n";
+    shop.write(
+        "test.sh",
+        "set -e\npsql -h localhost -U postgres -c 'create table if not exists t (k text)' -c \"insert into t values ('$$')\"\n\
+         redis-cli -e set $$ milk\nsleep 1\nredis-cli get $$ | grep milk\npsql -h db -U postgres -Atc 'select k from t' | grep -x $$\n",
+    );
+    shop.edit(SERVER, services).edit("python3 -S traffic.py ", "sh test.sh");
+    shop.edit("'crash'\ntarget = 'web'", "'power-failure'\nlucky = '0%'\ntarget = ['cache', 'db']");
+    shop.edit("for = '200ms'", "for = '10ms'");
+    shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'must-pass'");
+    shop.expect(RUN, 0, &["valid"]);
+    shop.edit("'redis'", "'redis'\ncache.nodes = 2").expect(RUN, 65, &["one ready-made server"]);
+}
