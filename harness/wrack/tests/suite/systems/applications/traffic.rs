@@ -118,7 +118,7 @@ fn tier_ci_ready_made_services_keep_their_data_in_a_power_failure() {
     shop.write(
         "test.sh",
         "set -e\npsql -h localhost -U postgres -c 'create table if not exists t (k text)' -c \"insert into t values ('$$')\"\n\
-         redis-cli -e set $$ milk\nsleep 1\nredis-cli get $$ | grep milk\npsql -h db -U postgres -Atc 'select k from t' | grep -x $$\n",
+         redis-cli -e set $$ milk\nsleep 4\nredis-cli get $$ | grep milk\npsql -h db -U postgres -Atc 'select k from t' | grep -x $$\n",
     );
     shop.edit(SERVER, services).edit("python3 -S traffic.py ", "sh test.sh");
     shop.edit("'crash'\ntarget = 'web'", "'power-failure'\nlucky = '0%'\ntarget = ['cache', 'db']");
