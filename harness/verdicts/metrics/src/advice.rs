@@ -13,6 +13,7 @@ pub(super) fn after(observed: &Observed, objective: &Objective) -> String {
         (_, "failover-time" | "recovery") => return figure,
         (Observed::Nothing(_), _) if objective.selection.place.is_some() => return figure,
         (Observed::Nothing(_), _) => to_measure(metric).into(),
+        (Observed::Unselected(super::visibility::RARE_READS), _) => return figure,
         (Observed::Unselected(_), _) => "change what the SLO selects".into(),
         // Its figure names what is in the way.
         (Observed::Unfinished { .. }, "staleness") | (Observed::AtLeast { .. }, _) => {

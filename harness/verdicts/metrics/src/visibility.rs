@@ -12,6 +12,7 @@ use wrack_scenario::Objective;
 use super::{Delay, Observed};
 
 const METRICS: [&str; 4] = ["backlog", "backlog-age", "event-lag", "peak-backlog"];
+pub(super) const RARE_READS: &str = "reads were too rare to show when the changes arrived; raise `read` in `workload.mix`, or use fewer keys";
 const LOWER: &str = "reads were too rare for an exact value";
 const UPPER: &str = "an upper bound: reads were too rare for an exact value";
 
@@ -46,9 +47,7 @@ pub(super) fn observe(
         ((_, Some(true)), _) => {
             Observed::Count { count: most, beside: UPPER.into(), events: longest.len() as u64 }
         }
-        _ => Observed::Unselected(
-            "reads were too rare to show when the changes arrived; raise `read` in `workload.mix`, or use fewer keys",
-        ),
+        _ => Observed::Unselected(RARE_READS),
     })
 }
 
@@ -81,16 +80,16 @@ mod tests {
     use wrack_history::{Moment, Outcome, Value};
 
     use super::*;
+    use crate::clients::tests::read;
 
     fn operation(function: &str, ns: u64, argument: Value, result: Value) -> Operation {
         Operation {
             function: function.into(),
             argument,
             result,
-            outcome: Outcome::Ok,
             invoke: Moment { index: 2 * ns, ns },
             complete: Moment { index: 2 * ns + 1, ns: ns + 1 },
-            ..Operation::default()
+            ..read(ns, Outcome::Ok, ns)
         }
     }
 
@@ -99,8 +98,8 @@ mod tests {
         for (lag_ns, every_ns) in (0..60).flat_map(|lag| (2..40).map(move |every| (lag, every))) {
             let add = operation("add", 0, 7.into(), Value::Nil);
             let reads = (1..200).step_by(every_ns).map(|ns| {
-                let elements = Vec::from_iter((ns > lag_ns).then_some(Value::from(7)));
-                operation("read", ns, Value::Nil, elements.into())
+                let elements = Value::list((ns > lag_ns).then_some(Value::from(7)));
+                operation("read", ns, Value::Nil, elements)
             });
             let operations = [add].into_iter().chain(reads).collect();
             let [(shortest, longest)] = bounds(&History { operations, nemesis: Vec::new() })[..]

@@ -364,7 +364,7 @@ impl Store<'_> {
                 Poll::Pending if runs.work.is_overspent() => {
                     runs.work.end();
                     runs.work
-                        .tell("abandoned the runs in progress, which would exceed the budget\n");
+                        .tell("abandoned the runs in progress, which had used up the budget; the total below omits them\n");
                     let ended = runs.take_ended();
                     return ended.into_iter().try_for_each(|one| self.keep(one, &mut runs));
                 }

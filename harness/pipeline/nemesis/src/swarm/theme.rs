@@ -215,6 +215,29 @@ mod tests {
     }
 
     #[test]
+    fn a_restart_follows_each_disk_error_and_a_stall_accompanies_each_clock_step() {
+        let spans = |faults: &[ScheduledFault], kind: &str| {
+            let span = |one: &ScheduledFault| match one.when {
+                When::At(ns) => (ns, ns + one.lasts_ns.unwrap()),
+                _ => panic!("{one:?} has no time"),
+            };
+            Vec::from_iter(faults.iter().filter(|one| one.fault.kind == kind).map(span))
+        };
+        for turn in 0..64 {
+            let faults = drawn(&KINDS, Theme::DiskErrors, turn);
+            let (errors, crashes) = (spans(&faults, DISK_FULL), spans(&faults, CRASH));
+            assert!(!errors.is_empty() && errors.len() == crashes.len());
+            assert!(errors.iter().zip(crashes).all(|(error, crash)| error.1 < crash.0));
+            let faults = drawn(&KINDS, Theme::ClockSteps, turn);
+            let (steps, traps) = (spans(&faults, CLOCK_STEP), spans(&faults, FAILPOINT));
+            assert!(!steps.is_empty() && steps.len() == traps.len());
+            assert!(
+                steps.iter().zip(traps).all(|(step, trap)| trap.0 < step.0 && step.0 <= trap.1)
+            );
+        }
+    }
+
+    #[test]
     fn the_turns_of_a_theme_take_one_place_after_the_other() {
         let faults = (0..3).flat_map(|turn| drawn(&KINDS, Theme::AtPlaces(CRASH), turn));
         let points = faults.map(|one| one.fault.settings.choice("point").unwrap());
