@@ -18,7 +18,7 @@ def ask(request):
 
 
 if role == "serve":
-    fails_every = int(os.environ.get("FAILS_EVERY", 0)) * os.path.exists("started")
+    fails_every = int(os.environ.get("FAILS_EVERY", "0")) * os.path.exists("started")
     open("started", "w").close()
     server, keys = socket.create_server(("", 8000)), set()
     for count in range(1, 10**6):

@@ -1,6 +1,7 @@
 //! A test of the system's own suite has failed. What a member logged during that run of the suite often says why.
 
 use wrack_history::event::{Errors, Event, TestRun};
+use wrack_history::fault::ResolvedFault;
 use wrack_history::run::TEST_RUNNER;
 use wrack_plain_text::text::{clip, moment};
 
@@ -15,11 +16,13 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let run = context.timeline.run;
     let failed = failed_run(context)?;
     // In real time, no rerun says which faults are needed.
-    let fault_ns = if context.is_tested {
-        context.needed().filter_map(|(_, fault)| fault.injected_ns).min()?
-    } else {
-        run.faults.iter().filter_map(|fault| fault.injected_ns).min()?
+    let is_suspect = |fault: &&ResolvedFault| {
+        // An earlier fault of the same kind on the same members may already have done the same harm.
+        let is_alike =
+            |other: &ResolvedFault| other.kind == fault.kind && other.nodes == fault.nodes;
+        !context.is_tested || context.needed().any(|(_, needed)| is_alike(needed))
     };
+    let fault_ns = run.faults.iter().filter(is_suspect).filter_map(|it| it.injected_ns).min()?;
     let errors = run.events.iter().filter_map(|event| Some((event, event.errors()?)));
     let fitting = errors.filter(|(event, errors)| {
         errors.class.is_logged()
