@@ -1,4 +1,6 @@
-"""A store in memory, its worker and its tests. usage: traffic.py serve | traffic.py work | traffic.py TEST [JUNIT_FOLDER]
+"""A store in memory, its worker and its tests.
+
+usage: traffic.py serve | traffic.py work | traffic.py TEST [JUNIT_FOLDER]
 
 After a restart, the store fails one request in FAILS_EVERY.
 """
@@ -65,4 +67,6 @@ elif role == "report":
     failure = "" if ask(f"PUT {key}") == 200 else "<failure/>"
     for path, name, body in [("TEST-a.xml", "adds", ""), ("module/TEST-b.xml", "pays", failure)]:
         with open(f"{sys.argv[2]}/{path}", "w") as report:
-            report.write(f'<testsuite><testcase classname="Shop" name="{name}">{body}</testcase></testsuite>')
+            report.write(
+                f'<testsuite><testcase classname="Shop" name="{name}">{body}</testcase></testsuite>'
+            )
