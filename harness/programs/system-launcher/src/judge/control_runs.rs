@@ -4,18 +4,23 @@
 //! deleting the user that it has created, the test fails from then on, although the system is correct. So a lasting
 //! failure must also occur when no test runs during the faults.
 
-use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use wrack_driver::Doubt;
-use wrack_history::event::{Event, TestOutcome};
+use wrack_history::event::{Event, TestOutcome, TestRun};
+use wrack_history::load::Environment;
 use wrack_history::run::TEST_RUNNER;
 use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_runner::{Record, RunRequest};
-use wrack_scenario::Scenario;
 use wrack_scenario::system::{DuringFaults, TestSuite};
+use wrack_scenario::{Scenario, System};
 use wrack_sim::TraceLevel;
 
 use crate::system;
+
+/// The test runs without faults that this process has made, by system and latencies.
+static WITHOUT_FAULTS: Mutex<Vec<(System, Environment, Vec<TestRun>)>> = Mutex::new(Vec::new());
 
 /// Turns the failures of tests into a doubt, unless control runs confirm them.
 pub(super) fn rule_out(request: &RunRequest<'_>, record: &mut Record) {
@@ -29,10 +34,7 @@ pub(super) fn rule_out(request: &RunRequest<'_>, record: &mut Record) {
 /// Removes the failures of tests that also fail without faults. Returns a doubt if no other failure remains.
 fn remove_flaky_tests(request: &RunRequest<'_>, record: &mut Record) -> Option<String> {
     let (name, message) = first_failure(record)?;
-    let mut scenario = request.scenario.clone();
-    scenario.faults.clear();
-    let control = control_run(request, scenario, |suite| suite.is_control = true);
-    let runs = Vec::from_iter(control.events.iter().filter_map(Event::test_run));
+    let runs = runs_without_faults(request);
     let failures = |name: &str| {
         runs.iter().filter(|run| run.failures.iter().any(|failure| failure.name == name)).count()
     };
@@ -42,11 +44,35 @@ fn remove_flaky_tests(request: &RunRequest<'_>, record: &mut Record) -> Option<S
     record.recording.facts.retain(|fact| !is_flaky(fact));
     first_failure(record).is_none().then(|| {
         format!(
-            "{name} is flaky, or has found a race: it also failed in {} of {} runs without any fault: {message}",
+            "{name} is flaky: it also failed in {} of {} runs without any fault: {message}",
             failures(&name),
             runs.len()
         )
     })
+}
+
+/// Repeats the suite without faults. All seeds use the same control seed, so they agree on which tests are flaky, and
+/// can share the result unless they also have clients.
+fn runs_without_faults(request: &RunRequest<'_>) -> Vec<TestRun> {
+    let system = &system::subject(request).system;
+    let environment = &request.scenario.environment;
+    let known = || WITHOUT_FAULTS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((.., runs)) = known().iter().find(|it| it.0 == *system && it.1 == *environment) {
+        return runs.clone();
+    }
+    let scenario = Scenario {
+        faults: Vec::new(),
+        branches: Vec::new(),
+        stalls_per_million: None,
+        ..request.scenario.clone()
+    };
+    let request = &RunRequest { seed: 0, ..*request };
+    let control = control_run(request, scenario, |suite| suite.is_control = true);
+    let runs = Vec::from_iter(control.events.iter().filter_map(Event::test_run).cloned());
+    if system.has_only_tests() && !runs.is_empty() {
+        known().push((system.clone(), environment.clone(), runs.clone()));
+    }
+    runs
 }
 
 /// Removes lasting failures that need an interrupted test run, and returns the doubt that replaces them.
@@ -84,7 +110,9 @@ fn control_run(
     subject.system.tests.iter_mut().for_each(change);
     let has_folder = !subject.folder.as_os_str().is_empty();
     if has_folder {
-        subject.folder.push(format!(".control-run-{}-{}", std::process::id(), request.seed));
+        static FOLDERS: AtomicU64 = AtomicU64::new(0);
+        let number = FOLDERS.fetch_add(1, Ordering::Relaxed);
+        subject.folder.push(format!(".control-run-{}-{number}", std::process::id()));
     }
     let folder = subject.folder.clone();
     let control = RunRequest {

@@ -61,7 +61,7 @@ fn tests_that_reach_no_member_are_a_setup_error_that_is_shown_at_once() {
 fn tier_ci_a_test_that_also_fails_without_faults_is_flaky() {
     let Some(shop) = shop("flaky", "RUNS = '{data}/runs'") else { return };
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'skip'");
-    shop.expect(RUN, 2, &["is flaky, or has found a race: it also failed in 20 of 20 runs"]);
+    shop.expect(RUN, 2, &["is flaky: it also failed in 20 of 20 runs"]);
 }
 
 #[test]
