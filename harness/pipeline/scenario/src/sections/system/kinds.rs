@@ -7,7 +7,8 @@ use wrack_history::SmolStr;
 use wrack_history::event::ExitPolicy;
 
 use super::{
-    DEFAULT_NODES, KIND_KEYS, container, exclude, filled, keys, operator, provider, ready, texts_of,
+    DEFAULT_NODES, KIND_KEYS, container, exclude, filled, keys, operator, provider, ready,
+    ready_made, texts_of,
 };
 use crate::diagnostic::Span;
 use crate::fault_support::Searched;
@@ -36,7 +37,7 @@ const DISK_FAULT_FORM: Form = Form::Named {
 
 /// The value of a variable or the content of a file, which can be empty.
 const CONTENT: Form = Form::AnyOf(&[Form::Text, form::WORDS]);
-const VARIABLES_FORM: Form = Form::Named {
+pub(super) const VARIABLES_FORM: Form = Form::Named {
     name: "variables",
     doc: "Environment variables, the path of a file with them, or a list of both.",
     form: &Form::AnyOf(&[
@@ -90,7 +91,7 @@ pub(crate) const PORTS: Key = Key::optional(
 pub(crate) const ENVIRONMENT: Key = Key::optional(
     "environment",
     VARIABLES_FORM,
-    "Environment variables of the members. Those of `[system]` are for all services.",
+    "Environment variables of the members. Those of `[system]` are for all services and the tests.",
 );
 pub(crate) const FOLDER: Key = Key::optional(
     "folder",
@@ -132,7 +133,9 @@ pub(crate) const SETUP: Key = Key::optional(
 const NAMED_KIND_FORM: Form = Form::Named {
     name: "named_kind",
     doc: "A service among others, or a job.",
-    form: &Form::Table(&Table::of(&[AFTER, SETUP]).including(&[TABLE, provider::TABLE])),
+    form: &Form::Table(
+        &Table::of(&[AFTER, SETUP, ready_made::SERVICE]).including(&[TABLE, provider::TABLE]),
+    ),
 };
 
 pub(crate) const SECTION: Key = Key::optional(
@@ -146,6 +149,8 @@ pub(crate) const SECTION: Key = Key::optional(
 pub(super) struct Kinds {
     pub of_members: Vec<Kind>,
     pub jobs: Vec<Kind>,
+    /// Has the variables that `[system]` sets for all of them.
+    pub shared: Kind,
 }
 
 /// Without `[system.kinds]` and services, all members are of one kind. `given` is the number of members that already run.
@@ -159,12 +164,13 @@ pub(super) fn read(
         if given > 0 { Kind::default() } else { surroundings(fields, &Kind::default(), names) };
     let Some(item) = fields.get(SECTION.name).or(fields.get(keys::COMPOSE.name)) else {
         let kind = match given {
-            0 => members(fields, shared, names),
+            0 => members(fields, shared.clone(), names),
             _ => {
-                Some(Kind { members: 0..given, ready: ready::read(fields, None, names), ..shared })
+                let ready = ready::read(fields, None, names);
+                Some(Kind { members: 0..given, ready, ..Kind::default() })
             }
         };
-        return Kinds { of_members: Vec::from_iter(kind), jobs: Vec::new() };
+        return Kinds { of_members: Vec::from_iter(kind), jobs: Vec::new(), shared };
     };
     let why = ("belongs in a service of `[system.kinds]`", "describes all members");
     exclude(fields, &[&KIND_KEYS[..], &container::TABLE.names()].concat(), item, why);
@@ -175,7 +181,7 @@ pub(super) fn read(
         section.accept(kinds.judge(item.span()));
         section.accept(kinds.judge_names(item.span()));
     }
-    kinds
+    Kinds { shared, ..kinds }
 }
 
 /// The services, and then the other kinds of `[system.kinds]`.
@@ -223,6 +229,7 @@ fn judge_own(name: &str, span: &Span, item: &Item, services: &[&str]) -> Result<
         container::IMAGE.name,
         container::BUILD.name,
         provider::PROVIDES.name,
+        ready_made::SERVICE.name,
     ]
     .iter()
     .any(has);
@@ -246,7 +253,10 @@ impl Kinds {
         }
         let kind = match provides {
             Some(item) => provider::read(fields, item, kind),
-            None => members(fields, kind, names),
+            None => match ready_made::read(fields, &kind) {
+                Some(server) => members(fields, server, names),
+                None => members(fields, kind, names),
+            },
         };
         if let Some(kind) = kind {
             let first = self.of_members.last().map_or(0, |before| before.members.end);
@@ -319,7 +329,7 @@ fn job(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
 }
 
 /// Reads `environment` and `folder`, over those of the table around them.
-fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) -> Kind {
+pub(super) fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) -> Kind {
     let mut kind = outer.clone();
     kind.start.folder = fields.parse(FOLDER, |item| filled(item, names)).or(kind.start.folder);
     for item in fields.get(ENVIRONMENT.name).into_iter().flat_map(one_or_more) {
@@ -336,7 +346,7 @@ fn surroundings(fields: &mut Fields, outer: &Kind, names: &[&str]) -> Kind {
 /// Reads how the members of a kind are started.
 fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
     let of_member = |item: &Item| filled(item, names);
-    let ready = ready::read(fields, Some(&kind), names);
+    let ready = ready::read(fields, Some(&kind), names).or(kind.ready.clone());
     let count = fields.whole(NODES);
     let count = count.unwrap_or(if kind.members.is_empty() {
         DEFAULT_NODES
@@ -347,6 +357,9 @@ fn members(fields: &mut Fields, kind: Kind, names: &[&str]) -> Option<Kind> {
     let container = container::read(fields, kind.container.as_ref(), names);
     let command = match container {
         Some(_) => fields.parse(COMMAND, of_member).or(Some(kind.command)),
+        None if fields.get(ready_made::SERVICE.name).is_some() && !kind.command.is_empty() => {
+            Some(kind.command)
+        }
         None => fields.read_required(COMMAND.name, of_member),
     };
     let restart = fields.parse(RESTART, |item| restart(item, names));
