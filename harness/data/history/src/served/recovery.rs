@@ -36,6 +36,8 @@ const BURST_LATENCIES: u64 = 4;
 const SATURATION_MARGIN: f64 = 0.3;
 /// After a relapse, the service must be seen to stay up for at least this long.
 const HOLD_NS: u64 = SECOND;
+/// Trouble that begins after the service has been up for this long is a new incident, and no relapse.
+const RELAPSE_WITHIN_NS: u64 = 120 * SECOND;
 /// Latency has not returned if the share of slow requests stays this much higher than before.
 const SLOW_MARGIN: f64 = 0.25;
 
@@ -340,7 +342,7 @@ impl Comparison<'_> {
         // A full queue can refuse most arrivals for about as long as its requests wait.
         let queue_ns = median_latency_ns(self.all_before).filter(|_| baseline.bad > 0).unwrap_or(0);
         let burst_ns = queue_ns.saturating_mul(BURST_LATENCIES).min(SECOND);
-        let mut end = None;
+        let mut relapses = Vec::new();
         for (margin, least_ns) in RELAPSES {
             let least_ns = least_ns.max(burst_ns);
             let tolerated = (share + margin + 2.0 * deviation).min(share.midpoint(1.0));
@@ -364,11 +366,20 @@ impl Comparison<'_> {
                     && self.others.is_none_or(|others| tally.is_worse_than(others))
                     && !self.is_only_saturated(inside)
                 {
-                    end = end.max(Some(from + stretch.end));
+                    relapses.push(stretch);
                 }
             }
         }
-        end
+        relapses.sort_by_key(|stretch| stretch.start);
+        let mut end = 0;
+        for stretch in relapses {
+            let up_since_ns = rest[end.min(stretch.start)].sent_ns;
+            if rest[stretch.start].sent_ns - up_since_ns > RELAPSE_WITHIN_NS {
+                break;
+            }
+            end = end.max(stretch.end);
+        }
+        (end > 0).then_some(from + end)
     }
 
     /// Whether more arrivals explain the errors among these requests: the others waited in a longer queue, and the

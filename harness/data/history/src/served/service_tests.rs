@@ -97,6 +97,22 @@ fn a_recovery_ends_with_the_last_relapse() {
 }
 
 #[test]
+fn an_outage_long_after_a_recovery_is_no_relapse() {
+    for (outages_s, took_s) in [([100, 200], 196), ([100, 250], 96), ([130, 200], 1)] {
+        let is_down = |ms: u64| {
+            (4_000..7_000).contains(&ms)
+                || outages_s.iter().any(|s| (*s..s + 2).contains(&(ms / 1_000)))
+        };
+        let request = |ms| (0, "read", ms, ms + 1, if is_down(ms) { Fail } else { Ok });
+        let mut long = history((0..400_000).step_by(20).map(request));
+        long.nemesis = load(0, 1.0, FAULT, |_| SERVED).nemesis;
+        let recovery = Service::new(&long, 100, 400_000 * MS, |_| true).recoveries()[0];
+        assert_eq!(recovery.ending, Ending::Recovered, "{outages_s:?}");
+        assert_eq!(recovery.took_ns.div_ceil(1_000 * MS), took_s, "{outages_s:?}");
+    }
+}
+
+#[test]
 fn a_collapse_or_flapping_is_not_a_recovery() {
     let never = &[(Ending::NotRecovered, 10_000..=14_000)];
     check(FAULT, down(|one| one.ms > 6_500), never);
