@@ -50,6 +50,8 @@ use trials::Trials;
 use crate::rerun::Limit;
 use crate::tcp::TcpReruns;
 
+const PARTLY_TRACED: &str = "This run is too large to trace whole. With shorter phases or a lower rate, Wrack may find the cause.";
+
 /// The causes of a run of this case, whose scenario contains what its swarm drew. No rerun with fewer faults begins once the
 /// time `is_over`.
 pub fn find_all(run: &Run, case: Case<'_>, is_over: &dyn Fn() -> bool) -> Vec<Cause> {
@@ -192,6 +194,9 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
             continue;
         }
         let mut cause = account::tell(&context, explanation, &blame);
+        if touched.is_some() && finding.is_none() && !flow.covers(0, u64::MAX) {
+            cause.account.remarks.push(PARTLY_TRACED.into());
+        }
         cause.anomalies.push(place);
         cause.diagram = super::diagram::draw(flow, listed, &cause);
         causes.push((key, cause));

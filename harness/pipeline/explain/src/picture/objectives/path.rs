@@ -228,12 +228,23 @@ impl<'a> Walk<'a> {
             let arrival =
                 arrivals.find(|step| replica.is_none_or(|node| node == flow[*step].node))?;
             self.back_from((arrival, None), frame);
+            self.blame_stopped_receiver(flow[arrival].node);
             return Some(());
         }
         let stopped = replica.filter(|node| tracer.stopped(*node, frame.period).is_some());
         self.idle(WaitKind::Held.at(stopped.unwrap_or(origin)), None, frame, frame.period);
         // Nothing shows that the change is still at its origin.
         self.spans.iter().any(|span| span.wait.kind != WaitKind::Held).then_some(())
+    }
+
+    /// While the receiver of a change is stopped, the nodes before it only retry, so their timers do not decide the wait.
+    fn blame_stopped_receiver(&mut self, receiver: NodeIndex) {
+        for span in self.spans.iter_mut().filter(|span| span.wait.kind == WaitKind::Timer) {
+            let period = Period { from_ns: span.from_ns, to_ns: span.to_ns };
+            if let Some(absence) = self.tracer.stopped(receiver, period) {
+                span.wait = WaitKind::Stopped(absence).at(receiver);
+            }
+        }
     }
 
     fn push(&mut self, wait: Wait, frame: Frame, period: Period) {

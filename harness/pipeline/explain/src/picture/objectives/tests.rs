@@ -147,13 +147,27 @@ fn a_run_that_measures_for_its_charts_has_the_charts_of_a_second_run() {
 
 #[test]
 fn a_link_between_regions_is_not_compared_with_a_local_link() {
-    let design = RAFT.replace("nodes = 3", "nodes = 3\nfirst_leader = 'n1'");
+    let design =
+        RAFT.replace("nodes = 3", "nodes = 3\nfirst_leader = 'n1'").replace("20/s", "100/s");
     let regions = "[regions.eu]\nnodes = ['n1']\nclients = 5\n[regions.us]\nnodes = ['n2', 'n3']\nclients = 0\n\
         [[route]]\nbetween = 'eu'\nand = 'us'\nlatency = '30ms..35ms'\n";
-    let latency = "[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nat_most = '79ms'\n";
-    let cause = on(&[&design, regions, latency, &fault("crash", "n1", 2, 4)], |_, run| {
+    let latency = "[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nat_most = '75ms'\n";
+    let cause = on(&[&design, regions, latency, &fault("crash", "n1", 4, 6)], |_, run| {
         wrack_plain_text::objective::why(&run, 0).expect("the SLO is missed")
     });
     assert!(cause.contains("crossing regions, between client-"), "{cause}");
     assert!(!cause.contains("normally"), "{cause}");
+}
+
+#[test]
+fn a_change_waits_for_its_crashed_consumer_and_not_for_the_retries_of_a_relay() {
+    for (rate, batch) in [(20, 10), (200, 100), (200, 500)] {
+        let outbox = OUTBOX
+            .replace("20/s", &format!("{rate}/s"))
+            .replace("[workload]", &format!("batch = {batch}\n[workload]\nkeys = 500"));
+        let cause = on(&[&outbox, LAG, &fault("crash", "consumer", 10, 13)], |_, run| {
+            wrack_plain_text::objective::why(&run, 0).expect("the SLO is missed")
+        });
+        assert!(cause.contains("consumer") && !cause.contains("timer"), "{rate} {batch}: {cause}");
+    }
 }
