@@ -320,9 +320,8 @@ fn a_key_that_takes_too_long_does_not_hide_a_violation_on_another_key() {
 }
 
 #[test]
-fn a_lock_that_refuses_all_clients_but_one_proves_nothing() {
-    for (granted, verdict) in [(0, Verdict::Unknown), (1, Verdict::Unknown), (2, Verdict::Invalid)]
-    {
+fn a_lock_that_refuses_every_client_proves_nothing() {
+    for (granted, verdict) in [(0, Verdict::Unknown), (1, Verdict::Valid), (2, Verdict::Invalid)] {
         let history = History::new();
         (0..5).for_each(|client| history.invoke(client, "acquire", "x", ()).ok(client < granted));
         assert_eq!(history.check("mutex").verdict(), verdict, "{granted}");

@@ -8,7 +8,7 @@ use flate2::write::DeflateEncoder;
 use serde::Serialize;
 
 /// Larger data is compressed less, because the usual level would take longer than the rest of the page.
-const LARGE_BYTES: usize = 1 << 20;
+const LARGE_BYTES: usize = 4 << 20;
 
 /// One line of JSON followed by the bytes of the columns, deflated and in base64.
 pub(super) fn pack(head: &impl Serialize, columns: &[Vec<u8>]) -> String {

@@ -38,7 +38,7 @@ fn too_few_operations(
 ) -> Option<&'static str> {
     let examined = |what: &str| judgement.examined.get(what).copied();
     let is_lock = matches!(model, "mutex" | "lock");
-    let is_granted = |one: &&Operation| one.is_ok() && !is_refused(one);
+    let is_granted = |one: &Operation| one.is_ok() && !is_refused(one);
     match judgement.code.as_str() {
         "LOST" if examined("acknowledged writes") == Some(0) => {
             Some("no write was acknowledged, so none could be lost")
@@ -49,8 +49,8 @@ fn too_few_operations(
         "LIN" if is_lock && history.counts().ok == 1 => {
             Some("only one operation ended ok, so the lock could not have had two holders")
         }
-        "LIN" if is_lock && history.operations.iter().filter(is_granted).count() <= 1 => {
-            Some("the lock granted at most one request, so it could not have had two holders")
+        "LIN" if is_lock && !history.operations.iter().any(is_granted) => {
+            Some("the lock refused every request, so it could not have had two holders")
         }
         _ => None,
     }
