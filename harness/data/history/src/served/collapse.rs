@@ -46,17 +46,40 @@ impl<'a> Service<'a> {
         let has_baseline = is_whole && baseline.all >= SAMPLES_MIN;
         let remaining = if has_baseline { REMAINING } else { REMAINING_WITHOUT_BASELINE };
         let tolerated = 1.0 - remaining * (1.0 - baseline.bad_share());
+        // A service that sheds a growing load still serves as many requests per second as before.
+        let usual_rate = good_rate(before, Grade::Failed);
+        let keeps_goodput = |inside: &[Request<'_>]| {
+            has_baseline && good_rate(inside, Grade::Failed) > usual_rate * 2.0 * REMAINING
+        };
+        // The goodput of such a stretch is an average, and may hide a time in which it was lost.
+        let worst_parts = |stretch: Range<usize>| {
+            let inside = &requests[stretch.clone()];
+            let goodput = good_rate(inside, Grade::Failed);
+            if !has_baseline || goodput <= usual_rate * REMAINING {
+                return vec![stretch];
+            }
+            let arrival_rate = goodput / (1.0 - Tally::of(inside, Grade::Failed).bad_share());
+            if arrival_rate < 2.0 * usual_rate {
+                return vec![stretch];
+            }
+            let tolerated = 1.0 - REMAINING * usual_rate / arrival_rate;
+            let could_show_goodput = |part: &Range<usize>| {
+                let lasted_ns = inside[part.end - 1].sent_ns - inside[part.start].sent_ns;
+                lasted_ns as f64 * usual_rate >= SAMPLES_MIN as f64
+            };
+            let parts = stretches(inside, Grade::Failed, tolerated).into_iter();
+            let parts = parts.filter(could_show_goodput);
+            parts.map(|part| stretch.start + part.start..stretch.start + part.end).collect()
+        };
         let mut collapses = Vec::new();
-        for stretch in stretches(requests, Grade::Failed, tolerated) {
+        for stretch in
+            stretches(requests, Grade::Failed, tolerated).into_iter().flat_map(worst_parts)
+        {
             let served_later =
                 requests[stretch.end..].iter().filter(|one| one.grade != Grade::Failed);
             let inside = &requests[stretch];
-            // A service that sheds a growing load still serves as many requests per second as before.
-            let keeps_goodput = has_baseline
-                && good_rate(inside, Grade::Failed)
-                    > good_rate(before, Grade::Failed) * 2.0 * REMAINING;
             let is_significant = Tally::of(inside, Grade::Failed).is_worse_than(baseline);
-            if !is_significant || keeps_goodput || is_refusal_by_rule(inside) {
+            if !is_significant || keeps_goodput(inside) || is_refusal_by_rule(inside) {
                 continue;
             }
             let failed = inside.iter().filter(|one| one.grade == Grade::Failed);

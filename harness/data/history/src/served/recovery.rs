@@ -12,6 +12,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Range;
 
 use super::service::{Fault, Grade, Request, Service, first_success_ns, sent_in};
 use super::stretch::{Tally, bad_prefix, dispersion, good_rate, stretches};
@@ -38,6 +39,9 @@ const SATURATION_MARGIN: f64 = 0.3;
 const HOLD_NS: u64 = SECOND;
 /// Trouble that begins after the service has been up for this long is a new incident, and no relapse.
 const RELAPSE_WITHIN_NS: u64 = 120 * SECOND;
+/// So is trouble that begins after a shorter calm, if the load has grown by this factor since the fault.
+const SURGE_FACTOR: f64 = 1.5;
+const CALM_BEFORE_SURGE_NS: u64 = 10 * SECOND;
 /// Latency has not returned if the share of slow requests stays this much higher than before.
 const SLOW_MARGIN: f64 = 0.25;
 
@@ -164,6 +168,15 @@ impl<'a> Service<'a> {
             }
             trouble = self.trouble(fault, until_ns, before);
         }
+        if let Some(surge_ns) = trouble.and_then(|one| self.surge_ns(healed_ns..one.until_ns)) {
+            let earlier = self.trouble(fault, surge_ns, before);
+            let is_long_over = |one: Trouble| {
+                one.proven_ns.is_some() && one.until_ns + CALM_BEFORE_SURGE_NS <= surge_ns
+            };
+            if earlier.is_none_or(is_long_over) {
+                trouble = earlier;
+            }
+        }
         let Some(trouble) = trouble else {
             // Without any later request, nothing shows that the service was up.
             let next = sent_in(&self.requests, healed_ns..self.end_ns).first()?;
@@ -188,6 +201,27 @@ impl<'a> Service<'a> {
             ending,
             follows_action: fault.is_action,
         })
+    }
+
+    /// The first second of a period in which the service handled far more requests than it had before. Failed requests do not
+    /// count, because clients that wait for each answer send more while they are refused.
+    fn surge_ns(&self, period: Range<u64>) -> Option<u64> {
+        let requests = sent_in(&self.requests, period.clone());
+        let usual = good_rate(self.before_faults(), Grade::Stalled) * SECOND as f64;
+        let mut sent = 0;
+        for second in requests.chunk_by(|one, next| one.sent_ns / SECOND == next.sent_ns / SECOND) {
+            let elapsed_ns = second[0].sent_ns - period.start;
+            let expected = usual.max(sent as f64 * SECOND as f64 / elapsed_ns.max(1) as f64);
+            let tally = Tally::of(second, Grade::Stalled);
+            let handled = (tally.all - tally.bad) as f64;
+            // Arrivals are random, so the surge must also exceed four standard deviations.
+            let is_surge = handled > SURGE_FACTOR * expected + 4.0 * expected.sqrt();
+            if is_surge && elapsed_ns >= CALM_BEFORE_SURGE_NS {
+                return Some(second[0].sent_ns);
+            }
+            sent += second.len();
+        }
+        None
     }
 
     /// Whether the service coped with the other faults, and went down with this one.

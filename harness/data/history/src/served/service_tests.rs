@@ -112,6 +112,48 @@ fn an_outage_long_after_a_recovery_is_no_relapse() {
     }
 }
 
+/// A minute with an outage from 4 s to 7 s, and the fault [`FAULT`]. The load grows by a factor at one time.
+fn growing_load(
+    seed: u64,
+    (growth, from_ms): (u64, u64),
+    is_down: impl Fn(u64) -> bool,
+) -> History {
+    let is_sent = |ms: &u64| ms.is_multiple_of(if *ms < from_ms { 24 } else { 24 / growth });
+    let outcome = |ms| if (4_000..7_000).contains(&ms) || is_down(ms) { Fail } else { Ok };
+    let request = |ms: u64| (((ms / 24 + seed) % 5) as u32, "read", ms, ms + 1, outcome(ms));
+    let mut history = history((0..60_000).filter(is_sent).map(request));
+    history.nemesis = load(0, 1.0, FAULT, |_| SERVED).nemesis;
+    history
+}
+
+#[test]
+fn an_overload_after_a_calm_time_does_not_change_the_recovery() {
+    for (seed, from_ms) in (0..).zip((8_000..50_000).step_by(2_300)) {
+        for growth in [1, 3, 4, 8] {
+            let history = growing_load(seed, (growth, from_ms), |ms| ms > from_ms + 3_000);
+            let recovery = Service::new(&history, 100, 60_000 * MS, |_| true).recoveries()[0];
+            let is_new_incident = growth > 1 && from_ms >= 17_000;
+            let expected = if is_new_incident { Ending::Recovered } else { Ending::NotRecovered };
+            assert_eq!(recovery.ending, expected, "{growth} times the load from {from_ms} ms");
+            assert_eq!(recovery.took_ns < 1_100 * MS, is_new_incident);
+        }
+    }
+}
+
+#[test]
+fn a_time_of_shedding_does_not_hide_the_collapse_that_follows_it() {
+    for collapse_ms in (45_000..56_000).step_by(1_700) {
+        for growth in [6, 8, 12] {
+            let is_shed = |ms: u64| ms >= 20_000 && !ms.is_multiple_of(24);
+            let history = growing_load(0, (growth, 20_000), |ms| is_shed(ms) || ms >= collapse_ms);
+            let service = Service::new(&history, 100, 60_000 * MS, |_| true);
+            let collapses = service.collapses(10_000 * MS..60_000 * MS);
+            let [collapse] = &collapses[..] else { panic!("{} collapses", collapses.len()) };
+            assert!(collapse.from_ns.abs_diff(collapse_ms * MS) < 100 * MS && !collapse.is_over);
+        }
+    }
+}
+
 #[test]
 fn a_collapse_or_flapping_is_not_a_recovery() {
     let never = &[(Ending::NotRecovered, 10_000..=14_000)];

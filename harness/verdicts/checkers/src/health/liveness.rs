@@ -159,6 +159,7 @@ fn judge_within(evidence: &Evidence<'_>, within_ns: u64, is_strict: bool) -> Jud
         collapse::judge(&mut judgement, evidence, &service, period, within_ns);
     }
     for judgement in [&mut judgement, &mut by_other_rules] {
+        judge_quiet(judgement, &fault_free, after, within_ns);
         if judgement.anomalies.is_empty() && (!has_served || too_short) {
             judgement.doubt("the run ended before the time limit was up");
         }
@@ -400,6 +401,24 @@ fn reasons(operations: &[&Operation]) -> String {
     };
     let shown: Vec<String> = counts.iter().take(REASONS_MAX).map(text).collect();
     if shown.is_empty() { String::new() } else { format!(": {}", shown.join(", ")) }
+}
+
+/// Checks that some operation is served from the start of the quiet phase, even if the last fault ended long before it.
+fn judge_quiet(
+    judgement: &mut Judgement,
+    fault_free: &FaultFree,
+    after: &[&Operation],
+    within_ns: u64,
+) {
+    let Some(period) = fault_free.periods.last().cloned() else { return };
+    if !fault_free.has_phases || !judgement.anomalies.is_empty() {
+        return;
+    }
+    let check =
+        ResponseCheck { period, within_ns, has_phases: true, is_strict: false, has_faults: true };
+    if let Some(asked) = check.unanswered(after, is_served) {
+        contradict(judgement, &check, &asked, "");
+    }
 }
 
 /// Checks that operations still complete at the end of the quiet phase.

@@ -1,3 +1,4 @@
+use wrack_history::run::Phases;
 use wrack_history::{Judgement, Moment, NemesisEvent, Setting, Settings, Verdict};
 
 use super::{GUARANTEE, reasons};
@@ -117,21 +118,43 @@ fn a_design_that_stalls_again_is_an_anomaly() {
     );
 }
 
-/// A history recorded elsewhere, with a fault from 500 to 1,000 ms.
-fn recorded(text: &str, healed: bool) -> Judgement {
-    let mut history = history(text);
-    let event = |ms: u64, injected| NemesisEvent {
+fn nemesis(ms: u64, injected: bool) -> NemesisEvent {
+    NemesisEvent {
         at: Moment { index: ms, ns: ms * 1_000_000 },
         fault: 0,
         occurrence: 0,
         name: "partition".into(),
         injected,
         detail: "".into(),
-    };
-    history.nemesis = vec![event(500, true)];
-    history.nemesis.extend(healed.then(|| event(1_000, false)));
+    }
+}
+
+/// A history recorded elsewhere, with a fault from 500 to 1,000 ms.
+fn recorded(text: &str, healed: bool) -> Judgement {
+    let mut history = history(text);
+    history.nemesis = vec![nemesis(500, true)];
+    history.nemesis.extend(healed.then(|| nemesis(1_000, false)));
     let evidence = Evidence::of_history(&history, "queue");
     GUARANTEE.judge(&evidence, &case("").settings)
+}
+
+#[test]
+fn a_brief_earlier_fault_does_not_excuse_a_quiet_phase_without_progress() {
+    let mut history = history(
+        "p1 write k 1 100..110
+         p1 write k 2 600..610
+         p1 write k 3 1000..1150 info
+         p1 write k 4 1160..1300 info",
+    );
+    let phases =
+        Phases { heal_ns: 1_000_000_000, quiet_end_ns: 1_180_000_000, end_ns: 1_300_000_000 };
+    for healed_ms in [None, Some(210), Some(500), Some(990)] {
+        let events = healed_ms.map(|ms| [nemesis(200, true), nemesis(ms, false)]);
+        history.nemesis = events.into_iter().flatten().collect();
+        let evidence = Evidence { phases, ..Evidence::of_history(&history, "register") };
+        let judgement = GUARANTEE.judge(&evidence, &case("").settings);
+        assert_eq!(judgement.verdict, Verdict::Invalid, "{healed_ms:?}");
+    }
 }
 
 #[test]
