@@ -20,11 +20,13 @@ pub struct Search {
     pub seeds_max: u64,
     /// The number of failing runs that are wanted for each variant.
     pub runs: usize,
+    /// If set, a cause sees only one part in so many of its run, as it does in a run that is too large to trace whole.
+    pub traced_one_in: Option<u64>,
 }
 
 impl Default for Search {
     fn default() -> Self {
-        Self { first_seed: 5_000, seeds_max: 30, runs: 3 }
+        Self { first_seed: 5_000, seeds_max: 30, runs: 3, traced_one_in: None }
     }
 }
 

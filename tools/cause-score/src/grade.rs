@@ -74,11 +74,17 @@ pub fn marks(case: Case<'_>, run: &Run) -> Vec<Mark> {
     marks
 }
 
-pub(crate) fn score(library: &Library, failure: &Failure<'_>) -> Scored {
-    library.with_case(failure.scenario, failure.variant.name, |case| score_case(case, failure))
+pub(crate) fn score(
+    library: &Library,
+    failure: &Failure<'_>,
+    traced_one_in: Option<u64>,
+) -> Scored {
+    library.with_case(failure.scenario, failure.variant.name, |case| {
+        score_case(case, failure, traced_one_in)
+    })
 }
 
-fn score_case(case: Case<'_>, failure: &Failure<'_>) -> Scored {
+fn score_case(case: Case<'_>, failure: &Failure<'_>, traced_one_in: Option<u64>) -> Scored {
     let Failure { variant, scenario, seed, is_shared } = *failure;
     let run = case.run(seed);
     let anomaly = summary::first_anomaly(&run)
@@ -87,7 +93,9 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>) -> Scored {
     let on_path = on_path(&marks, anomaly, &run);
 
     let drawn = swarm::draw(scenario, case.design, seed);
-    let slice = slice_of(&run, Case { scenario: &drawn, ..case }, anomaly).unwrap_or_default();
+    let room_ns = traced_one_in.map(|parts| run.phases.end_ns / parts.max(1));
+    let slice =
+        slice_of(&run, Case { scenario: &drawn, ..case }, anomaly, room_ns).unwrap_or_default();
     let mistakes = slice.events.iter().filter(|event| event.is_mistake);
     let blamed = Vec::from_iter(mistakes.map(|event| (event.node, event.ns)));
     let grade = if is_shared {

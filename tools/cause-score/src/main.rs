@@ -10,6 +10,7 @@ const USAGE: &str = "usage: wrack-cause-score [OPTIONS] [DESIGN | VARIANT | DESI
   --runs N        failing runs for each variant (default 3)
   --first-seed N  the first seed (default 5000)
   --seeds N       the maximum number of seeds for a variant in one scenario (default 30)
+  --one-in N      trace only one part in N of each run, as if it were a large one
   --held-out      score the variants that are held out, instead of those in view
   --totals        print only the totals";
 
@@ -29,6 +30,7 @@ impl Options {
                 "--runs" => options.search.runs = words.next()?.parse().ok()?,
                 "--first-seed" => options.search.first_seed = words.next()?.parse().ok()?,
                 "--seeds" => options.search.seeds_max = words.next()?.parse().ok()?,
+                "--one-in" => options.search.traced_one_in = Some(words.next()?.parse().ok()?),
                 "--held-out" => options.is_held_out = true,
                 "--totals" => options.has_only_totals = true,
                 _ if word.starts_with('-') => return None,

@@ -33,6 +33,12 @@ fn tier_ci_causes_of_a_few_variants_blame_the_faulty_step() {
 }
 
 #[test]
+fn tier_ci_gaps_in_the_trace_make_no_cause_wrong() {
+    let is_quick = |variant: &Variant| QUICK.iter().any(|name| variant.matches(name));
+    check(is_quick, Search { runs: 4, traced_one_in: Some(2), ..Search::default() }, 50.0, 0.0);
+}
+
+#[test]
 fn tier_all_causes_of_all_variants_blame_the_faulty_step() {
     check(|_| true, Search::default(), 55.0, 5.0);
 }

@@ -260,6 +260,15 @@ pub fn place(position: u64) -> String {
 }
 
 impl Fact {
+    /// Whether the node started, stopped, paused, resumed or took a role.
+    #[doc(hidden)]
+    pub fn changes_status(&self) -> bool {
+        matches!(
+            self,
+            Self::Booted { .. } | Self::Crashed | Self::Paused | Self::Resumed | Self::Role { .. }
+        )
+    }
+
     /// Whether a trigger of a scenario with this name refers to the fact: `voted`, `role.leader`,
     /// or the name of a custom fact.
     #[inline]

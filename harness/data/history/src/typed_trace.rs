@@ -63,6 +63,13 @@ pub enum Aside {
         /// The number of the message.
         message: u64,
     },
+    /// A message outside of the traced times carried an operation that the trace has seen. Only the first one is noted.
+    Untraced {
+        /// The id of the operation.
+        operation: u64,
+        /// When the message was sent.
+        ns: u64,
+    },
 }
 
 /// Data that a server received and never replied to on that connection. Some protocols expect no reply.

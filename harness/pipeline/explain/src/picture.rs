@@ -35,7 +35,6 @@ use crate::rerun::{self, Limit};
 use objectives::Trials;
 use second_run::SecondRun;
 
-const SAMPLES: u64 = Sampling::COUNT;
 const STORIES_MAX: usize = 3;
 
 /// The charts, stories and causes of a run. Without a second run, only objectives and gauges have charts, from what the result keeps.

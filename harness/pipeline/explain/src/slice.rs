@@ -85,7 +85,7 @@ fn follow(tracer: &mut Tracer<'_>, conflict: &Conflict) -> Option<Conclusion> {
         Some(Exhibit::Fact(record)) => Some(record),
         _ => None,
     };
-    match &conflict.offending {
+    let conclusion = match &conflict.offending {
         Some(Exhibit::Operation(_)) => follow_answer(tracer, offending?, contradicted),
         // This fact only shows that something is gone.
         Some(Exhibit::Fact(record)) if matches!(record.fact, Fact::Recovered { .. }) => {
@@ -93,7 +93,8 @@ fn follow(tracer: &mut Tracer<'_>, conflict: &Conflict) -> Option<Conclusion> {
         }
         Some(Exhibit::Fact(record)) => conflicting::follow(tracer, record, earlier, contradicted),
         None => unfinished::follow(tracer, contradicted, earlier),
-    }
+    };
+    Some(conclusion?.unless_after_gap(tracer.flow, contradicted))
 }
 
 /// Follows an answer that a client should not have got.

@@ -251,15 +251,7 @@ fn compare(run: &mut Run, RunRequest { variant, design, .. }: &RunRequest<'_>) {
 
 /// Whether reports need this fact: it describes what happened to a node.
 fn is_for_the_report(record: &FactRecord) -> bool {
-    matches!(
-        record.fact,
-        Fact::Booted { .. }
-            | Fact::Crashed
-            | Fact::Paused
-            | Fact::Resumed
-            | Fact::Role { .. }
-            | Fact::AssertionFailed { .. }
-    )
+    record.fact.changes_status() || matches!(record.fact, Fact::AssertionFailed { .. })
 }
 
 /// The result of an objective in one run. Like an expected anomaly, an expected miss need not show in each run.

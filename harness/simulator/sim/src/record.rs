@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::hint::cold_path;
 use std::sync::Arc;
 
+use rustc_hash::FxHashSet;
 use wrack_history::capacity::NodeUsage;
 use wrack_history::history::NemesisEvent;
 use wrack_history::monitoring::Monitoring;
@@ -112,6 +113,8 @@ pub struct Recorder {
     level: TraceLevel,
     /// Time windows in which events are recorded; empty for the whole run.
     windows: Vec<(u64, u64)>,
+    /// The operations that messages have carried within those windows, and not yet outside of them.
+    followed: FxHashSet<u64>,
     digest: Digest,
     messages: u64,
     writes: u64,
@@ -484,7 +487,23 @@ impl Recorder {
 
     /// Keeps what the message of this number is about.
     pub(crate) fn describe(&mut self, number: u64, message: TracedMessage) {
+        if self.level == TraceLevel::Texts && !self.windows.is_empty() {
+            self.followed.extend(&message.operations);
+        }
         self.trace.messages.insert(number, message);
+    }
+
+    /// Notes the operations whose way leaves the trace with a message that was not kept.
+    pub(crate) fn skip_message(&mut self, ns: u64, message: impl FnOnce() -> TracedMessage) {
+        if self.followed.is_empty() {
+            return;
+        }
+        for operation in message().operations {
+            if self.followed.remove(&operation) {
+                let aside = Aside::Untraced { operation, ns };
+                self.trace.asides.push((self.trace.events.len(), aside));
+            }
+        }
     }
 
     /// Keeps that a trap stopped a node at this failpoint.

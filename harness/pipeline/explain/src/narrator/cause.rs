@@ -47,7 +47,7 @@ use rerun::{Reruns, Seen, Trial};
 use stop::Stop;
 use trials::Trials;
 
-use crate::rerun::Limit;
+use crate::rerun::{Limit, Traced};
 use crate::tcp::TcpReruns;
 
 const PARTLY_TRACED: &str = "This run is too large to trace whole. With shorter phases or a lower rate, Wrack may find the cause.";
@@ -94,9 +94,18 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
     causes
 }
 
-/// The slice of one anomaly of a cheap run, without the reruns that test its faults.
-pub fn slice_of(run: &Run, case: Case<'_>, anomaly: &Anomaly) -> Option<Slice> {
-    let traced = runs::again(case, run)?;
+/// The slice of one anomaly of a cheap run, without the reruns that test its faults. With `room_ns`, only about that much of the
+/// run is traced, as if it were a large one.
+pub fn slice_of(
+    run: &Run,
+    case: Case<'_>,
+    anomaly: &Anomaly,
+    room_ns: Option<u64>,
+) -> Option<Slice> {
+    let traced = match room_ns {
+        Some(room_ns) => Traced::record(case, run, runs::around_anomalies(run, room_ns))?,
+        None => runs::again(case, run)?,
+    };
     let recording = &traced.recording;
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);

@@ -11,7 +11,7 @@ use wrack_runner::{Case, RunRequest, Sampling, phases, swarm};
 use wrack_scenario::{Alerting, Scenario};
 use wrack_sim::TraceLevel;
 
-use super::{SAMPLES, alerting, cluster, counts, extents, gauges, series, staleness};
+use super::{alerting, cluster, counts, extents, gauges, series, staleness};
 
 /// The error budget of a game day whose scenario has none: a full outage pages within six seconds.
 pub const DEFAULT_ALERTING: Alerting = Alerting::new(999_900);
@@ -29,7 +29,7 @@ pub fn repeat(case: Case<'_>, run: &Run) -> Observation {
 fn monitored(case: Case<'_>, seed: u64, has_overtime: bool) -> Observation {
     let scenario = &swarm::draw(case.scenario, case.design, seed);
     let case = Case { scenario, ..case };
-    let step_ns = (phases(scenario).quiet_end_ns / SAMPLES).max(1);
+    let step_ns = (phases(scenario).quiet_end_ns / Sampling::COUNT).max(1);
     let sampling = Sampling { windows: Vec::new(), step_ns, is_monitored: true };
     let request = RunRequest {
         observed: true,
@@ -69,7 +69,12 @@ fn monitored(case: Case<'_>, seed: u64, has_overtime: bool) -> Observation {
 /// The error budget of a run on a game day: the scenario's own, or else [`DEFAULT_ALERTING`].
 pub fn budget(scenario: &Scenario, run: &Run) -> Option<Budget> {
     let (alerting, declared) = alerting(scenario).unwrap_or((DEFAULT_ALERTING, false));
-    wrack_metrics::alerts::budget(&alerting, declared, run, (run.phases.end_ns / SAMPLES).max(1))
+    wrack_metrics::alerts::budget(
+        &alerting,
+        declared,
+        run,
+        (run.phases.end_ns / Sampling::COUNT).max(1),
+    )
 }
 
 /// The same with alerts that do not depend on the future, if the scenario says how many requests there were before the run.
@@ -82,7 +87,7 @@ fn live_budget(scenario: &Scenario, run: &Run) -> Option<Budget> {
         scenario.workload.rate_per_kilosecond,
         &alerting,
         run,
-        (run.phases.end_ns / SAMPLES).max(1),
+        (run.phases.end_ns / Sampling::COUNT).max(1),
     )
 }
 

@@ -24,12 +24,13 @@ impl<'a> Miss<'a> {
         let flow = tracer.flow;
         let change = self.change.id;
         tracer.include_silence(node, flow.first_step_from(self.change.invoke.ns), until);
-        let lost = self.spread.messages.iter().copied().find(|message| {
-            let message = &flow[*message];
+        let lost = self.spread.messages.iter().copied().find(|id| {
+            let message = &flow[*id];
             message.to == node
                 && message.sent <= until
                 && message.arrival().is_none()
                 && flow.is_server(message.from)
+                && !self.spread.is_request(*id)
         });
         let end = flow.first_step_from(u64::MAX);
         let late = self.spread.arrival(node, end);
@@ -80,6 +81,14 @@ impl<'a> Miss<'a> {
             || is_authority
             || was_updater_on_way
             || self.has_two_owners(tracer, node)
+        {
+            return Some(behind.unverified());
+        }
+        // Whose mistake this is depends on whether the change arrives later, which a trace with gaps may not show.
+        if late.is_none()
+            && !flow.follows(self.change, u64::MAX)
+            && !is_cached
+            && self.reads.len() > 1
         {
             return Some(behind.unverified());
         }

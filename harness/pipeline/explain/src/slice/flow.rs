@@ -2,6 +2,7 @@
 
 mod build;
 mod focus;
+mod gaps;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -100,6 +101,8 @@ pub(crate) struct Flow<'a> {
     carrying: BTreeMap<u64, Vec<MessageId>>,
     /// The facts about each operation, in order.
     noting: BTreeMap<u64, Vec<(StepId, &'a Fact)>>,
+    /// When a message outside of the windows first carried each operation.
+    untraced_ns: BTreeMap<u64, u64>,
     /// The part of an architecture that the current anomaly is about.
     focus: Option<Focus>,
 }
@@ -121,14 +124,6 @@ impl<'a> Index<MessageId> for Flow<'a> {
 }
 
 impl<'a> Flow<'a> {
-    /// Whether the trace has every event between two times. Only then does it prove that something did not happen.
-    pub fn covers(&self, from_ns: u64, to_ns: u64) -> bool {
-        let to_ns = to_ns.min(self.timeline.run.phases.end_ns);
-        let is_within =
-            |(first_ns, last_ns): &(u64, u64)| *first_ns <= from_ns && to_ns <= *last_ns;
-        !self.messages.is_empty() && (self.windows.is_empty() || self.windows.iter().any(is_within))
-    }
-
     /// The steps of a node within a range.
     pub fn steps_of(
         &self,

@@ -52,7 +52,7 @@ pub(super) fn follow<'a>(
     let change = change.or_else(|| missing_increment(tracer, read, &source))?;
     let miss =
         Miss { read: Some(read), reads, shown_by, ..Miss::new(tracer, change, source.answered) };
-    if !flow.covers(change.invoke.ns, read.complete.ns) {
+    if !flow.follows(change, read.complete.ns) {
         return None;
     }
     let conclusion = miss.deposed(tracer).or_else(|| miss.follow_lost_update(tracer));
@@ -70,7 +70,7 @@ pub(super) fn follow_loss<'a>(
 ) -> Option<Conclusion> {
     let step = tracer.flow.step_of(report)?;
     let miss = Miss::new(tracer, change, step);
-    tracer.flow.covers(change.invoke.ns, report.ns).then_some(())?;
+    tracer.flow.follows(change, report.ns).then_some(())?;
     miss.deposed(tracer).or_else(|| miss.why_absent(tracer, report.node, step, 0))
 }
 
@@ -269,9 +269,10 @@ impl<'a> Miss<'a> {
     /// The change was acknowledged and never took effect, although other changes do so at a node behind the one that answers.
     pub fn never_applied(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
-        let decider = self.writes.last().filter(|_| {
-            self.spread.effect().is_none() && flow.covers(self.change.invoke.ns, u64::MAX)
-        })?;
+        let decider = self
+            .writes
+            .last()
+            .filter(|_| self.spread.effect().is_none() && flow.follows(self.change, u64::MAX))?;
         let healthy = healthy(tracer, self.change);
         let store = |change: &Operation| {
             let mut facts = flow.noting(change.id);

@@ -119,6 +119,7 @@ impl<'a> Miss<'a> {
             (flow[announcement].from, flow[announcement].to, flow[announcement].sent);
         let effect = self.spread.effect().filter(|effect| flow[*effect].node != copy)?;
         (sent < effect && flow.is_server(node) && !flow.are_alike(node, copy)).then_some(())?;
+        (!self.spread.is_request(announcement)).then_some(())?;
         tracer.show_sending(announcement, Some(self.change.id));
         Some(Finding::Premature { node, copy, change: self.change.id }.blaming(sent))
     }

@@ -63,6 +63,20 @@ fn replayed<'a>(
         let boot = flow.first(Trigger::Boot, node, first..)?;
         Some((change, first, arrivals.find(|step| *step > boot && flow[*step].has_written)?))
     })?;
+    // A replay that had counted twice would have spoiled earlier answers too, and a later restart starts afresh.
+    let has_answered = |other: &Operation| {
+        other.key == answer.key
+            && other.is_ok()
+            && !other.result.is_nil()
+            && other.invoke.ns > flow[second].ns
+            && other.precedes(answer)
+            && flow.visits(other).last().is_some_and(|visit| visit.node == node)
+    };
+    if flow.timeline.run.history.operations.iter().any(has_answered)
+        || flow.first(Trigger::Boot, node, second..source.answered).is_some()
+    {
+        return None;
+    }
     tracer.show_answer(answer, &source);
     tracer.show_arrival(first, Some(change.id));
     tracer.show_restart(node, first, second);
@@ -196,9 +210,11 @@ pub(super) fn follow(
         .filter(|(step, _)| flow[*step].node == node && *step < second);
     let is_handed_over = flow[first].node != node && own_effects.count() == 0;
     let may_have_forgotten = has_restarted || has_relay_restarted;
+    let has_gaps = !flow.covers(0, u64::MAX);
     if installed.is_some()
         || is_handed_over
         || is_reloaded
+        || has_gaps && (may_have_forgotten || repeated.is_none())
         || may_have_forgotten && repeated.is_some_and(|it| recognises_duplicates(tracer, it))
     {
         return Some(finding.without_step());

@@ -98,6 +98,17 @@ impl<'a> Spread<'a> {
         }
     }
 
+    /// Whether a message asks for the change, as one of those on its way to the deciding node did. It is then another attempt.
+    pub fn is_request(&self, message: MessageId) -> bool {
+        let flow = self.flow;
+        let message = &flow[message];
+        self.relayed.iter().any(|request| {
+            flow[*request].name() == message.name()
+                && flow.are_alike(flow[*request].from, message.from)
+                && flow.are_alike(flow[*request].to, message.to)
+        })
+    }
+
     /// Whether a message has the change's tag, announces it, or contains its value.
     pub fn is_in(&self, message: MessageId) -> bool {
         self.messages.contains(&message) || self.has_value_in(message)

@@ -48,6 +48,23 @@ impl Conclude for Finding {
     }
 }
 
+impl Conclusion {
+    /// If the trace has a gap between a change and the blamed step, the first such mistake may lie in that gap.
+    pub fn unless_after_gap(self, flow: &Flow<'_>, change: Option<&Operation>) -> Self {
+        let is_after_gap = |(step, change): (StepId, &Operation)| {
+            change.complete.ns < flow[step].ns && !flow.covers(change.complete.ns, flow[step].ns)
+        };
+        let needs_whole_way = matches!(
+            self.finding,
+            Finding::SkippedGap { .. } | Finding::PassedOver { .. } | Finding::Ignored { .. }
+        );
+        if needs_whole_way && self.mistake.zip(change).is_some_and(is_after_gap) {
+            return self.finding.unverified();
+        }
+        self
+    }
+}
+
 /// A slice in the making.
 pub(super) struct Tracer<'a> {
     pub flow: &'a Flow<'a>,

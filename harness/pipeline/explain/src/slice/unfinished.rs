@@ -49,7 +49,7 @@ pub(super) fn follow<'a>(
     }
     let end = flow.first_step_from(u64::MAX);
     let miss = Miss::new(tracer, change, end);
-    flow.covers(change.invoke.ns, u64::MAX).then_some(())?;
+    flow.follows(change, u64::MAX).then_some(())?;
 
     if let Some(conclusion) = dead_letter(tracer, change) {
         return Some(conclusion);
@@ -285,9 +285,10 @@ fn released_early(
         .rfind(|step| flow.is_server(flow[*step].node))?;
     let node = flow[fetched].node;
     // The queue may report the removal later, but the confirmations that lead to removals are all of one kind.
-    let mut removals =
-        flow.facts_of(source, ..).filter(|(_, fact)| matches!(fact, Fact::Taken { .. }));
-    let example = removals.find_map(|(step, _)| flow[flow.begun_by(step)].message())?;
+    let removals = flow.facts_of(source, ..).filter(|(_, fact)| matches!(fact, Fact::Taken { .. }));
+    // A removal can share its sync with the request of a client.
+    let mut prompts = removals.filter_map(|(step, _)| flow[flow.begun_by(step)].message());
+    let example = prompts.find(|it| flow.are_alike(flow[*it].from, node))?;
     let is_confirmation =
         |it: &MessageId| flow[*it].to == source && flow[*it].kind == flow[example].kind;
     let confirmation = flow.outbox(node, fetched..removed).find(is_confirmation)?;
@@ -296,8 +297,16 @@ fn released_early(
     let is_attempt = |it: MessageId| {
         flow[it].from == node && flow[it].to != source && (fetched..sent).contains(&flow[it].sent)
     };
-    let is_interrupted = flow.first(Trigger::Crash, node, fetched..sent).is_some();
     let has_arrived = flow[confirmation].arrival().is_some_and(|step| step <= removed);
+    // After another fetch, the confirmation may be about other changes.
+    let is_next_fetch = |(step, it): (StepId, MessageId)| {
+        step > fetched
+            && flow[it].from == source
+            && flow[it].call.is_some()
+            && !flow[it].operations.is_empty()
+    };
+    let is_interrupted = flow.first(Trigger::Crash, node, fetched..sent).is_some()
+        || flow.inbox(node, fetched..=sent).any(is_next_fetch);
     (has_arrived && !is_interrupted && !flow.carrying(change.id).any(is_attempt)).then_some(())?;
     tracer.show_arrival(fetched, Some(change.id));
     tracer.show_sending(confirmation, None);

@@ -170,10 +170,12 @@ impl State {
     pub fn send(&mut self, (from, to): (NodeId, NodeId), place: Place, effects: &mut AnyEffects) {
         let number = self.record.send();
         let event = |now| traced(TraceKind::Send, now, (from, to), number);
-        if self.record.digest(&event(self.now))
-            && self.record.keep_message(event(self.now), || effects.messages.content(place))
-        {
-            self.record.describe(number, effects.messages.describe(place));
+        if self.record.digest(&event(self.now)) {
+            if self.record.keep_message(event(self.now), || effects.messages.content(place)) {
+                self.record.describe(number, effects.messages.describe(place));
+            } else {
+                self.record.skip_message(self.now, || effects.messages.describe(place));
+            }
         }
         self.dispatch(place, Flight { number, from, to, cause: self.cause });
         if self.network.calm(from, to) {

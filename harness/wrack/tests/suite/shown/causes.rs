@@ -165,9 +165,23 @@ fn tier_ci_a_run_that_is_too_long_to_trace_whole_has_the_same_cause_as_a_short_o
     let case = Case { scenario: &scenario, design: catalogue.of(&scenario), variant };
     let run = case.run(0);
     assert!(run.messages > 400_000, "{} messages", run.messages);
-    let slice = slice_of(&run, case, summary::first_anomaly(&run).unwrap()).unwrap();
+    let slice = slice_of(&run, case, summary::first_anomaly(&run).unwrap(), None).unwrap();
     assert!(slice.is_cause && matches!(slice.finding, Some(Finding::Deposed { .. })), "{slice:?}");
     assert_eq!(find_all(&run, case, &|| false)[0].faults, [1]);
+}
+
+#[test]
+fn tier_ci_a_missing_effect_has_a_cause_in_a_run_that_is_too_long_to_trace_whole() {
+    let out = printed(
+        r#"
+        design = { name = "outbox", batch = 500 }
+        variant = "mark_before_publish"
+        workload = { name = "append-set", rate = "2000/s", keys = 500, mix = { add = 1 } }
+        phases = { faults = "30s", quiet = "5s" }
+        fault = [{ kind = "bus-outage", at = "10s", for = "500ms" }]
+        "#,
+    );
+    assert!(out.contains("before it had passed that change on"), "{out}");
 }
 
 #[test]

@@ -51,12 +51,21 @@ fn estimated_bytes(case: Case<'_>, run: &Run) -> Option<u64> {
 }
 
 /// Windows around the anomalies, in the order in which they are reported, that together last about `room_ns` at most.
-fn around_anomalies(run: &Run, room_ns: u64) -> Vec<(u64, u64)> {
+pub(super) fn around_anomalies(run: &Run, room_ns: u64) -> Vec<(u64, u64)> {
     let margin_ns = BEFORE_NS.min(room_ns / 4);
     let mut windows = Vec::new();
+    let mut add = |own: Vec<(u64, u64)>| {
+        let wider = excerpt::joined([windows.clone(), own].concat());
+        if windows.is_empty() || wider.iter().map(|(from, to)| to - from).sum::<u64>() <= room_ns {
+            windows = wider;
+        }
+    };
+    let turns = run.facts.iter().filter(|record| record.fact.changes_status());
+    let turns_ns = Vec::from_iter(turns.map(|record| record.ns));
     for anomaly in summary::anomalies(run) {
         let at_ns = time_of(run, anomaly);
-        let exhibits = run.conflict(anomaly).into_iter().flat_map(|conflict| conflict.exhibits());
+        let conflict = run.conflict(anomaly);
+        let exhibits = conflict.into_iter().flat_map(|conflict| conflict.exhibits());
         let times = exhibits.filter_map(|exhibit| match exhibit {
             Exhibit::Operation(id) => Some(run.history.operation(*id)?.invoke.ns),
             Exhibit::Fact(record) => Some(record.ns),
@@ -64,15 +73,19 @@ fn around_anomalies(run: &Run, room_ns: u64) -> Vec<(u64, u64)> {
         let first_ns = times.min().unwrap_or(at_ns).min(at_ns);
         let after = |ns: u64| ns + margin_ns / 2;
         // If the events are too far apart for one window, each end gets its own.
-        let own = if at_ns - first_ns <= room_ns / 2 {
+        let mut own = if at_ns - first_ns <= room_ns / 2 {
             vec![(first_ns.saturating_sub(margin_ns), after(at_ns))]
         } else {
             Vec::from([first_ns, at_ns].map(|ns| (ns.saturating_sub(margin_ns), after(ns))))
         };
-        let wider = excerpt::joined([windows.clone(), own].concat());
-        if windows.is_empty() || wider.iter().map(|(from, to)| to - from).sum::<u64>() <= room_ns {
-            windows = wider;
-        }
+        // Only a rerun that reaches the end shows that something never happened.
+        let is_absence = conflict.is_some_and(|conflict| conflict.offending.is_none())
+            && !wrack_checkers::profile(&anomaly.code).is_liveness;
+        let last_ns = if is_absence { run.phases.end_ns } else { at_ns };
+        own.push((last_ns, last_ns));
+        add(own);
+        let between = turns_ns.iter().filter(|ns| (first_ns..=last_ns).contains(ns));
+        add(between.map(|ns| (ns.saturating_sub(margin_ns / 16), ns + margin_ns / 4)).collect());
     }
     windows
 }

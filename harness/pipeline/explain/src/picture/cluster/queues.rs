@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::cluster::Queue;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
-
-use crate::picture::SAMPLES;
+use wrack_runner::Sampling;
 
 const QUEUES_MAX: usize = 60;
 
 /// Samples are evenly spaced, with an extra one at the time of the anomaly.
 pub(super) fn sample(facts: &[FactRecord], end_ns: u64, anomaly_ns: u64) -> Vec<Queue> {
-    let mut times = BTreeSet::from_iter((0..SAMPLES).map(|sample| end_ns / SAMPLES * sample));
+    let mut times =
+        BTreeSet::from_iter((0..Sampling::COUNT).map(|sample| end_ns / Sampling::COUNT * sample));
     times.extend([anomaly_ns, end_ns]);
     let mut waiting = BTreeMap::<(NodeIndex, &SmolStr), BTreeSet<u64>>::new();
     let mut lengths = BTreeMap::<_, Vec<(u64, u64)>>::new();

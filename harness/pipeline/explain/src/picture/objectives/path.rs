@@ -367,10 +367,8 @@ fn likeness<'a>(run: &'a Run, wait: &Wait) -> (WaitKind, BTreeSet<&'a str>, bool
     let stem = |node: NodeIndex| {
         run.nodes[usize::from(node)].trim_end_matches(|letter: char| letter.is_ascii_digit())
     };
-    let region = |node: NodeIndex| {
-        let name = &run.nodes[usize::from(node)];
-        run.regions.iter().position(|region| region.members().any(|member| member == name))
-    };
+    let regions = run.regions.by_member();
+    let region = |node: NodeIndex| regions.get(run.nodes[usize::from(node)].as_str());
     let crosses_regions = wait.kind == WaitKind::Network && region(wait.node) != region(wait.peer);
     (wait.kind.clone(), [wait.node, wait.peer].map(stem).into(), crosses_regions)
 }

@@ -50,6 +50,7 @@ impl<'a> Flow<'a> {
             by_node: vec![Vec::new(); timeline.run.nodes.len()],
             carrying: BTreeMap::new(),
             noting: BTreeMap::new(),
+            untraced_ns: BTreeMap::new(),
             focus: None,
         };
         // A fault does not know its handle, but it has the times of that handle's first and last effect.
@@ -272,6 +273,9 @@ impl<'a> Builder<'a> {
             }
             Aside::Armed(timer) => {
                 self.timers.insert((step.node, timer), StepId(last));
+            }
+            Aside::Untraced { operation, ns } => {
+                self.flow.untraced_ns.entry(operation).or_insert(ns);
             }
             Aside::StepTouched { fault } => {
                 step.faults.extend(self.faults.get(fault).into_iter().flatten())
