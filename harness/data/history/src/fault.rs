@@ -197,4 +197,6 @@ pub mod failpoints {
     pub const KNOWN_PLACE: &str = "known-place:";
     /// The same at a place that no member has passed since the run began.
     pub const NEW_PLACE: &str = "new-place";
+    /// A pause this short only holds a member before a call, so that a disk fault can begin in time to fail that call.
+    pub const AIMING_PAUSE_NS: u64 = 2 * crate::duration::MILLISECOND;
 }

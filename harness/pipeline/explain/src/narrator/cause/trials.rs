@@ -6,7 +6,9 @@ mod search;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_history::{Anomaly, SmolStr};
+use wrack_history::fault::ResolvedFault;
+use wrack_history::fault::failpoints::AIMING_PAUSE_NS;
+use wrack_history::{Anomaly, FaultKind, Run, SmolStr};
 use wrack_runner::Case;
 
 use super::identity::Identity;
@@ -46,8 +48,14 @@ impl Reruns for Trials<'_> {
         let separate = suspects::separate(self.timeline, anomaly);
         let separate = Vec::from_iter(separate.into_iter().map(identity));
         self.may_run = self.codes.insert(anomaly.code.clone());
-        search::blame(&suspects::find_all(self.timeline, anomaly), &mut |trial| {
-            Some(self.judged(trial, SEARCH_RUNS_MAX)?.seen_beside(&this, &separate))
+        let run = self.timeline.run;
+        let mut suspects = suspects::find_all(self.timeline, anomaly);
+        suspects.retain(|suspect| !only_assists(run, &run.faults[suspect.fault]));
+        search::blame(&suspects, &mut |trial| {
+            Some(
+                self.judged(&with_aiming_pauses(run, trial), SEARCH_RUNS_MAX)?
+                    .seen_beside(&this, &separate),
+            )
         })
     }
 
@@ -80,4 +88,34 @@ impl<'a> Trials<'a> {
         }
         self.shown.get(trial)
     }
+}
+
+/// Whether a brief pause has set off a disk fault, so that the call after the pause fails.
+fn aims(pause: &ResolvedFault, fault: &ResolvedFault) -> bool {
+    pause.kind == FaultKind::Failpoint
+        && pause.settings.duration("down") == Some(AIMING_PAUSE_NS)
+        && (fault.kind == FaultKind::DiskFull || fault.kind == FaultKind::DiskError)
+        && pause.effect_span_ns.is_some_and(|(first_ns, _)| fault.injected_ns == Some(first_ns))
+}
+
+fn is_aimed(run: &Run, fault: &ResolvedFault) -> bool {
+    run.faults.iter().any(|pause| aims(pause, fault))
+}
+
+/// Of a pause and the disk faults that it aims, only the faults that failed a call can be to blame.
+fn only_assists(run: &Run, fault: &ResolvedFault) -> bool {
+    run.faults.iter().any(|aimed| aims(fault, aimed) && aimed.effect > 0)
+        || fault.effect == 0 && is_aimed(run, fault)
+}
+
+/// An aimed fault begins at the nth pause of the run, so it needs the earlier aiming pauses as well as its own.
+fn with_aiming_pauses(run: &Run, trial: &Trial) -> Trial {
+    let kept = trial.faults.iter().map(|at| &run.faults[*at]);
+    let last_ns =
+        kept.filter(|fault| is_aimed(run, fault)).filter_map(|fault| fault.injected_ns).max();
+    let is_needed =
+        |pause| run.faults.iter().any(|aimed| aims(pause, aimed) && aimed.injected_ns <= last_ns);
+    let faults =
+        (0..run.faults.len()).filter(|at| trial.faults.contains(at) || is_needed(&run.faults[*at]));
+    Trial { faults: faults.collect(), ..trial.clone() }
 }

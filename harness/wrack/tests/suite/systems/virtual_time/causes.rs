@@ -268,4 +268,13 @@ fn a_write_that_a_full_disk_cut_short_is_named_with_its_file() {
             "the disk-full fault",
         ],
     );
+    // As in a search, a brief pause aims the disk fault at a call.
+    let pause = "[[fault]]\nkind = 'failpoint'\npoint = 'known-place:0'\naction = 'pause'\ndown = '2ms'\nat = '1s'\nfor = '1s'\n";
+    let aimed = fault("disk-full", "spare = 4096");
+    let folder = of_python(
+        &careless,
+        &(aimed.replace("at = \"1500ms\"", "on = { fact = 'paused' }") + pause),
+    );
+    edit(&folder, "keys = 8", "keys = 1\noperations = 100");
+    check_cause(&folder, &["The full disk of n1 took only ", "Triggered by disk full F1."]);
 }

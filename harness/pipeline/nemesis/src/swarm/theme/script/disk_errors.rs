@@ -1,7 +1,7 @@
 //! Writes and syncs fail for a moment, the member carries on, and a restart then shows what reached its disk.
 
 use wrack_history::duration::MILLISECOND as MS;
-use wrack_history::fault::failpoints::KNOWN_PLACE;
+use wrack_history::fault::failpoints::{AIMING_PAUSE_NS, KNOWN_PLACE};
 use wrack_history::{Setting, Target, When};
 
 use super::{EPISODES_MAX, Script, Span};
@@ -9,8 +9,6 @@ use crate::swarm::theme::{CRASH, DISK_ERROR, DISK_FULL, FAILPOINT, PAUSE};
 
 /// With some free space, a write can fail halfway.
 const SPARE_BYTES: [i64; 4] = [0, 0, 4 << 10, 32 << 10];
-/// A member waits this long before a call, and its disk fails for three times as long.
-const BEFORE_CALL_NS: u64 = 2 * MS;
 
 impl Script<'_> {
     pub(super) fn disk_errors(&mut self) {
@@ -41,12 +39,12 @@ impl Script<'_> {
             let settings = [
                 ("point", Setting::Choice(format!("{KNOWN_PLACE}{number}").into())),
                 ("action", Setting::Choice(PAUSE.into())),
-                ("down", Setting::Duration(BEFORE_CALL_NS)),
+                ("down", Setting::Duration(AIMING_PAUSE_NS)),
             ];
             self.add(FAILPOINT, Span { lasts_ns: self.phase_ns, ..span }, settings);
             for kind in self.disk_faults() {
                 let one = Setting::Target(Target::Count(1));
-                self.add(kind, Span { lasts_ns: 3 * BEFORE_CALL_NS, ..span }, [("target", one)]);
+                self.add(kind, Span { lasts_ns: 3 * AIMING_PAUSE_NS, ..span }, [("target", one)]);
                 let fault = self.faults.last_mut().expect("it begins within the phase");
                 let nth = episode as u32 + 1;
                 fault.when = When::OnFact { fact: "paused".into(), by: None, nth, delay_ns: 0 };
