@@ -34,7 +34,7 @@ pub(crate) fn notes_from(run: &Run, lowest: Severity) -> Vec<String> {
     // Code that was not searched limits a pass, but cannot undo a violation.
     let is_moot = lowest > Severity::Detail && run.verdict == Verdict::Invalid;
     let notes = notes.filter(|note| match note {
-        Note::RacesNotSearched { .. } => !is_moot,
+        Note::RacesNotSearched { .. } | Note::FailedWritesNotCounted => !is_moot,
         Note::TasksTakeTurns | Note::TcpKeepsWrites | Note::StaticsNotChecked => {
             run.verdict == Verdict::Valid
         }

@@ -58,6 +58,8 @@ impl Rewrite for Note {
             | Self::TasksTakeTurns
             | Self::TcpKeepsWrites
             | Self::StaticsNotChecked
+            | Self::FailedWritesNotCounted
+            | Self::TestFailuresNotChecked
             | Self::CasNotMeasured
             | Self::OneMemberServesReads
             | Self::UnevenLoad { clients: _ }

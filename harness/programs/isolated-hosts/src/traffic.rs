@@ -92,6 +92,8 @@ pub struct Traffic {
     pub requests: u64,
     /// The longest wait for an answer, in nanoseconds.
     pub wait_ns_max: u64,
+    /// When the last answer arrived that was not a server error, in nanoseconds since the monitor started.
+    pub last_answer_ns: Option<u64>,
     /// In the order in which they first occurred.
     pub incidents: Vec<Incident>,
     /// Whether there were too many incidents to list.
@@ -113,6 +115,8 @@ struct Connection {
     is_head_request: bool,
     is_accepted: bool,
     has_answered: bool,
+    /// Whether the latest answer was a server error.
+    has_failed: bool,
     is_closed_by_client: bool,
     last_ns: u64,
 }
@@ -201,6 +205,8 @@ impl TrafficMonitor {
         let (_, (member, _)) = id;
         if matches!(content, PacketContent::Datagram) {
             self.traffic.reached.insert(member);
+            // Answers to datagrams are not followed, and can arrive at any later time.
+            self.traffic.last_answer_ns = Some(u64::MAX);
             return self.add(member, IncidentKind::Unreadable, (ns, ns));
         }
         let known = self.connections.remove(&id);
@@ -213,6 +219,7 @@ impl TrafficMonitor {
                 is_head_request: false,
                 is_accepted: false,
                 has_answered: false,
+                has_failed: false,
                 is_closed_by_client: false,
                 last_ns: ns,
             },
@@ -253,11 +260,19 @@ impl TrafficMonitor {
         // In some protocols the server speaks first.
         let is_first = !std::mem::replace(&mut connection.has_answered, true);
         let begins = connection.asked_ns.is_some() || is_first;
+        let is_body = connection.body.is_some();
         let (incident, body) = match connection.body.take() {
             Some(body) => (answer::error_in_body(bytes), body.after(bytes)),
             None if begins => answer::read(bytes, connection.is_head_request),
             None => (answer::error_in_body(bytes), None),
         };
+        if begins && !is_body {
+            connection.has_failed = matches!(incident, Some(IncidentKind::ServerError(_)));
+        }
+        if !connection.has_failed {
+            let answer_ns = Some(ns.saturating_sub(self.began_ns));
+            self.traffic.last_answer_ns = self.traffic.last_answer_ns.max(answer_ns);
+        }
         if let Some(kind) = incident {
             self.add(member, kind, (ns, ns));
         }

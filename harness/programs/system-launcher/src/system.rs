@@ -83,6 +83,11 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
         let code = "all code, because `stalls` needs --time virtual".into();
         record.note([EventKind::Note(Note::RacesNotSearched { code })]);
     }
+    let fills_disk =
+        request.scenario.faults.iter().any(|one| one.fault.kind == FaultKind::DiskFull);
+    if !subject.system.is_supervised && fills_disk {
+        record.note([EventKind::Note(Note::FailedWritesNotCounted)]);
+    }
     if let Err(refusal) = pages::rule_out(request, &record.recording.history) {
         return Record::refused(&request.scenario.nodes, refusal).into();
     }

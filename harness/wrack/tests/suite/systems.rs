@@ -222,6 +222,7 @@ fn check_mended(mended: &Ran, folder: &Path) {
         "milliseconds with a wrong clock",
         "disk-full: 0 bytes free at n3",
         "milliseconds without free space",
+        "Wrack counts failed writes only with --time virtual",
     ] {
         assert!(mended.out.contains(expected), "{expected}\n{}", mended.out);
     }

@@ -66,6 +66,10 @@ pub enum Note {
     TcpKeepsWrites,
     /// Wrack could not test whether a service keeps its data outside of its hosts.
     StaticsNotChecked,
+    /// Failed tests were excused, although Wrack could not show that their own requests met an outage.
+    TestFailuresNotChecked,
+    /// A disk was full in real time, where Wrack cannot see whether that made a call fail.
+    FailedWritesNotCounted,
 }
 
 /// A member's claim to lead.
@@ -102,6 +106,8 @@ impl Note {
             | Self::TasksTakeTurns
             | Self::TcpKeepsWrites
             | Self::StaticsNotChecked
+            | Self::FailedWritesNotCounted
+            | Self::TestFailuresNotChecked
             | Self::UnevenLoad { .. }
             | Self::DefaultTimeout { .. }
             | Self::PromisesNotChecked { .. }
@@ -126,6 +132,8 @@ impl Note {
             Self::TasksTakeTurns => "tasks take turns",
             Self::TcpKeepsWrites => "tcp keeps writes",
             Self::StaticsNotChecked => "statics not checked",
+            Self::TestFailuresNotChecked => "test failures not checked",
+            Self::FailedWritesNotCounted => "failed writes not counted",
             Self::CasNotMeasured => "cas not measured",
             Self::OneMemberServesReads => "one member serves reads",
         }

@@ -5,6 +5,7 @@
 //! test runs   ✓  ✗   ✓   ✓    ✓ ✗         ✗  ✗   ✓✓✓     valid: they keep passing once the system has recovered
 //! ```
 
+mod attribution;
 mod baseline;
 mod command;
 mod excuse;
@@ -206,15 +207,17 @@ impl Runner<'_> {
         self.shared.activity.note_operation();
         let ended_ns = self.shared.now_ns();
         let outcome = self.baseline.outcome_of(&command);
-        let CommandRun { passed, failures, traffic, .. } = command;
         let faults = self.fault_times();
         let may_have_leftovers = self.suite.during_faults == DuringFaults::Auto
             && runs.last().is_some_and(Ended::has_failed);
+        let timeline = &self.baseline.timeline(&command);
         let excuse = |traffic: &Traffic| {
             let span_ns = (began_ns, ended_ns);
-            FailedRun { span_ns, traffic, may_have_leftovers }.excuse(&self.baseline, &faults)
+            FailedRun { span_ns, traffic, timeline, may_have_leftovers }
+                .excuse(&self.baseline, &faults)
         };
-        let excuse = traffic.as_ref().map_or(Excuse::Outage, excuse);
+        let excuse = command.traffic.as_ref().map_or(Excuse::Assumed, excuse);
+        let CommandRun { passed, failures, traffic, .. } = command;
         runs.push(Ended {
             ended_ns,
             run: TestRun {

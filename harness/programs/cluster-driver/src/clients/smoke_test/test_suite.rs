@@ -67,6 +67,7 @@ impl SmokeTest<'_> {
         self.progress.tests = Baseline {
             duration: first.duration.max(second.duration),
             passed: first.passed.min(second.passed),
+            order: second.tests.into_iter().map(|test| test.name).collect(),
             traffic: first.traffic.into_iter().chain(second.traffic).collect(),
             members: context.system.first_members().len(),
             errors: self.errors_after(&lengths),
@@ -107,15 +108,17 @@ impl SmokeTest<'_> {
     }
 
     fn advice(&self, run: &CommandRun) -> String {
-        if run.traffic.as_ref().is_none_or(|it| !it.reached.is_empty() || !it.incidents.is_empty())
-        {
-            return "correct `command` or `environment` in `[system.tests]`, or give slow services `ready`".into();
-        }
+        const CORRECT: &str =
+            "correct `command` or `environment` in `[system.tests]`, or give slow services `ready`";
+        let Some(traffic) = &run.traffic else { return CORRECT.into() };
         let localhost = if self.context.system.is_supervised {
             "`localhost` reaches a member only on a port that one service has opened for other hosts"
         } else {
             "`localhost` reaches members only with --time virtual"
         };
+        if !traffic.reached.is_empty() || !traffic.incidents.is_empty() {
+            return format!("{CORRECT}; {localhost}");
+        }
         format!(
             "the tests sent nothing to a member: check `command`, and point them at {} through `environment` in \
              `[system.tests]`; {localhost}",

@@ -8,11 +8,14 @@ use wrack_isolated_hosts::{IncidentKind, Traffic};
 use wrack_sim::NodeId;
 
 use super::CommandRun;
+use super::attribution::Timeline;
 
 #[derive(Clone, Default)]
 pub(crate) struct Baseline {
     pub duration: Duration,
     pub passed: Option<u32>,
+    /// The names of the tests, in the order of the report.
+    pub order: Vec<String>,
     /// The traffic of each run. It is empty if Wrack does not carry the traffic.
     pub traffic: Vec<Traffic>,
     /// The number of members that run from the start.
@@ -34,6 +37,18 @@ impl Baseline {
             TestOutcome::Skipped
         } else {
             TestOutcome::Passed
+        }
+    }
+
+    /// Some tools list failed tests first, so only the usual order counts as the order in which tests ran.
+    pub(super) fn timeline<'a>(&self, run: &'a CommandRun) -> Timeline<'a> {
+        let is_in_order =
+            run.tests.iter().zip(&self.order).all(|(test, usual)| test.name == *usual);
+        let end_ns = run.reported_after.map(|after| after.as_nanos() as u64);
+        Timeline {
+            tests: &run.tests,
+            end_ns: if is_in_order { end_ns } else { None },
+            last_answer_ns: run.traffic.as_ref().and_then(|traffic| traffic.last_answer_ns),
         }
     }
 

@@ -1,7 +1,7 @@
 //! One run of the test command.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 use std::{fs, thread};
 
 use wrack_history::event::TestFailure;
@@ -11,7 +11,7 @@ use wrack_plain_text::text::short_duration;
 use wrack_scenario::system::{JUNIT, TestSuite};
 use wrack_sim::NodeId;
 
-use super::junit;
+use super::junit::{self, ReportedTest};
 use crate::clients::output::Excerpt;
 use crate::clients::protocol::command::{Ended, Running};
 use crate::cluster::log;
@@ -23,8 +23,11 @@ const PAUSE_MIN: Duration = Duration::from_millis(2);
 const PAUSE_MAX: Duration = Duration::from_millis(250);
 /// The wait for a command that has been killed.
 const KILLED_WITHIN: Duration = Duration::from_secs(5);
+/// The modification time of a file can lag behind the clock by this much.
+const FILE_TIME_LAG: Duration = Duration::from_millis(4);
+const COMMAND: &str = "the test command";
 
-/// What a run of the command has shown. Its texts have no secrets.
+/// What a run of the command has shown. Its failures have no secrets.
 pub(crate) struct CommandRun {
     pub duration: Duration,
     /// `None` without a JUnit report.
@@ -32,6 +35,10 @@ pub(crate) struct CommandRun {
     /// Whether a report was expected, and is missing or cannot be read.
     pub lacks_report: bool,
     pub failures: Vec<TestFailure>,
+    /// The tests of the report, and the command itself if it is among the failures.
+    pub tests: Vec<ReportedTest>,
+    /// When the report was complete; `None` unless it has a single suite, because suites can run in any order.
+    pub reported_after: Option<Duration>,
     /// `None` if Wrack does not carry the traffic.
     pub traffic: Option<Traffic>,
 }
@@ -51,6 +58,7 @@ pub(crate) fn run_once(
         .map_err(|error| format!("cannot create a folder for the tests: {error}"))?;
     let report = scratch.join("junit.xml");
     let began = Instant::now();
+    let began_at = SystemTime::now();
     net.monitor(Some(host));
     let mut running = start(context, suite, &scratch, &report)
         .map_err(|error| format!("cannot start the tests: {error}"))?;
@@ -71,8 +79,15 @@ pub(crate) fn run_once(
     let is_announced = suite.command.contains(&format!("{{{JUNIT}}}"));
     let lacks_report = results.is_none() && (report.exists() || is_announced);
     let passed = results.as_ref().map(|results| results.passed);
-    let failed = results.into_iter().flat_map(|results| results.failed);
-    let mut failures = Vec::from_iter(failed.map(|test| {
+    let junit::Results { failed, mut tests, suites, .. } = results.unwrap_or_default();
+    let written_at = fs::metadata(&report)
+        .ok()
+        .filter(fs::Metadata::is_file)
+        .and_then(|file| file.modified().ok());
+    let written_after =
+        written_at.and_then(|at| (at + FILE_TIME_LAG).duration_since(began_at).ok());
+    let reported_after = (suites <= 1).then(|| written_after.unwrap_or(duration).min(duration));
+    let mut failures = Vec::from_iter(failed.into_iter().map(|test| {
         let Excerpt { summary, lines } = Excerpt::of(&test.output, context);
         let message = Excerpt::first_line(&test.message, context).unwrap_or(summary);
         TestFailure { name: context.mask(&test.name).into(), message, lines }
@@ -86,13 +101,14 @@ pub(crate) fn run_once(
         } else {
             format!("{summary} ({status})")
         };
-        failures.push(TestFailure {
-            name: "the test command".into(),
-            message: message.into(),
-            lines,
+        tests.push(ReportedTest {
+            name: COMMAND.into(),
+            duration_ns: None,
+            message: Some(String::new()),
         });
+        failures.push(TestFailure { name: COMMAND.into(), message: message.into(), lines });
     }
-    Ok(CommandRun { duration, passed, lacks_report, failures, traffic })
+    Ok(CommandRun { duration, passed, lacks_report, failures, tests, reported_after, traffic })
 }
 
 /// pytest writes only one report, so its own option would override the one in `PYTEST_ADDOPTS`.

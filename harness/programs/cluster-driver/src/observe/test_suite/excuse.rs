@@ -6,6 +6,7 @@ use wrack_isolated_hosts::{Incident, IncidentKind, Traffic};
 use wrack_sim::NodeId;
 
 use super::Baseline;
+use super::attribution::{Attribution, Outage, Timeline};
 use super::baseline::count;
 
 /// Packets that a fault has affected can arrive this long after its end.
@@ -21,10 +22,14 @@ type Span = (u64, u64);
 /// What the traffic says about a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Excuse {
-    /// A request was refused, reset, delayed or answered with an error.
+    /// Each failed test had a request that was refused, reset, delayed or answered with an error.
     Outage,
-    /// The traffic shows no outage, but the system may be correct for this reason.
-    Unclear(&'static str),
+    /// The run met an outage, but Wrack cannot tell whether each failed test did.
+    Assumed,
+    /// The test of the failure with this index met no outage, but the system may be correct for this reason.
+    Unclear(usize, &'static str),
+    /// The failure with this index is a wrong answer if the report lists the tests in the order in which they ran.
+    Suspect(usize),
     /// A member was down, and yet each request got a prompt answer that reported no failure.
     WrongAnswer,
 }
@@ -82,20 +87,38 @@ fn overlap(one: Span, other: Span) -> bool {
 pub(super) struct FailedRun<'a> {
     pub span_ns: Span,
     pub traffic: &'a Traffic,
+    pub timeline: &'a Timeline<'a>,
     /// Whether the run before it was interrupted, and may have left data behind.
     pub may_have_leftovers: bool,
 }
 
 impl FailedRun<'_> {
     pub fn excuse(&self, baseline: &Baseline, faults: &FaultTimes) -> Excuse {
-        if self.met_outage(baseline, faults) {
-            return Excuse::Outage;
+        let outages = self.outages(baseline, faults);
+        let Some(first_ns) = outages.iter().map(|outage| outage.span_ns.0).min() else {
+            let doubt = self.doubt(baseline, faults);
+            return doubt.map_or(Excuse::WrongAnswer, |why| Excuse::Unclear(0, why));
+        };
+        match self.timeline.attribute(&outages) {
+            Attribution::Certain => Excuse::Outage,
+            Attribution::Plausible => Excuse::Assumed,
+            Attribution::Missing { failure, ended_ns } if first_ns <= ended_ns => {
+                let why = "Another test met an outage, and this test may depend on that test or its setup";
+                Excuse::Unclear(failure, why)
+            }
+            Attribution::Missing { failure, ended_ns } => {
+                let mut traffic = self.traffic.clone();
+                traffic.incidents.retain(|incident| incident.span_ns.0 <= ended_ns);
+                let span_ns = (self.span_ns.0, self.span_ns.0 + ended_ns);
+                let doubt =
+                    FailedRun { span_ns, traffic: &traffic, ..*self }.doubt(baseline, faults);
+                doubt.map_or(Excuse::Suspect(failure), |why| Excuse::Unclear(failure, why))
+            }
         }
-        self.doubt(baseline, faults).map_or(Excuse::WrongAnswer, Excuse::Unclear)
     }
 
-    fn met_outage(&self, baseline: &Baseline, faults: &FaultTimes) -> bool {
-        let is_outage = |incident: &Incident| match &incident.kind {
+    fn outages(&self, baseline: &Baseline, faults: &FaultTimes) -> Vec<Outage> {
+        let is_outage = |incident: &&Incident| match &incident.kind {
             IncidentKind::Closed => false,
             _ if faults.overlap(self.span_of(incident)) => true,
             // A member needs time to recover, and a pool can keep broken connections for long.
@@ -109,12 +132,30 @@ impl FailedRun<'_> {
         };
         let (began_ns, ended_ns) = self.span_ns;
         let has_waited = ended_ns - began_ns > baseline.duration.as_nanos() as u64 + UNUSUAL_NS;
-        let gave_up_on_background_work =
-            baseline.has_background_work() && has_waited && faults.overlap((ended_ns, ended_ns));
-        let mut time_faults = faults.faults.iter().filter(|(_, changes_time)| *changes_time);
-        self.traffic.incidents.iter().any(is_outage)
-            || gave_up_on_background_work
-            || time_faults.any(|(fault, _)| overlap(*fault, self.span_ns))
+        let mut outages =
+            Vec::from_iter(self.traffic.incidents.iter().filter(is_outage).map(|incident| {
+                let count = if self.traffic.has_gaps { u32::MAX } else { incident.count };
+                Outage { span_ns: incident.span_ns, count, wait_ns_min: 0 }
+            }));
+        let gave_up_on_background_work = baseline.has_background_work()
+            && has_waited
+            && (!outages.is_empty() || faults.overlap((ended_ns, ended_ns)));
+        for (fault, changes_time) in
+            faults.faults.iter().filter(|(fault, _)| overlap(*fault, self.span_ns))
+        {
+            let from_ns = fault.0.saturating_sub(began_ns);
+            if *changes_time {
+                outages.push(Outage {
+                    span_ns: (from_ns, u64::MAX),
+                    count: u32::MAX,
+                    wait_ns_min: 0,
+                });
+            } else if gave_up_on_background_work {
+                let span_ns = (from_ns, fault.1 - began_ns);
+                outages.push(Outage { span_ns, count: u32::MAX, wait_ns_min: UNUSUAL_NS });
+            }
+        }
+        outages
     }
 
     /// Why a correct system can fail a test without any sign in its traffic.
@@ -162,6 +203,7 @@ mod tests {
 
     use IncidentKind::{ClientError, Closed, Delayed, Refused, Reset, ServerError, Unreadable};
 
+    use super::super::junit::ReportedTest;
     use super::*;
 
     const STORE: NodeId = NodeId(0);
@@ -178,15 +220,31 @@ mod tests {
         Traffic { reached: [STORE].into(), incidents: incidents.collect(), ..Traffic::default() }
     }
 
-    /// The store is down for a part of a run that takes a second.
     fn excuse(seen: &Traffic, usual: Traffic) -> Excuse {
+        excuse_of(&[(1_000, true)], seen, usual)
+    }
+
+    /// The store is down for a part of a run that takes a second. Each test has its milliseconds, and whether it failed.
+    fn excuse_of(tests: &[(u64, bool)], seen: &Traffic, usual: Traffic) -> Excuse {
+        let tests = Vec::from_iter(tests.iter().map(|(ms, has_failed)| ReportedTest {
+            name: String::new(),
+            duration_ns: Some(ms * MILLISECOND),
+            message: has_failed.then(String::new),
+        }));
+        let end_ns = Some(1_000 * MILLISECOND);
+        let timeline = &Timeline { tests: &tests, end_ns, last_answer_ns: end_ns };
         let faults =
             FaultTimes { faults: vec![(OUTAGE_NS, false)], downtimes: vec![(STORE, OUTAGE_NS)] };
         let duration = Duration::from_secs(1);
         let baseline =
             Baseline { duration, traffic: vec![usual], members: 1, ..Baseline::default() };
-        FailedRun { span_ns: (0, 1_000 * MILLISECOND), traffic: seen, may_have_leftovers: false }
-            .excuse(&baseline, &faults)
+        FailedRun {
+            span_ns: (0, 1_000 * MILLISECOND),
+            traffic: seen,
+            timeline,
+            may_have_leftovers: false,
+        }
+        .excuse(&baseline, &faults)
     }
 
     #[test]
@@ -211,6 +269,15 @@ mod tests {
     #[test]
     fn a_system_that_works_in_the_background_is_not_accused_of_a_late_result() {
         let usual = Traffic { has_background_work: true, ..traffic(&[]) };
-        assert!(matches!(excuse(&traffic(&[]), usual), Excuse::Unclear(_)));
+        assert!(matches!(excuse(&traffic(&[]), usual), Excuse::Unclear(..)));
+    }
+
+    #[test]
+    fn the_outage_of_another_test_is_no_excuse() {
+        let excuse = |tests: &[_], ms| excuse_of(tests, &traffic(&[(Refused, ms)]), traffic(&[]));
+        assert_eq!(excuse(&[(700, false), (300, true)], 900), Excuse::Outage);
+        assert_eq!(excuse(&[(700, true), (300, true)], 900), Excuse::Suspect(0));
+        assert!(matches!(excuse(&[(300, true), (700, true)], 500), Excuse::Unclear(0, _)));
+        assert!(matches!(excuse(&[(700, true), (300, true)], 500), Excuse::Unclear(1, _)));
     }
 }

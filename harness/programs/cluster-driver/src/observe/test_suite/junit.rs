@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use quick_xml::escape::unescape;
 use quick_xml::events::{BytesStart, Event};
@@ -11,6 +12,18 @@ use quick_xml::{Reader, XmlVersion};
 pub(super) struct Results {
     pub passed: u32,
     pub failed: Vec<FailedTest>,
+    /// All tests, including skipped ones, in the order of the reports.
+    pub tests: Vec<ReportedTest>,
+    /// The number of elements `testsuite`.
+    pub suites: usize,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ReportedTest {
+    pub name: String,
+    pub duration_ns: Option<u64>,
+    /// Why it failed; `None` unless it did.
+    pub message: Option<String>,
 }
 
 #[derive(Debug, PartialEq)]
@@ -24,6 +37,7 @@ pub(super) struct FailedTest {
 #[derive(Default)]
 struct Case {
     name: String,
+    duration_ns: Option<u64>,
     is_skipped: bool,
     /// The message of its first `failure` or `error`.
     message: Option<String>,
@@ -41,6 +55,8 @@ pub(super) fn read_all(path: &Path) -> Option<Results> {
         let results = read(&fs::read(report).ok()?)?;
         all.passed += results.passed;
         all.failed.extend(results.failed);
+        all.tests.extend(results.tests);
+        all.suites += results.suites;
     }
     Some(all)
 }
@@ -71,7 +87,10 @@ fn read(xml: &[u8]) -> Option<Results> {
             Event::Start(element) if element.local_name().as_ref() == "testcase" => {
                 results.add(read_case(&mut reader, &element)?)
             }
-            Event::Start(_) => depth += 1,
+            Event::Start(element) => {
+                results.suites += usize::from(element.local_name().as_ref() == "testsuite");
+                depth += 1;
+            }
             Event::End(_) if depth == 1 => return Some(results),
             Event::End(_) => depth -= 1,
             Event::Eof => return None,
@@ -85,7 +104,10 @@ fn read_case(reader: &mut Reader<&[u8]>, element: &BytesStart<'_>) -> Option<Cas
     let class = attribute(element, "classname");
     // jest repeats the name of the test as its class.
     let name = if class.is_empty() || class == test { test } else { format!("{class}::{test}") };
-    let mut case = Case { name: name.trim().into(), ..Case::default() };
+    let seconds = attribute(element, "time").parse().ok();
+    let duration = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    let duration_ns = duration.map(|duration| duration.as_nanos() as u64);
+    let mut case = Case { name: name.trim().into(), duration_ns, ..Case::default() };
     loop {
         let child = match reader.read_event().ok()? {
             Event::Start(child) => child,
@@ -134,14 +156,16 @@ fn attribute(element: &BytesStart<'_>, name: &str) -> String {
 }
 
 impl Results {
-    fn add(&mut self, Case { name, is_skipped, message, details, printed }: Case) {
+    fn add(&mut self, Case { name, duration_ns, is_skipped, message, details, printed }: Case) {
+        // gotestsum gives every failure this message, so the output says more.
+        let message = message.map(|text| if text == "Failed" { String::new() } else { text });
         // Node reports a test that is still to do as both skipped and failed.
+        let message = if is_skipped { None } else { message };
+        self.tests.push(ReportedTest { name: name.clone(), duration_ns, message: message.clone() });
         if is_skipped {
             return;
         }
         let Some(message) = message else { return self.passed += 1 };
-        // gotestsum gives every failure this message, so the output says more.
-        let message = if message == "Failed" { String::new() } else { message };
         let output = if details.trim().is_empty() { printed } else { details };
         self.failed.push(FailedTest { name, message, output });
     }

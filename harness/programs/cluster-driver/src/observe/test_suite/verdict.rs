@@ -2,7 +2,7 @@
 //! a failure counts only if the tests got a wrong answer, or if it outlasts the faults.
 
 use wrack_driver::Doubt;
-use wrack_history::event::{EventKind, TestFailure, TestOutcome};
+use wrack_history::event::{EventKind, Note, TestFailure, TestOutcome};
 use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_plain_text::text::{moment, short_duration};
 use wrack_scenario::system::DuringFaults;
@@ -53,7 +53,11 @@ pub(crate) fn record(
         cannot_recover: testbed.cannot_recover() || (0..testbed.context.names.len()).any(is_down),
     };
     match decide(&runs, &circumstances) {
-        Verdict::Passed => {}
+        Verdict::Passed => {
+            if runs.iter().filter_map(|ended| ended.excuse).any(|excuse| excuse != Excuse::Outage) {
+                shared.observe(host, EventKind::Note(Note::TestFailuresNotChecked));
+            }
+        }
         Verdict::Unknown(why) => _ = testbed.doubts.insert(Doubt::Untested(why)),
         Verdict::Failed(failures, remark) => {
             // The anomaly begins with the first failure that no fault excuses.
@@ -133,16 +137,24 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
 /// The verdict on a suite that has recovered. By default, each of its failures needs an excuse.
 fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
     for Ended { ended_ns, run, excuse, .. } in runs {
-        if let (Some(Excuse::Unclear(why)), DuringFaults::Auto) =
-            (excuse, circumstances.during_faults)
-        {
-            let TestFailure { name, message, .. } = &run.failures[0];
-            return Verdict::Unknown(format!(
-                "{name} failed at {}, although its traffic shows no outage: {message}. {why}. If such failures are \
-                 acceptable, set `during_faults = \"may-fail\"` in `[system.tests]`",
-                moment(*ended_ns)
-            ));
-        }
+        let (failure, advice) = match *excuse {
+            Some(Excuse::Unclear(failure, why)) if circumstances.during_faults == DuringFaults::Auto => (
+                failure,
+                format!("{why}. If such failures are acceptable, set `during_faults = \"may-fail\"` in `[system.tests]`"),
+            ),
+            Some(Excuse::Suspect(failure)) => (
+                failure,
+                "By the report's order and durations, it ended before any test met an outage, so it probably got a wrong \
+                 answer. To confirm that, let `command` run only this test"
+                    .into(),
+            ),
+            _ => continue,
+        };
+        let TestFailure { name, message, .. } = &run.failures[failure];
+        return Verdict::Unknown(format!(
+            "{name} failed at {}, although its traffic shows no outage: {message}. {advice}",
+            moment(*ended_ns)
+        ));
     }
     Verdict::Passed
 }
@@ -187,7 +199,7 @@ mod tests {
     use super::*;
 
     /// Each word is a run that takes a second: `.` passes, `s` skips, and other letters are failed tests. Their failure is
-    /// a wrong answer if it is `w`, and unclear if it is `u`. The faults begin during the second run, and end at `|`.
+    /// a wrong answer if it is `w`, probably one if it is `p`, and unclear if it is `u`. The faults begin during the second run, and end at `|`.
     fn verdict(words: &str, during_faults: DuringFaults, cannot_recover: bool) -> String {
         let (during, after) = words.split_once('|').unwrap_or((words, ""));
         let all = during
@@ -199,7 +211,8 @@ mod tests {
                 "." => (TestOutcome::Passed, None),
                 "s" => (TestOutcome::Skipped, None),
                 "w" => (TestOutcome::Failed, Some(Excuse::WrongAnswer)),
-                "u" => (TestOutcome::Failed, Some(Excuse::Unclear(""))),
+                "u" => (TestOutcome::Failed, Some(Excuse::Unclear(0, ""))),
+                "p" => (TestOutcome::Failed, Some(Excuse::Suspect(0))),
                 _ => (TestOutcome::Failed, Some(Excuse::Outage)),
             };
             let names = word.chars().filter(|_| outcome == TestOutcome::Failed);
@@ -239,6 +252,7 @@ mod tests {
             (". a ab | . . . . .", "valid"),
             (". a | a a . . . . .", "valid"),
             (". u | . . . . .", "valid"),
+            (". p | . . . . .", "unknown"),
             (". w", "w"),
             (". . | ab ac ab", "a"),
             (". . | a . a . a", "a"),

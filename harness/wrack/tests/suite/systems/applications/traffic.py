@@ -1,6 +1,6 @@
 """A store in memory, its worker and its tests.
 
-usage: traffic.py serve | traffic.py work | traffic.py TEST [JUNIT_FOLDER]
+usage: traffic.py serve | traffic.py work | traffic.py TEST [JUNIT [VERB]]
 
 After a restart, the store fails one request in FAILS_EVERY.
 """
@@ -70,3 +70,31 @@ elif role == "report":
             report.write(
                 f'<testsuite><testcase classname="Shop" name="{name}">{body}</testcase></testsuite>'
             )
+elif role == "hog":
+    # Each run starts the virtual clock anew, so only a later run finds a mark from its future.
+    while any(name.isdigit() and int(name) > time.time_ns() for name in os.listdir()):
+        pass
+    open(str(time.time_ns()), "w").close()
+    assert ask(f"PUT {key}") == 200
+elif role == "pair":
+    # The last argument is the verb of the second test's request.
+    def writes():
+        time.sleep(0.6)
+        assert ask(f"PUT {key}") == 200
+
+    def follows():
+        time.sleep(1)
+        assert ask(f"{sys.argv[3]} {key}") == 200, "the value is gone"
+
+    cases = ""
+    for test in [writes, follows]:
+        began, failure = time.time(), ""
+        try:
+            test()
+        except (OSError, AssertionError) as error:
+            failure = f'<failure message="{error}"/>'
+        time.sleep(0.05)  # The teardown.
+        seconds = time.time() - began
+        cases += f'<testcase name="{test.__name__}" time="{seconds:.3f}">{failure}</testcase>'
+    with open(sys.argv[2], "w") as report:
+        report.write(f"<testsuite>{cases}</testsuite>")

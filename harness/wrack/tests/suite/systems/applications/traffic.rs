@@ -1,7 +1,7 @@
 //! A test suite is judged by its traffic. The system is `traffic.py`.
 
 use super::super::needs::{Need, lacks};
-use super::{RUN, Shop};
+use super::{RUN, Shop, program, run};
 
 const SERVER: &str = "[system.kinds.web]\nnodes = 1\ncommand = 'python3 -S {here}/traffic.py serve'\nready = 'tcp://web:8000'\n";
 const CRASH: &str =
@@ -27,6 +27,17 @@ fn tier_ci_a_prompt_wrong_answer_is_an_anomaly_but_a_refused_connection_is_not()
     // The suite is not restarted while the crash lasts.
     shop.expect("run ./case.toml -v", 0, &["the tests reached web", " 1 failed)"]);
     shop.edit("'virtual'", "'real'").expect("run ./case.toml -v", 0, &["first failure: "]);
+}
+
+#[test]
+fn tier_ci_a_refused_request_excuses_only_its_own_test() {
+    const WARNING: &str = "a failed test may hide a wrong answer";
+    let Some(shop) = shop("pair {junit} PUT", "") else { return };
+    let output = shop.expect(RUN, 0, &["valid"]);
+    assert!(!output.contains(WARNING), "{output}");
+    shop.edit("PUT", "GET").expect(RUN, 2, &["follows failed at", "Another test met an outage"]);
+    shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
+    shop.expect(RUN, 0, &[WARNING]);
 }
 
 #[test]
@@ -107,6 +118,24 @@ fn tier_ci_a_rehearsal_describes_the_search_and_a_touched_file_does_not_end_it()
         &["disk-full, disk-loss: list them in a service's `tolerates`", "on one core buy roughly"],
     );
     shop.expect("sweep --system system.toml --seeds 1..2", 0, &["valid in 1 of 1"]);
+}
+
+/// The second run never ends by itself, and the budget is CPU time, so the load of the machine decides nothing.
+#[test]
+fn tier_ci_a_sweep_abandons_a_run_that_exceeds_the_budget() {
+    let Some(shop) = shop("hog", "") else { return };
+    let sweep = ["sweep", "./case.toml", "--seeds", "0..2", "--jobs", "1", "--cpu-limit", "4s"];
+    let ran = run(program(shop.0.path(), true), &sweep);
+    ran.eprints("abandoned the runs in progress")
+        .prints("CPU limit reached")
+        .prints(" 1 of 1 seed");
+}
+
+#[test]
+fn in_real_time_tests_on_localhost_are_told_to_use_virtual_time() {
+    let Some(shop) = shop("write", "") else { return };
+    shop.edit("'virtual'", "'real'");
+    shop.expect(RUN, 65, &["`localhost` reaches members only with --time virtual"]);
 }
 
 #[test]
