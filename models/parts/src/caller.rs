@@ -18,11 +18,11 @@ use std::pin::pin;
 use std::task::Poll;
 
 use wrack_architecture::{CallPolicy, Link, PartId};
-use wrack_history::SmolStr;
 use wrack_history::call_graph::{CallError, CallSample};
 use wrack_history::duration::SECOND;
 use wrack_history::load::RetryPolicy;
 use wrack_history::waterfall::WaitKind;
+use wrack_history::{NodeIndex, SmolStr};
 use wrack_sim::client::backoff_ns;
 use wrack_sim::wire::{OVERLOADED, REFUSED, RESET};
 use wrack_sim::{NodeId, Reply};
@@ -95,6 +95,7 @@ impl Drop for AbandonWatch<'_, '_> {
             start_ns: self.start_ns,
             end_ns,
             attempts: self.call.attempts_sent.get(),
+            link: self.caller.link_of(self.call),
             error: Some(CallError::Timeout),
         };
         process.deployment.record_call(process.part_id, callee, sample);
@@ -155,6 +156,7 @@ impl<'a> Caller<'a> {
             start_ns,
             end_ns: deployment.true_ns.get(),
             attempts: call.attempts_sent.get(),
+            link: self.link_of(&call),
             error: result.as_ref().err().map(|failure| failure.error),
         };
         deployment.record_call(self.process.part_id, self.last_callee(&call), sample);
@@ -267,9 +269,12 @@ impl<'a> Caller<'a> {
     /// Sends an attempt to one node, and waits for its answer for ever.
     async fn send(&self, call: &OpenCall<'_>, node: NodeId) -> Answer {
         let possible_effects = call.context.possible_effects;
+        let responsible = call.tried.responsible.get();
         call.tried.add(node);
         possible_effects.inspect(|count| count.update(|count| count + 1));
         let answer = self.process.exchange(node, &call.outgoing).await;
+        let is_redirect = matches!(answer, Answer::Reply(Reply::Redirect(_)));
+        call.tried.responsible.set(if is_redirect { responsible } else { Some(node) });
         if matches!(answer, Answer::Reply(Reply::Fail(_) | Reply::Redirect(_))) {
             possible_effects.inspect(|count| count.update(|count| count - 1));
         }
@@ -320,6 +325,10 @@ impl<'a> Caller<'a> {
             let callee = &self.process.architecture().part(self.last_callee(call)).name;
             format!("WARN the call to {callee} failed: {}", error.words())
         });
+    }
+
+    fn link_of(&self, call: &OpenCall<'_>) -> Option<[NodeIndex; 2]> {
+        Some([self.process.id().0, call.tried.responsible.get()?.0])
     }
 
     /// The part that the latest attempt went to, or else the link's first callee.

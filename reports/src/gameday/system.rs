@@ -12,7 +12,7 @@ use wrack_history::call_graph::CallGraph;
 use wrack_history::duration::SECOND;
 use wrack_history::fact::is_exclusive;
 use wrack_history::monitoring::Observation;
-use wrack_history::{Fact, NodeIndex};
+use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::{changes, logs};
 use crate::text;
@@ -69,9 +69,11 @@ struct Link {
 struct Recent {
     delivered: u64,
     lost: u64,
-    /// The calls between the parts of the two nodes, in an architecture.
+    /// The calls between the two nodes, in an architecture.
     calls: u64,
     failed_calls: u64,
+    /// The requests that a real program answered, whose messages Wrack does not count.
+    answers: Option<u64>,
 }
 
 impl SystemMap {
@@ -139,6 +141,13 @@ impl SystemMap {
 
 impl Recent {
     fn described(self) -> (&'static str, String) {
+        if let Some(count) = self.answers {
+            let class = if count == 0 { "is-idle" } else { "is-flowing" };
+            return (
+                class,
+                format!(": {} answered in the last 2 s", text::counted(count, "requests")),
+            );
+        }
         let class = match (self.delivered, self.lost) {
             (0, 1..) => "is-dead",
             (_, 1..) => "is-lossy",
@@ -154,10 +163,7 @@ impl Recent {
         }
         if self.failed_calls > 0 {
             let calls = text::counted(self.calls, "calls");
-            words += &format!(
-                "; {} of {calls} between these parts failed",
-                text::count(self.failed_calls)
-            );
+            words += &format!("; {} of {calls} failed", text::count(self.failed_calls));
         }
         (class, words)
     }
@@ -183,23 +189,35 @@ fn links(
             recent.lost += if sight == Sight::Network { traffic.lost.into() } else { 0 };
         }
     }
+    for (member, request) in answers(observation).filter(|(_, it)| it.complete.ns < until_ns) {
+        let recent = links.entry([member, logs::clients(observation)]).or_default();
+        *recent.answers.get_or_insert(0) += u64::from(request.complete.ns + RECENT_NS >= until_ns);
+    }
     if let Some(graph) = &observation.run.call_graph {
         add_calls(&mut links, graph, until_ns);
     }
     links
 }
 
+/// The requests that real programs have answered, each with its member.
+pub(super) fn answers(
+    Observation { run, .. }: &Observation,
+) -> impl Iterator<Item = (NodeIndex, &Operation)> {
+    let members = run.events.iter().filter_map(|event| Some((event.answered()?, event.node)));
+    let members = BTreeMap::from_iter(members);
+    let requests = run.history.operations.iter().filter(|request| request.is_ok());
+    requests.filter_map(move |request| Some((*members.get(&request.id)?, request)))
+}
+
 fn add_calls(links: &mut BTreeMap<[NodeIndex; 2], Recent>, graph: &CallGraph, until_ns: u64) {
     for log in &graph.calls {
         let before = |ns: u64| log.samples.partition_point(|call| call.end_ns < ns);
         let calls = &log.samples[before(until_ns.saturating_sub(RECENT_NS))..before(until_ns)];
-        let failed = calls.iter().filter(|call| call.error.is_some()).count();
-        for (ends, recent) in links.iter_mut() {
-            let has_end =
-                |part: usize| ends.iter().any(|end| graph.parts[part].nodes.contains(end));
-            if has_end(log.from) && has_end(log.to) {
-                recent.calls += calls.len() as u64;
-                recent.failed_calls += failed as u64;
+        for call in calls {
+            let Some([from, to]) = call.link else { continue };
+            if let Some(recent) = links.get_mut(&[from.min(to), from.max(to)]) {
+                recent.calls += 1;
+                recent.failed_calls += u64::from(call.error.is_some());
             }
         }
     }

@@ -103,6 +103,8 @@ pub struct CallSample {
     pub end_ns: u64,
     /// The number of attempts that it sent, including hedges. It is 0 if a limit or a circuit breaker stopped them all.
     pub attempts: u32,
+    /// The node that called, and the last node that served or failed the call. `None` if the call reached no node.
+    pub link: Option<[NodeIndex; 2]>,
     /// Why its last attempt failed; `None` if it succeeded.
     pub error: Option<CallError>,
 }

@@ -46,21 +46,28 @@ pub struct InFlight<'a> {
     pass: Option<Pass>,
 }
 
-/// The nodes that the attempts of a call went to, in order.
+/// The nodes that the attempts of a call went to.
 #[derive(Default)]
-pub struct Tried(RefCell<SmallVec<[NodeId; 4]>>);
+pub struct Tried {
+    nodes: RefCell<SmallVec<[NodeId; 4]>>,
+    /// The node that decides the call's outcome. A node that only redirects is not to blame for a failure.
+    pub responsible: Cell<Option<NodeId>>,
+}
 
 impl Tried {
     pub fn add(&self, node: NodeId) {
-        self.0.borrow_mut().push(node);
+        if !self.contains(node) {
+            self.responsible.set(Some(node));
+        }
+        self.nodes.borrow_mut().push(node);
     }
 
     pub fn last(&self) -> Option<NodeId> {
-        self.0.borrow().last().copied()
+        self.nodes.borrow().last().copied()
     }
 
     fn contains(&self, node: NodeId) -> bool {
-        self.0.borrow().contains(&node)
+        self.nodes.borrow().contains(&node)
     }
 }
 

@@ -121,8 +121,8 @@ impl Replica<'_> {
             ..Job::new(&self.service.endpoints[index], event.tag, event.key, event.value)
         };
         let error = self.work_on(&job, origin).await.err();
-        let sample =
-            CallSample { origin, start_ns, end_ns: deployment.true_ns.get(), attempts: 1, error };
+        let end_ns = deployment.true_ns.get();
+        let sample = CallSample { origin, start_ns, end_ns, attempts: 1, link: None, error };
         deployment.record_call(self.process.part_id, self.caller.callee(call.link), sample);
         error.is_none()
     }

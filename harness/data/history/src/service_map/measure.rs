@@ -114,6 +114,7 @@ fn requests(run: &Run) -> Vec<CallSample> {
             start_ns: request.at_ns,
             end_ns: request.until_ns,
             attempts: attempts.unwrap_or(1),
+            link: None,
             error: (!request.is_served).then_some(error),
         })
     });
