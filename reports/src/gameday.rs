@@ -15,8 +15,9 @@ mod remedies;
 pub(crate) mod report;
 mod reveal;
 pub(crate) mod step_page;
-mod symptoms;
 mod system;
+
+use std::borrow::Cow;
 
 use wrack_history::Run;
 use wrack_history::gameday::Standing;
@@ -25,8 +26,8 @@ use wrack_scenario::Playlist;
 use crate::html::frame::{Group, hash};
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
-use dashboard::Dashboard;
 pub use evidence::Evidence;
+pub use figures::Recording;
 
 /// The number of steps that a page lists when it opens.
 const LISTED_MAX: usize = 20;
@@ -46,13 +47,11 @@ pub struct StepRuns {
 }
 
 impl StepRuns {
-    /// Its dashboard, with the complaints of customers and the retries of servers if they are known.
-    fn dashboard(&self) -> Dashboard {
-        let mut dashboard = Dashboard::of(&self.run);
-        if let Some(evidence) = &self.evidence {
-            dashboard.add(&evidence.observed);
+    fn recording(&self) -> Cow<'_, Recording> {
+        match &self.evidence {
+            Some(evidence) => Cow::Borrowed(&evidence.recording),
+            None => Cow::Owned(Recording::of_result(&self.run)),
         }
-        dashboard
     }
 }
 

@@ -84,6 +84,12 @@ impl Source {
         matches!(self, Self::BuiltIn { .. })
     }
 
+    /// Whether it is built in, or an unchanged copy, such as the file in a clone of Wrack.
+    #[cfg(feature = "play")]
+    pub fn has_built_in_text(&self) -> bool {
+        self.text().is_ok_and(|own| SCENARIOS.iter().any(|(_, text)| *text == own))
+    }
+
     /// Reads the scenario in `text`, which is this source's text with any imports and overrides.
     ///
     /// Errors: all mistakes in the text.

@@ -4,7 +4,7 @@
 //! nodes, roles and functions. An operation counts when it ends, and a lag as far as it has grown, so no value tells of
 //! a later time.
 
-pub(super) mod alerts;
+mod alerts;
 mod gauges;
 mod nodes;
 mod traffic;
@@ -22,6 +22,7 @@ use traffic::Traffic;
 
 /// The title of the chart of wrong answers and missing effects.
 pub(super) const COMPLAINTS: &str = "Complaints";
+pub(super) const LATENCY: &str = "Latency";
 pub(super) const EVENT_LAG: &str = "Event lag";
 pub(super) const QUEUE_DEPTH: &str = "Queue depth";
 const RETRIES: &str = "Retries";
@@ -39,27 +40,6 @@ pub(super) struct Dashboard {
     /// Of lag and staleness, what the run has not measured.
     pub unmeasured: Vec<&'static str>,
     pub pacing: Option<Pacing>,
-}
-
-/// The times and numbers of events that only an observed run has.
-pub(super) struct Observed {
-    complaints: Vec<(u64, u64)>,
-    retries: Vec<(u64, u64)>,
-}
-
-impl Observed {
-    pub fn new(observation: &Observation) -> Self {
-        let retries = match &observation.run.call_graph {
-            Some(graph) => {
-                let calls = graph.calls.iter().flat_map(|log| &log.samples);
-                let retried = calls.filter(|call| call.attempts > 1);
-                retried.map(|call| (call.end_ns, u64::from(call.attempts - 1))).collect()
-            }
-            None => logs::retries_ns(observation).map(|ns| (ns, 1)).collect(),
-        };
-        let complaints = observation.complaints.iter().map(|mark| (mark.ns, mark.count));
-        Self { complaints: complaints.collect(), retries }
-    }
 }
 
 /// Intervals of one length from the start of a run; at least one.
@@ -142,12 +122,20 @@ impl Dashboard {
     }
 
     /// Adds the chart of complaints, after those of requests and errors, and the retries of servers.
-    pub fn add(&mut self, observed: &Observed) {
-        let values = self.intervals.rates(observed.complaints.iter().copied());
+    pub fn add(&mut self, observation: &Observation) {
+        let values =
+            self.intervals.rates(observation.complaints.iter().map(|mark| (mark.ns, mark.count)));
         let line = Line { name: "customers".into(), values };
         let chart = Chart::new(COMPLAINTS, "wrong or missing data", Quantity::Rate, vec![line]);
         self.charts.insert(self.charts.len().min(2), chart);
-        let values = self.intervals.rates(observed.retries.iter().copied());
+        let values = match &observation.run.call_graph {
+            Some(graph) => {
+                let calls = graph.calls.iter().flat_map(|log| &log.samples);
+                self.intervals
+                    .rates(calls.map(|it| (it.end_ns, it.attempts.saturating_sub(1).into())))
+            }
+            None => self.intervals.rates(logs::retries_ns(observation).map(|ns| (ns, 1))),
+        };
         let line = Line { name: SERVER_RETRIES.into(), values };
         if let Some(chart) = self.charts.iter_mut().find(|chart| chart.title == RETRIES)
             && line.is_ever_above_zero()

@@ -23,7 +23,8 @@ pub use panels::{
     Button, Controls, Facilitation, Head, History, HistoryRow, Notes, Slider, verdict,
 };
 pub use postmortem::{ActionEffect, ActionItem, Finding, Mode, Moment, PlayedStep, Postmortem};
-pub use score::{Impact, Score};
+pub(super) use score::TIME_TO_MITIGATE;
+pub use score::{Impact, Mitigation, Score};
 
 const STYLE: &str = concat!(
     include_str!("../../templates/colors.css"),

@@ -62,7 +62,7 @@ pub fn page(day: &GameDay, runs: &[StepRuns]) -> String {
 
 fn after(step: &StepDone, number: usize, runs: &StepRuns) -> Panel {
     let run = &runs.run;
-    let dashboard = runs.dashboard();
+    let recording = runs.recording();
     let context = RunContext::of(run, "");
     let (moments, left_out) = events::events(&context);
     let body = After {
@@ -70,10 +70,10 @@ fn after(step: &StepDone, number: usize, runs: &StepRuns) -> Panel {
         question: &step.question,
         summary: described(step, runs),
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
-        figures: Figures::of(run, &dashboard),
+        figures: recording.figures.clone(),
         faults: Faults::of(run),
-        board: Board::new(&dashboard, &bands(run)).without_changes(),
-        remedies: Remedies::of(runs, &dashboard),
+        board: Board::new(&recording.dashboard, &bands(run)).without_changes(),
+        remedies: Remedies::of(runs),
         moments,
         left_out,
         objectives: Objectives::of(&context),

@@ -6,10 +6,11 @@ use wrack_history::{Run, Verdict};
 use wrack_plain_text::objective;
 
 use super::board::plot::Plot;
-use super::dashboard::{Chart, Dashboard, Line};
-use super::figures::{Figure, Figures, TIME_TO_RECOVER};
+use super::dashboard::{Chart, Line};
+use super::figures::Figure;
+use super::play::TIME_TO_MITIGATE;
 use super::reveal::Faults;
-use super::{RemedyRun, StepRuns};
+use super::{Recording, RemedyRun, StepRuns};
 use crate::graph::axis::Axis;
 use crate::plot::band::bands;
 use crate::{headline, summary, text};
@@ -40,33 +41,45 @@ struct Row {
 #[derive(Clone, Copy)]
 struct Side<'a> {
     run: &'a Run,
-    dashboard: &'a Dashboard,
+    recording: &'a Recording,
 }
 
 impl<'a> Remedies<'a> {
-    pub fn of(StepRuns { run, remedies, .. }: &'a StepRuns, dashboard: &Dashboard) -> Self {
-        let one = |remedy: &'a RemedyRun| {
-            let compared = remedy.run.as_ref().map(|it| compare(Side { run, dashboard }, it));
+    pub fn of(StepRuns { run, remedies, evidence, .. }: &'a StepRuns) -> Self {
+        let one = |(index, remedy): (usize, &'a RemedyRun)| {
+            let compared = remedy.run.as_ref().map(|changed| {
+                let observed = evidence.as_ref().and_then(|evidence| {
+                    Some([&evidence.recording, evidence.remedies.get(index)?.as_ref()?])
+                });
+                // Both runs must be measured in the same way.
+                match observed {
+                    Some(recordings) => compare(run, changed, recordings),
+                    None => {
+                        compare(run, changed, [run, changed].map(Recording::of_result).each_ref())
+                    }
+                }
+            });
             (remedy.title.as_str(), compared.map_err(String::as_str))
         };
         Self {
             seed: run.whole_seed().to_string(),
             not_deterministic: run.not_deterministic,
-            all: remedies.iter().map(one).collect(),
+            all: remedies.iter().enumerate().map(one).collect(),
         }
     }
 }
 
-fn compare<'a>(played: Side<'_>, run: &'a Run) -> Comparison<'a> {
-    let remedy = Side { run, dashboard: &Dashboard::of(run) };
+fn compare<'a>(played: &Run, run: &'a Run, recordings: [&Recording; 2]) -> Comparison<'a> {
+    let played = Side { run: played, recording: recordings[0] };
+    let remedy = Side { run, recording: recordings[1] };
     let is_same = !run.not_deterministic && run.trace_hash == played.run.trace_hash;
     let same = if is_same { "It makes no difference in this run. " } else { "" };
     let rows = rows([played, remedy]);
-    let recovery = rows.iter().find(|row| row.name == TIME_TO_RECOVER).expect("each run has it");
+    let recovery = rows.iter().find(|row| row.name == TIME_TO_MITIGATE).expect("each run has it");
     let [before, after] = recovery.figures.each_ref().map(|figure| &figure.value);
     Comparison {
         statement: format!(
-            "{same}{TIME_TO_RECOVER}: {before} → {after}. {}",
+            "{same}{TIME_TO_MITIGATE}: {before} → {after}. {}",
             headline::statement(run)
         ),
         rows,
@@ -90,13 +103,13 @@ fn rows(sides: [Side<'_>; 2]) -> Vec<Row> {
     rows
 }
 
-fn figures(Side { run, dashboard }: Side<'_>) -> Vec<(String, Figure)> {
+fn figures(Side { run, recording }: Side<'_>) -> Vec<(String, Figure)> {
     let of_objective = |slo: &Slo| {
         let word = slo.met.map_or("unknown", |is_met| if is_met { "met" } else { "missed" });
         let note = format!("{}; must be {}", objective::observed(slo), slo.objective);
         (format!("SLO {}", slo.name), Figure::new(word, note))
     };
-    let all = [("Guarantees", guarantees(run))].into_iter().chain(Figures::of(run, dashboard).0);
+    let all = [("Guarantees", guarantees(run))].into_iter().chain(recording.figures.0.clone());
     let all = all.map(|(name, figure)| (name.into(), figure));
     all.chain(run.slos.iter().map(of_objective)).collect()
 }
@@ -114,8 +127,9 @@ fn guarantees(run: &Run) -> Figure {
 
 /// Each chart that either run has, with one line for each run.
 fn plots([played, remedy]: [Side<'_>; 2]) -> Vec<Plot> {
-    let sides = [("with the remedy", remedy.dashboard), ("as played", played.dashboard)];
-    let end_ns = played.dashboard.intervals.end_ns().max(remedy.dashboard.intervals.end_ns());
+    let [before, after] = [played, remedy].map(|side| &side.recording.dashboard);
+    let sides = [("with the remedy", after), ("as played", before)];
+    let end_ns = before.intervals.end_ns().max(after.intervals.end_ns());
     let axis = Axis::time(end_ns).with_faults(&bands(remedy.run), None);
     let plot = |chart: &Chart| {
         let lines = sides.map(|(name, dashboard)| {
@@ -124,7 +138,6 @@ fn plots([played, remedy]: [Side<'_>; 2]) -> Vec<Plot> {
         });
         Plot::with_lines(chart, &lines.each_ref().map(|(line, it)| (line, *it)), &axis)
     };
-    let is_new = |chart: &&Chart| played.dashboard.chart(chart.title).is_none();
-    let new = remedy.dashboard.charts.iter().filter(is_new);
-    played.dashboard.charts.iter().chain(new).map(plot).collect()
+    let new = after.charts.iter().filter(|chart| before.chart(chart.title).is_none());
+    before.charts.iter().chain(new).map(plot).collect()
 }

@@ -4,7 +4,6 @@ use askama::Template;
 use wrack_history::gameday::{GameDay, StepDone};
 use wrack_history::shell;
 
-use super::dashboard::Dashboard;
 use super::remedies::Remedies;
 use super::{Reader, StepRuns, brief, overview};
 use crate::html::frame::{self, Group};
@@ -56,7 +55,7 @@ pub(super) fn answer(step: &StepDone, number: usize, runs: Option<&StepRuns>) ->
         answer: runs.filter(|runs| runs.answer != runs.run.story).map_or("", |runs| &runs.answer),
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
         number,
-        remedies: runs.map(|runs| Remedies::of(runs, &Dashboard::of(&runs.run))),
+        remedies: runs.map(Remedies::of),
         run: run.map(group),
     };
     let panel = Panel::new(id, format!("Step {number}"), Audience::Executive, body);

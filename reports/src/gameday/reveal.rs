@@ -6,11 +6,10 @@ use wrack_history::gameday::StepDone;
 use wrack_plain_text::fault::outcome;
 use wrack_plain_text::timers;
 
-use super::StepRuns;
-use super::dashboard::Dashboard;
 use super::figures::Figures;
 use super::play::ActionEffect;
 use super::remedies::Remedies;
+use super::{Recording, StepRuns};
 use crate::plot::band::{Band, bands};
 use crate::{cause, headline, html, text};
 
@@ -33,7 +32,7 @@ pub(super) struct Reveal<'a> {
 pub(super) struct Faults(Vec<Band>);
 
 impl<'a> Reveal<'a> {
-    pub fn new(done: &'a StepDone, runs: &'a StepRuns, dashboard: &Dashboard) -> Self {
+    pub fn new(done: &'a StepDone, runs: &'a StepRuns, recording: &Recording) -> Self {
         let run = &runs.run;
         let mut about = vec![
             ("Root cause", runs.answer.clone()),
@@ -55,12 +54,12 @@ impl<'a> Reveal<'a> {
             faults: Faults::of(run),
             about,
             replay: &run.replay,
-            figures: Figures::of(run, dashboard),
+            figures: recording.figures.clone(),
             action_effects: runs
                 .evidence
                 .as_ref()
                 .map_or(Ok(&[]), |it| it.action_effects.as_deref()),
-            remedies: Remedies::of(runs, dashboard),
+            remedies: Remedies::of(runs),
         }
     }
 }

@@ -56,15 +56,17 @@ struct Page<'a> {
 /// The team's page of the step with this index. It has no fault, variant, scenario, seed, verdict or cause.
 pub fn of_team(playlist: &Playlist, index: usize, runs: Option<&StepRuns>) -> String {
     let evidence = runs.and_then(|runs| runs.evidence.as_ref());
-    without_answers(Task::of(playlist, index), runs.map(StepRuns::dashboard), evidence)
+    let recording = runs.map(StepRuns::recording);
+    let dashboard = recording.as_ref().map(|recording| &recording.dashboard);
+    without_answers(Task::of(playlist, index), dashboard, evidence)
 }
 
 fn without_answers(
     task: Task<'_>,
-    dashboard: Option<Dashboard>,
+    dashboard: Option<&Dashboard>,
     evidence: Option<&Evidence>,
 ) -> String {
-    let board = dashboard.map(|it| (Player::new(&it), Board::new(&it, &[])));
+    let board = dashboard.map(|it| (Player::new(it), Board::new(it, &[])));
     Page { reader: Reader::Team, style: STYLE, task, board, evidence, reveal: None }.to_string()
 }
 
@@ -76,9 +78,9 @@ pub fn of_facilitator(
     runs: Option<&StepRuns>,
 ) -> String {
     let played = runs.map(|runs| {
-        let dashboard = runs.dashboard();
-        let board = Board::new(&dashboard, &bands(&runs.run));
-        ((Player::new(&dashboard), board), Reveal::new(done, runs, &dashboard))
+        let recording = runs.recording();
+        let board = Board::new(&recording.dashboard, &bands(&runs.run));
+        ((Player::new(&recording.dashboard), board), Reveal::new(done, runs, &recording))
     });
     let (board, reveal) = played.unzip();
     let (style, task) = (&[STYLE, STYLE_OF_ANSWERS].concat(), Task::of(playlist, index));

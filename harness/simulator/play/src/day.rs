@@ -6,6 +6,7 @@ mod generate;
 mod incident;
 mod journal;
 mod page;
+mod rerun;
 mod review;
 mod step;
 mod trials;
@@ -14,13 +15,14 @@ use serde::{Deserialize, Serialize};
 use wrack_plain_text::text;
 use wrack_reports::play::{ActionItem, Mode, Postmortem, Role};
 use wrack_runner::Catalogue;
-use wrack_scenario::Playlist;
+use wrack_scenario::{Playlist, Step};
 
 use crate::Refusal;
 use crate::protocol::{Command, Request, Response};
 use crate::stage::Fit;
 pub use check::Flaw;
-pub use generate::{GeneratedDay, INCIDENT_FILE, generate};
+pub use generate::{GeneratedDay, generate};
+pub use incident::baseline;
 use journal::EntryKind;
 pub use review::action_effects;
 use step::{LiveStep, StepRecord};
@@ -37,7 +39,7 @@ pub struct Day {
     mode: Mode,
     /// What the check has found, with the number of each step.
     flaws: Vec<(usize, Flaw)>,
-    /// A step runs when the team first reaches it.
+    /// A step runs when it is checked, or when the team first reaches it.
     steps: Vec<Option<LiveStep>>,
     current: usize,
     items: Vec<Item>,
@@ -98,12 +100,8 @@ impl Day {
 
     /// Checks that each step makes a good exercise, before anybody plays. Returns the flaws with the numbers of their steps.
     pub fn check(&mut self) -> Result<&[(usize, Flaw)], Refusal> {
-        for (index, step) in self.playlist.steps.iter().enumerate() {
-            let flaws = match &mut self.steps[index] {
-                Some(live) => check::flaws(step, live),
-                None => LiveStep::new(step, &self.designs, self.fit)
-                    .and_then(|mut live| check::flaws(step, &mut live)),
-            };
+        for index in 0..self.steps.len() {
+            let flaws = self.prepare(index).and_then(|(step, live)| check::flaws(step, live));
             let flaws = flaws.map_err(|why| format!("step {}: {why}", index + 1))?;
             self.flaws.extend(flaws.into_iter().map(|flaw| (index + 1, flaw)));
         }
@@ -117,7 +115,8 @@ impl Day {
 
     /// What the team has done.
     pub fn record(&self) -> DayRecord {
-        let steps = self.steps.iter().map(|step| step.as_ref().map(|step| step.record.clone()));
+        let records = self.steps.iter().map(|step| step.as_ref().map(|step| &step.record));
+        let steps = records.map(|record| record.filter(|it| it.journal.has_begun()).cloned());
         DayRecord {
             mode: self.mode,
             steps: steps.collect(),
@@ -133,7 +132,7 @@ impl Day {
             let Some(stored) = stored else { continue };
             let step = self.open(index)?;
             step.restore(&stored)?;
-            if step.record.trace_hash != stored.trace_hash {
+            if !stored.trace_hash.is_empty() && step.record.trace_hash != stored.trace_hash {
                 changed.push(index + 1);
             }
         }
@@ -154,6 +153,11 @@ impl Day {
         let problem = self.apply(sender, &request).err();
         // The command may have opened another step, or begun the debrief.
         self.step().advance(sender);
+        let now_ns = self.step().now_ns();
+        if let Err(why) = self.step().catch_up(now_ns) {
+            let text = format!("Wrack took back the last move. {why}");
+            self.step().log(EntryKind::Noted, text, Sender { name: "", ..sender });
+        }
         let flaws = self.flaws.iter().filter(|(number, _)| *number == self.current + 1);
         let warnings =
             Vec::from_iter(flaws.map(|(_, flaw)| text::full_sentence(&flaw.to_string())));
@@ -222,12 +226,19 @@ impl Day {
         self.steps[self.current].as_mut().expect("the current step is open")
     }
 
+    /// Runs a step, unless it has run already.
+    fn prepare(&mut self, index: usize) -> Result<(&Step, &mut LiveStep), Refusal> {
+        let step = self.playlist.steps.get(index).ok_or("The day has no such step.")?;
+        let live = match &mut self.steps[index] {
+            Some(live) => live,
+            empty => empty.insert(LiveStep::new(step, &self.designs, self.fit)?),
+        };
+        Ok((step, live))
+    }
+
     /// Makes a step the current one, and pauses the step before.
     fn open(&mut self, index: usize) -> Result<&mut LiveStep, Refusal> {
-        let step = self.playlist.steps.get(index).ok_or("The day has no such step.")?;
-        if self.steps[index].is_none() {
-            self.steps[index] = Some(LiveStep::new(step, &self.designs, self.fit)?);
-        }
+        self.prepare(index)?;
         if let Some(left) = &mut self.steps[self.current] {
             left.record.clock.pause();
         }

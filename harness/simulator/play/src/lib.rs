@@ -1,6 +1,6 @@
 //! Sandboxes and game days that people play.
 //!
-//! Nothing runs while somebody looks at the page. Each move is added to the text of a scenario, which then runs again from
+//! Each move is added to the text of a scenario, which then runs again from
 //! second 0, and the page shows that run up to the current time. The past stays the same because runs are deterministic, and
 //! the scenario's text is the file that repeats the session.
 //!
@@ -15,7 +15,7 @@ mod sandbox;
 mod settings;
 mod stage;
 
-pub use day::{Day, DayRecord, Flaw, GeneratedDay, INCIDENT_FILE, action_effects, generate};
+pub use day::{Day, DayRecord, Flaw, GeneratedDay, action_effects, baseline, generate};
 pub use protocol::{Request, Response};
 pub use sandbox::{Sandbox, SandboxRecord};
 pub use stage::Fit;

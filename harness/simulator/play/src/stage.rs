@@ -74,6 +74,21 @@ pub(crate) struct Outcome {
     pub beyond_model: Option<String>,
 }
 
+impl Composed {
+    pub fn execute(self, design: &DesignEntry, seed: u64) -> Result<Outcome, Refusal> {
+        let Self { text, scenario, beyond_model } = self;
+        let case = Case { scenario: &scenario, design, variant: &scenario.variants[0] };
+        let observation = observe(case, seed);
+        if let Some(refusal) = &observation.run.refusal {
+            return Err(format!("The system did not start: {refusal}"));
+        }
+        if observation.is_cut_short {
+            return Err(too_long(&text::counted(scenario.budget.events, "events")));
+        }
+        Ok(Outcome { text, charts: Charts::new(&observation), observation, beyond_model })
+    }
+}
+
 impl Stage {
     /// A stage for what this seed draws from a case. It has no dials yet.
     pub fn new(case: Case<'_>, names: Catalogue, seed: u64, rules: Rules) -> Self {
@@ -122,13 +137,18 @@ impl Stage {
 
     /// Runs the scenario with these moves.
     pub fn run(&self, moves: &[TimedMove]) -> Result<Outcome, Refusal> {
+        self.prepare(moves)?.execute(&self.design, self.seed)
+    }
+
+    /// The scenario with these moves, unless its run would be too long.
+    pub fn prepare(&self, moves: &[TimedMove]) -> Result<Composed, Refusal> {
         let requests_max =
             self.requests_expected(&[]).saturating_mul(3).clamp(RAISED_REQUESTS_MAX, REQUESTS_MAX);
         let composed = self.compose(moves)?;
         if self.requests_expected(moves) > requests_max {
             return Err(too_long(&text::counted(requests_max, "requests")));
         }
-        self.execute(composed)
+        Ok(composed)
     }
 
     /// Runs another scenario of the same system, with the same seed.
@@ -137,23 +157,7 @@ impl Stage {
             return Err(too_long(&text::counted(REQUESTS_MAX, "requests")));
         }
         let (text, scenario) = self.read(scenario, "")?;
-        self.execute(Composed { text, scenario, beyond_model: None })
-    }
-
-    fn execute(
-        &self,
-        Composed { text, scenario, beyond_model }: Composed,
-    ) -> Result<Outcome, Refusal> {
-        let case =
-            Case { scenario: &scenario, design: &self.design, variant: &scenario.variants[0] };
-        let observation = observe(case, self.seed);
-        if let Some(refusal) = &observation.run.refusal {
-            return Err(format!("The system did not start: {refusal}"));
-        }
-        if observation.is_cut_short {
-            return Err(too_long(&text::counted(scenario.budget.events, "events")));
-        }
-        Ok(Outcome { text, charts: Charts::new(&observation), observation, beyond_model })
+        Composed { text, scenario, beyond_model: None }.execute(&self.design, self.seed)
     }
 
     /// What became of the move with this index.

@@ -111,7 +111,7 @@ fn postmortem(designs: &Catalogue, page: &GamedayPage) -> Result<Exit, Failure> 
     for runs in &mut runs {
         let Some(step) = playlist.steps.get(runs.index) else { continue };
         runs.answer.clone_from(&step.exercise.answer);
-        runs.evidence = plan::evidence(designs, step, &runs.run);
+        runs.evidence = plan::evidence(designs, step, runs);
     }
     write_page(page, "postmortem.html", wrack_reports::gameday_postmortem(&day, &runs))?;
     Ok(Exit::AsExpected)

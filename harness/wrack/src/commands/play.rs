@@ -87,8 +87,11 @@ fn sandbox(designs: &Catalogue, source: Source, options: &Play) -> Result<(Game,
 
 /// A changed file gets another session, because the stored moves might no longer fit it.
 fn folder(name: &str, identity: &str) -> String {
-    let name = name.rsplit('/').next().unwrap_or(name);
-    format!("{name}-{}", &blake3::hash(identity.as_bytes()).to_hex()[..8])
+    format!("{}-{}", short_name(name), &blake3::hash(identity.as_bytes()).to_hex()[..8])
+}
+
+fn short_name(name: &str) -> &str {
+    name.rsplit('/').next().unwrap_or(name)
 }
 
 /// Without an address, the port of the stored session is tried first, so that open pages continue.

@@ -36,7 +36,7 @@ pub(super) fn lanes(run: &Run, intervals: Intervals, charts: &[Chart]) -> Vec<La
 }
 
 /// When a chart is above its limit, if it has one.
-pub fn above_limit(chart: &Chart) -> Option<Lane> {
+fn above_limit(chart: &Chart) -> Option<Lane> {
     let limit = chart.limit?;
     let states = chart.highest().into_iter();
     let states = states.map(|value| value.map_or(State::NoData, |value| state(value > limit)));

@@ -7,7 +7,7 @@ use wrack_history::run::{EXTERNAL, VIRTUAL};
 use wrack_history::served::{Due, Latencies, due};
 use wrack_history::{Moment, NodeIndex, Outcome, Run};
 
-use super::{Chart, Intervals, Lane, Line, Quantity, RETRIES, State, limit};
+use super::{Chart, Intervals, LATENCY, Lane, Line, Quantity, RETRIES, State, limit};
 use crate::text;
 
 /// With more clients, neighbours share a lane.
@@ -47,7 +47,7 @@ impl<'a> Traffic<'a> {
             return Vec::new();
         }
         let latency = vec![self.latency(50), self.latency(99)];
-        let latency = Chart::new("Latency", "completed requests", Quantity::Ns, latency);
+        let latency = Chart::new(LATENCY, "completed requests", Quantity::Ns, latency);
         vec![
             Chart::new("Successful requests", "", Quantity::Rate, self.served()),
             Chart::new("Errors", "", Quantity::Rate, self.errors()),

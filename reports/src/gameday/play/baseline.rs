@@ -1,22 +1,23 @@
 //! The run without the incident, and the seconds in which another run is worse than it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use wrack_history::action::is_action_id;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::monitoring::Observation;
-use wrack_history::served::{Due, Latencies, availability, due};
+use wrack_history::served::{Due, Latencies, availability, due, time_without_service};
 use wrack_history::service_map::SLOW_FACTOR;
-use wrack_history::{Moment, NodeIndex};
+use wrack_history::sort::OrderBy;
+use wrack_history::{Moment, NodeIndex, Run};
 
 use super::Charts;
-use crate::gameday::dashboard::{Dashboard, EVENT_LAG, QUEUE_DEPTH};
+use crate::gameday::dashboard::{Dashboard, EVENT_LAG, LATENCY, QUEUE_DEPTH};
 use crate::gameday::logs::{self, Level};
 
 /// Runs are compared over these numbers of seconds. A small excess shows only in a long window.
 const WINDOWS: [usize; 3] = [1, 5, 20];
 /// The number of events by which a noisy measure can always differ.
-const STRAY_EVENTS: u64 = 2;
+pub(super) const STRAY_EVENTS: u64 = 2;
 /// A healthy system fails at most this share of its requests.
 pub const FAILED_PERCENT_MAX: u64 = 5;
 /// No request is slow unless it takes this much longer than the baseline's 99th percentile.
@@ -41,28 +42,84 @@ pub struct Baseline {
     log_patterns: BTreeMap<(NodeIndex, String), u64>,
 }
 
-/// What users suffered in each second.
+/// What users suffered.
 #[derive(Clone)]
 struct Counts {
-    failed: Vec<u64>,
-    complaints: Vec<u64>,
+    failed: Events,
+    complaints: Events,
     /// The slow requests that were still waiting.
-    overdue: Vec<u64>,
+    overdue: Events,
+    /// The times in which no request succeeded.
+    outages: Events,
+}
+
+/// For each second, the number of events, and the times of the first and the last one.
+#[derive(Clone)]
+struct Events {
+    counts: Vec<u64>,
+    spans_ns: Vec<(u64, u64)>,
+}
+
+/// One way in which a run is worse than the baseline in one second.
+#[derive(Clone, Copy)]
+pub(super) struct Symptom {
+    pub second: usize,
+    pub from_ns: u64,
+    pub to_ns: u64,
+    pub kind: SymptomKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SymptomKind {
+    /// This many requests failed.
+    Failures(u64),
+    /// Requests wait.
+    Waiting,
+    /// The latency chart is above its limit, which a single timeout can cause.
+    Latency,
+    /// Data is wrong, missing or late, although requests may succeed.
+    Data,
 }
 
 impl Baseline {
     /// Measures the run without the incident until the end of the exercise.
     pub fn new(observation: &Observation, charts: &Charts, end_ns: u64) -> Self {
+        Self::of_requests(observation, charts, end_ns, u64::MAX)
+    }
+
+    /// For a system that cannot run again, the time before its first fault stands for the run without the incident.
+    pub fn before_faults(observation: &Observation, charts: &Charts) -> Self {
         let run = &observation.run;
-        let usual_ns = Latencies::of(due(run)).map_or(0, |latencies| latencies.at(99));
+        let fault_ns = run.first_fault_ns();
+        let calm_ns = fault_ns.map_or(0, |ns| ns - ns % SECOND);
+        let mut baseline =
+            Self::of_requests(observation, charts, calm_ns, fault_ns.unwrap_or(u64::MAX));
+        let Counts { failed, overdue, .. } = &mut baseline.counts;
+        for Events { counts, .. } in [failed, overdue] {
+            *counts = counts.iter().copied().cycle().take(second_of(run.phases.end_ns)).collect();
+        }
+        Self { has_faults: false, ..baseline }
+    }
+
+    /// The requests that ended before `usual_until_ns` show the usual latency and error rate.
+    fn of_requests(
+        observation: &Observation,
+        charts: &Charts,
+        end_ns: u64,
+        usual_until_ns: u64,
+    ) -> Self {
+        let run = &observation.run;
+        let usual = || due(run).filter(|request| request.until_ns < usual_until_ns);
+        let usual_ns = Latencies::of(usual()).map(|latencies| latencies.at(99));
+        let usual_ns = usual_ns.or_else(|| Some(Latencies::of(due(run))?.at(50))).unwrap_or(0);
         let slow_ns = (usual_ns * SLOW_FACTOR).max(usual_ns + SLOWER_NS_MIN);
         let mut counts = Counts::new(observation, slow_ns, end_ns);
         // A baseline that has an outage of its own must not excuse one in another run.
-        let (served, all) = availability(due(run));
+        let (served, all) = availability(usual());
         if (all - served) * 100 > all * FAILED_PERCENT_MAX {
-            let per_second = all / (run.phases.quiet_end_ns / SECOND).max(1);
+            let per_second = all / (run.phases.quiet_end_ns.min(usual_until_ns) / SECOND).max(1);
             let failed_max = (per_second * FAILED_PERCENT_MAX).div_ceil(100);
-            counts.failed.iter_mut().for_each(|count| *count = failed_max.min(*count));
+            counts.failed.counts.iter_mut().for_each(|count| *count = failed_max.min(*count));
         }
         Self {
             slow_ns,
@@ -75,51 +132,60 @@ impl Baseline {
 
     /// Whether the baseline has failures of its own, beside which a small incident takes longer to show.
     pub(super) fn is_noisy(&self) -> bool {
-        self.counts.failed.iter().skip(WINDOWS[1]).any(|count| *count > 0)
+        self.counts.failed.counts.iter().skip(WINDOWS[1]).any(|count| *count > 0)
     }
 
-    /// The seconds from `first` on in which a run is worse, in ascending order.
+    /// The symptoms of a run from the second `first` on, in order of time.
     pub(super) fn symptoms(
         &self,
         observation: &Observation,
         dashboard: &Dashboard,
         first: usize,
         end_ns: u64,
-    ) -> Vec<usize> {
-        let counts = Counts::new(observation, self.slow_ns, end_ns);
-        let mut seconds = BTreeSet::new();
-        // Some request is always the slowest, so a few overdue requests are no symptom.
-        for (found, usual, is_noisy) in [
-            (&counts.failed, &self.counts.failed, self.has_faults),
-            (&counts.complaints, &self.counts.complaints, false),
-            (&counts.overdue, &self.counts.overdue, true),
-        ] {
-            let first = first.min(found.len());
-            let noise = Noise { usual: &usual[first..], is_noisy, is_bursty: self.has_faults };
-            seconds.extend(noise.excesses(&found[first..]).map(|second| first + second));
-        }
+    ) -> Vec<Symptom> {
+        let found = Counts::new(observation, self.slow_ns, end_ns);
+        let usual = &self.counts;
+        let mut all = Vec::new();
+        let mut compare = |found: &Events, usual: &Events, is_noisy, kind: fn(u64) -> _| {
+            let usual = usual.counts.get(first..).unwrap_or_default();
+            let noise = Noise { usual, is_noisy, is_bursty: self.has_faults };
+            let excesses = noise.excesses(found.counts.get(first..).unwrap_or_default());
+            all.extend(excesses.map(|offset| first + offset).map(|second| {
+                let (from_ns, to_ns) = found.spans_ns[second];
+                Symptom { second, from_ns, to_ns, kind: kind(found.counts[second]) }
+            }));
+        };
+        compare(&found.failed, &usual.failed, self.has_faults, SymptomKind::Failures);
+        compare(&found.complaints, &usual.complaints, false, |_| SymptomKind::Data);
+        // Some request is always the slowest, so a few overdue requests are no symptom, unless all clients wait.
+        compare(&found.overdue, &usual.overdue, true, |_| SymptomKind::Waiting);
+        compare(&found.outages, &usual.outages, self.has_faults, |_| SymptomKind::Waiting);
         for (index, (from_ns, to_ns)) in dashboard.intervals.spans().enumerate() {
-            if self.has_high_gauge(dashboard, index) {
-                seconds.extend(second_of(from_ns).max(first)..=second_of(to_ns - 1));
+            for kind in self.high_gauges(dashboard, index) {
+                all.extend((second_of(from_ns).max(first)..=second_of(to_ns - 1)).map(|second| {
+                    let ns = to_ns.min((second as u64 + 1) * SECOND);
+                    Symptom { second, from_ns: ns, to_ns: ns, kind }
+                }));
             }
         }
-        seconds.into_iter().collect()
+        all.order_by(|symptom| (symptom.second, symptom.to_ns));
+        all
     }
 
-    /// Whether a chart is above its limit, or events pile up, in an interval.
-    fn has_high_gauge(&self, dashboard: &Dashboard, index: usize) -> bool {
+    /// A symptom for each chart that is above its limit in an interval, and one if events pile up.
+    fn high_gauges(&self, dashboard: &Dashboard, index: usize) -> Vec<SymptomKind> {
         let is_above = |title: &str, limit: u64| {
             let peak = self.dashboard.chart(title).and_then(|chart| chart.peak()).unwrap_or(0);
             let mut lines = dashboard.chart(title).into_iter().flat_map(|chart| &chart.lines);
             lines.any(|line| line.values[index] > Some(limit.max(peak + peak / 4)))
         };
-        let mut limits =
-            dashboard.charts.iter().filter_map(|chart| Some((chart.title, chart.limit?)));
-        if limits.any(|(title, limit)| is_above(title, limit)) {
-            return true;
-        }
+        let limits = dashboard.charts.iter().filter_map(|chart| Some((chart.title, chart.limit?)));
+        let high = limits.filter(|(title, limit)| is_above(title, *limit));
+        let kind = |title| if title == LATENCY { SymptomKind::Latency } else { SymptomKind::Data };
         let has_no_slo = dashboard.chart(EVENT_LAG).is_some_and(|chart| chart.limit.is_none());
-        has_no_slo && is_above(EVENT_LAG, BACKLOG_NS) && is_above(QUEUE_DEPTH, BACKLOG_EVENTS)
+        let has_backlog =
+            has_no_slo && is_above(EVENT_LAG, BACKLOG_NS) && is_above(QUEUE_DEPTH, BACKLOG_EVENTS);
+        high.map(|(title, _)| kind(title)).chain(has_backlog.then_some(SymptomKind::Data)).collect()
     }
 
     /// Whether a run's logs have a new or much more frequent kind of line that one of these nodes wrote, or that names one of them or its part.
@@ -145,24 +211,52 @@ impl Baseline {
 }
 
 impl Counts {
-    fn new(observation: &Observation, slow_ns: u64, end_ns: u64) -> Self {
-        let zeros = vec![0; second_of(end_ns.next_multiple_of(SECOND))];
-        let mut counts = Self { failed: zeros.clone(), complaints: zeros.clone(), overdue: zeros };
-        for request in due(&observation.run).filter(|request| request.is_counted) {
+    fn new(Observation { run, complaints, .. }: &Observation, slow_ns: u64, end_ns: u64) -> Self {
+        let mut failed = Events::none(end_ns);
+        let mut overdue = Events::none(end_ns);
+        for request in due(run).filter(|request| request.is_counted) {
             let until_ns = answered_ns(&request);
-            if !request.is_served && until_ns < end_ns {
-                counts.failed[second_of(until_ns)] += 1;
+            if !request.is_served {
+                failed.add(until_ns, until_ns, 1, end_ns);
             }
-            let overdue_ns = request.at_ns + slow_ns;
-            if overdue_ns < until_ns.min(end_ns) {
-                let seconds = second_of(overdue_ns)..=second_of(until_ns.min(end_ns - 1));
-                counts.overdue[seconds].iter_mut().for_each(|count| *count += 1);
+            if request.at_ns + slow_ns < until_ns {
+                overdue.add(request.at_ns + slow_ns, until_ns, 1, end_ns);
             }
         }
-        for mark in observation.complaints.iter().filter(|mark| mark.ns < end_ns) {
-            counts.complaints[second_of(mark.ns)] += mark.count;
+        let mut marks = Events::none(end_ns);
+        complaints.iter().for_each(|mark| marks.add(mark.ns, mark.ns, mark.count, end_ns));
+        Self { failed, complaints: marks, overdue, outages: outages(run, end_ns) }
+    }
+}
+
+/// The wait for the first answer of a run is its start-up.
+fn outages(run: &Run, end_ns: u64) -> Events {
+    let start_ns = run.demand.as_ref().map_or(0, |demand| demand.from_ns);
+    let mut events = Events::none(end_ns);
+    for outage in time_without_service(run).iter().filter(|outage| outage.to_ns > start_ns) {
+        events.add(outage.noticed_ns, outage.to_ns, 1, end_ns);
+    }
+    events
+}
+
+impl Events {
+    fn none(end_ns: u64) -> Self {
+        let seconds = second_of(end_ns.next_multiple_of(SECOND));
+        Self { counts: vec![0; seconds], spans_ns: vec![(u64::MAX, 0); seconds] }
+    }
+
+    /// Counts events in each second of a span, as far as it is before `end_ns`.
+    fn add(&mut self, from_ns: u64, to_ns: u64, count: u64, end_ns: u64) {
+        if from_ns >= end_ns {
+            return;
         }
-        counts
+        for second in second_of(from_ns)..=second_of(to_ns.min(end_ns - 1)) {
+            let start_ns = second as u64 * SECOND;
+            let (first_ns, last_ns) = &mut self.spans_ns[second];
+            *first_ns = from_ns.max(start_ns).min(*first_ns);
+            *last_ns = to_ns.min(start_ns + SECOND).max(*last_ns);
+            self.counts[second] += count;
+        }
     }
 }
 

@@ -1,17 +1,18 @@
 //! The charts of a run that is played: its dashboard, and the charts of each node.
 
 use askama::Template;
-use wrack_history::NodeIndex;
 use wrack_history::capacity::Interval;
 use wrack_history::monitoring::Observation;
 use wrack_history::picture::series::CLOCK_OFFSET;
+use wrack_history::served::Latencies;
+use wrack_history::{NodeIndex, Run};
 use wrack_plain_text::gauge::Gauge;
 
 use super::calls;
 use crate::gameday::board::Board;
 use crate::gameday::board::plot::Plot;
-use crate::gameday::dashboard::{COMPLAINTS, Chart, Dashboard, Intervals, Line, Observed, State};
-use crate::gameday::logs;
+use crate::gameday::dashboard::{COMPLAINTS, Chart, Dashboard, Intervals, Line, State};
+use crate::gameday::{logs, system};
 use crate::graph::axis::Axis;
 use crate::graph::scale::Quantity;
 use crate::plot::band::bands;
@@ -22,7 +23,7 @@ const LINES_MAX: usize = 8;
 
 /// The dashboard of a run, from which each view takes the time that it may show.
 pub struct Charts {
-    pub(super) dashboard: Dashboard,
+    pub(in crate::gameday) dashboard: Dashboard,
 }
 
 #[derive(Template)]
@@ -34,14 +35,17 @@ pub(super) struct Plots {
 impl Charts {
     /// Measures the charts of a run.
     pub fn new(observation: &Observation) -> Self {
-        let mut dashboard = Dashboard::of(&observation.run);
-        let intervals = dashboard.intervals;
-        dashboard.add(&Observed::new(observation));
-        let busiest = Vec::from_iter(
-            observation.run.usage.nodes.iter().take(LINES_MAX).map(|usage| usage.node),
-        );
+        let mut charts = Self::of_result(&observation.run);
+        charts.dashboard.add(observation);
+        charts
+    }
+
+    /// The charts of a run that was not observed, which has no complaints and no retries of servers.
+    pub(in crate::gameday) fn of_result(run: &Run) -> Self {
+        let mut dashboard = Dashboard::of(run);
+        let busiest = Vec::from_iter(run.usage.nodes.iter().take(LINES_MAX).map(|it| it.node));
         if !busiest.is_empty() {
-            dashboard.charts.extend(of_workers(observation, &busiest, intervals));
+            dashboard.charts.extend(of_workers(run, &busiest, dashboard.intervals));
         }
         Self { dashboard }
     }
@@ -93,22 +97,12 @@ impl Charts {
 
     /// The calls, disk latency, clock offset, queue and messages of one node before this time.
     pub fn of_node(&self, observation: &Observation, node: NodeIndex, until_ns: u64) -> String {
-        if observation.monitoring.traffic.is_empty() {
-            return "<p class=\"note\">Wrack has no charts for the nodes of this system. Read their logs instead.</p>".into();
-        }
         let intervals = self.dashboard.intervals.until(until_ns);
-        let graph = observation.run.call_graph.as_deref();
-        let mut charts =
-            graph.map(|graph| calls::charts(graph, node, intervals)).unwrap_or_default();
-        charts.push(messages(observation, node, intervals));
-        if node < logs::clients(observation) {
-            charts
-                .extend([disk(observation, node, intervals), clock(observation, node, intervals)]);
-            if observation.run.usage.nodes.iter().any(|usage| usage.node == node) {
-                charts.extend(of_workers(observation, &[node], intervals));
-            }
-            charts.extend(queue(observation, node, intervals));
-        }
+        let charts = if observation.monitoring.traffic.is_empty() {
+            of_member(observation, node, intervals).into()
+        } else {
+            of_simulated_node(observation, node, intervals)
+        };
         let axis = Axis::time(intervals.end_ns());
         let plot = |chart: &Chart| {
             let lines = Vec::from_iter(chart.lines.iter().map(|line| (line, intervals)));
@@ -116,6 +110,42 @@ impl Charts {
         };
         Plots { plots: charts.iter().map(plot).collect() }.to_string()
     }
+}
+
+fn of_simulated_node(
+    observation: &Observation,
+    node: NodeIndex,
+    intervals: Intervals,
+) -> Vec<Chart> {
+    let run = &observation.run;
+    let graph = run.call_graph.as_deref();
+    let mut charts = graph.map(|graph| calls::charts(graph, node, intervals)).unwrap_or_default();
+    charts.push(messages(observation, node, intervals));
+    if node < logs::clients(observation) {
+        charts.extend([disk(observation, node, intervals), clock(observation, node, intervals)]);
+        if run.usage.nodes.iter().any(|usage| usage.node == node) {
+            charts.extend(of_workers(run, &[node], intervals));
+        }
+        charts.extend(queue(observation, node, intervals));
+    }
+    charts
+}
+
+/// Of a real program, Wrack knows only the requests that it answered.
+fn of_member(observation: &Observation, node: NodeIndex, intervals: Intervals) -> [Chart; 2] {
+    let is_clients = node == logs::clients(observation);
+    let mut latencies = vec![Vec::new(); intervals.count];
+    for (_, request) in system::answers(observation).filter(|(by, _)| is_clients || *by == node) {
+        if let Some(latencies) = latencies.get_mut(intervals.index(request.complete.ns)) {
+            latencies.push((request.complete.ns - request.invoke.ns, 1));
+        }
+    }
+    let rates = latencies.iter().map(|all| Some(intervals.rate(all.len() as u64))).collect();
+    let p99 = latencies.into_iter().map(|all| Some(Latencies::counted(all)?.at(99))).collect();
+    [
+        Chart::new("Answered requests", "", Quantity::Rate, vec![line("answered", rates)]),
+        Chart::new("Latency", "answered requests", Quantity::Ns, vec![line("p99", p99)]),
+    ]
 }
 
 fn line(name: &str, values: Vec<Option<u64>>) -> Line {
@@ -192,8 +222,7 @@ fn queue(observation: &Observation, node: NodeIndex, intervals: Intervals) -> Op
 }
 
 /// The request queues and the utilisation of nodes with a capacity.
-fn of_workers(observation: &Observation, nodes: &[NodeIndex], intervals: Intervals) -> [Chart; 2] {
-    let run = &observation.run;
+fn of_workers(run: &Run, nodes: &[NodeIndex], intervals: Intervals) -> [Chart; 2] {
     let lines = |value: fn(Interval) -> u64| {
         let selected = run.usage.nodes.iter().filter(|usage| nodes.contains(&usage.node));
         let lines = selected.map(|usage| {

@@ -4,11 +4,9 @@ mod markdown;
 
 use askama::Template;
 use serde::{Deserialize, Serialize};
-use wrack_history::duration::SECOND;
-use wrack_history::setting::percent;
 
 use super::charts::Plots;
-use super::score::{Impact, Mitigation, Score};
+use super::score::{Impact, Score};
 use super::{STYLE, clock};
 use crate::gameday::board::plot::Plot;
 use crate::gameday::dashboard::{Chart, Line};
@@ -58,6 +56,8 @@ pub enum Finding {
     WrongKind,
     /// The kind of failure is right, and the step does not say which component it hit.
     RightKind,
+    /// It names a fault that the facilitator has injected.
+    Injected,
     /// Both are right.
     Right,
 }
@@ -190,6 +190,10 @@ impl Postmortem {
         }
         words +=
             &format!(". Its actions mitigated {}.", text::counted(mitigated as u64, "incidents"));
+        let restored = self.played().filter(|step| step.team.restores_only_service(&step.idle));
+        if let count @ 1.. = restored.count() {
+            words += &format!(" In {count} more, they restored the service, but not the data.");
+        }
         let actions = || self.played().flat_map(|step| &step.actions);
         let harmful = actions().filter(|action| action.is_harmful()).count();
         let needless = actions().filter(|action| action.is_needless()).count();
@@ -219,6 +223,7 @@ impl Finding {
             Self::WrongComponent => "right kind of failure, wrong component",
             Self::WrongKind => "right component, wrong kind of failure",
             Self::RightKind => "right kind of failure; the component was not checked",
+            Self::Injected => "correct: the fault that the facilitator injected",
             Self::Right => "correct",
         }
     }
@@ -297,38 +302,17 @@ impl PlayedStep {
             .into_iter()
             .take(columns.len())
             .map(|ns| ns.map_or("none".into(), since_fault));
-        let alerted = |score: &Score| {
-            score.alert.as_ref().map_or("no alert fired".into(), |(ns, name)| {
-                format!("{} ({name})", since_fault(*ns))
-            })
-        };
-        let mut rows = vec![
-            ("Diagnosis".into(), only_team(self.finding.words().into())),
-            ("Time to the first alert".into(), of_scores(&alerted)),
+        let figures = Vec::from_iter(columns.iter().map(|(_, it)| it.figures(self.origin_ns())));
+        let mut rows = Vec::from_iter(figures[0].iter().enumerate().map(|(row, (name, _))| {
+            (name.to_string(), figures.iter().map(|column| column[row].1.to_string()).collect())
+        }));
+        let of_response = [
             ("Time to detect".into(), of_team(&self.acknowledged)),
             ("Time to diagnose".into(), of_team(&self.diagnosis)),
             ("Time to the first action".into(), first_actions.collect()),
-            (
-                "Time to mitigate".into(),
-                of_scores(&|score| match score.mitigation {
-                    Mitigation::NoSymptom => "no symptom".into(),
-                    Mitigation::At(ns) => since_fault(ns),
-                    Mitigation::Unclear(ns) => {
-                        format!("unknown: the calm after {} is too short to tell", since_fault(ns))
-                    }
-                    Mitigation::Never => "not mitigated".into(),
-                }),
-            ),
-            (
-                "Unsuccessful requests".into(),
-                of_scores(&|score| {
-                    format!("{} of {}", text::count(score.failed), text::count(score.requests))
-                }),
-            ),
-            ("Slow requests".into(), of_scores(&|score| text::count(score.slow))),
-            ("Error budget spent".into(), of_scores(&budget)),
-            ("Complaints".into(), of_scores(&|score| text::count(score.complaints))),
         ];
+        rows.splice(1..1, of_response);
+        rows.insert(0, ("Diagnosis".into(), only_team(self.finding.words().into())));
         let codes = std::collections::BTreeSet::from_iter(
             columns.iter().flat_map(|(_, score)| score.violations.keys()),
         );
@@ -347,10 +331,8 @@ impl PlayedStep {
         rows
     }
 
-    /// The start of the incident. Without a fault, it is the first symptom, or else the call.
     fn origin_ns(&self) -> u64 {
-        let symptom_ns = self.idle.first_symptom_ns.map(|ns| ns - SECOND);
-        self.idle.onset_ns.or(symptom_ns).unwrap_or(self.called_ns)
+        self.idle.origin_ns().unwrap_or(self.called_ns)
     }
 
     /// How the numbers came about.
@@ -468,12 +450,4 @@ impl PlayedStep {
         }
         all
     }
-}
-
-/// The failed requests as a share of those that the objective allows in its whole period.
-fn budget(score: &Score) -> String {
-    let Some(budget) = score.budget else { return "unknown: too few requests".into() };
-    let spent = budget.share_spent(score.failed, score.requests, score.counted_ns);
-    let share = text::share_used(spent.into());
-    format!("{share} of {} days at {}", budget.days(), percent(budget.objective_per_million))
 }

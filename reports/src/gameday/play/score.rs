@@ -7,14 +7,17 @@ use wrack_history::duration::SECOND;
 use wrack_history::extent::Extent;
 use wrack_history::monitoring::Observation;
 use wrack_history::served::due;
+use wrack_history::setting::percent;
 use wrack_history::{SmolStr, Verdict};
 use wrack_plain_text::extent;
-use wrack_scenario::{Alerting, Scenario};
+use wrack_scenario::Alerting;
 
 use super::Charts;
-use super::baseline::{Baseline, second_of};
+use super::baseline::{Baseline, STRAY_EVENTS, Symptom, SymptomKind, second_of};
 use crate::error_budget::counted_ns;
-use crate::gameday::dashboard::{COMPLAINTS, Chart, EVENT_LAG, Intervals, Line, State};
+use crate::gameday::dashboard::{COMPLAINTS, Chart, EVENT_LAG, Intervals, LATENCY, Line, State};
+use crate::gameday::figures::Figure;
+use crate::text;
 
 /// An incident counts as mitigated only if the exercise goes on for this long without a symptom, or twice as long if the
 /// baseline has failures of its own.
@@ -24,8 +27,11 @@ const ONSET_NS_MAX: u64 = 5 * SECOND;
 /// Two runs differ by chance once an action has changed anything. A smaller difference counts as none.
 const DIFFERENCE_PERCENT_MIN: u64 = 15;
 const DIFFERENCE_MIN: u64 = 5;
+/// Late failures count as chance only after an incident with this many times as many failures and symptoms.
+const STRAY_FACTOR: u64 = 10;
+pub(in crate::gameday) const TIME_TO_MITIGATE: &str = "Time to mitigate";
 /// The charts that a post-mortem compares.
-const COMPARED: [&str; 5] = ["Errors", COMPLAINTS, "Latency", EVENT_LAG, "Staleness"];
+const COMPARED: [&str; 5] = ["Errors", COMPLAINTS, LATENCY, EVENT_LAG, "Staleness"];
 
 /// The cost of an incident in one run.
 ///
@@ -36,23 +42,31 @@ pub struct Score {
     /// When the first fault began, if there is one.
     pub began_ns: Option<u64>,
     /// When the incident began: with the change of a fault that shortly precedes the first symptom.
-    pub(super) onset_ns: Option<u64>,
+    onset_ns: Option<u64>,
     /// When the first alert fired, and its name.
     pub alert: Option<(u64, String)>,
-    /// The end of the first second with a symptom.
+    /// Whether that alert was firing before the first fault.
+    is_alert_early: bool,
+    has_alerts: bool,
+    /// When the first symptom showed.
     pub first_symptom_ns: Option<u64>,
-    pub(super) mitigation: Mitigation,
+    /// Whether all symptoms ended.
+    pub mitigation: Mitigation,
+    /// Whether requests were served as usual again, whatever became of the data.
+    pub recovery: Mitigation,
+    /// The failures after the mitigation that count as chance.
+    strays: u64,
     /// The number of seconds with a symptom.
     symptoms: u64,
-    pub(super) failed: u64,
+    failed: u64,
     /// The requests that succeeded, but took much longer than they do without the incident.
-    pub(super) slow: u64,
-    pub(super) requests: u64,
+    slow: u64,
+    requests: u64,
     /// The time over which `requests` arrived.
-    pub(super) counted_ns: u64,
-    pub(super) complaints: u64,
+    counted_ns: u64,
+    complaints: u64,
     /// The target and period of the error budget.
-    pub(super) budget: Option<Alerting>,
+    budget: Option<Alerting>,
     /// For each violated guarantee except liveness: the number of violations in the whole run, in words.
     pub(super) violations: BTreeMap<SmolStr, String>,
     /// The guarantees that were checked and passed.
@@ -66,12 +80,14 @@ pub struct Score {
 
 /// Whether the symptoms of an incident ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Mitigation {
+pub enum Mitigation {
+    /// There were none.
     NoSymptom,
     /// The last symptom was over at this time.
     At(u64),
     /// The last symptom was at this time, but it is too recent, or earlier symptoms had gaps of a similar length.
     Unclear(u64),
+    /// They lasted until the end.
     Never,
 }
 
@@ -89,22 +105,25 @@ pub enum Impact {
 }
 
 impl Score {
-    /// Measures a run. A symptom is a second in which it is worse than the baseline.
+    /// Measures a run. A symptom is a second before `end_ns` in which it is worse than the baseline.
     pub fn new(
-        scenario: &Scenario,
         observation: &Observation,
         charts: &Charts,
         baseline: &Baseline,
+        alerting: Option<Alerting>,
+        end_ns: u64,
     ) -> Self {
         let run = &observation.run;
-        let end_ns = scenario.phases.faults_ns;
-        let dashboard = charts.dashboard.until(end_ns);
+        // An alert can fire after the load has ended.
+        let is_whole = end_ns >= run.phases.quiet_end_ns;
+        let dashboard = charts.dashboard.until(if is_whole { charts.end_ns() } else { end_ns });
         let intervals = dashboard.intervals;
         let faults = Vec::from_iter(run.faults.iter().filter(|fault| !is_action_id(fault.id)));
         let began_ns = faults.iter().filter_map(|fault| fault.injected_ns).min();
         let first = intervals.index(began_ns.unwrap_or(0));
-        let symptoms =
+        let mut symptoms =
             baseline.symptoms(observation, &dashboard, second_of(began_ns.unwrap_or(0)), end_ns);
+        symptoms.retain(|symptom| symptom.from_ns <= end_ns);
         let requests = Vec::from_iter(due(run).filter(|request| request.is_counted));
         let slow = requests
             .iter()
@@ -112,8 +131,10 @@ impl Score {
         let fired = dashboard.alerts.iter().filter_map(|lane| {
             let later = lane.states.iter().enumerate().skip(first);
             let (index, _) = later.into_iter().find(|(_, state)| **state == State::Firing)?;
-            Some((intervals.end_of(index), lane.name.clone()))
+            let is_early = index == first && first > 0 && lane.states[first - 1] == State::Firing;
+            Some((intervals.end_of(index), lane.name.clone(), is_early))
         });
+        let fired = fired.min();
         // Liveness is judged only after the faults have ended, so it would count against the run that ends them early.
         let violated = extent::all(run).into_iter().filter(|extent| !is_liveness(&extent.code));
         let violated = violated.map(|extent| (extent.code.clone(), extent::amount(&extent)));
@@ -122,24 +143,32 @@ impl Score {
             lines: vec![Line { name: String::new(), values: chart.combined() }],
             ..chart.clone()
         };
-        let first_symptom_ns = symptoms.first().map(|second| (*second as u64 + 1) * SECOND);
+        let first_symptom_ns = symptoms.iter().map(|symptom| symptom.from_ns).min();
         let calm_ns_min = if baseline.is_noisy() { 2 * CALM_NS_MIN } else { CALM_NS_MIN };
+        let calm_ns_min = calm_ns_min.min(end_ns / 4);
+        let (of_incident, strays) = split_strays(&symptoms, calm_ns_min);
+        let of_service = symptoms.iter().filter(|symptom| symptom.kind != SymptomKind::Data);
+        let of_service = Vec::from_iter(of_service.copied());
         let changes_ns =
             faults.iter().flat_map(|fault| [fault.injected_ns, fault.healed_ns]).flatten();
         Self {
             began_ns,
             onset_ns: first_symptom_ns.and_then(|ns| onset(changes_ns, ns)).or(began_ns),
-            alert: fired.min(),
+            is_alert_early: fired.as_ref().is_some_and(|(.., is_early)| *is_early),
+            alert: fired.map(|(ns, name, _)| (ns, name)),
+            has_alerts: !dashboard.alerts.is_empty(),
             first_symptom_ns,
-            mitigation: Mitigation::of(&symptoms, end_ns, calm_ns_min),
-            symptoms: symptoms.len() as u64,
+            mitigation: Mitigation::of(of_incident, end_ns, calm_ns_min),
+            recovery: Mitigation::of(split_strays(&of_service, calm_ns_min).0, end_ns, calm_ns_min),
+            strays: failures(strays),
+            symptoms: symptoms.chunk_by(|one, other| one.second == other.second).count() as u64,
             failed: requests.iter().filter(|request| !request.is_served).count() as u64,
             slow: slow.count() as u64,
             requests: requests.len() as u64,
             counted_ns: counted_ns(run, run.phases.quiet_end_ns),
             complaints: observation.complaints.iter().map(|mark| mark.count).sum(),
             budget: run.picture.budget.as_ref().map(|budget| Alerting {
-                period_days: scenario.alert.and_then(|alert| alert.period_days),
+                period_days: alerting.and_then(|alert| alert.period_days),
                 ..Alerting::new(budget.objective_per_million)
             }),
             violations: violated.collect(),
@@ -168,7 +197,7 @@ impl Score {
 
     /// Whether the run has no symptom after this time.
     pub fn is_calm_after(&self, ns: u64) -> bool {
-        self.mitigation == Mitigation::NoSymptom || self.mitigated_ns().is_some_and(|own| own <= ns)
+        self.mitigation.is_calm_after(ns)
     }
 
     /// Whether this response ends the incident sooner than doing nothing does, and is the better one.
@@ -176,11 +205,88 @@ impl Score {
         self.mitigated_ns().is_some_and(|ns| !idle.is_calm_after(ns + SECOND)) && self.beats(idle)
     }
 
-    /// Moves the mitigation to the time at which the action took effect that made it last.
-    pub fn postpone_mitigation(&mut self, effect_ns: u64) {
-        if let Mitigation::At(ns) = &mut self.mitigation {
-            *ns = effect_ns.max(*ns);
+    /// Whether this response brings the service back sooner than doing nothing does, but leaves the data damaged.
+    pub(super) fn restores_only_service(&self, idle: &Self) -> bool {
+        let Mitigation::At(ns) = self.recovery else { return false };
+        !self.is_calm_after(u64::MAX) && !idle.recovery.is_calm_after(ns + SECOND)
+    }
+
+    /// The start of the incident. Without a fault, it is the first symptom.
+    pub(in crate::gameday) fn origin_ns(&self) -> Option<u64> {
+        self.onset_ns.or(self.first_symptom_ns)
+    }
+
+    /// The metrics of a post-mortem. Its times count from `origin_ns`.
+    pub(in crate::gameday) fn figures(&self, origin_ns: u64) -> Vec<(&'static str, Figure)> {
+        let since_origin = |ns: u64| text::short_duration(ns.saturating_sub(origin_ns));
+        let alert = match &self.alert {
+            Some((_, name)) if self.is_alert_early => {
+                Figure::new("unknown", format!("({name} fired before any fault)"))
+            }
+            Some((ns, name)) => Figure::new(since_origin(*ns), format!("({name})")),
+            None if self.has_alerts => Figure::new("no alert fired", ""),
+            None => Figure::new("unknown", "(the run has no alerts)"),
+        };
+        let of_requests = format!("of {}", text::count(self.requests));
+        let mut all = vec![
+            ("Time to the first alert", alert),
+            (TIME_TO_MITIGATE, self.time_to_mitigate(since_origin)),
+            ("Unsuccessful requests", Figure::new(text::count(self.failed), of_requests)),
+            ("Slow requests", Figure::new(text::count(self.slow), "")),
+            ("Error budget spent", self.budget_spent()),
+        ];
+        if self.sees_complaints() {
+            all.push((COMPLAINTS, Figure::new(text::count(self.complaints), "")));
         }
+        all
+    }
+
+    /// Whether the run was observed closely enough to know when users got wrong answers.
+    pub(in crate::gameday) fn sees_complaints(&self) -> bool {
+        self.charts.iter().any(|chart| chart.title == COMPLAINTS)
+    }
+
+    fn time_to_mitigate(&self, since_origin: impl Fn(u64) -> String) -> Figure {
+        let mut notes = Vec::new();
+        let recovered_ns = match self.recovery {
+            Mitigation::At(ns) if !self.is_calm_after(ns + SECOND) => Some(ns),
+            _ => None,
+        };
+        notes.extend(
+            recovered_ns.map(|ns| format!("the service recovered after {}", since_origin(ns))),
+        );
+        let lost = self.violations.get("LOST");
+        let value = match self.mitigation {
+            Mitigation::NoSymptom => "no symptom".into(),
+            Mitigation::At(ns) => since_origin(ns),
+            _ if recovered_ns.is_some() && lost.is_some() => "partly mitigated".into(),
+            Mitigation::Unclear(ns) => {
+                notes.push(format!("the calm after {} is too short to tell", since_origin(ns)));
+                "unknown".into()
+            }
+            Mitigation::Never if recovered_ns.is_none() => return Figure::new("not mitigated", ""),
+            Mitigation::Never => "not mitigated".into(),
+        };
+        match lost {
+            Some(lost) => notes.push(format!("data was lost: {lost}")),
+            None if recovered_ns.is_some() => notes.push("wrong or late data lasted longer".into()),
+            None => {}
+        }
+        if self.strays > 0 {
+            let strays = text::counted(self.strays, "failures");
+            notes.push(format!("not counting {strays} much later"));
+        }
+        let note = if notes.is_empty() { String::new() } else { format!("({})", notes.join("; ")) };
+        Figure::new(value, note)
+    }
+
+    /// The failed requests as a share of those that the objective allows in its whole period.
+    fn budget_spent(&self) -> Figure {
+        let Some(budget) = self.budget else { return Figure::new("unknown", "(too few requests)") };
+        let spent = budget.share_spent(self.failed, self.requests, self.counted_ns);
+        let terms =
+            format!("of {} days at {}", budget.days(), percent(budget.objective_per_million));
+        Figure::new(text::share_used(spent.into()), terms)
     }
 
     /// Whether this is clearly the better response. If each is better in some way, ending the symptoms counts most, then
@@ -240,7 +346,7 @@ impl Score {
             (false, false) => Impact::None,
         };
         let words = |(name, before, after)| {
-            format!("{name} {} → {}", crate::text::count(before), crate::text::count(after))
+            format!("{name} {} → {}", text::count(before), text::count(after))
         };
         (impact, clear.into_iter().map(words).collect())
     }
@@ -258,40 +364,104 @@ fn is_clear(one: u64, other: u64) -> bool {
 /// Of the times at which faults began or ended: the first one shortly before a symptom, or else the last one before it. A
 /// harmless deploy thus does not begin the incident that its rollback causes.
 fn onset(changes_ns: impl Iterator<Item = u64>, symptom_ns: u64) -> Option<u64> {
-    let earlier = Vec::from_iter(changes_ns.filter(|ns| *ns < symptom_ns));
+    let earlier = Vec::from_iter(changes_ns.filter(|ns| *ns <= symptom_ns));
     let recent = earlier.iter().filter(|ns| *ns + ONSET_NS_MAX >= symptom_ns).min();
     recent.or(earlier.iter().max()).copied()
 }
 
+fn failures(symptoms: &[Symptom]) -> u64 {
+    let counts = symptoms.iter().map(|symptom| match symptom.kind {
+        SymptomKind::Failures(count) => count,
+        _ => 0,
+    });
+    counts.sum()
+}
+
+/// Splits off a failure or two that come after a much larger incident is clearly over. A system that rarely fails can
+/// have them by chance, even if its baseline had none.
+fn split_strays(symptoms: &[Symptom], calm_ns_min: u64) -> (&[Symptom], &[Symptom]) {
+    let are_strays = |(incident, later): &(&[Symptom], &[Symptom])| {
+        let is_stray = |second: &[Symptom]| {
+            let is_explained = |symptom: &Symptom| {
+                matches!(symptom.kind, SymptomKind::Failures(_) | SymptomKind::Latency)
+            };
+            failures(second) > 0 && second.iter().all(is_explained)
+        };
+        let until_ns = later[0].second as u64 * SECOND;
+        failures(later) <= STRAY_EVENTS
+            && later.chunk_by(|one, other| one.second == other.second).all(is_stray)
+            && failures(incident) + incident.len() as u64 >= STRAY_FACTOR * failures(later)
+            && matches!(Mitigation::of(incident, until_ns, calm_ns_min), Mitigation::At(_))
+    };
+    let mut splits = (1..symptoms.len()).map(|index| symptoms.split_at(index));
+    splits.find(are_strays).unwrap_or((symptoms, &[]))
+}
+
 impl Mitigation {
-    /// `symptoms` has the seconds with a symptom, in ascending order.
-    fn of(symptoms: &[usize], end_ns: u64, calm_ns_min: u64) -> Self {
+    /// Whether there is no symptom after this time.
+    pub fn is_calm_after(self, ns: u64) -> bool {
+        self == Self::NoSymptom || matches!(self, Self::At(own_ns) if own_ns <= ns)
+    }
+
+    fn of(symptoms: &[Symptom], end_ns: u64, calm_ns_min: u64) -> Self {
         let Some(last) = symptoms.last() else { return Self::NoSymptom };
-        let over_ns = (*last as u64 + 1) * SECOND;
-        let calm_ns = end_ns.saturating_sub(over_ns);
-        let gaps = symptoms.windows(2).map(|pair| (pair[1] - pair[0] - 1) as u64 * SECOND);
+        let calm_ns = end_ns.saturating_sub((last.second as u64 + 1) * SECOND);
+        let gap_ns =
+            |pair: &[Symptom]| (pair[1].second - pair[0].second).saturating_sub(1) as u64 * SECOND;
+        let gaps = symptoms.windows(2).map(gap_ns);
         let mut gaps_ns = Vec::from_iter(gaps.filter(|gap_ns| *gap_ns > 0));
         gaps_ns.sort_unstable();
         // One long gap is a relapse, such as a harmful restart. Several show that symptoms are rare.
         let usual_gap_ns = gaps_ns.iter().rev().nth(1).copied().unwrap_or(0);
-        let is_brief = calm_ns < calm_ns_min.min(end_ns / 4);
-        if is_brief && calm_ns <= 2 * usual_gap_ns.max(SECOND) {
+        let is_brief = calm_ns < calm_ns_min;
+        if is_brief && calm_ns <= 2 * usual_gap_ns.max(SECOND.min(end_ns / 20)) {
             Self::Never
         } else if is_brief || calm_ns < 2 * usual_gap_ns {
-            Self::Unclear(over_ns)
+            Self::Unclear(last.to_ns)
         } else {
-            Self::At(over_ns)
+            Self::At(last.to_ns)
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{CALM_NS_MIN, Mitigation, SECOND};
+    use super::{CALM_NS_MIN, Mitigation, SECOND, Symptom, SymptomKind, split_strays};
+
+    fn symptom(second: usize, kind: SymptomKind) -> Symptom {
+        let ns = (second as u64 + 1) * SECOND;
+        Symptom { second, from_ns: ns, to_ns: ns, kind }
+    }
+
+    #[test]
+    fn only_a_few_failures_long_after_a_large_incident_are_chance() {
+        let mitigation = |per_second: u64, later: &[(usize, SymptomKind)]| {
+            let outage = (10..13).map(|second| (second, SymptomKind::Failures(per_second)));
+            let all = outage.chain(later.iter().copied());
+            let all = Vec::from_iter(all.map(|(second, kind)| symptom(second, kind)));
+            Mitigation::of(split_strays(&all, CALM_NS_MIN).0, 90 * SECOND, CALM_NS_MIN)
+        };
+        let one = SymptomKind::Failures(1);
+        let over = Mitigation::At(13 * SECOND);
+        for second in 13..90 {
+            assert_eq!(mitigation(20, &[(second, one)]) == over, second >= 23, "{second}");
+            assert_ne!(mitigation(1, &[(second, one)]), over);
+            assert_ne!(mitigation(20, &[(second, SymptomKind::Failures(3))]), over);
+            assert_ne!(mitigation(20, &[(second, one), (second, SymptomKind::Data)]), over);
+        }
+        assert_eq!(mitigation(20, &[(40, one), (40, SymptomKind::Latency), (89, one)]), over);
+        assert_eq!(
+            mitigation(20, &[(30, one), (50, one), (70, one), (88, one)]),
+            Mitigation::Never
+        );
+    }
 
     #[test]
     fn an_incident_is_mitigated_only_if_the_calm_after_it_is_no_accident() {
-        let of = |symptoms: &[usize]| Mitigation::of(symptoms, 90 * SECOND, CALM_NS_MIN);
+        let of = |seconds: &[usize]| {
+            let symptoms = seconds.iter().map(|second| symptom(*second, SymptomKind::Waiting));
+            Mitigation::of(&Vec::from_iter(symptoms), 90 * SECOND, CALM_NS_MIN)
+        };
         assert_eq!(of(&[]), Mitigation::NoSymptom);
         assert_eq!(of(&[10, 11, 12]), Mitigation::At(13 * SECOND));
         assert_eq!(of(&[10, 11, 60]), Mitigation::At(61 * SECOND));

@@ -108,6 +108,7 @@ fn has_remedy(step: &Step, live: &mut LiveStep) -> Result<bool, Refusal> {
         }
     }
     responses.push(repairs);
+    responses.retain(|moves| !moves.is_empty());
     let idle = live.trials.run(&live.stage, &[])?.score;
     // A response that is refused, for example because it comes too late, is no remedy.
     let mut trials = responses.iter().filter_map(|moves| live.trials.run(&live.stage, moves).ok());

@@ -8,7 +8,7 @@ use wrack_history::{Run, SmolStr};
 use wrack_reports::play::Finding;
 use wrack_scenario::{Cause, FailureKind};
 
-use crate::moves::CLIENTS;
+use crate::moves::{CLIENTS, Kind, Move};
 use crate::stage::Stage;
 
 /// The component and the kind of failure that a team has named.
@@ -52,9 +52,16 @@ pub(super) fn causes(stated: &[Cause], stage: &Stage, idle: &Run) -> Vec<Cause> 
     }
 }
 
+/// The diagnosis that names a fault which the facilitator has injected.
+pub(super) fn of_injected(what: &Move) -> Option<Cause> {
+    let (Kind::Fault(kind), keys) = what.section()? else { return None };
+    let component = keys.get("target").and_then(|target| target.as_str()).unwrap_or(CLIENTS);
+    Some(Cause { kind: FailureKind::of_fault(kind.name())?, components: vec![component.into()] })
+}
+
 impl Diagnosis {
-    /// How close it comes to any of the causes.
-    pub fn check(&self, causes: &[Cause]) -> Finding {
+    /// How close it comes to any of the step's causes, or to any of the injected faults.
+    pub fn check(&self, causes: &[Cause], injected: &[Cause]) -> Finding {
         let against = |cause: &Cause| {
             let has_component = cause.components.iter().any(|name| *name == self.component);
             match (cause.kind == self.kind, has_component) {
@@ -65,6 +72,11 @@ impl Diagnosis {
                 (false, false) => Finding::Wrong,
             }
         };
-        causes.iter().map(against).max().unwrap_or(Finding::Unchecked)
+        let of_step = causes.iter().map(against).max();
+        match (of_step, injected.iter().map(against).max()) {
+            (_, Some(Finding::Right)) if of_step != Some(Finding::Right) => Finding::Injected,
+            (Some(finding), of_injected) => finding.max(of_injected.unwrap_or(finding)),
+            (None, _) => Finding::Unchecked,
+        }
     }
 }

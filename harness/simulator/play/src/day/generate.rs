@@ -1,4 +1,4 @@
-//! Generates a day from an architecture: it searches for a fault that makes a good exercise, and tries actions against it.
+//! Generates a day from an architecture: it searches for faults that make good exercises, and tries actions against each.
 
 mod candidates;
 
@@ -17,8 +17,9 @@ use crate::Refusal;
 use crate::moves::{Kind, Move, TimedMove};
 use candidates::Candidate;
 
-/// The name under which a generated day refers to its scenario.
-pub const INCIDENT_FILE: &str = "incident.toml";
+const STEPS_MAX: usize = 3;
+/// The name of a scenario while it is tried.
+const DRAFT_FILE: &str = "incident.toml";
 /// The search gives up after this many faults.
 const CANDIDATES_MAX: usize = 20;
 const LENGTH_NS: u64 = 80 * SECOND;
@@ -28,10 +29,10 @@ const DIAGNOSIS_NS: u64 = 10 * SECOND;
 
 /// The files of a generated day.
 pub struct GeneratedDay {
-    /// The game day, with one step.
+    /// The game day.
     pub playlist: String,
-    /// The scenario of that step.
-    pub incident: String,
+    /// The file name and the scenario of each step.
+    pub incidents: Vec<(String, String)>,
 }
 
 struct Search<'a> {
@@ -43,7 +44,8 @@ struct Search<'a> {
     baseline: Option<Baseline>,
 }
 
-/// The day of this seed. It passes the same check as a written day, and one of its actions does harm.
+/// The day of this seed. Its steps have different kinds of faults in different parts. Each passes the same check as a
+/// written step, and has an action that does harm.
 pub fn generate(
     scenario: &Scenario,
     designs: &Catalogue,
@@ -53,16 +55,27 @@ pub fn generate(
         return Err("a day can be generated only from an architecture with a request rate, such as architectures/shop".into());
     }
     let mut search = Search { healthy: healthy(scenario), designs, seed, baseline: None };
-    let candidates = candidates::faults(scenario, seed);
-    for candidate in candidates.iter().take(CANDIDATES_MAX) {
-        if let Some(day) = search.try_fault(candidate)? {
-            return Ok(day);
-        }
+    let mut candidates = candidates::faults(scenario, seed);
+    let mut steps = Vec::new();
+    let mut incidents = Vec::new();
+    let mut tried = 0;
+    while steps.len() < STEPS_MAX && tried < CANDIDATES_MAX && !candidates.is_empty() {
+        let candidate = candidates.remove(0);
+        tried += 1;
+        let Some((mut step, incident)) = search.try_fault(&candidate)? else { continue };
+        let file = format!("incident-{}.toml", steps.len() + 1);
+        step.insert("scenario".into(), file.as_str().into());
+        steps.push(step);
+        incidents.push((file, incident));
+        candidates.retain(|other| !other.is_like(&candidate));
     }
-    Err(format!(
-        "none of {} broke an SLO or a guarantee in a way that a team can find and mitigate: try another --seed",
-        text::counted(candidates.len().min(CANDIDATES_MAX) as u64, "faults")
-    ))
+    if steps.is_empty() {
+        return Err(format!(
+            "none of {} broke an SLO or a guarantee in a way that a team can find and mitigate: try another --seed",
+            text::counted(tried as u64, "faults")
+        ));
+    }
+    Ok(GeneratedDay { playlist: search.playlist(steps), incidents })
 }
 
 /// Actions that a metric starts, such as autoscalers, are part of the system.
@@ -83,15 +96,16 @@ fn healthy(scenario: &Scenario) -> Scenario {
 }
 
 impl Search<'_> {
-    /// `None` if the fault makes a poor exercise.
-    fn try_fault(&mut self, candidate: &Candidate) -> Result<Option<GeneratedDay>, Refusal> {
+    /// The step and its scenario; `None` if the fault makes a poor exercise.
+    fn try_fault(&mut self, candidate: &Candidate) -> Result<Option<(Table, String)>, Refusal> {
         let names = self.designs.names();
         let incident = write(&self.healthy, &names, &Remarks::default())
             + &section_of("fault", candidate.keys.clone());
         // Not every node can have every fault.
-        let Ok(scenario) = read(INCIDENT_FILE, &incident, &names) else { return Ok(None) };
+        let Ok(scenario) = read(DRAFT_FILE, &incident, &names) else { return Ok(None) };
         let mut actions = Vec::from(candidates::shortcuts(&scenario));
-        let mut live = self.open(&self.step(&scenario, &self.playlist(Table::new(), &actions))?)?;
+        let draft = self.playlist(vec![with_actions(Table::new(), &actions)]);
+        let mut live = self.open(&self.step(&scenario, &draft)?)?;
         let flaws = check::of_incident(&mut live)?;
         if flaws.contains(&check::Flaw::Unhealthy) {
             return Err(check::Flaw::Unhealthy.to_string());
@@ -124,8 +138,8 @@ impl Search<'_> {
             return Ok(None);
         }
         actions.extend(runbook_action(&response.what));
-        let playlist = self.playlist(texts(candidate, &live, &idle, &broken, &effects), &actions);
-        Ok(Some(GeneratedDay { playlist, incident }))
+        let step = texts(candidate, &live, &idle, &broken, &effects);
+        Ok(Some((with_actions(step, &actions), incident)))
     }
 
     fn step(&self, scenario: &Scenario, playlist: &str) -> Result<Step, Refusal> {
@@ -138,24 +152,29 @@ impl Search<'_> {
         let (stage, changes) = incident::stage(step, self.designs, None)?;
         let baseline = match &self.baseline {
             Some(baseline) => baseline.clone(),
-            None => self.baseline.insert(incident::baseline(&stage)?).clone(),
+            None => self.baseline.insert(incident::baseline_of(&stage)?).clone(),
         };
         LiveStep::with_baseline(step, stage, changes, baseline)
     }
 
-    /// The text of the day. `step` has the keys that describe the incident.
-    fn playlist(&self, mut step: Table, actions: &[Table]) -> String {
-        step.insert("scenario".into(), INCIDENT_FILE.into());
-        step.insert("length".into(), format(LENGTH_NS).into());
-        step.insert("hidden".into(), true.into());
-        step.insert("action".into(), actions.to_vec().into());
+    /// The text of the day.
+    fn playlist(&self, steps: Vec<Table>) -> String {
         let mut day = toml::toml! {
             objective = "Can we find the failing component of our own system, and limit the damage?"
         };
-        day.insert("title".into(), format!("Incident {}", self.seed).into());
-        day.insert("step".into(), vec![step].into());
-        format!("# Wrack generated this day. The file contains the answer.\n{day}")
+        day.insert("title".into(), format!("Game day {}", self.seed).into());
+        day.insert("step".into(), steps.into());
+        format!("# Wrack generated this day. The file contains the answers.\n{day}")
     }
+}
+
+/// Completes the keys that describe a step's incident.
+fn with_actions(mut step: Table, actions: &[Table]) -> Table {
+    step.insert("scenario".into(), DRAFT_FILE.into());
+    step.insert("length".into(), format(LENGTH_NS).into());
+    step.insert("hidden".into(), true.into());
+    step.insert("action".into(), actions.to_vec().into());
+    step
 }
 
 /// The SLOs and guarantees that a run breaks.

@@ -117,11 +117,25 @@ fn is_scripted(kind: &str) -> bool {
     kind == FaultKind::Failpoint.name() || kind == FaultKind::Restore.name()
 }
 
+/// How a case behaves without its incident until its load ends, for the offline pages.
+pub fn baseline(case: Case<'_>, designs: &Catalogue, seed: u64) -> Result<Baseline, Refusal> {
+    let mut stage = Stage::new(case, designs.names(), seed, Rules::Sandbox);
+    stage.scenario.beyond_model = true;
+    let Outcome { observation, charts, .. } = without_incident(&stage)?;
+    Ok(Baseline::new(&observation, &charts, observation.run.phases.quiet_end_ns))
+}
+
+/// How a step behaves without its incident until the exercise ends.
+pub(super) fn baseline_of(stage: &Stage) -> Result<Baseline, Refusal> {
+    let Outcome { observation, charts, .. } = without_incident(stage)?;
+    Ok(Baseline::new(&observation, &charts, stage.scenario.phases.faults_ns))
+}
+
 /// Runs the step without its incident: without faults, scripted actions and the variant's bug.
 ///
 /// If the incident is a bug, the recurring crashes and restores that expose it stay, because no team can end them and the correct design
 /// has to cope with them. If there is neither a bug nor a fault, the incident is the change of the load.
-pub(super) fn baseline(stage: &Stage) -> Result<Baseline, Refusal> {
+fn without_incident(stage: &Stage) -> Result<Outcome, Refusal> {
     let mut healthy = stage.scenario.clone();
     if stage.has_bug() {
         healthy.variants = vec![correct_variant(&stage.scenario)];
@@ -135,8 +149,7 @@ pub(super) fn baseline(stage: &Stage) -> Result<Baseline, Refusal> {
         is_automatic || stage.has_bug() && is_scripted(&entry.fault.kind) && is_recurring
     });
     healthy.stays_down.clear();
-    let Outcome { observation, charts, .. } = stage.run_instead(&healthy)?;
-    Ok(Baseline::new(&observation, &charts, healthy.phases.faults_ns))
+    stage.run_instead(&healthy)
 }
 
 /// The variant `reference`, with the parameters of the scenario's first variant.
@@ -153,8 +166,8 @@ pub(super) fn correct_variant(scenario: &Scenario) -> Expectation {
 
 /// The first alert or complaint of the run without actions, or else the moment at which somebody notices a symptom.
 pub(super) fn call(idle: &Outcome, score: &Score, end_ns: u64) -> Call {
-    let symptom_ns =
-        score.first_symptom_ns.unwrap_or(score.began_ns.unwrap_or(0) + NOTICED_AFTER_NS);
+    let symptom_ns = score.first_symptom_ns.map(|ns| ns.next_multiple_of(SECOND));
+    let symptom_ns = symptom_ns.unwrap_or(score.began_ns.unwrap_or(0) + NOTICED_AFTER_NS);
     let alert = score.alert.as_ref().filter(|(ns, _)| *ns <= symptom_ns + ALERT_AWAITED_NS);
     let first = match alert {
         Some((ns, name)) => (*ns, format!("The alert “{name}” fired")),

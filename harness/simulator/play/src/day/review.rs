@@ -5,6 +5,7 @@ use wrack_reports::play::{ActionEffect, Finding, PlayedStep};
 use wrack_runner::Catalogue;
 use wrack_scenario::Step;
 
+use super::diagnosis::of_injected;
 use super::journal::{Entry, EntryKind};
 use super::step::{Attempt, LiveStep};
 use crate::Refusal;
@@ -43,6 +44,7 @@ pub(super) fn played(
     index: usize,
     live: &mut LiveStep,
 ) -> Result<PlayedStep, Refusal> {
+    live.catch_up(u64::MAX)?;
     let Attempt { moves, reached_ns } = live.scored_attempt();
     let runbook = runbook(step, live);
     let end_ns = live.end_ns();
@@ -64,7 +66,9 @@ pub(super) fn played(
     };
     let diagnosed = blind(EntryKind::Diagnosed).last();
     let finding = diagnosed.map_or(Finding::Missing, |entry| {
-        entry.diagnosis.as_ref().map_or(Finding::Unchecked, |diagnosis| diagnosis.check(causes))
+        let Some(diagnosis) = &entry.diagnosis else { return Finding::Unchecked };
+        let earlier = injected.iter().filter(|timed| timed.at_ns <= entry.at_ns);
+        diagnosis.check(causes, &Vec::from_iter(earlier.filter_map(|it| of_injected(&it.what))))
     });
     let titled = |moves: &[TimedMove]| {
         moves.iter().map(|timed| (timed.at_ns, stage.title(&timed.what))).collect()

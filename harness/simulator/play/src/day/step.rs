@@ -10,6 +10,7 @@ use wrack_scenario::{Cause, Change, Step};
 use super::diagnosis::{self, Diagnosis};
 use super::incident::{self, Call};
 use super::journal::{EntryKind, Journal};
+use super::rerun::Rerun;
 use super::trials::Trials;
 use super::{Sender, written};
 use crate::Refusal;
@@ -26,8 +27,11 @@ pub(super) struct LiveStep {
     /// The diagnoses that count as correct.
     pub causes: Vec<Cause>,
     pub record: StepRecord,
-    /// The run with the team's actions.
+    /// The run with the team's actions. On real programs, it can lack those that have not taken effect yet.
     pub outcome: Outcome,
+    /// The moves of that run.
+    outcome_moves: Vec<TimedMove>,
+    rerun: Option<Rerun>,
     pub trials: Trials,
 }
 
@@ -37,6 +41,7 @@ pub(super) struct StepRecord {
     pub moves: Vec<TimedMove>,
     pub clock: Clock,
     pub journal: Journal,
+    /// Empty until the run with these moves has ended.
     pub trace_hash: String,
     /// Whether the facilitator has paused an exercise.
     #[serde(default)]
@@ -55,7 +60,7 @@ pub(super) struct Attempt {
 impl LiveStep {
     pub fn new(step: &Step, designs: &Catalogue, fit: Option<Fit>) -> Result<Self, Refusal> {
         let (stage, changes) = incident::stage(step, designs, fit)?;
-        let baseline = incident::baseline(&stage)?;
+        let baseline = incident::baseline_of(&stage)?;
         Self::with_baseline(step, stage, changes, baseline)
     }
 
@@ -79,11 +84,30 @@ impl LiveStep {
             is_held: false,
             scored: None,
         };
-        Ok(Self { stage, changes, call, causes, record, outcome, trials })
+        let outcome_moves = Vec::new();
+        Ok(Self {
+            stage,
+            changes,
+            call,
+            causes,
+            record,
+            outcome,
+            outcome_moves,
+            rerun: None,
+            trials,
+        })
     }
 
     pub fn restore(&mut self, stored: &StepRecord) -> Result<(), Refusal> {
+        // A move names an offered action by its position, and another release can have other actions.
+        let is_logged =
+            |title: String| stored.journal.of(EntryKind::Acted).any(|it| it.text == title);
+        let mut offered = stored.moves.iter().filter(|it| matches!(it.what, Move::Offered { .. }));
+        if !offered.all(|timed| is_logged(self.stage.title(&timed.what))) {
+            return Err("the day's actions have changed".into());
+        }
         self.replay(stored.moves.clone())?;
+        self.catch_up(u64::MAX)?;
         self.record.clock.restore(&stored.clock);
         self.record.journal = stored.journal.clone();
         self.record.is_held = stored.is_held;
@@ -312,12 +336,59 @@ impl LiveStep {
     }
 
     fn replay(&mut self, moves: Vec<TimedMove>) -> Result<(), Refusal> {
-        if moves != self.record.moves {
-            self.outcome = self.stage.run(&moves)?;
-            self.trials.add(&self.stage, &moves, &self.outcome);
-            self.record.trace_hash.clone_from(&self.outcome.observation.run.trace_hash);
+        if moves == self.record.moves {
+            return Ok(());
+        }
+        if self.stage.programs.is_some() {
+            self.stage.prepare(&moves)?;
+            self.record.trace_hash.clear();
             self.record.moves = moves;
+            return Ok(());
+        }
+        let outcome = self.stage.run(&moves)?;
+        self.record.moves.clone_from(&moves);
+        self.adopt(moves, outcome);
+        Ok(())
+    }
+
+    /// Runs the latest moves on real programs, and waits for that only if they take effect before this time. If the run
+    /// fails, they are taken back.
+    pub fn catch_up(&mut self, until_ns: u64) -> Result<(), Refusal> {
+        self.await_rerun(until_ns).inspect_err(|_| self.record.moves = self.outcome_moves.clone())
+    }
+
+    fn await_rerun(&mut self, until_ns: u64) -> Result<(), Refusal> {
+        while let Some(outdated_ns) = self.outdated_ns() {
+            let rerun = match self.rerun.take() {
+                Some(rerun) => rerun,
+                None => Rerun::start(&self.stage, self.record.moves.clone())?,
+            };
+            if until_ns <= outdated_ns && !rerun.is_finished() {
+                self.rerun = Some(rerun);
+                break;
+            }
+            let (moves, outcome) = rerun.finish()?;
+            self.adopt(moves, outcome);
         }
         Ok(())
+    }
+
+    /// When the first move takes effect, or is undone, that the outcome lacks.
+    fn outdated_ns(&self) -> Option<u64> {
+        let moves = self.record.moves.iter().enumerate();
+        let changes_ns = moves.filter_map(|(index, timed)| match self.outcome_moves.get(index) {
+            Some(known) => timed.until_ns.filter(|_| known != timed),
+            None => Some(self.stage.effect_ns(timed)),
+        });
+        changes_ns.min()
+    }
+
+    fn adopt(&mut self, moves: Vec<TimedMove>, outcome: Outcome) {
+        self.trials.add(&self.stage, &moves, &outcome);
+        if moves == self.record.moves {
+            self.record.trace_hash.clone_from(&outcome.observation.run.trace_hash);
+        }
+        self.outcome = outcome;
+        self.outcome_moves = moves;
     }
 }

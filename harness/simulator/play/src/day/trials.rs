@@ -2,7 +2,8 @@
 
 use wrack_history::action::{ActionKind, VARIANT, is_action_id};
 use wrack_history::duration::MILLISECOND;
-use wrack_reports::play::{ActionEffect, Baseline, Impact, Score};
+use wrack_reports::play::{ActionEffect, Baseline, Impact, Mitigation, Score};
+use wrack_scenario::Scenario;
 
 use crate::Refusal;
 use crate::moves::TimedMove;
@@ -53,8 +54,9 @@ impl Trials {
         };
         let result =
             |(index, timed): (usize, &TimedMove)| stage.result(outcome, index, &timed.what);
+        let Scenario { alert, phases, .. } = &stage.scenario;
         let trial = Trial {
-            score: Score::new(&stage.scenario, observation, charts, &self.baseline),
+            score: Score::new(observation, charts, &self.baseline, *alert, phases.faults_ns),
             text: text.clone(),
             trace_hash: run.trace_hash.clone(),
             results: moves.iter().enumerate().map(result).collect(),
@@ -75,24 +77,34 @@ impl Trials {
     }
 
     /// The score of a response.
-    ///
-    /// Symptoms can pause by chance before an action takes effect. If they would have returned without that action, the
-    /// incident is mitigated only when it does.
     pub fn score(&mut self, stage: &Stage, moves: &[TimedMove]) -> Result<Score, Refusal> {
         let mut score = self.run(stage, moves)?.score;
-        let Some(calm_ns) = score.mitigated_ns() else { return Ok(score) };
+        score.mitigation = self.lasting(stage, moves, |score| score.mitigation)?;
+        score.recovery = self.lasting(stage, moves, |score| score.recovery)?;
+        Ok(score)
+    }
+
+    /// Symptoms can pause by chance before an action takes effect. If they would have returned without that action, they
+    /// end only when it does.
+    fn lasting(
+        &mut self,
+        stage: &Stage,
+        moves: &[TimedMove],
+        ending: fn(&Score) -> Mitigation,
+    ) -> Result<Mitigation, Refusal> {
+        let found = ending(&self.run(stage, moves)?.score);
+        let Mitigation::At(calm_ns) = found else { return Ok(found) };
         let actions = moves.iter().filter(|timed| !timed.what.is_fault());
         let mut effects_ns = Vec::from_iter(actions.map(|timed| stage.effect_ns(timed)));
         effects_ns.sort_unstable();
         for effect_ns in effects_ns.into_iter().rev().take_while(|ns| *ns > calm_ns) {
             let mut earlier = moves.to_vec();
             earlier.retain(|timed| timed.what.is_fault() || stage.effect_ns(timed) < effect_ns);
-            if !self.run(stage, &earlier)?.score.is_calm_after(calm_ns) {
-                score.postpone_mitigation(effect_ns);
-                break;
+            if !ending(&self.run(stage, &earlier)?.score).is_calm_after(calm_ns) {
+                return Ok(Mitigation::At(effect_ns));
             }
         }
-        Ok(score)
+        Ok(found)
     }
 
     /// Judges the action with this index by the run without it.

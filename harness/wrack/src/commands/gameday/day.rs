@@ -199,14 +199,9 @@ impl DayRun<'_> {
             self.print_step(index + 1, &done, &group)?;
             self.day.steps.push(done);
             let stop = stopped(&playlist.stops, standing, &runs);
-            let mut evidence = plan::evidence(self.designs, step, &example_run);
-            if let Some(evidence) = evidence.as_mut().filter(|_| !step.exercise.actions.is_empty())
-            {
-                evidence.action_effects =
-                    wrack_play::action_effects(step, self.designs, example_run.seed);
-            }
             let answer = step.exercise.answer.clone();
-            let runs = StepRuns { index, run: example_run, remedies: Vec::new(), answer, evidence };
+            let runs =
+                StepRuns { index, run: example_run, remedies: Vec::new(), answer, evidence: None };
             self.run_remedies(step, runs, stop.is_some())?;
             if let Some(because) = stop {
                 self.stop(index + 1, because)?;
@@ -249,6 +244,11 @@ impl DayRun<'_> {
                 self.print(line.join(result).hang_at(10))?;
             }
             runs.remedies.push(RemedyRun { title: remedy.title.clone(), run });
+        }
+        runs.evidence = plan::evidence(self.designs, step, &runs);
+        if let Some(evidence) = runs.evidence.as_mut().filter(|_| !step.exercise.actions.is_empty())
+        {
+            evidence.action_effects = wrack_play::action_effects(step, self.designs, runs.run.seed);
         }
         self.remedies.write(step, &mut runs, &self.page.out)?;
         self.runs.push(runs);

@@ -1,13 +1,11 @@
 //! Opens a game day for `wrack play`: a written one, also on real programs, or one that Wrack generates.
 
-use std::path::Path;
-
-use wrack_play::{Day, INCIDENT_FILE, Mode};
+use wrack_play::{Day, Mode};
 use wrack_runner::Catalogue;
-use wrack_scenario::{Given, Playlist, Scenario, Subject};
+use wrack_scenario::{Given, Scenario, Subject};
 
-use super::folder;
 use super::session::Game;
+use super::{folder, short_name};
 use crate::cli::{Play, Running, TimeKind};
 use crate::commands::system::{self, Placement};
 use crate::commands::{files, gameday};
@@ -17,17 +15,6 @@ use crate::source::Source;
 
 /// A random seed is short enough to be typed.
 const RANDOM_SEEDS: u32 = 1_000_000;
-/// The session folders of built-in days before their steps got causes and further actions. The stored moves still fit.
-const EARLIER_FOLDERS: [(&str, &str); 8] = [
-    ("gamedays/bad-deploy", "bad-deploy-72c80509"),
-    ("gamedays/bad-deploy", "bad-deploy-4a2dde5a"),
-    ("gamedays/leaders-go-away", "leaders-go-away-3164d6ef"),
-    ("gamedays/on-call", "on-call-581ce8cb"),
-    ("gamedays/public-incidents", "public-incidents-9dd58e4b"),
-    ("gamedays/public-incidents", "public-incidents-f590fe88"),
-    ("gamedays/stale-and-lost", "stale-and-lost-12c15bfa"),
-    ("gamedays/state-recovery", "state-recovery-c6e90e6f"),
-];
 
 /// A game day, and the name of its session's folder.
 pub fn written(
@@ -65,13 +52,15 @@ pub fn generated(
     let files = options.out.join(format!("{}-seed-{seed}", folder(&scenario.name, &scenario.hash)));
     let path = files.join("day.toml");
     if !path.exists() {
-        errln!("Searching for an incident. To get the same one again, add --seed {seed}.");
+        errln!("Searching for incidents. To get the same ones again, add --seed {seed}.");
         let day = wrack_play::generate(scenario, designs, seed)
             .map_err(|why| Failure::input(format!("{}: {why}", scenario.path)))?;
-        output::write(&files.join(INCIDENT_FILE), Kind::New, day.incident)?;
+        for (name, incident) in day.incidents {
+            output::write(&files.join(name), Kind::New, incident)?;
+        }
         output::write(&path, Kind::New, day.playlist)?;
     }
-    errln!("The day is in {}, which contains the answer.", path.display());
+    errln!("The day is in {}, which contains the answers.", path.display());
     open(designs, &Source::File(path), options)
 }
 
@@ -100,31 +89,16 @@ fn open(designs: &Catalogue, source: &Source, options: &Play) -> Result<(Game, S
         return Err(refuse("real programs can be played only in virtual time: add --time virtual"));
     }
     let designs = gameday::place(&placement, designs, &mut playlist)?;
-    let folder = session_folder(
-        &playlist,
-        source,
-        placement.system().map(|system| &*system.source),
-        &options.out,
-    );
+    let system = placement.system().map(|system| &*system.source);
+    // A built-in day keeps its session when a release changes the day.
+    let folder = if system.is_none() && source.has_built_in_text() {
+        short_name(&playlist.name).into()
+    } else {
+        folder(&playlist.name, &[&playlist.hash, system.unwrap_or_default()].concat())
+    };
     let mode = if options.practice { Mode::Practice } else { Mode::Exercise };
     let day = Day::new(playlist, designs, mode, Some(fit)).map_err(|why| refuse(&why))?;
     Ok((Game::Day(Box::new(day)), folder))
-}
-
-/// `system` is the description of the real programs that the command line names.
-fn session_folder(
-    playlist: &Playlist,
-    source: &Source,
-    system: Option<&str>,
-    out: &Path,
-) -> String {
-    let is_built_in = matches!(source, Source::BuiltIn { .. }) && system.is_none();
-    let mut earlier =
-        EARLIER_FOLDERS.iter().filter(|(name, _)| is_built_in && *name == playlist.name);
-    match earlier.find(|(_, folder)| out.join(folder).is_dir()) {
-        Some((_, folder)) => (*folder).into(),
-        None => folder(&playlist.name, &[&playlist.hash, system.unwrap_or_default()].concat()),
-    }
 }
 
 fn fit(scenario: &Scenario, subject: Subject, designs: &Catalogue) -> Result<Scenario, String> {

@@ -12,6 +12,7 @@ use crate::commands::files;
 use crate::exit::Failure;
 use crate::output::{self, Kind};
 
+const FILE: &str = "session.json";
 const FORMAT: &str = "wrack-session-1";
 
 pub enum Game {
@@ -60,14 +61,14 @@ impl Session {
         #[cfg(windows)]
         notice!("note: anyone who can read {} can read this session's tokens", folder.display());
         let access = Access { port: 0, token: token()?, facilitator_token: token()? };
-        let mut session =
-            Self { game, path: folder.join("session.json"), access, stored: String::new() };
+        let mut session = Self { game, path: folder.join(FILE), access, stored: String::new() };
         if is_fresh && session.path.exists() {
             session.set_aside()?;
         }
-        if session.path.exists() {
-            session.restore()?;
-            errln!("Continuing the stored session. To start again, add --fresh.");
+        let stored = Some(session.path.clone()).filter(|path| path.exists());
+        if let Some(path) = stored.or_else(|| released_session(folder).filter(|_| !is_fresh)) {
+            session.restore(&path)?;
+            errln!("Continuing the session in {}. To start again, add --fresh.", path.display());
         } else if let Game::Day(day) = &mut session.game {
             for (number, flaw) in day.check().map_err(Failure::input)? {
                 errln!("warning: in step {number}, {flaw}");
@@ -132,14 +133,14 @@ impl Session {
         Ok(())
     }
 
-    fn restore(&mut self) -> Result<(), Failure> {
-        let shown = self.path.display();
+    fn restore(&mut self, path: &Path) -> Result<(), Failure> {
+        let shown = path.display();
         let refuse = |place: String, why: &dyn std::fmt::Display| {
             Failure::input(format!(
-                "{shown}{place}: this session cannot be continued: {why}\nadd --fresh to start a new one; this file is then renamed"
+                "{shown}{place}: this session cannot be continued: {why}\nadd --fresh to start a new one; this file is kept"
             ))
         };
-        let stored: Stored = serde_json::from_str(&output::read_text(&self.path)?)
+        let stored: Stored = serde_json::from_str(&output::read_text(path)?)
             .map_err(|error| refuse(format!(":{}:{}", error.line(), error.column()), &error))?;
         let is_token = |token: &String| {
             token.len() >= 32 && token.bytes().all(|byte| byte.is_ascii_hexdigit())
@@ -188,6 +189,22 @@ impl Session {
         errln!("The earlier session is now {}.", free.display());
         Ok(())
     }
+}
+
+/// The latest session that release 0.4.0 stored for the built-in day after which this folder is named. That release
+/// added a hash to the folder's name, and stored no mode. Its file is only read.
+fn released_session(folder: &Path) -> Option<PathBuf> {
+    let prefix = format!("{}-", folder.file_name()?.to_str()?);
+    let is_hash = |text: &str| text.len() == 8 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let candidate = |entry: fs::DirEntry| {
+        entry.file_name().to_str()?.strip_prefix(&prefix).filter(|rest| is_hash(rest))?;
+        let path = entry.path().join(FILE);
+        let stored: serde_json::Value = serde_json::from_slice(&fs::read(&path).ok()?).ok()?;
+        stored.pointer("/game/day").filter(|day| day.get("mode").is_none())?;
+        Some((path.metadata().ok()?.modified().ok()?, path))
+    };
+    let (_, path) = fs::read_dir(folder.parent()?).ok()?.flatten().filter_map(candidate).max()?;
+    Some(path)
 }
 
 /// 128 random bits from the operating system.

@@ -92,15 +92,27 @@ fn the_figures_of_an_outage_follow_from_its_scenario() {
     let (_folder, path) = hidden(OUTAGE, PAGE_SIGNAL);
     let page = postmortem(&path);
     // A page needs errors for 14.4 times 0.01% of an hour, and each is known after its timeout.
-    is_near(figure(&page, "Time to detect"), 5.184 + 0.1, 0.15);
-    is_near(figure(&page, "Time to recover"), 8.05, 0.1);
+    is_near(figure(&page, "Time to the first alert"), 5.184 + 0.1, 0.15);
+    is_near(figure(&page, "Time to mitigate"), 8.05, 0.1);
     is_near(figure(&page, "Time without service"), 8.0, 0.1);
-    let spent = figure(&page, "Error budget spent");
+    // That is 4,000 times what the SLO allows in 20 s, of which 30 days have 129,600.
+    is_near(figure(&page, "Error budget spent"), 100.0 * 4_000.0 / 129_600.0, 0.038);
+    let day = json(&path);
+    let spent = day["steps"][0]["slos"][0]["observed"].as_str().unwrap().split(' ').next().unwrap();
     is_near(spent, 40.0 / 0.0001, 5_000.0);
-    assert!(json(&path)["steps"][0]["slos"][0]["observed"].as_str().unwrap().starts_with(spent));
+    assert!(page.contains(spent));
     let dashboard = left(&path, "dashboard-1.html");
     let firing = between(&dashboard, "role=\"status\" data-texts=\"", "\"");
     assert_eq!(firing.split('|').position(|alerts| alerts.contains("Page")), Some(9_284 / 200));
+}
+
+#[test]
+fn a_run_that_cannot_be_repeated_is_compared_with_the_time_before_its_fault() {
+    let (_folder, path) = hidden(OUTAGE, PAGE_SIGNAL);
+    go("run", &path, &["--engine", "tokio"]).exits(0);
+    let page = left(&path, "facilitator-1.html");
+    is_near(figure(&page, "Time to mitigate"), 8.05, 0.1);
+    assert!(!page.contains("Complaints"));
 }
 
 #[test]
@@ -111,9 +123,9 @@ fn what_did_not_happen_has_no_number() {
     go("run", &path, &[]);
     go("postmortem", &path, &[]).exits(0);
     let page = left(&path, "postmortem.html");
-    let figures = ["Time to detect", "Time to recover", "Recovery after the fault ended"]
+    let figures = ["Time to the first alert", "Time to mitigate", "Recovery after the fault ended"]
         .map(|it| figure(&page, it));
-    assert_eq!(figures, ["never detected", "never recovered", "unknown"]);
+    assert_eq!(figures, ["no alert fired", "not mitigated", "unknown"]);
     assert!(page.contains("still down at the end: orders") && !page.contains(FINAL_READER));
 }
 
@@ -122,6 +134,7 @@ fn a_page_before_the_fault_has_not_detected_it() {
     let noisy = OUTAGE.replace("\"99.99%\"", "\"99.99%\", baseline_errors = \"1%\"");
     let (_folder, path) = hidden(&noisy, &format!("{PAGE_SIGNAL}\nwithin = \"10s\""));
     go("run", &path, &[]).exits(1).prints("NOT SEEN").prints("it fired at 0.0");
+    assert_eq!(figure(&left(&path, "facilitator-1.html"), "Time to the first alert"), "unknown");
 }
 
 #[test]
@@ -129,7 +142,7 @@ fn a_fault_without_a_symptom_does_not_begin_the_incident() {
     let faults = "at = '8s', for = '4s' }, { kind = 'relay-down', at = '1s', for = '1s'";
     let outage = OUTAGE.replace("at = \"4s\", for = \"8s\"", faults);
     let (_folder, path) = hidden(&outage, "[[step.signal]]\nslo = \"error-budget\"");
-    is_near(figure(&postmortem(&path), "Time to recover"), 4.05, 0.1);
+    is_near(figure(&postmortem(&path), "Time to mitigate"), 4.05, 0.1);
 }
 
 #[test]
@@ -137,12 +150,10 @@ fn lag_grows_with_time_on_the_dashboard_and_in_the_export() {
     let (folder, path) = hidden(LAG, LAG_SIGNAL);
     let page = postmortem(&path);
     assert_eq!(figure(&page, "Error budget spent"), "0%");
-    assert!(
-        page.contains("event lag above 2 s; no page or ticket fired; the scenario has no [alert]")
-    );
-    is_near(figure(&page, "Time to detect"), 2.0, 0.5);
+    assert!(page.contains("</b> (Event lag above 2 s)"));
+    is_near(figure(&page, "Time to the first alert"), 2.0, 0.5);
     is_near(figure(&page, "First symptom"), 6.0, 0.5);
-    is_near(figure(&page, "Time to recover"), 6.5, 0.5);
+    is_near(figure(&page, "Time to mitigate"), 6.5, 0.5);
     let dashboard = left(&path, "dashboard-1.html");
     let lags =
         Vec::from_iter(between(&dashboard, "oldest event <b data-texts=\"", "\"").split('|'));
@@ -281,8 +292,8 @@ fn a_step_without_an_answer_or_an_alert_gets_the_documented_bug_the_logs_and_the
     }
     let (_folder, path) = hidden(&OUTAGE.replace("alert = ", "# "), "");
     let page = postmortem(&path);
-    is_near(figure(&page, "Time to detect"), 5.184 + 0.1, 0.15);
-    assert!(page.contains("budget use an objective of 99.99%"));
+    is_near(figure(&page, "Time to the first alert"), 5.184 + 0.1, 0.15);
+    assert!(page.contains("of 30 days at 99.99%"));
     assert!(
         between(&left(&path, "dashboard-1.html"), "role=\"status\" data-texts=\"", "\"")
             .contains("Page")

@@ -26,16 +26,15 @@ pub(super) fn open(day: &str, scenario: &str) -> Day {
 }
 
 pub(super) fn open_in(mode: Mode, day: &str, scenario: &str) -> Day {
+    open_with(mode, day, |_| scenario)
+}
+
+/// `scenario` gives the text of the file with a name.
+pub(super) fn open_with<'a>(mode: Mode, day: &str, scenario: impl Fn(&str) -> &'a str) -> Day {
     let designs = Catalogue::builtin();
     let names = designs.names();
-    let playlist =
-        read_playlist(
-            "day.toml",
-            day,
-            &names,
-            |_, _| Ok(read("s.toml", scenario, &names).unwrap()),
-        );
-    Day::new(playlist.unwrap(), designs, mode, None).unwrap()
+    let open = |file: &str, _: Option<&str>| Ok(read("s.toml", scenario(file), &names).unwrap());
+    Day::new(read_playlist("day.toml", day, &names, open).unwrap(), designs, mode, None).unwrap()
 }
 
 pub(super) fn send(day: &mut Day, role: Role, command: Value) -> Value {
@@ -126,8 +125,8 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
     for (found, seconds) in failed.into_iter().zip([34 - 12, 60 - 12, 25 - 12]) {
         assert!(found.abs_diff(20 * seconds) <= 4, "{found} in {seconds} s");
     }
-    // The last requests time out in the interval after the repair.
-    assert_eq!(row(&mut day, "Time to mitigate"), ["23 s", "not mitigated", "14 s"]);
+    // The last requests time out just after the repair.
+    assert_eq!(row(&mut day, "Time to mitigate"), ["22 s", "not mitigated", "13.1 s"]);
     assert!(row(&mut day, "Time to detect")[0].starts_with("8 s"));
     let postmortem = day.postmortem().unwrap();
     let impacts =
@@ -148,7 +147,7 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
 fn an_incident_heals_only_if_the_step_says_so_and_that_is_not_to_the_credit_of_the_team() {
     let mut day = open(&format!("{STEP}heals = ['crash']"), OUTAGE);
     send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
-    assert_eq!(row(&mut day, "Time to mitigate"), ["2 s", "2 s"]);
+    assert_eq!(row(&mut day, "Time to mitigate"), ["2.06 s", "2.06 s"]);
     assert!(day.postmortem().unwrap().markdown().contains("mitigated 0 incidents"));
 }
 

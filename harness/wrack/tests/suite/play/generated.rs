@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
-use wrack_play::{Role, generate};
+use wrack_play::{Mode, Role, generate};
+use wrack_reports::play::Finding;
 use wrack_runner::Catalogue;
 use wrack_scenario::read;
 
-use super::exercise::{open, row, send};
+use super::exercise::{open_with, send};
 
 const ARCHITECTURE: &str = "workload.rate = '15/s'
 balancer.lb = { to = 'api', timeout = '2s' }
@@ -21,31 +22,39 @@ fn tier_ci_each_seed_gives_its_own_day_which_passes_the_check_and_hides_its_answ
     let mut titles = BTreeSet::new();
     for seed in 0..3 {
         let files = generate(&scenario, &designs, seed).unwrap();
-        let mut day = open(&files.playlist, &files.incident);
+        let incident =
+            |file: &str| &*files.incidents.iter().find(|(name, _)| name == file).unwrap().1;
+        let mut day = open_with(Mode::Practice, &files.playlist, incident);
         assert_eq!(day.check().unwrap(), [], "{seed}");
-        let page = send(&mut day, Role::Team, json!({ "type": "acknowledge" })).to_string();
-        let step = day.postmortem().unwrap().steps.remove(0).unwrap();
-        assert!(step.runbook.unwrap().mitigates(&step.idle), "{seed}");
-        assert!(
-            !page.contains(&step.title) && !page.contains(&step.runbook_actions[0].1),
-            "{seed}"
-        );
-        assert!(step.answer.contains("Made it worse"), "{}", step.answer);
-        let hidden = json!({ "type": "act", "move": "offered", "index": 2 });
-        assert!(!send(&mut day, Role::Team, hidden)["problem"].is_null());
-        let fault = &toml::from_str::<serde_json::Value>(&files.incident).unwrap()["fault"][0];
-        let kind = wrack_scenario::FailureKind::of_fault(fault["kind"].as_str().unwrap());
-        send(
-            &mut day,
-            Role::Team,
-            json!({ "type": "diagnose", "component": fault["target"], "kind": kind }),
-        );
-        assert_eq!(row(&mut day, "Diagnosis")[0], "correct", "{seed}");
-        titles.insert(step.title);
+        let mut faults = Vec::new();
+        for (index, (_, text)) in files.incidents.iter().enumerate() {
+            let page = send(&mut day, Role::Team, json!({ "type": "step", "index": index }));
+            let hidden = json!({ "type": "act", "move": "offered", "index": 2 });
+            assert!(!send(&mut day, Role::Team, hidden)["problem"].is_null());
+            let fault = toml::from_str::<serde_json::Value>(text).unwrap()["fault"][0].take();
+            let kind = wrack_scenario::FailureKind::of_fault(fault["kind"].as_str().unwrap());
+            let diagnosis =
+                json!({ "type": "diagnose", "component": fault["target"], "kind": kind });
+            send(&mut day, Role::Team, diagnosis);
+            let step = day.postmortem().unwrap().steps.remove(index).unwrap();
+            assert!(step.runbook.unwrap().mitigates(&step.idle), "{seed}");
+            for secret in [&step.title, &step.runbook_actions[0].1] {
+                assert!(!page.to_string().contains(secret), "{seed}");
+            }
+            assert!(step.answer.contains("Made it worse"), "{}", step.answer);
+            assert_eq!(step.finding, Finding::Right, "{seed}");
+            titles.extend((index == 0).then_some(step.title));
+            faults.push(fault);
+        }
+        assert!(faults.len() >= 2, "{seed}");
+        for key in ["kind", "target"] {
+            let values = BTreeSet::from_iter(faults.iter().map(|fault| fault[key].as_str()));
+            assert_eq!(values.len(), faults.len(), "{seed}");
+        }
     }
     assert_eq!(titles.len(), 3);
     let [once, again] = [(); 2].map(|()| generate(&scenario, &designs, 0).unwrap());
-    assert_eq!((once.playlist, once.incident), (again.playlist, again.incident));
+    assert_eq!((once.playlist, once.incidents), (again.playlist, again.incidents));
 }
 
 #[test]

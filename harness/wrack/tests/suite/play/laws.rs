@@ -4,10 +4,10 @@ use serde_json::json;
 use wrack_history::digest::Digest;
 use wrack_history::duration::SECOND;
 use wrack_play::Role;
-use wrack_reports::play::{Impact, PlayedStep};
+use wrack_reports::play::{Finding, Impact, Mitigation, PlayedStep};
 
 use super::exercise::{STEP, open, row, seek, send};
-use super::has_all_cases;
+use super::{commands, has_all_cases, part};
 
 /// A fault that lasts until it is repaired, at a node without which the system cannot serve its users.
 struct Incident {
@@ -116,4 +116,108 @@ fault = [{ kind = 'downstream-failure', target = 'api', share = '100%', at = '10
     let mut day = open(&format!("{STEP}heals = ['downstream-failure']"), scenario);
     send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
     assert_eq!(row(&mut day, "Time to mitigate"), ["not mitigated"; 2]);
+}
+
+#[test]
+fn only_the_links_of_a_failing_replica_are_coloured() {
+    let scenario = "workload = { rate = '40/s', mix = { get = 1, put = 1 } }
+phases = { faults = '20s', quiet = '2s' }\nbalancer.lb = { to = 'api', timeout = '2s' }
+[service.api]\nreplicas = 3\ntime = '2ms'\ntimeout = '500ms'
+endpoint = { get.calls = [{ read = 'db' }], put.calls = [{ write = 'db' }] }\n[store.db]\nreplicas = 1";
+    for (node, keys) in [
+        ("api-1", "kind = 'downstream-failure'\nshare = '50%'"),
+        ("api-2", "kind = 'crash'"),
+        ("api-3", "kind = 'pause'"),
+        ("db-1", "kind = 'crash'"),
+        ("db-1", "kind = 'partition'"),
+    ] {
+        let fault = format!("[[fault]]\n{keys}\ntarget = '{node}'\nat = '10s'");
+        let mut day = open(&STEP.replace("60s", "20s"), &format!("{scenario}\n{fault}"));
+        seek(&mut day, 20_000);
+        let mut coloured = Vec::new();
+        for at_ms in [11_000, 13_000, 19_000] {
+            let past = serde_json::from_value(json!({ "view": { "at_ms": at_ms } })).unwrap();
+            let page = serde_json::to_value(day.answer(Role::Team, past, 0)).unwrap();
+            let links = part(&page, "map").split("class=\"link is-").skip(1);
+            let links = links.filter(|link| link.starts_with("dead") || link.starts_with("lossy"));
+            coloured.extend(links.map(|link| link.split('>').next().unwrap().to_owned()));
+        }
+        // The API passes the database's errors on to the balancer.
+        let is_to_blame =
+            |link: &String| link.contains(node) || node == "db-1" && link.contains("lb");
+        assert!(coloured.iter().any(|link| link.contains(node)), "{fault}");
+        assert!(coloured.iter().all(is_to_blame), "{fault}: {coloured:?}");
+    }
+}
+
+#[test]
+fn a_single_failure_long_after_an_outage_does_not_move_its_end() {
+    let outage = "workload = { rate = '20/s', arrivals = 'even', clients = 1 }\nclient.attempts = 1
+phases = { faults = '60s', quiet = '2s' }\nservice.api.time = '1ms'";
+    let time_to_mitigate = |windows: &[(u64, &str)]| {
+        let fault = |(at, length): &(u64, &str)| {
+            format!(
+                "\n[[fault]]\nkind = 'downstream-failure'\ntarget = 'api'\nshare = '100%'\nat = '{at}s'\nfor = '{length}'\nmin_effect = 0"
+            )
+        };
+        let scenario = outage.to_owned() + &String::from_iter(windows.iter().map(fault));
+        let mut day = open(&format!("{STEP}heals = ['downstream-failure']"), &scenario);
+        send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
+        row(&mut day, "Time to mitigate").remove(0)
+    };
+    let alone = time_to_mitigate(&[(10, "3s")]);
+    for at in [25, 41, 59] {
+        let expected = format!("{alone} (not counting 1 failure much later)");
+        assert_eq!(time_to_mitigate(&[(10, "3s"), (at, "50ms")]), expected);
+    }
+    assert_eq!(time_to_mitigate(&[(10, "3s"), (59, "500ms")]), "not mitigated");
+}
+
+#[test]
+fn every_injected_fault_is_a_correct_diagnosis_from_its_injection_on() {
+    let answers = [
+        ("crash", "consumer", "host"),
+        ("pause", "consumer", "host"),
+        ("slow-disk", "consumer", "disk"),
+        ("step-clock", "consumer", "clock"),
+        ("surge", "clients", "load"),
+    ];
+    let open = || open(&STEP.replace("60s", "35s"), super::exercise::OUTAGE);
+    let selected = serde_json::from_value(json!({ "view": { "node": "consumer" } })).unwrap();
+    let page = serde_json::to_value(open().answer(Role::Facilitator, selected, 0)).unwrap();
+    let offered = commands(part(&page, "controls"));
+    for (fault, component, kind) in answers {
+        let mut day = open();
+        let diagnosis = json!({ "type": "diagnose", "component": component, "kind": kind });
+        let finding =
+            |day: &mut wrack_play::Day| day.postmortem().unwrap().steps.remove(0).unwrap().finding;
+        send(&mut day, Role::Team, diagnosis.clone());
+        seek(&mut day, 20_000);
+        let inject = offered.iter().find(|command| command["move"] == fault).unwrap();
+        send(&mut day, Role::Facilitator, inject.clone());
+        assert!(finding(&mut day) < Finding::RightKind, "{fault}");
+        send(&mut day, Role::Team, diagnosis);
+        assert_eq!(finding(&mut day), Finding::Injected, "{fault}");
+    }
+}
+
+#[test]
+fn a_failover_that_loses_data_has_restored_the_service_and_lost_data() {
+    let scenario = "workload = { rate = '40/s', keys = 300, mix = { get = 9, put = 1 } }
+phases = { faults = '20s', quiet = '5s' }\nstore.db = { replicas = 1, lag = '3s' }
+fault = [{ kind = 'crash', target = 'db-1', at = '10s' }]
+[service.api.endpoint]
+get = { calls = [{ read = 'db' }], promises.bounded-staleness = '5s' }
+put = { calls = [{ write = 'db' }], promises.no-lost-writes = true }";
+    let mut day = open(STEP, scenario);
+    send(&mut day, Role::Team, json!({ "type": "act", "move": "promote", "node": "db-2" }));
+    let times = row(&mut day, "Time to mitigate");
+    assert!(times[0].starts_with("partly mitigated (the service recovered after"), "{times:?}");
+    assert!(times[0].contains("data was lost") && times[1] == "not mitigated", "{times:?}");
+    let mut postmortem = day.postmortem().unwrap();
+    assert!(postmortem.markdown().contains("restored the service, but not the data"));
+    let step = postmortem.steps.remove(0).unwrap();
+    let effect_ns = step.actions[0].at_ns + 2 * SECOND;
+    let soon = effect_ns..effect_ns + 10 * SECOND;
+    assert!(matches!(step.team.recovery, Mitigation::At(ns) if soon.contains(&ns)), "{times:?}");
 }

@@ -174,6 +174,37 @@ fn a_session_from_before_the_modes_continues_in_practice_mode() {
     }
 }
 
+/// Release 0.4.0 wrote the file, apart from its port and tokens. The day then had fewer actions, and another hash.
+#[test]
+fn tier_ci_a_released_session_of_a_built_in_day_is_found_by_name_and_opens_whole() {
+    let folder = tempfile::tempdir().unwrap();
+    let released = include_str!("session-0.4.0.json");
+    let earlier = folder.path().join("leaders-go-away-3164d6ef");
+    std::fs::create_dir(&earlier).unwrap();
+    write(&earlier, "session.json", released.replace("every switch", "every disk"));
+    let out = inside(&folder, "");
+    run(&["play", "leaders-go-away", "--out", &out]).exits(65).eprints("actions have changed");
+    let path = write(&earlier, "session.json", released);
+    let server = Server::start("leaders-go-away", &out, &[]);
+    assert!(server.tokens.iter().all(|token| released.contains(token)));
+    let postmortem =
+        server.ask(&format!("{}/postmortem.md", server.tokens[1]), &server.headers(), "");
+    let stored: serde_json::Value = serde_json::from_str(released).unwrap();
+    for step in stored["game"]["day"]["steps"].as_array().unwrap() {
+        for entry in step["journal"]["entries"].as_array().unwrap() {
+            let text = entry["text"].as_str().unwrap();
+            // An action is in the timeline, and in the table of actions.
+            let count = if entry["kind"] == "acted" { 2 } else { 1 };
+            assert!(
+                postmortem.matches(&format!("| {text} |")).count() >= count,
+                "{text}: {postmortem}"
+            );
+        }
+    }
+    assert!(postmortem.contains("Alert on two leaders (owner: Kim)"));
+    assert_eq!(std::fs::read_to_string(path).unwrap(), released);
+}
+
 #[test]
 fn flags_that_do_not_fit_the_file_are_refused() {
     let folder = tempfile::tempdir().unwrap();
@@ -201,7 +232,13 @@ fn tier_ci_a_step_on_real_redis_has_its_logs_and_credits_the_repair() {
     let send = |body: &str| server.ask(&api, &server.headers(), body);
     assert!(send(r#"{"view":{"node":"n1"}}"#).contains("+sdown"));
     send(r#"{"command":{"type":"diagnose","component":"n1","kind":"network"}}"#);
-    send(r#"{"command":{"type":"act","move":"repair","part":"network","node":"n1"}}"#);
+    assert!(send(r#"{"view":{"node":"n2","tab":"charts"}}"#).contains("Answered requests"));
+    // The answer to a move does not wait for its run, whose trace hash is therefore not stored yet.
+    let moved = send(r#"{"command":{"type":"act","move":"repair","part":"network","node":"n1"}}"#);
+    assert!(moved.contains("takes effect at") && moved.contains("answered in the last 2 s"));
+    let session = std::fs::read_dir(folder.path().join("out")).unwrap().next().unwrap().unwrap();
+    let session = crate::program::read_json(session.path().join("session.json"));
+    assert_eq!(session["game"]["day"]["steps"][0]["trace_hash"], "");
     let postmortem =
         server.ask(&format!("{}/postmortem.md", server.tokens[1]), &server.headers(), "");
     for words in ["| Diagnosis | correct |", "| Repair the network of n1 | Helped"] {

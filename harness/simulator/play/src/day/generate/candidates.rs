@@ -12,6 +12,8 @@ use crate::moves::Move;
 /// A fault at one node, so that one repair ends it.
 pub(super) struct Candidate {
     pub node: String,
+    /// The position of the node's part in the architecture.
+    part: Option<usize>,
     pub kind: FaultKind,
     /// The keys of its `[[fault]]`.
     pub keys: Table,
@@ -49,7 +51,7 @@ pub(super) fn faults(scenario: &Scenario, seed: u64) -> Vec<Candidate> {
         parts().any(|part| part.nodes.contains(&node) && part.starts_as_spare(node))
     };
     let mut all = Vec::new();
-    for (node, _) in scenario.nodes.iter().zip(0..).filter(|(_, index)| !is_spare(*index)) {
+    for (node, index) in scenario.nodes.iter().zip(0..).filter(|(_, index)| !is_spare(*index)) {
         for (kind, setting, predicate) in &kinds {
             let common =
                 [("kind", kind.name().into()), ("target", node.to_string()), ("at", at.clone())];
@@ -57,6 +59,7 @@ pub(super) fn faults(scenario: &Scenario, seed: u64) -> Vec<Candidate> {
             let keys = keys.map(|(key, value)| (key.to_owned(), Value::from(value))).collect();
             all.push(Candidate {
                 node: node.to_string(),
+                part: parts().position(|part| part.nodes.contains(&index)),
                 kind: *kind,
                 keys,
                 predicate: predicate.clone(),
@@ -68,6 +71,11 @@ pub(super) fn faults(scenario: &Scenario, seed: u64) -> Vec<Candidate> {
 }
 
 impl Candidate {
+    /// Whether a team that has seen the one fault would recognise the other.
+    pub fn is_like(&self, other: &Self) -> bool {
+        self.part == other.part || self.kind == other.kind
+    }
+
     /// The actions of a responder who has found the node. The stage refuses those that do not fit it.
     pub fn remedies(&self, scenario: &Scenario) -> Vec<Move> {
         let node = || self.node.clone();
