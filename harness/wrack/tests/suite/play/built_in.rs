@@ -39,8 +39,11 @@ const EVIDENCE: [(&str, &[&str]); 7] = [
     ("state-recovery", &["has reset the log", "which makes", "machines have no label"]),
 ];
 
+/// The runbook takes time for its diagnosis, while the team that presses everything starts at once. One test does all
+/// this, because the check and the post-mortem need the same runs.
 #[test]
-fn tier_ci_every_built_in_step_passes_the_check_and_has_an_answer_evidence_and_alerts() {
+fn tier_ci_every_built_in_step_has_evidence_and_its_runbook_beats_waiting_and_pressing_everything()
+{
     let designs = Catalogue::builtin();
     assert_eq!(
         std::fs::read_dir(root().join("scenarios/gamedays")).unwrap().count(),
@@ -75,29 +78,15 @@ fn tier_ci_every_built_in_step_passes_the_check_and_has_an_answer_evidence_and_a
                 Role::Team,
                 json!({ "type": "diagnose", "component": "clients", "kind": "clock" }),
             );
-        }
-        assert!(!day.postmortem().unwrap().markdown().contains("not checked"), "{name}");
-    }
-}
-
-/// The runbook takes time for its diagnosis, while the team that presses everything starts at once.
-#[test]
-fn tier_ci_in_every_built_in_step_the_runbook_beats_doing_nothing_and_pressing_everything() {
-    let designs = Catalogue::builtin();
-    for (name, _) in EVIDENCE {
-        let playlist = built_in(name, &designs);
-        let count = playlist.steps.len();
-        let mut day = Day::new(playlist, designs.clone(), Mode::Exercise, None).unwrap();
-        for index in 0..count {
-            send(&mut day, Role::Facilitator, json!({ "type": "step", "index": index }));
-            let page = send(&mut day, Role::Team, Value::Null);
             for command in commands(part(&page, "controls")) {
                 if command["move"] == "offered" {
                     send(&mut day, Role::Team, command);
                 }
             }
         }
-        for step in day.postmortem().unwrap().steps.into_iter().flatten() {
+        let postmortem = day.postmortem().unwrap();
+        assert!(!postmortem.markdown().contains("not checked"), "{name}");
+        for step in postmortem.steps.into_iter().map(Option::unwrap) {
             assert!(step.actions.iter().any(ActionEffect::is_harmful), "{name} {}", step.number);
             let runbook = step.runbook.unwrap();
             assert!(runbook.beats(&step.idle), "{name} {}", step.number);
