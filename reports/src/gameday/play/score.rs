@@ -393,7 +393,10 @@ fn split_strays(symptoms: &[Symptom], calm_ns_min: u64) -> (&[Symptom], &[Sympto
             && failures(incident) + incident.len() as u64 >= STRAY_FACTOR * failures(later)
             && matches!(Mitigation::of(incident, until_ns, calm_ns_min), Mitigation::At(_))
     };
-    let mut splits = (1..symptoms.len()).map(|index| symptoms.split_at(index));
+    let seconds = symptoms.chunk_by(|one, other| one.second == other.second);
+    let candidates: usize = seconds.rev().take(STRAY_EVENTS as usize).map(<[_]>::len).sum();
+    let mut splits =
+        (symptoms.len() - candidates..symptoms.len()).map(|index| symptoms.split_at(index));
     splits.find(are_strays).unwrap_or((symptoms, &[]))
 }
 
