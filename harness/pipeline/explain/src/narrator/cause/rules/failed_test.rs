@@ -15,12 +15,13 @@ const TITLE_CHARS_MAX: usize = 160;
 pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let run = context.timeline.run;
     let failed = failed_run(context)?;
-    // In real time, no rerun says which faults are needed.
+    // In real time, no rerun says which faults are needed. Any earlier fault may already have done the same lasting harm.
     let is_suspect = |fault: &&ResolvedFault| {
-        // An earlier fault of the same kind on the same members may already have done the same harm.
         let is_alike =
             |other: &ResolvedFault| other.kind == fault.kind && other.nodes == fault.nodes;
-        !context.is_tested || context.needed().any(|(_, needed)| is_alike(needed))
+        !context.is_tested
+            || failed.is_after_faults && context.needed().next().is_some()
+            || context.needed().any(|(_, needed)| is_alike(needed))
     };
     let fault_ns = run.faults.iter().filter(is_suspect).filter_map(|it| it.injected_ns).min()?;
     let errors = run.events.iter().filter_map(|event| Some((event, event.errors()?)));
@@ -33,7 +34,8 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let (first, errors) = fitting.max_by_key(|(_, errors)| errors.count)?;
     let name = context.name(first.node);
     let title = clip(errors.title.trim_end_matches('.'), TITLE_CHARS_MAX);
-    let hits = members::hits(context);
+    let mut hits = members::hits(context);
+    hits.retain(|hit| hit.stop.ns <= first.ns);
     let after = after(context, &hits);
     let summary = format!("{after}, {name} logged this error while the test failed: {title}");
     let sentence =
