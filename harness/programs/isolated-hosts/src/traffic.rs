@@ -92,6 +92,8 @@ pub struct Traffic {
     pub requests: u64,
     /// The longest wait for an answer, in nanoseconds.
     pub wait_ns_max: u64,
+    /// Whether the host stopped waiting for an answer.
+    pub has_given_up: bool,
     /// When the last answer arrived that was not a server error, in nanoseconds since the monitor started.
     pub last_answer_ns: Option<u64>,
     /// In the order in which they first occurred.
@@ -113,6 +115,8 @@ struct Connection {
     /// The rest of the answer, once its beginning has arrived.
     body: Option<Body>,
     is_head_request: bool,
+    /// Whether the request asked the member to close the connection, so that the client may read until then.
+    awaits_close: bool,
     is_accepted: bool,
     has_answered: bool,
     /// Whether the latest answer was a server error.
@@ -193,6 +197,7 @@ impl TrafficMonitor {
     /// Returns the summary. Requests that are still waiting count with the time that they have waited.
     pub fn finish(mut self, now_ns: u64) -> Traffic {
         for ((_, (member, _)), mut connection) in std::mem::take(&mut self.connections) {
+            self.traffic.has_given_up |= connection.asked_ns.is_some();
             self.end_wait(member, &mut connection, now_ns);
             if !connection.is_closed_by_client {
                 self.add(member, IncidentKind::Closed, (connection.last_ns, now_ns));
@@ -217,6 +222,7 @@ impl TrafficMonitor {
                 asked_ns: Some(ns),
                 body: None,
                 is_head_request: false,
+                awaits_close: false,
                 is_accepted: false,
                 has_answered: false,
                 has_failed: false,
@@ -236,14 +242,20 @@ impl TrafficMonitor {
                 self.traffic.servers.insert(member);
                 connection.asked_ns = Some(ns);
                 connection.is_head_request = bytes.starts_with(b"HEAD ");
+                connection.awaits_close = answer::asks_to_close(bytes);
             }
             PacketContent::Close | PacketContent::Reset if !connection.is_closed_by_client => {
                 connection.is_closed_by_client = true;
-                if let Some(asked_ns) = connection.asked_ns.filter(|at| at + GIVEN_UP_NS <= ns)
+                let has_waited = connection.asked_ns.is_some_and(|at| at + GIVEN_UP_NS <= ns);
+                let was_idle = connection.last_ns + DELAYED_NS <= ns;
+                self.traffic.has_given_up |= has_waited || was_idle && connection.awaits_close;
+                if let Some(asked_ns) = connection.asked_ns.filter(|_| has_waited)
                     && connection.body.is_none()
                 {
                     self.add(member, IncidentKind::Delayed, (asked_ns, ns));
-                } else if connection.last_ns + DELAYED_NS <= ns {
+                } else if was_idle && connection.awaits_close {
+                    self.add(member, IncidentKind::Delayed, (connection.last_ns, ns));
+                } else if was_idle {
                     self.add(member, IncidentKind::Closed, (connection.last_ns, ns));
                 }
             }

@@ -93,15 +93,22 @@ impl System {
             EXTERNAL_API | HTTP_FAILURE => !self.called_by_http().is_empty(),
             CONNECTION_RESET => self.nodes.len() > 1 && self.programs.is_none(),
             DNS_FAILURE => self.kinds.len() > 1,
-            // No fault affects the host of the tests, or its links.
             _ if self.has_only_tests() => {
                 let needs_link = OF_LINKS.iter().any(|kind| kind.name() == fault);
                 let needs_clients =
                     [FaultKind::IdlePeriod.name(), FaultKind::LoadSurge.name()].contains(&fault);
-                !needs_clients && (!needs_link || self.nodes.len() > 1)
+                let reaches_tests = self.has_tests_as_only_peer()
+                    && [FaultKind::Latency.name(), FaultKind::Partition.name()].contains(&fault);
+                !needs_clients && (!needs_link || self.nodes.len() > 1 || reaches_tests)
             }
             _ => true,
         }
+    }
+
+    /// Whether the only link is the one from the tests to a single member. Network faults then act on that link. With more
+    /// members, they spare the tests, which may rely on reaching both sides of a partition.
+    pub fn has_tests_as_only_peer(&self) -> bool {
+        self.has_only_tests() && self.nodes.len() == 1
     }
 }
 

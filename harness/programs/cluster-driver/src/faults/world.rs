@@ -36,7 +36,9 @@ impl Testbed {
         let (member, context, is_injected) = (node.index(), &self.context, !control.is_over);
         if !self.is_member(node) {
             // Sending fails if the client has finished. Then the control is not needed.
-            let _ = self.controls[member - self.claims.len()].send(Input::Control(fault, control));
+            if let Some(client) = self.controls.get(member - self.claims.len()) {
+                let _ = client.send(Input::Control(fault, control));
+            }
             return false;
         }
         match control.name {
@@ -138,7 +140,8 @@ impl World for Testbed {
 
     fn names(&self) -> &[SmolStr] {
         // The final readers are not clients of the workload.
-        &self.names[..self.claims.len() + self.controls.len()]
+        let tests = usize::from(self.context.system.has_tests_as_only_peer());
+        &self.names[..self.claims.len() + self.controls.len() + tests]
     }
 
     fn servers(&self) -> usize {

@@ -91,3 +91,9 @@ fn after<'a>(bytes: &'a [u8], mark: &[u8]) -> Option<&'a [u8]> {
     let start = bytes.windows(mark.len()).position(|window| window == mark)?;
     Some(&bytes[start + mark.len()..])
 }
+
+/// Whether an HTTP request asks the server to close the connection after its answer.
+pub(super) fn asks_to_close(request: &[u8]) -> bool {
+    const HEADER: &[u8] = b"\r\nconnection: close\r\n";
+    request.windows(HEADER.len()).any(|part| part.eq_ignore_ascii_case(HEADER))
+}

@@ -76,6 +76,18 @@ fn a_request_without_a_complete_and_prompt_answer_is_an_incident() {
 }
 
 #[test]
+fn a_client_that_asked_for_the_end_of_the_connection_waits_for_it() {
+    for (header, expected) in [("Connection: close", Delayed), ("Host: web", Closed)] {
+        let request = format!("GET / HTTP/1.1\r\n{header}\r\n\r\n");
+        let answer = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
+        let asked = [(0, true, Open), (1, false, Open), (2, true, Data(request.as_bytes()))];
+        let steps = |ms| [&asked[..], &[(3, false, Data(answer)), (ms, true, Close)]].concat();
+        assert_eq!(incidents(&steps(500)), [expected]);
+        assert_eq!(incidents(&steps(4)), []);
+    }
+}
+
+#[test]
 fn members_work_in_the_background_if_they_talk_while_no_request_waits() {
     let call =
         MonitoredPacket { from: (WEB.0, 50_000), to: (NodeId(1), 6379), content: Data(b"get") };

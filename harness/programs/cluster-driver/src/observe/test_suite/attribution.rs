@@ -69,7 +69,7 @@ impl Timeline<'_> {
                 outages.iter().enumerate().filter(move |(_, outage)| has_begun(outage))
             };
             let surely_running = latest_ns..=earliest_ns + length_ns;
-            let mut is_certain = false;
+            let mut is_certain = self.tests.len() == 1 && past().next().is_some();
             for (index, Outage { span_ns, .. }) in past() {
                 if surely_running.contains(&span_ns.0) || surely_running.contains(&span_ns.1) {
                     unclaimed[index] = unclaimed[index].saturating_sub(1);

@@ -120,6 +120,7 @@ impl FailedRun<'_> {
     fn outages(&self, baseline: &Baseline, faults: &FaultTimes) -> Vec<Outage> {
         let is_outage = |incident: &&Incident| match &incident.kind {
             IncidentKind::Closed => false,
+            IncidentKind::Delayed if self.was_only_a_little_late() => false,
             _ if faults.overlap(self.span_of(incident)) => true,
             // A member needs time to recover, and a pool can keep broken connections for long.
             kind @ (IncidentKind::Refused | IncidentKind::Reset | IncidentKind::ServerError(_)) => {
@@ -158,6 +159,14 @@ impl FailedRun<'_> {
         outages
     }
 
+    /// Whether the tests got all answers, and lost so little time that few tests would fail for it. A thread that Wrack stalls
+    /// can cause such a delay in any run.
+    fn was_only_a_little_late(&self) -> bool {
+        let delays = count(self.traffic, &IncidentKind::Delayed);
+        let lost_ns = self.traffic.wait_ns_max.saturating_mul(u64::from(delays));
+        delays > 0 && !self.traffic.has_given_up && lost_ns < UNUSUAL_NS
+    }
+
     /// Why a correct system can fail a test without any sign in its traffic.
     fn doubt(&self, baseline: &Baseline, faults: &FaultTimes) -> Option<&'static str> {
         let has =
@@ -170,6 +179,7 @@ impl FailedRun<'_> {
         let is_usual_failure = |incident: &Incident| {
             !matches!(incident.kind, IncidentKind::Closed | IncidentKind::ClientError)
         };
+        let is_member_down = faults.down_in(self.span_ns).next().is_some();
         let doubts = [
             (self.traffic.reached.is_empty(), "The tests sent no request in that run"),
             (self.traffic.has_gaps, "The tests made too many requests to follow them all"),
@@ -183,9 +193,17 @@ impl FailedRun<'_> {
             ),
             (self.may_have_leftovers, "An interrupted test may have left data behind"),
             (has(&was_cut), "A crash also closed one of the tests' connections"),
+            (
+                self.was_only_a_little_late(),
+                "An answer was slightly late, so the test depends on timing, or the answer was wrong",
+            ),
             (has(&is_usual_failure), "Some answers were slow or errors, as in the smoke test"),
             (
-                faults.down_in(self.span_ns).next().is_none(),
+                !is_member_down && faults.overlap(self.span_ns),
+                "A fault was active but no member was down, so the answer was wrong, or the test depends on timing",
+            ),
+            (
+                !is_member_down,
                 "No member was down in that run, so the test may be flaky or depend on timing",
             ),
         ];
@@ -217,7 +235,12 @@ mod tests {
             count: 1,
             span_ns: (ms * MILLISECOND, ms * MILLISECOND),
         });
-        Traffic { reached: [STORE].into(), incidents: incidents.collect(), ..Traffic::default() }
+        Traffic {
+            reached: [STORE].into(),
+            incidents: incidents.collect(),
+            has_given_up: true,
+            ..Traffic::default()
+        }
     }
 
     fn excuse(seen: &Traffic, usual: Traffic) -> Excuse {
@@ -263,6 +286,21 @@ mod tests {
                 let is_wrong = ms != 500 && matches!(kind, ClientError | Closed);
                 assert_eq!(found == Excuse::WrongAnswer, is_wrong, "{kind:?} at {ms}");
             }
+        }
+    }
+
+    #[test]
+    fn a_slightly_late_answer_is_no_excuse() {
+        for (wait_ms, delays) in (50..400).step_by(30).flat_map(|ms| [(ms, 1), (ms, 2), (ms, 5)]) {
+            let seen = Traffic {
+                wait_ns_max: wait_ms * MILLISECOND,
+                has_given_up: false,
+                ..traffic(&vec![(Delayed, 500); delays])
+            };
+            let found = excuse(&seen, traffic(&[]));
+            let is_unclear = matches!(found, Excuse::Unclear(..));
+            assert_eq!(is_unclear, wait_ms * (delays as u64) < 200, "{delays} times {wait_ms} ms");
+            assert_ne!(found, Excuse::WrongAnswer);
         }
     }
 

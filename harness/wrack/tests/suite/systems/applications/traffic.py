@@ -37,6 +37,7 @@ if role == "serve":
             status = 200 if "waiting" in globals() and waiting.send(b"!") else 409
         if fails_every and count % fails_every == 0:
             status = 503
+            print(os.environ.get("LOGS", ""), flush=True)
         with connection:
             connection.sendall(b"HTTP/1.0 %d -\r\n\r\n" % status)
 

@@ -86,6 +86,24 @@ fn tier_ci_the_cause_names_a_silent_worker_and_no_error_of_the_smoke_test() {
 }
 
 #[test]
+fn tier_ci_the_cause_quotes_an_error_that_an_earlier_fault_began_and_blames_no_later_one() {
+    let Some(shop) = shop("write", "FAILS_EVERY = '1', LOGS = 'ERROR stale lock file'") else {
+        return;
+    };
+    let later = "[[fault]]\nkind = 'power-failure'\ntarget = 'web'\nat = '1300ms'\nfor = '10ms'\nmin_effect = 0\n";
+    shop.edit(CRASH, &format!("{later}{CRASH}"));
+    let output = shop.expect(RUN, 1, &["logged this error while the test failed"]);
+    assert!(!output.contains("After web lost power"), "{output}");
+}
+
+#[test]
+fn tier_ci_a_partition_cuts_the_tests_off_from_a_single_member() {
+    let Some(shop) = shop("write", "") else { return };
+    shop.edit("'crash'", "'partition'").edit("for = '200ms'\nmin_effect = 0", "for = '2s'");
+    shop.edit("1500ms", "3s").expect("run ./case.toml -v", 0, &["during the partition"]);
+}
+
+#[test]
 fn tier_ci_a_folder_of_reports_names_the_failed_test() {
     let Some(shop) = shop("report {junit}", "FAILS_EVERY = '1'") else { return };
     shop.expect(RUN, 1, &["Test failed: Shop::pays"]);
