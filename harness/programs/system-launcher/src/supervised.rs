@@ -253,8 +253,8 @@ fn perform<T: DeserializeOwned>(
     };
     let with_logs = |Failed { refusal, mut files }| {
         files.iter_mut().for_each(|(_, text)| *text = layout.recognisable(text));
-        // A sweep repeats a failed smoke test without breakpoints, and shows that one.
-        if request.is_one_of_many {
+        // A sweep repeats a failed smoke test without breakpoints, and shows that one. A test suite is not repeated.
+        if request.is_one_of_many && !system.has_only_tests() {
             refusal
         } else {
             failed_start::keep_logs(refusal, &files, request)

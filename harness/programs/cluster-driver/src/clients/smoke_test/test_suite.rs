@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use wrack_driver::Refusal;
 use wrack_history::SmolStr;
 use wrack_history::event::{Errors, TestFailure};
-use wrack_isolated_hosts::IncidentKind;
+use wrack_isolated_hosts::{Incident, IncidentKind};
 use wrack_plain_text::text::{clip, counted, list, short_duration};
 use wrack_scenario::system::TestSuite;
 
@@ -112,10 +112,27 @@ impl SmokeTest<'_> {
             "correct `command` or `environment` in `[system.tests]`, or give slow services `ready`";
         let Some(traffic) = &run.traffic else { return CORRECT.into() };
         let localhost = if self.context.system.is_supervised {
-            "`localhost` reaches a member only on a port that one service has opened for other hosts"
+            "`localhost` reaches a member only on a port that exactly one service has open on 0.0.0.0"
         } else {
             "`localhost` reaches members only with --time virtual"
         };
+        for Incident { member, kind, .. } in &traffic.incidents {
+            let name = &self.context.names[member.index()];
+            match kind {
+                IncidentKind::Refused => {
+                    return format!(
+                        "{name} refused a connection: check the port in the tests, let {name} listen on 0.0.0.0 instead of \
+                         127.0.0.1, or give it `ready` if it starts slowly"
+                    );
+                }
+                IncidentKind::ServerError(code) => {
+                    return format!(
+                        "{name} answered with the error {code}: read its log, or {CORRECT}"
+                    );
+                }
+                _ => {}
+            }
+        }
         if !traffic.reached.is_empty() || !traffic.incidents.is_empty() {
             return format!("{CORRECT}; {localhost}");
         }

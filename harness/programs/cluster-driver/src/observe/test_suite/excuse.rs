@@ -100,8 +100,13 @@ impl FailedRun<'_> {
             return doubt.map_or(Excuse::WrongAnswer, |why| Excuse::Unclear(0, why));
         };
         match self.timeline.attribute(&outages) {
-            Attribution::Certain => Excuse::Outage,
-            Attribution::Plausible => Excuse::Assumed,
+            // Without a report, the run may have had further failures.
+            Attribution::Certain
+                if !self.timeline.tests.is_empty() || self.ends_in_outage(first_ns) =>
+            {
+                Excuse::Outage
+            }
+            Attribution::Certain | Attribution::Plausible => Excuse::Assumed,
             Attribution::Missing { failure, ended_ns } if first_ns <= ended_ns => {
                 let why = "Another test met an outage, and this test may depend on that test or its setup";
                 Excuse::Unclear(failure, why)
@@ -117,9 +122,14 @@ impl FailedRun<'_> {
         }
     }
 
+    /// Whether no request was served after the first outage.
+    fn ends_in_outage(&self, first_ns: u64) -> bool {
+        self.traffic.last_answer_ns.is_none_or(|ns| ns <= first_ns)
+    }
+
     fn outages(&self, baseline: &Baseline, faults: &FaultTimes) -> Vec<Outage> {
         let is_outage = |incident: &&Incident| match &incident.kind {
-            IncidentKind::Closed => false,
+            IncidentKind::Closed | IncidentKind::ClientError => false,
             IncidentKind::Delayed if self.was_only_a_little_late() => false,
             _ if faults.overlap(self.span_of(incident)) => true,
             // A member needs time to recover, and a pool can keep broken connections for long.
@@ -129,7 +139,7 @@ impl FailedRun<'_> {
             IncidentKind::Delayed => {
                 self.traffic.wait_ns_max > 2 * baseline.wait_ns_max() + UNUSUAL_NS
             }
-            IncidentKind::ClientError | IncidentKind::Unreadable => false,
+            IncidentKind::Unreadable => false,
         };
         let (began_ns, ended_ns) = self.span_ns;
         let has_waited = ended_ns - began_ns > baseline.duration.as_nanos() as u64 + UNUSUAL_NS;
@@ -179,6 +189,9 @@ impl FailedRun<'_> {
         let is_usual_failure = |incident: &Incident| {
             !matches!(incident.kind, IncidentKind::Closed | IncidentKind::ClientError)
         };
+        let is_rejected_in_fault = |incident: &Incident| {
+            incident.kind == IncidentKind::ClientError && faults.overlap(self.span_of(incident))
+        };
         let is_member_down = faults.down_in(self.span_ns).next().is_some();
         let doubts = [
             (self.traffic.reached.is_empty(), "The tests sent no request in that run"),
@@ -196,6 +209,10 @@ impl FailedRun<'_> {
             (
                 self.was_only_a_little_late(),
                 "An answer was slightly late, so the test depends on timing, or the answer was wrong",
+            ),
+            (
+                has(&is_rejected_in_fault),
+                "A status such as 404 during a fault is a wrong answer, unless a proxy reports outages that way",
             ),
             (has(&is_usual_failure), "Some answers were slow or errors, as in the smoke test"),
             (
@@ -281,7 +298,8 @@ mod tests {
                 let is_usual = !usual.incidents.is_empty();
                 let found = excuse(&seen, usual);
                 let is_failure = matches!(kind, Refused | Reset | ServerError(_));
-                let is_excused = ms == 500 && *kind != Closed || is_failure && !is_usual;
+                let is_excused =
+                    ms == 500 && !matches!(kind, ClientError | Closed) || is_failure && !is_usual;
                 assert_eq!(found == Excuse::Outage, is_excused, "{kind:?} at {ms}");
                 let is_wrong = ms != 500 && matches!(kind, ClientError | Closed);
                 assert_eq!(found == Excuse::WrongAnswer, is_wrong, "{kind:?} at {ms}");

@@ -69,6 +69,13 @@ fn tests_that_reach_no_member_are_a_setup_error_that_is_shown_at_once() {
 }
 
 #[test]
+fn a_sweep_names_the_member_that_refused_the_tests() {
+    let Some(shop) = shop("write", "STORE = 'web'") else { return };
+    shop.write("traffic.py", &include_str!("traffic.py").replace("8000), 1)", "8080), 1)"));
+    shop.expect("sweep ./case.toml --seeds 0..2", 65, &["web refused a connection"]);
+}
+
+#[test]
 fn tier_ci_a_test_that_also_fails_without_faults_is_flaky() {
     let Some(shop) = shop("flaky", "RUNS = '{data}/runs'") else { return };
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'skip'");
