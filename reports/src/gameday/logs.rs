@@ -9,6 +9,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::event::LogLine;
 use wrack_history::extent::Mark;
 use wrack_history::monitoring::Observation;
+use wrack_history::run::{EXTERNAL, VIRTUAL};
 use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
 use wrack_plain_text::operation;
@@ -68,6 +69,12 @@ impl Entry<'_> {
                 Fact::Booted { .. } => "process started".into(),
                 Fact::Crashed | Fact::Paused => "health check: no answer".into(),
                 Fact::Resumed => "health check: answers again".into(),
+                // The answer can come from another process than the one that serves, such as a Sentinel.
+                Fact::Role { ref role, .. }
+                    if [EXTERNAL, VIRTUAL].contains(&run.engine.as_str()) =>
+                {
+                    format!("leader check: reported as {role}")
+                }
                 _ => fact::predicate(record, run),
             },
             Source::Request(request) => request_line(request, observation),

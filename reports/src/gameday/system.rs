@@ -12,6 +12,7 @@ use wrack_history::call_graph::CallGraph;
 use wrack_history::duration::SECOND;
 use wrack_history::fact::is_exclusive;
 use wrack_history::monitoring::Observation;
+use wrack_history::served::{availability, due};
 use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::{changes, logs};
@@ -195,6 +196,7 @@ fn links(
     }
     if let Some(graph) = &observation.run.call_graph {
         add_calls(&mut links, graph, until_ns);
+        add_requests(&mut links, observation, until_ns);
     }
     links
 }
@@ -220,6 +222,26 @@ fn add_calls(links: &mut BTreeMap<[NodeIndex; 2], Recent>, graph: &CallGraph, un
                 recent.failed_calls += u64::from(call.error.is_some());
             }
         }
+    }
+}
+
+/// Adds the users' requests. It is not known which node failed one, so several links share them only if all have failed.
+fn add_requests(
+    links: &mut BTreeMap<[NodeIndex; 2], Recent>,
+    observation: &Observation,
+    until_ns: u64,
+) {
+    let period = until_ns.saturating_sub(RECENT_NS)..until_ns;
+    let ended = due(&observation.run).filter(|request| period.contains(&request.until_ns));
+    let (served, all) = availability(ended);
+    let clients = logs::clients(observation);
+    let own = Vec::from_iter(links.iter_mut().filter(|(ends, _)| ends[1] == clients));
+    if own.len() > 1 && served > 0 {
+        return;
+    }
+    for (_, recent) in own {
+        recent.calls = all;
+        recent.failed_calls = all - served;
     }
 }
 

@@ -35,6 +35,8 @@ const LINES_MAX: usize = 100_000;
 pub struct Baseline {
     /// A request that takes longer is slow.
     pub(super) slow_ns: u64,
+    /// The number of its requests, if it is a whole run.
+    pub(super) requests: Option<u64>,
     counts: Counts,
     dashboard: Dashboard,
     /// Whether it has faults that the team cannot end. They strike at other moments in each run.
@@ -123,6 +125,7 @@ impl Baseline {
         }
         Self {
             slow_ns,
+            requests: (usual_until_ns == u64::MAX).then_some(all),
             counts,
             dashboard: charts.dashboard.until(end_ns),
             has_faults: run.faults.iter().any(|fault| !is_action_id(fault.id)),

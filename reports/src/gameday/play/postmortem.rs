@@ -261,7 +261,9 @@ impl ActionEffect {
             (Impact::Harmed | Impact::Mixed, true) => {
                 "Removed the cause, but the recovery had a cost"
             }
-            (Impact::None, true) => return "Removed the cause, with no clear effect".into(),
+            (Impact::None, true) => {
+                return "Removed the cause, which changed little for users".into();
+            }
             (Impact::Mixed, false) if self.is_worse => "Made it worse, all in all",
             (Impact::Mixed, false) => "Helped and harmed",
             (Impact::Harmed, false) => "Made it worse",

@@ -62,6 +62,8 @@ pub struct Score {
     /// The requests that succeeded, but took much longer than they do without the incident.
     slow: u64,
     requests: u64,
+    /// The requests that the error budget is based on. A surge does not make the budget of a whole month larger.
+    usual_requests: u64,
     /// The time over which `requests` arrived.
     counted_ns: u64,
     complaints: u64,
@@ -165,6 +167,7 @@ impl Score {
             failed: requests.iter().filter(|request| !request.is_served).count() as u64,
             slow: slow.count() as u64,
             requests: requests.len() as u64,
+            usual_requests: baseline.requests.unwrap_or(u64::MAX).min(requests.len() as u64),
             counted_ns: counted_ns(run, run.phases.quiet_end_ns),
             complaints: observation.complaints.iter().map(|mark| mark.count).sum(),
             budget: run.picture.budget.as_ref().map(|budget| Alerting {
@@ -283,7 +286,7 @@ impl Score {
     /// The failed requests as a share of those that the objective allows in its whole period.
     fn budget_spent(&self) -> Figure {
         let Some(budget) = self.budget else { return Figure::new("unknown", "(too few requests)") };
-        let spent = budget.share_spent(self.failed, self.requests, self.counted_ns);
+        let spent = budget.share_spent(self.failed, self.usual_requests, self.counted_ns);
         let terms =
             format!("of {} days at {}", budget.days(), percent(budget.objective_per_million));
         Figure::new(text::share_used(spent.into()), terms)

@@ -21,6 +21,8 @@ const LENGTH_NS_MAX: u64 = 3_600 * SECOND;
 pub struct Exercise {
     /// The root cause in plain words. By default, it is the scenario's story and the documented bug of its variant.
     pub answer: String,
+    /// Whether the step has written its answer.
+    pub has_own_answer: bool,
     /// The diagnoses that count as correct. If there are none, Wrack derives them from the faults.
     pub causes: Vec<Cause>,
     /// What the facilitator can tell a team that is stuck, in order.
@@ -72,16 +74,15 @@ pub(super) fn read(fields: &mut Fields, plan: Option<&Plan>, catalogue: &Catalog
     let scenario = plan.map(|plan| &plan.scenario);
     let actions =
         limited(fields.list("action")).filter_map(|action| offered(action, scenario, catalogue));
+    let answer = fields.read("answer", value::words);
     Exercise {
         actions: actions.collect(),
         causes: limited(fields.list("cause"))
             .filter_map(|one| cause::read(one, scenario))
             .collect(),
         changes: limited(fields.list("change")).filter_map(|one| change(one, scenario)).collect(),
-        answer: fields
-            .read("answer", value::words)
-            .or_else(|| Some(documented_answer(plan?, catalogue)))
-            .unwrap_or_default(),
+        has_own_answer: answer.is_some(),
+        answer: answer.or_else(|| Some(documented_answer(plan?, catalogue))).unwrap_or_default(),
         hints: fields
             .read("hints", |item| value::list(item, "a list of texts", value::words))
             .unwrap_or_default(),

@@ -1,7 +1,10 @@
 //! Compares what the team did in a step with doing nothing and with the runbook's response.
 
+use wrack_history::Run;
+use wrack_history::action::is_action_id;
 use wrack_history::sort::OrderBy;
-use wrack_reports::play::{ActionEffect, Finding, PlayedStep};
+use wrack_plain_text::fault::detail;
+use wrack_reports::play::{ActionEffect, Finding, PlayedStep, clock};
 use wrack_runner::Catalogue;
 use wrack_scenario::Step;
 
@@ -10,6 +13,9 @@ use super::journal::{Entry, EntryKind};
 use super::step::{Attempt, LiveStep};
 use crate::Refusal;
 use crate::moves::{Move, TimedMove};
+
+/// The number of faults that a root cause lists.
+const FAULTS_MAX: usize = 4;
 
 /// What the team starts from.
 pub(super) fn question(step: &Step) -> String {
@@ -48,6 +54,7 @@ pub(super) fn played(
     let Attempt { moves, reached_ns } = live.scored_attempt();
     let runbook = runbook(step, live);
     let end_ns = live.end_ns();
+    let answer = root_cause(step, &live.outcome.observation.run);
     let LiveStep { stage, trials, record, causes, call, .. } = live;
     let mut actions = Vec::new();
     for (position, _) in moves.iter().enumerate().filter(|(_, timed)| !timed.what.is_fault()) {
@@ -78,7 +85,7 @@ pub(super) fn played(
         number: index + 1,
         title: step.title.clone(),
         question: question(step),
-        answer: step.exercise.answer.clone(),
+        answer,
         called_ns: call.at_ns,
         reached_ns,
         end_ns,
@@ -99,6 +106,21 @@ pub(super) fn played(
         scenario: trial.text,
         trace_hash: trial.trace_hash,
     })
+}
+
+/// A scenario's story need not name its faults, and knows nothing of how long they last in an exercise.
+fn root_cause(step: &Step, run: &Run) -> String {
+    let answer = &step.exercise.answer;
+    let faults = run.faults.iter().filter(|fault| !is_action_id(fault.id));
+    let faults = Vec::from_iter(faults.filter_map(|fault| {
+        Some(format!("{} ({}) from {}", fault.kind, detail(fault), clock(fault.injected_ns?)))
+    }));
+    if step.exercise.has_own_answer || faults.is_empty() {
+        return answer.clone();
+    }
+    let more = if faults.len() > FAULTS_MAX { "; and more" } else { "" };
+    let faults = faults[..faults.len().min(FAULTS_MAX)].join("; ");
+    format!("What failed: {faults}{more}. The scenario's story, whose timing can differ: {answer}")
 }
 
 /// The actions of the runbook that take effect before the exercise ends, in order of time.

@@ -109,7 +109,8 @@ impl Trials {
 
     /// Judges the action with this index by the run without it.
     ///
-    /// Of two actions that do the same, neither is needed. The first one then gets the credit, or the blame.
+    /// Of two actions that do the same, neither is needed. The first one then gets the credit, or the blame. An action that
+    /// helped also keeps its credit if a later one would have done better alone.
     pub fn effect(
         &mut self,
         stage: &Stage,
@@ -125,10 +126,16 @@ impl Trials {
         let trial = self.run(stage, moves)?;
         let mut with = trial.score;
         let mut without = self.run(stage, &selected(&|other| other != index))?.score;
-        let is_masked = with.since(&without).0 == Impact::None;
-        if is_masked {
-            with = self.run(stage, &selected(&|other| other <= index))?.score;
-            without = self.run(stage, &selected(&|other| other < index))?.score;
+        let in_the_end = with.since(&without).0;
+        let mut is_masked = false;
+        if in_the_end != Impact::Helped {
+            let so_far = self.run(stage, &selected(&|other| other <= index))?.score;
+            let before = self.run(stage, &selected(&|other| other < index))?.score;
+            is_masked = in_the_end == Impact::None || so_far.since(&before).0 == Impact::Helped;
+            if is_masked {
+                with = so_far;
+                without = before;
+            }
         }
         let (impact, differences) = with.since(&without);
         let changes_release = stage.action_kind(&timed.what) == Some(ActionKind::RollBack)

@@ -142,12 +142,74 @@ endpoint = { get.calls = [{ read = 'db' }], put.calls = [{ write = 'db' }] }\n[s
             let links = links.filter(|link| link.starts_with("dead") || link.starts_with("lossy"));
             coloured.extend(links.map(|link| link.split('>').next().unwrap().to_owned()));
         }
-        // The API passes the database's errors on to the balancer.
+        // The API passes the database's errors on to the balancer, and the balancer passes errors on to the clients.
+        coloured.retain(|link| !link.contains("clients"));
         let is_to_blame =
             |link: &String| link.contains(node) || node == "db-1" && link.contains("lb");
         assert!(coloured.iter().any(|link| link.contains(node)), "{fault}");
         assert!(coloured.iter().all(is_to_blame), "{fault}: {coloured:?}");
     }
+}
+
+/// From 10 s on, this node fails every request.
+fn failing(node: &str) -> wrack_play::Day {
+    let scenario = format!(
+        "workload.rate = '40/s'\nphases = {{ faults = '60s', quiet = '2s' }}\nbalancer.lb.to = 'api'
+service.api = {{ replicas = 3, time = '2ms' }}
+fault = [{{ kind = 'downstream-failure', target = '{node}', share = '100%', at = '10s' }}]"
+    );
+    let mut day = open(&STEP.replace("answer = 'Secret answer'", ""), &scenario);
+    seek(&mut day, 25_000);
+    day
+}
+
+#[test]
+fn the_link_of_the_clients_is_red_when_all_their_requests_fail() {
+    let mut day = failing("lb");
+    for (at_ms, is_red) in [(9_000, false), (15_000, true), (24_000, true)] {
+        let past = serde_json::from_value(json!({ "view": { "at_ms": at_ms } })).unwrap();
+        let page = serde_json::to_value(day.answer(Role::Team, past, 0)).unwrap();
+        assert_eq!(part(&page, "map").contains("class=\"link is-dead"), is_red, "{at_ms} ms");
+    }
+}
+
+#[test]
+fn an_action_that_helps_alone_keeps_its_credit_whatever_follows() {
+    let repair = json!({ "type": "act", "move": "repair", "part": "service", "node": "api-3" });
+    let restart = json!({ "type": "act", "move": "restart", "node": "api-3" });
+    for first in ["drain", "isolate"] {
+        for later in [None, Some(&repair), Some(&restart)] {
+            let mut day = failing("api-3");
+            let first = json!({ "type": "act", "move": first, "node": "api-3" });
+            for command in [&first].into_iter().chain(later) {
+                assert!(send(&mut day, Role::Team, command.clone())["problem"].is_null());
+            }
+            let step = day.postmortem().unwrap().steps.remove(0).unwrap();
+            assert_eq!(step.actions[0].impact, Impact::Helped, "{first} before {later:?}");
+            assert!(step.answer.starts_with("What failed: downstream-failure"), "{}", step.answer);
+        }
+    }
+}
+
+#[test]
+fn a_surge_does_not_make_a_failed_request_cheaper() {
+    let spent = |has_surge: bool| {
+        let mut day = failing("api-3");
+        if has_surge {
+            let page = send(&mut day, Role::Facilitator, serde_json::Value::Null);
+            let offered = commands(part(&page, "controls"));
+            let surge = offered.iter().find(|command| command["move"] == "surge").unwrap();
+            send(&mut day, Role::Facilitator, surge.clone());
+        }
+        send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
+        let mut number = |name: &str| {
+            let cell = row(&mut day, name).remove(0).replace(',', "");
+            cell.split([' ', '%']).next().unwrap().parse::<f64>().unwrap()
+        };
+        number("Error budget spent") / number("Unsuccessful requests")
+    };
+    let ratio = spent(true) / spent(false);
+    assert!((0.95..1.05).contains(&ratio), "{ratio}");
 }
 
 #[test]
