@@ -68,7 +68,7 @@ fn notes(
     let notes = [
         Some(format!(
             "Each value covers {}. The number after a role is its term or epoch. A node is down when its process \
-             has crashed or hangs. Error-budget alerts keep firing for minutes after the last error.",
+             has stopped or hangs. Error-budget alerts keep firing for minutes after the last error.",
             instant(intervals.length_ns)
         )),
         clients.is_empty().then(|| "No requests were recorded.".into()),

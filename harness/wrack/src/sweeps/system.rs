@@ -39,9 +39,8 @@ impl SweptSystem {
     }
 
     pub fn too_few_seeds(&self, seeds: u64) -> Option<String> {
-        (seeds < self.round).then(|| {
-            format!("too few seeds: trying all themes takes at least {} seeds", self.round)
-        })
+        (seeds < self.round)
+            .then(|| format!("too few seeds: run at least {} seeds to try all themes", self.round))
     }
 
     /// What a search of this many seeds has left out, indented for a terminal.

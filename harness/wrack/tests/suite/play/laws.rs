@@ -154,7 +154,8 @@ endpoint = { get.calls = [{ read = 'db' }], put.calls = [{ write = 'db' }] }\n[s
 /// From 10 s on, this node fails every request.
 fn failing(node: &str) -> wrack_play::Day {
     let scenario = format!(
-        "workload.rate = '40/s'\nphases = {{ faults = '60s', quiet = '2s' }}\nbalancer.lb.to = 'api'
+        "workload.rate = '40/s'\nphases = {{ faults = '60s', quiet = '2s' }}
+balancer.lb = {{ to = 'api', timeout = '1s', health = {{ every = '1s', timeout = '500ms' }} }}
 service.api = {{ replicas = 3, time = '2ms' }}
 fault = [{{ kind = 'downstream-failure', target = '{node}', share = '100%', at = '10s' }}]"
     );
