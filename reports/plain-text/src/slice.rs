@@ -152,6 +152,217 @@ impl Words<'_> {
                     "",
                 )
             }
+            Finding::OutdatedToken { node, copy, change } => worded(
+                format!(
+                    "{} had already passed on an answer with {}, but then asked {} for a position before that change",
+                    name(node),
+                    what(change),
+                    name(copy)
+                ),
+                "does not remember this position",
+            ),
+            Finding::FellBack { node, asked, operation } => worded(
+                format!(
+                    "{} got no answer from {}, and then answered {} by itself",
+                    name(node),
+                    name(asked),
+                    what(operation)
+                ),
+                &format!("goes on without {}", name(asked)),
+            ),
+            Finding::Reloading { node, change, has_restarted } => worded(
+                format!(
+                    "{} had {}, and answered before it had received {} again",
+                    name(node),
+                    if *has_restarted {
+                        "lost its copy in a restart"
+                    } else {
+                        "begun to rebuild its copy"
+                    },
+                    what(change)
+                ),
+                &format!("answers without {}", what(change)),
+            ),
+            Finding::StampedAhead { node, change, later } => worded(
+                format!(
+                    "{} acknowledged {} before its timestamp had passed on all clocks, so the later {} got an earlier timestamp",
+                    name(node),
+                    what(change),
+                    what(later)
+                ),
+                "does not wait for its timestamp to pass",
+            ),
+            Finding::Altered { node, store, kind, change } => {
+                let result = change
+                    .as_ref()
+                    .map_or("had a value that no client had written".into(), |change| {
+                        format!("no longer returned or held {}", what(change))
+                    });
+                worded(
+                    format!(
+                        "{} sent {} to {} without a request from any client, and afterwards {} {result}",
+                        name(node),
+                        text::label(kind),
+                        name(store),
+                        name(store)
+                    ),
+                    &format!("changes the data of {}", name(store)),
+                )
+            }
+            Finding::ElectedByTooFew { node, role, votes, members } => worded(
+                format!(
+                    "{} became {} with the votes of only {votes} of {members} nodes, itself included",
+                    name(node),
+                    title(role)
+                ),
+                "takes over without a majority",
+            ),
+            Finding::LogsDiffer { node, leader, index } => worded(
+                format!(
+                    "{} appended entry {index} from {}, although their logs differ up to that entry",
+                    name(node),
+                    name(leader)
+                ),
+                "appends to a log that differs",
+            ),
+            Finding::NoQuorum { node, operation, supporters, members } => worded(
+                format!(
+                    "{} decided on {} with the support of only {supporters} of {members} nodes, itself included",
+                    name(node),
+                    what(operation)
+                ),
+                "decides without a majority",
+            ),
+            Finding::Forgot { node, asker, change, has_restarted } => worded(
+                format!(
+                    "{} had confirmed {}, but {}left that change out of its reply to {}",
+                    name(node),
+                    what(change),
+                    if *has_restarted { "restarted and then " } else { "" },
+                    name(asker)
+                ),
+                &format!("replies without {}", what(change)),
+            ),
+            Finding::Disregarded { node, informant, change, operation } => worded(
+                format!(
+                    "{} had just heard of {} from {}, but went on with {} as if it had not",
+                    name(node),
+                    what(change),
+                    name(informant),
+                    what(operation)
+                ),
+                &format!("disregards {}", what(change)),
+            ),
+            Finding::Miscomputed { node, source, value } => {
+                let value = text::label(&short(value));
+                worded(
+                    format!(
+                        "{} turned a reply from {} into the value {value}, which no client had written",
+                        name(node),
+                        name(source)
+                    ),
+                    &format!("computes {value}"),
+                )
+            }
+            Finding::LeftBehind { node, successor, operation } => worded(
+                format!(
+                    "{} had applied {} and then handed its key over to {}, which did not recognise the retry",
+                    name(node),
+                    what(operation),
+                    name(successor)
+                ),
+                "hands over the data",
+            ),
+            Finding::Unrecognised { node, source, operation } => worded(
+                format!(
+                    "{} loaded {} from {} after a restart, but did not recognise the retry afterwards",
+                    name(node),
+                    what(operation),
+                    name(source)
+                ),
+                "reloads the change, but not its idempotency key",
+            ),
+            Finding::Partitioned { node, change, earlier } => worded(
+                format!(
+                    "{} sent {} to another partition than the earlier {}, so nothing kept the two in order",
+                    name(node),
+                    what(change),
+                    what(earlier)
+                ),
+                "picks another partition",
+            ),
+            Finding::Overtook { node, change, earlier, relays: [fast, slow] } => worded(
+                format!(
+                    "{} went through {} and overtook the earlier {}, which went through {}, and {} applied them as they came",
+                    what(change),
+                    name(fast),
+                    what(earlier),
+                    name(slow),
+                    name(node)
+                ),
+                &format!("does not wait for {}", what(earlier)),
+            ),
+            Finding::Admitted { node, operation, rival } => {
+                let rival = rival
+                    .as_ref()
+                    .map(|rival| format!(". {} had accepted the one before it", name(rival)));
+                worded(
+                    format!(
+                        "{} accepted {}, although earlier operations had left too little for it{}",
+                        name(node),
+                        what(operation),
+                        rival.unwrap_or_default()
+                    ),
+                    "accepts more than is left",
+                )
+            }
+            Finding::RefusedTooLate { node, receiver, operation } => worded(
+                format!(
+                    "{} refused {} after it had sent it to {}, where it took effect regardless",
+                    name(node),
+                    what(operation),
+                    name(receiver)
+                ),
+                &format!("does not wait for {}", name(receiver)),
+            ),
+            Finding::Unrecorded { node, operation, kind } => worded(
+                format!(
+                    "{} received {} before {} had taken effect there, stored nothing about it, and then applied the operation",
+                    name(node),
+                    text::label(kind),
+                    what(operation)
+                ),
+                &format!("does not remember {}", text::label(kind)),
+            ),
+            Finding::NotUndone { node, operation, done, has_restarted } => worded(
+                format!(
+                    "{} gave up on {}, but {}never told {} to undo its part",
+                    name(node),
+                    what(operation),
+                    if *has_restarted { "crashed, and after its restart " } else { "" },
+                    name(done)
+                ),
+                &format!("leaves the part of {} in place", name(done)),
+            ),
+            Finding::Backlogged { node, wait_ns } => worded(
+                format!(
+                    "{} kept queueing new requests while it worked on requests that had waited for {}, and whose clients had given up",
+                    name(node),
+                    short_duration(*wait_ns)
+                ),
+                "queues a request that it cannot serve in time",
+            ),
+            Finding::Waiting { node, callee, kind, since_ns } => worded(
+                format!(
+                    "{} had been waiting since {} for {} to answer {}. {} received that call again and again, but never answered it",
+                    name(node),
+                    moment(*since_ns),
+                    name(callee),
+                    text::label(kind),
+                    name(callee)
+                ),
+                "",
+            ),
             Finding::Ignored { node, change } => worded(
                 format!(
                     "{} had received {}, but its answer did not reflect that change",
@@ -228,6 +439,46 @@ impl Words<'_> {
                     what(change)
                 ),
                 "confirms without writing to disk",
+            ),
+            Finding::IgnoredDiskError { node, change, has_confirmed } => worded(
+                format!(
+                    "The disk of {} failed to store {}, but {} {}",
+                    name(node),
+                    what(change),
+                    name(node),
+                    if *has_confirmed {
+                        "confirmed that change"
+                    } else {
+                        "went on without that change"
+                    }
+                ),
+                "ignores the disk error",
+            ),
+            Finding::NotResumed { node, change, kind } => worded(
+                format!(
+                    "{} had stored {} when it crashed, but did not resume that work after its restart: it never sent {}",
+                    name(node),
+                    what(change),
+                    text::label(kind)
+                ),
+                &format!("does not resume {}", what(change)),
+            ),
+            Finding::NotRepaired { node, change, wait_ns } => worded(
+                format!(
+                    "A message to {} with {} was lost, and nothing repaired that copy in the {} until it answered",
+                    name(node),
+                    what(change),
+                    short_duration(*wait_ns)
+                ),
+                "",
+            ),
+            Finding::AcknowledgedInVain { node, change } => worded(
+                format!(
+                    "{} acknowledged {}, but no node ever applied it",
+                    name(node),
+                    what(change)
+                ),
+                "acknowledges a change that was not applied",
             ),
             Finding::NotRecovered { node, change } => worded(
                 format!(
@@ -469,12 +720,13 @@ impl Words<'_> {
                 ),
                 "gives no decision",
             ),
-            Finding::Abandoned { node, receiver, kind } => worded(
+            Finding::Abandoned { node, receiver, kind, has_crashed } => worded(
                 format!(
-                    "{} sent {} to {} and then crashed, and no node cleaned up after that request",
+                    "{} sent {} to {}{}, and no node cleaned up after that request",
                     name(node),
                     text::label(kind),
-                    name(receiver)
+                    name(receiver),
+                    if *has_crashed { " and then crashed" } else { "" }
                 ),
                 "leaves a request that nobody cleans up",
             ),
@@ -547,6 +799,10 @@ impl Words<'_> {
                     )
                 });
                 let deed = self.fact(*node, fact, Tense::Past);
+                // Two entries of a log can differ in nothing that their words show.
+                let looks_equal = earlier.as_ref().is_some_and(|earlier| {
+                    earlier.fact != *fact && fact::brief(earlier, self.0, Tense::Past) == deed
+                });
                 let deed = format!(
                     "{}{}{} {deed}",
                     name(node),
@@ -556,8 +812,9 @@ impl Words<'_> {
                 let earlier = earlier.as_ref().map(|earlier| {
                     let who = if earlier.node == *node { "it".into() } else { name(&earlier.node) };
                     format!(
-                        ", although {who} {} at {}",
+                        ", although {who} {}{} at {}",
                         fact::brief(earlier, self.0, Tense::Past),
+                        if looks_equal { " with a different result" } else { "" },
                         moment(earlier.ns)
                     )
                 });

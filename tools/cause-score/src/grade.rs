@@ -53,6 +53,10 @@ pub struct Scored {
     pub is_from_search: bool,
     /// Whether any mark is on the path of the failing value. Otherwise no cause can be right.
     pub has_mark_on_path: bool,
+    /// Whether the cause blames a step of a node that has such a mark.
+    pub is_on_faulty_node: bool,
+    /// Whether one of the cause's numbered steps has such a mark, whichever step the cause blames.
+    pub shows_mark: bool,
     /// The run, its grade, the steps, the summary of the cause and the command that repeats the run.
     pub line: String,
 }
@@ -134,6 +138,13 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>, traced_one_in: Option<u64>)
         grade,
         is_from_search,
         has_mark_on_path: !on_path.is_empty(),
+        is_on_faulty_node: blamed
+            .iter()
+            .any(|(node, _)| on_path.iter().any(|it| it.node.0 == *node)),
+        shows_mark: slice
+            .events
+            .iter()
+            .any(|event| on_path.iter().any(|it| (it.node.0, it.ns) == (event.node, event.ns))),
         line: line.join(" | "),
     }
 }

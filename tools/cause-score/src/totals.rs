@@ -47,6 +47,12 @@ impl fmt::Display for Totals<'_> {
         let [right, wrong, none] =
             SCORED.map(|grade| format!("{} ({:.1}%)", self.count(grade), self.percent(grade)));
         writeln!(f, "{} runs: right {right}, wrong {wrong}, none {none}", scored.len())?;
+        writeln!(
+            f,
+            "wrong, but on the faulty node: {}; with a marked step among the numbered steps: {}",
+            scored.iter().filter(|run| run.grade == Grade::Wrong && run.is_on_faulty_node).count(),
+            scored.iter().filter(|run| run.shows_mark).count(),
+        )?;
         let variants = self.scored_variants();
         let [right, wrong, none] = SCORED.map(|grade| self.percent_by_variant(grade));
         writeln!(

@@ -44,6 +44,8 @@ pub enum Act {
     CutOff,
     /// A timer of the node fired.
     TimedOut,
+    /// A sync of the node's disk ended.
+    Synced { has_failed: bool },
     /// The node sent a message.
     Sent(Transfer),
     /// The node received a message, and `is_again` if the network had delivered it before.
@@ -99,10 +101,20 @@ pub enum Finding {
     Refilled { node: NodeIndex, cache: NodeIndex, copy: NodeIndex, change: u64 },
     /// The change had not reached the `copy`, because this node was down or paused on its way.
     HeldUp { node: NodeIndex, change: u64, copy: NodeIndex, is_paused: bool },
+    /// It sent a read to a `copy` with a token that was older than the change, which it had already returned to the client.
+    OutdatedToken { node: NodeIndex, copy: NodeIndex, change: u64 },
+    /// It got no answer from the node that it had `asked`, and then answered the operation by itself.
+    FellBack { node: NodeIndex, asked: NodeIndex, operation: u64 },
+    /// It had lost its copy of the change in a restart or a rebuild, and answered before it had the change again.
+    Reloading { node: NodeIndex, change: u64, has_restarted: bool },
     /// It had received the change, and its answer did not reflect it.
     Ignored { node: NodeIndex, change: u64 },
     /// It gave the change a place in the order that real time contradicts, while the clock of the `skewed` node was wrong.
     WrongClock { node: NodeIndex, change: u64, skewed: NodeIndex },
+    /// It acknowledged the change with a timestamp that was greater than the timestamp of a `later` transaction.
+    StampedAhead { node: NodeIndex, change: u64, later: u64 },
+    /// It sent a message of this kind for no client, after which the `store` lacked the change or had a value that nobody wrote.
+    Altered { node: NodeIndex, store: NodeIndex, kind: SmolStr, change: Option<u64> },
     /// It had the change, and then took the value of an `older` one from the `sender`.
     Overwritten { node: NodeIndex, sender: NodeIndex, older: Option<u64>, change: u64 },
     /// It read from the `source`, and wrote to the `store` for the operation after the change had come in between.
@@ -115,6 +127,8 @@ pub enum Finding {
     },
     /// It confirmed the change before that was on its disk, and then crashed.
     NotDurable { node: NodeIndex, change: u64, was_written: bool },
+    /// Its disk failed to store the change. It went on regardless, and perhaps confirmed the change.
+    IgnoredDiskError { node: NodeIndex, change: u64, has_confirmed: bool },
     /// It had the change on its disk, and came back from a crash without it.
     NotRecovered { node: NodeIndex, change: u64 },
     /// It had the change on its disk, and answered after a restart before it had applied the change again.
@@ -123,12 +137,26 @@ pub enum Finding {
     AcknowledgedEarly { node: NodeIndex, change: u64, copy: NodeIndex, role: Option<SmolStr> },
     /// It took an exclusive role although it lacked a change, or a log entry, that a majority had.
     ElectedBehind { node: NodeIndex, role: SmolStr },
+    /// It took an exclusive role with the votes of too few of its peers.
+    ElectedByTooFew { node: NodeIndex, role: SmolStr, votes: u32, members: u32 },
+    /// It appended an entry from the `leader` to a log that differs from the leader's log.
+    LogsDiffer { node: NodeIndex, leader: NodeIndex, index: u64 },
+    /// It decided on the operation with the support of too few of its peers.
+    NoQuorum { node: NodeIndex, operation: u64, supporters: u32, members: u32 },
+    /// It had confirmed the change, and left it out of its reply to the `asker`.
+    Forgot { node: NodeIndex, asker: NodeIndex, change: u64, has_restarted: bool },
+    /// It had just heard of the change from the `informant`, and went on with the operation as if it had not.
+    Disregarded { node: NodeIndex, informant: NodeIndex, change: u64, operation: u64 },
     /// It returned a change that had not reached the nodes behind a later read.
     ShownEarly { node: NodeIndex, change: u64 },
     /// It went on with later messages from the `sender`, although the change had not come.
     SkippedGap { node: NodeIndex, sender: NodeIndex, change: u64, has_restarted: bool },
     /// It restarted before it had passed the change on, and did not fetch it from the `source` again.
     Unresumed { node: NodeIndex, source: NodeIndex, change: u64 },
+    /// It had the change on its disk when it crashed, and never sent the message of this kind after its restart.
+    NotResumed { node: NodeIndex, change: u64, kind: SmolStr },
+    /// A message with the change to this node was lost, and nothing brought the change in all the time until it answered.
+    NotRepaired { node: NodeIndex, change: u64, wait_ns: u64 },
     /// It had the change, and sent only later ones to the `receiver`.
     PassedOver { node: NodeIndex, receiver: NodeIndex, change: u64 },
     /// It sent the change to the `receiver`, where it was lost, and never sent it again.
@@ -143,7 +171,11 @@ pub enum Finding {
     ReleasedEarly { node: NodeIndex, source: NodeIndex, change: u64 },
     /// It was the first to have the value that a read returned, and which no client had written.
     Invented { node: NodeIndex, key: SmolStr, value: Value },
-    /// It acknowledged the change, which never took effect.
+    /// It made a value that no client had written out of a reply from the `source`.
+    Miscomputed { node: NodeIndex, source: NodeIndex, value: Value },
+    /// It acknowledged the change, although no node applied it then or later.
+    AcknowledgedInVain { node: NodeIndex, change: u64 },
+    /// It received the change, which never took effect.
     NeverApplied { node: NodeIndex, change: u64 },
     /// It sent the change to the `copy` before the change was refused.
     Premature { node: NodeIndex, copy: NodeIndex, change: u64 },
@@ -155,10 +187,26 @@ pub enum Finding {
         repeat: Option<Repeat>,
         has_restarted: bool,
     },
+    /// It handed the key over to a `successor`, which then took a retry of the operation for a new request.
+    LeftBehind { node: NodeIndex, successor: NodeIndex, operation: u64 },
+    /// It loaded the operation from the `source` after a restart, and then took a retry for a new request.
+    Unrecognised { node: NodeIndex, source: NodeIndex, operation: u64 },
     /// It repeated a request with another token, so that the `receiver` could not recognise it.
     NewToken { node: NodeIndex, first: NodeIndex, receiver: NodeIndex, has_restarted: bool },
     /// It applied a change before an `earlier` one.
     Reordered { node: NodeIndex, change: u64, earlier: u64 },
+    /// It sent a change and an `earlier` one to different partitions, between which there is no order.
+    Partitioned { node: NodeIndex, change: u64, earlier: u64 },
+    /// It applied a change before an `earlier` one, after the two had passed through different `relays`.
+    Overtook { node: NodeIndex, change: u64, earlier: u64, relays: [NodeIndex; 2] },
+    /// It let the operation through, which exceeded a limit. The `rival` had let the operation before it through.
+    Admitted { node: NodeIndex, operation: u64, rival: Option<NodeIndex> },
+    /// It refused the operation after it had asked the `receiver` to execute it, and the receiver did so.
+    RefusedTooLate { node: NodeIndex, receiver: NodeIndex, operation: u64 },
+    /// It received a message of this kind that undoes the operation before that had taken effect, and stored nothing.
+    Unrecorded { node: NodeIndex, operation: u64, kind: SmolStr },
+    /// It gave up on the operation, and never told the node `done`, where a part of the operation had taken effect.
+    NotUndone { node: NodeIndex, operation: u64, done: NodeIndex, has_restarted: bool },
     /// It let the transaction commit, although the `other` one conflicts with it.
     BothCommitted { node: NodeIndex, operation: u64, other: u64 },
     /// It did without the call of this kind, which it makes for other such operations.
@@ -169,8 +217,8 @@ pub enum Finding {
     NeverDecided { node: NodeIndex, participant: NodeIndex, operation: u64, has_restarted: bool },
     /// It had changed the node `done` for the operation when its call to `failed` did not succeed.
     HalfDone { node: NodeIndex, operation: u64, done: NodeIndex, failed: NodeIndex },
-    /// It asked the `receiver` to create something, and crashed soon afterwards.
-    Abandoned { node: NodeIndex, receiver: NodeIndex, kind: SmolStr },
+    /// It asked the `receiver` to create something that no node ever deleted, and perhaps crashed soon afterwards.
+    Abandoned { node: NodeIndex, receiver: NodeIndex, kind: SmolStr, has_crashed: bool },
     /// It committed a log entry that only the `holders` had, which are no majority.
     CommittedAlone { node: NodeIndex, index: u64, holders: u32, members: u32 },
     /// It committed an entry of an earlier term by counting its copies.
@@ -197,6 +245,10 @@ pub enum Finding {
     NoLeader { role: SmolStr, takeovers: u32 },
     /// It sent the operation to a `receiver` that was behind so many times.
     Retried { node: NodeIndex, receiver: NodeIndex, operation: u64, attempts: u32 },
+    /// It kept accepting requests, although it worked on those that had arrived this long ago and whose clients had given up.
+    Backlogged { node: NodeIndex, wait_ns: u64 },
+    /// It has been repeating a call of this kind since that time. The `callee` received the call, and never answered.
+    Waiting { node: NodeIndex, callee: NodeIndex, kind: SmolStr, since_ns: u64 },
     /// It refused the operation without trying to serve it.
     Refused { node: NodeIndex, operation: u64 },
     /// The operation got this far, and no further.

@@ -8,17 +8,22 @@
 //!
 //! | the checker found | module |
 //! |---|---|
-//! | a read that misses a change | `missed`, `overwritten`, `behind`, `lineage` |
+//! | a read that misses a change | `missed`, `overwritten`, `behind`, `routing`, `lineage` |
+//! | a change that a node had, and lost | `storage` |
 //! | a read that shows what it must not | `unexpected` |
-//! | something that happened twice | `repeated` |
-//! | something that never happened | `unfinished` |
-//! | two facts that contradict each other | `conflicting`, `consensus` |
+//! | data that a background job changed | `altered` |
+//! | something that happened twice, or in the wrong order | `repeated`, `ordering` |
+//! | more than a limit allows | `limits` |
+//! | a refused operation that stayed in effect | `undone` |
+//! | something that never happened | `unfinished`, `queues` |
+//! | two facts that contradict each other | `conflicting`, `consensus`, `quorum` |
 //! | a transaction that its nodes settle differently, or never | `commit` |
 //! | two nodes that act in one exclusive role | `leaders` |
 //! | replicas that merge to a wrong value | `merges` |
 //! | transactions that cannot all have committed | `transactions` |
 //! | clients that waited in vain | `outage` |
 
+mod altered;
 mod behind;
 mod commit;
 mod conflicting;
@@ -26,15 +31,22 @@ mod consensus;
 mod content;
 pub(crate) mod flow;
 mod leaders;
+mod limits;
 mod lineage;
 mod merges;
 mod missed;
+mod ordering;
 mod outage;
 mod overwritten;
+mod queues;
+mod quorum;
 mod repeated;
+mod routing;
 mod spread;
+mod storage;
 mod tracer;
 mod transactions;
+mod undone;
 mod unexpected;
 mod unfinished;
 mod visit;

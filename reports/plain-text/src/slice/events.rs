@@ -66,6 +66,10 @@ impl Words<'_> {
             }
             Act::CutOff => (format!("{name} was cut off at {at}"), Vec::new()),
             Act::TimedOut => (format!("A timer of {name} ran out at {at}"), Vec::new()),
+            Act::Synced { has_failed } => {
+                let end = if *has_failed { "failed" } else { "completed" };
+                (format!("A sync of {name}'s disk {end} at {at}"), Vec::new())
+            }
             Act::Sent(transfer) => {
                 let fate = if transfer.arrived_ns.is_none() { ". It never arrived" } else { "" };
                 let text = format!(

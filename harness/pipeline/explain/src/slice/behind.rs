@@ -10,9 +10,6 @@ use super::tracer::{Conclude, Conclusion, Tracer};
 /// The number of healthy operations from which the usual way is learned.
 pub(super) const SAMPLES: usize = 40;
 
-/// A copy that is further behind than this has lost touch with its source.
-const OUT_OF_TOUCH_NS: u64 = wrack_history::duration::SECOND;
-
 impl<'a> Miss<'a> {
     /// Explains why a node had not received the change by the step `until`.
     pub fn why_behind(
@@ -42,7 +39,7 @@ impl<'a> Miss<'a> {
         {
             return Some(conclusion);
         }
-        if let Some(conclusion) = super::missed::broken_promise(tracer, self.change, until) {
+        if let Some(conclusion) = super::storage::broken_promise(tracer, self.change, until) {
             return Some(conclusion);
         }
         if let Some(conclusion) = lost.and_then(|lost| self.skipped_gap(tracer, lost, until)) {
@@ -105,6 +102,13 @@ impl<'a> Miss<'a> {
         if allows_lag(tracer) && !is_cached && !self.spread.messages.iter().any(was_sent) {
             return Some(behind.without_step());
         }
+        // After such a long time, the mistake is that nothing sent the change again, which may have been the job of any node.
+        if late.is_none() && !is_cached && allows_lag_or_repair(tracer) {
+            let wait_ns = lost.map(|lost| flow[until].ns - flow.sent_ns(lost));
+            let finding =
+                wait_ns.map_or(behind, |wait_ns| Finding::NotRepaired { node, change, wait_ns });
+            return Some(finding.without_step());
+        }
         Some(behind.blaming(until))
     }
 
@@ -145,7 +149,7 @@ impl<'a> Miss<'a> {
         };
         decider.node != node
             && flow.are_alike(decider.node, node)
-            && decider.calls.is_empty()
+            && decider.replies.is_empty()
             && self.spread.has_effect_at(decider.node)
             && flow.facts_of(node, ..).any(is_own_change)
     }
@@ -225,12 +229,19 @@ impl<'a> Miss<'a> {
         let timeline = flow.timeline;
         let decider = self.writes.last()?;
         let role = timeline.exclusive_role(decider.node, flow[decider.answered].ns)?;
+        // A store that confirmed the change has it for the successor too.
+        let is_stored = |reply: &MessageId| {
+            let store = flow[*reply].from;
+            !flow.are_alike(store, decider.node)
+                && self.spread.arrival(store, flow[*reply].sent).is_some()
+        };
+        (!decider.replies.iter().any(is_stored)).then_some(())?;
         let later = timeline.takeovers(role.since_ns..=until_ns);
         let mut successors =
             later.filter(|other| other.name == role.name && other.epoch > role.epoch);
         let lacks = |other: &crate::narrator::Role<'_>| {
             let taken = flow.first_step_from(other.since_ns + 1);
-            other.node != decider.node && self.spread.arrival(other.node, taken).is_none()
+            other.node != decider.node && self.spread.surviving_arrival(other.node, taken).is_none()
         };
         let successor = successors.find(lacks)?;
         // A successor may load the change later, for example from a store that all holders of the role share.
@@ -238,13 +249,12 @@ impl<'a> Miss<'a> {
             |step: StepId| flow[step].message().is_none_or(|it| flow[it].from != decider.node);
         self.spread
             .arrivals(successor.node, until)
+            .filter(|step| flow[*step].ns >= successor.since_ns)
             .all(|step| !is_from_elsewhere(step))
             .then_some(())?;
         tracer.show_takeover(successor, decider.node);
 
-        let peers = Vec::from_iter(
-            (0..timeline.servers()).filter(|node| flow.are_alike(*node, decider.node)),
-        );
+        let peers = Vec::from_iter(flow.peers(decider.node));
         let holders =
             peers.iter().filter(|node| self.spread.arrival(**node, decider.answered).is_some());
         if 2 * holders.count() > peers.len() && !decider.replies.is_empty() {
@@ -307,7 +317,10 @@ impl<'a> Miss<'a> {
             has_restarted: false,
         };
         // Unless the receiver reports its progress, it may be the sender's job to send the message again.
-        let has_progressed = flow[step].facts.iter().any(|fact| is_progress(fact));
+        let stored = flow[step].synced_by.into_iter().chain([step]);
+        let has_progressed = stored
+            .flat_map(|it| &flow[it].facts)
+            .any(|fact| is_progress(fact) || matches!(fact, Fact::Delivered { .. }));
         Some(if has_progressed { finding.blaming(step) } else { finding.without_step() })
     }
 
@@ -317,6 +330,8 @@ impl<'a> Miss<'a> {
         let node = flow[step].node;
         let message = flow[step].message().filter(|it| flow[*it].operations.len() == 1)?;
         let since = flow.first_step_from(self.change.invoke.ns);
+        let boot = flow.steps_of(node, since..step).rfind(|it| flow[*it].trigger == Trigger::Boot);
+        let since = boot.unwrap_or(since);
         let is_from_sender = |it: MessageId| flow[it].from == flow[message].from;
         let has_received = flow
             .inbox(node, since..=step)
@@ -334,41 +349,16 @@ impl<'a> Miss<'a> {
         };
         Some(finding.blaming(step))
     }
-
-    /// A gateway that sends changes to one kind of node has sent this read to another kind.
-    pub fn misrouted(&self, tracer: &mut Tracer<'a>, read: &Operation) -> Option<Conclusion> {
-        let flow = tracer.flow;
-        let [.., gateway, source] = &self.reads[..] else { return None };
-        let decider = self.writes.last().or(self.shown_by.as_ref())?;
-        if self.writes.iter().any(|visit| flow.are_alike(source.node, visit.node))
-            || !source.replies.is_empty()
-        {
-            return None;
-        }
-        // A gateway cannot see that a copy has lost touch with its source, so such a copy should refuse the read.
-        let end = flow.first_step_from(u64::MAX);
-        let update = self.spread.arrival(source.node, end).and_then(|step| flow[step].message());
-        let is_fed = update.is_some_and(|update| flow[update].from != gateway.node);
-        if is_fed && flow[source.answered].ns > flow[decider.answered].ns + OUT_OF_TOUCH_NS {
-            return None;
-        }
-        tracer.show_sending(source.request, Some(read.id));
-        let is_updated =
-            is_fed || self.spread.messages.iter().any(|it| flow[*it].to == source.node);
-        let finding = Finding::Misrouted {
-            node: gateway.node,
-            copy: source.node,
-            read: read.id,
-            change: self.change.id,
-            is_updated,
-        };
-        Some(finding.blaming(flow[source.request].sent))
-    }
 }
 
 /// Whether the broken guarantee is a bound on staleness, which allows a change to arrive after its acknowledgement.
 fn allows_lag(tracer: &Tracer<'_>) -> bool {
     matches!(tracer.anomaly.code.as_str(), "STALE" | "DELTA" | "KST" | "TIER")
+}
+
+/// Whether the broken guarantee allows a change to arrive late, as long as it arrives.
+fn allows_lag_or_repair(tracer: &Tracer<'_>) -> bool {
+    allows_lag(tracer) || matches!(tracer.anomaly.code.as_str(), "CONV" | "CRDT")
 }
 
 /// Successful operations like this one, from the traced part of the run.

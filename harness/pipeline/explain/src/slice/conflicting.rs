@@ -6,7 +6,10 @@ use wrack_history::{Fact, FactRecord, Operation};
 
 use super::flow::{MessageId, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
-use super::{commit, consensus, leaders, missed, overwritten, repeated, unexpected, unfinished};
+use super::{
+    commit, consensus, leaders, limits, ordering, overwritten, queues, quorum, repeated, storage,
+    undone, unexpected, unfinished,
+};
 
 /// `other` is the operation that the fact contradicts, or that the earlier fact is about.
 pub(super) fn follow<'a>(
@@ -29,7 +32,7 @@ pub(super) fn follow<'a>(
             repeated::follow(tracer, [first, step], operation)
         }
         (Fact::Effect { .. }, Some((_, first))) if tracer.anomaly.code == "ORD" => {
-            return reordered(tracer, [first, step], [other?, operation?]);
+            return ordering::follow(tracer, [first, step], [other?, operation?]);
         }
         (
             Fact::Accepted { epoch, writer, .. },
@@ -47,6 +50,9 @@ pub(super) fn follow<'a>(
                     role,
                     if role.node == *writer { *rival } else { *writer },
                 ),
+                None if epoch == newest && writer != rival && *writer != node => {
+                    leaders::shared_token(tracer, step, *epoch, [*writer, *rival])
+                }
                 None => Some(leaders::not_fenced(tracer, [first, step], [*writer, *rival])),
             }
         }
@@ -54,7 +60,7 @@ pub(super) fn follow<'a>(
         (Fact::Settled { .. }, _) => commit::settled(tracer, step, operation?, earlier_step),
         (Fact::Booted { .. }, _) => return commit::lost_promise(tracer, other),
         (fact, _) if matches!(Reported::of(fact), Some(Reported::DeadLettered(_))) => {
-            other.and_then(|change| unfinished::dead_letter(tracer, change))
+            other.and_then(|change| queues::dead_letter(tracer, change))
         }
         (Fact::AssertionFailed { .. }, _) => {
             tracer.show_arrival(flow.begun_by(step), None);
@@ -63,9 +69,15 @@ pub(super) fn follow<'a>(
         (Fact::Effect { .. }, None) if operation.is_some() && operation == other => {
             half_done(tracer, step, operation?)
         }
-        (Fact::Effect { .. }, Some(_)) => {
-            other.and_then(|other| missed::broken_promise(tracer, other, step))
+        (Fact::Effect { .. }, _) if tracer.anomaly.code == "OVER" => {
+            limits::follow(tracer, step, operation?, other)
         }
+        (Fact::Effect { .. }, Some(_)) => other.and_then(|other| {
+            storage::broken_promise(tracer, other, step).or_else(|| {
+                let later = operation.filter(|_| tracer.anomaly.code == "AGREE")?;
+                quorum::follow_disagreement(tracer, other, later)
+            })
+        }),
         (Fact::Custom { .. }, Some((FactRecord { fact: Fact::Role { .. }, .. }, _))) => {
             answered_in_role(tracer, step)
         }
@@ -89,7 +101,14 @@ pub(super) fn follow<'a>(
     };
     Some(match &record.fact {
         Fact::Voted { .. } => finding.blaming(step),
-        Fact::Delivered { .. } if own.is_some() => finding.blaming(step),
+        Fact::Delivered { .. } if own.is_some() && !has_restarted => finding.blaming(step),
+        // Two nodes may differ because of an earlier mistake by either.
+        Fact::Custom { .. }
+            if earlier
+                .is_some_and(|it| it.node != node && it.fact.kind() == record.fact.kind()) =>
+        {
+            finding.unverified()
+        }
         // A node answers for what it does to its own state. An effect or a role may be the result of what others told it.
         Fact::Truncated { .. }
         | Fact::Installed { .. }
@@ -117,7 +136,9 @@ fn skipped(tracer: &mut Tracer<'_>, step: StepId, change: &Operation) -> Option<
         attempts.iter().any(|it| flow[*it].arrival().is_some_and(|other| other <= step));
     let is_streamed =
         flow[message].operations.len() == 1 && flow.covers(change.invoke.ns, flow[step].ns);
-    (is_streamed && !has_received).then_some(())?;
+    // A change that its source had not applied yet cannot have been skipped.
+    let was_due = flow.noting(change.id).any(|(other, _)| other < step);
+    (is_streamed && was_due && !has_received).then_some(())?;
     attempts.first().iter().for_each(|lost| tracer.show_sending(**lost, Some(change.id)));
     tracer.show_arrival(arrival, flow[message].operations.first().copied());
     Some(
@@ -134,13 +155,14 @@ fn half_done<'a>(
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
     if operation.is_ok() && unfinished::is_refused(operation) {
-        let late = unfinished::follow_refused(tracer, effect, operation);
+        let late = undone::follow(tracer, effect, operation);
         let mut inbox = flow.inbox(flow[effect].node, ..=effect);
         let (arrival, message) =
             inbox.rfind(|(_, it)| flow[*it].operations.contains(&operation.id))?;
         // A change that a node fetched from a feed was published before it was decided.
-        return late.or_else(|| {
-            flow[message].call.and_then(|_| unexpected::published_early(tracer, arrival, operation))
+        return late.or_else(|| match flow[message].call {
+            Some(_) => unexpected::published_early(tracer, arrival, operation),
+            None => limits::refused_too_late(tracer, operation, effect),
         });
     }
     if operation.is_ok() {
@@ -206,34 +228,6 @@ fn overtaken(tracer: &mut Tracer<'_>, step: StepId) -> Option<Transfer> {
         .rfind(|(_, other)| flow[*other].from == flow[message].from && *other > message)?;
     tracer.show_arrival(newer, None);
     Some(tracer.transfer(message, Some(step), None))
-}
-
-/// Two changes took effect in the wrong order: `late` should have come before `early`.
-fn reordered(
-    tracer: &mut Tracer<'_>,
-    [first, second]: [StepId; 2],
-    [early, late]: [&Operation; 2],
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let arrival = |change: &Operation, step: StepId| {
-        let mut arrivals = flow.carrying(change.id).filter_map(|message| flow[message].arrival());
-        arrivals.rfind(|arrival| *arrival <= step && flow[*arrival].node == flow[step].node)
-    };
-    let arrivals = [arrival(early, first)?, arrival(late, second)?];
-    tracer.show_arrival(arrivals[0], Some(early.id));
-    tracer.show_arrival(arrivals[1], Some(late.id));
-    let node = flow[first].node;
-    let finding = Finding::Reordered { node, change: early.id, earlier: late.id };
-    // The node can restore only the order in which one sender sent them. Otherwise a node before it may be at fault.
-    let (ahead, behind) = (flow[arrivals[0]].message()?, flow[arrivals[1]].message()?);
-    let is_one_link = (flow[ahead].from, flow[ahead].to) == (flow[behind].from, flow[behind].to);
-    let was_sent_first =
-        |it: MessageId| it < ahead && flow[it].from == flow[ahead].from && flow[it].to == node;
-    Some(if is_one_link && flow.carrying(late.id).any(was_sent_first) {
-        finding.blaming(first)
-    } else {
-        finding.unverified()
-    })
 }
 
 /// A store accepted a write that was based on an outdated version.

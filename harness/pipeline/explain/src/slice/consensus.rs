@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, FactRecord, NodeIndex};
 
-use super::flow::{Flow, StepId};
+use super::flow::{Flow, StepId, Trigger};
 use super::tracer::{Conclude, Conclusion, Tracer};
 use crate::narrator::Role;
 
@@ -22,6 +22,15 @@ pub(super) fn follow(
         return Some(conclusion);
     }
     let (earlier, earlier_step) = earlier?;
+    match (&record.fact, &earlier.fact) {
+        (Fact::Role { .. }, Fact::Role { .. }) => {
+            return [step, earlier_step].into_iter().find_map(|it| elected_by_too_few(tracer, it));
+        }
+        (Fact::Appended { index, .. }, Fact::Appended { .. }) => {
+            return appended_to_other_log(tracer, step, earlier.node, *index);
+        }
+        _ => {}
+    }
     let Fact::Committed { index, .. } = earlier.fact else { return None };
     let commit = first_commit(flow, index).unwrap_or(earlier_step);
     if let Some(conclusion) = unsafe_commit(tracer, commit) {
@@ -33,19 +42,74 @@ pub(super) fn follow(
     matches!(record.fact, Fact::Role { .. }).then_some(())?;
     let successor = flow.timeline.exclusive_role(record.node, record.ns)?;
     tracer.show_takeover(successor, flow[commit].node);
+    // A restart reports again what the log still has.
+    let has_entry = |vote: StepId| {
+        let facts = flow.facts_of(flow[vote].node, ..vote).rev().map(|(_, fact)| fact);
+        let mut since_boot = facts.take_while(|fact| !matches!(fact, Fact::Booted { .. }));
+        since_boot.any(|fact| matches!(fact, Fact::Appended { index: own, .. } if *own >= index))
+    };
     let [old, new] = [commit, step].map(|step| members(flow, step));
-    if old.1 != new.1 {
+    if old.1 != new.1 && first_vote(flow, step, successor, has_entry).is_none() {
         for (step, fact) in [old.0, new.0].into_iter().flatten() {
             tracer.show_fact(step, fact);
         }
         let finding = Finding::DisjointMajorities { node: flow[commit].node, rival: record.node };
         return Some(finding.without_step());
     }
-    let has_entry = |vote: StepId| {
-        let mut facts = flow.facts_of(flow[vote].node, ..vote);
-        facts.any(|(_, fact)| matches!(fact, Fact::Appended { index: own, .. } if *own >= index))
-    };
     Some(elected_behind(tracer, step, successor, has_entry))
+}
+
+/// A node took its role in this step, although no majority had reported a vote for it.
+fn elected_by_too_few(tracer: &mut Tracer<'_>, elected: StepId) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let (node, ns) = (flow[elected].node, flow[elected].ns);
+    let role = flow.timeline.exclusive_role(node, ns)?;
+    let vote = Fact::Voted { term: role.epoch, candidate: node };
+    let facts = flow.timeline.facts.iter().take_while(|record| record.ns <= ns);
+    facts.clone().any(|record| matches!(record.fact, Fact::Voted { .. })).then_some(())?;
+    let voters = facts.filter(|record| record.fact == vote).map(|record| record.node);
+    let votes = BTreeSet::from_iter(voters.chain([node])).len();
+    let (_, members) = members(flow, elected);
+    (2 * votes <= members.len()).then_some(())?;
+    tracer.show_arrival(flow.begun_by(elected), None);
+    let finding = Finding::ElectedByTooFew {
+        node,
+        role: role.name.clone(),
+        votes: votes as u32,
+        members: members.len() as u32,
+    };
+    Some(finding.blaming(elected))
+}
+
+/// A follower reported in this step that its log differs from that of the `leader`, whose message it had just accepted.
+fn appended_to_other_log(
+    tracer: &mut Tracer<'_>,
+    step: StepId,
+    leader: NodeIndex,
+    index: u64,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let node = flow[step].node;
+    let message = flow[step].message()?;
+    // A leader that has restarted may have lost entries, and written others in their place.
+    let role = flow.timeline.exclusive_role(leader, flow.sent_ns(message))?;
+    let has_restarted =
+        flow.first(Trigger::Boot, leader, flow.between(role.since_ns, flow[step].ns)).is_some();
+    (flow[message].from == leader && node != leader && !has_restarted).then_some(())?;
+    tracer.show_arrival(step, None);
+    Some(Finding::LogsDiffer { node, leader, index }.blaming(step))
+}
+
+/// The first vote of another node for the winner of an election, among those that are wanted.
+fn first_vote(
+    flow: &Flow<'_>,
+    elected: StepId,
+    role: Role<'_>,
+    is_wanted: impl Fn(StepId) -> bool,
+) -> Option<StepId> {
+    let vote = Fact::Voted { term: role.epoch, candidate: role.node };
+    let votes = flow.timeline.facts.iter().filter(|it| it.fact == vote && it.node != role.node);
+    votes.filter_map(|record| flow.step_of(record)).find(|step| *step < elected && is_wanted(*step))
 }
 
 /// A node won an election although it lacked what a majority had. A voter that had it should have refused.
@@ -57,19 +121,12 @@ pub(super) fn elected_behind(
 ) -> Conclusion {
     let flow = tracer.flow;
     let finding = Finding::ElectedBehind { node: role.node, role: role.name.clone() };
-    let wanted = Fact::Voted { term: role.epoch, candidate: role.node };
-    let votes = flow
-        .timeline
-        .facts
-        .iter()
-        .filter(|record| record.fact == wanted && record.node != role.node);
-    let mut votes = votes.filter_map(|record| flow.step_of(record));
-    let Some(vote) = votes.find(|step| *step < elected && has_it(*step)) else {
+    let Some(vote) = first_vote(flow, elected, role, has_it) else {
         return finding.unverified();
     };
     let (asked, _) = flow.prompted_by(vote).unzip();
     asked.iter().for_each(|asked| tracer.show_arrival(*asked, None));
-    tracer.show_fact(vote, &wanted);
+    tracer.show_fact(vote, &Fact::Voted { term: role.epoch, candidate: role.node });
     finding.blaming(asked.unwrap_or(vote))
 }
 
@@ -126,6 +183,5 @@ fn members<'a>(flow: &Flow<'a>, step: StepId) -> (Option<(StepId, &'a Fact)>, BT
         let members = members.filter_map(|member| NodeIndex::try_from(member.as_integer()?).ok());
         Some((Some((step, fact)), members.collect()))
     });
-    let alike = (0..flow.timeline.servers()).filter(|other| flow.are_alike(*other, node));
-    reported.unwrap_or_else(|| (None, alike.collect()))
+    reported.unwrap_or_else(|| (None, flow.peers(node).collect()))
 }

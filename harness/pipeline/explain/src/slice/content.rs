@@ -11,8 +11,9 @@ const COUNTERS: [&str; 22] = [
 ];
 
 /// Parts of the names of fields that may change when the same request is sent again.
-const TRANSPORT: [&str; 10] = [
-    "_ns", "attempt", "commit", "epoch", "index", "length", "offset", "position", "term", "version",
+const TRANSPORT: [&str; 11] = [
+    "_ns", "attempt", "base", "commit", "epoch", "index", "length", "offset", "position", "term",
+    "version",
 ];
 
 fn is_counter(field: &Field) -> bool {
@@ -58,6 +59,51 @@ pub(super) fn has_entry(term: &Term, key: &str, value: &Value) -> bool {
     })
 }
 
+/// Whether a message names a key, by itself or as a part of a name such as `prices/k7`.
+pub(super) fn names_key(term: &Term, key: &str) -> bool {
+    let is_named = |text: &str| {
+        text == key || text.split(|it: char| !it.is_alphanumeric()).any(|part| part == key)
+    };
+    match term {
+        Term::Text(text) => is_named(text),
+        _ => term.fields().iter().any(|field| {
+            field.label.starts_with('"') && is_named(field.label.trim_matches('"'))
+                || names_key(&field.value, key)
+        }),
+    }
+}
+
+/// Whether a message has a value right beside the name of a key.
+pub(super) fn assigns(term: &Term, key: &str, value: &Value) -> bool {
+    let is_name =
+        |field: &Field| matches!(field.value, Term::Text(_)) && names_key(&field.value, key);
+    if term.fields().iter().any(is_name) {
+        return has_value(term, value);
+    }
+    term.fields().iter().any(|field| assigns(&field.value, key, value))
+}
+
+/// The first number in a message whose label contains one of these words.
+pub(super) fn number(term: &Term, words: &[&str]) -> Option<i128> {
+    term.fields().iter().find_map(|field| match field.value {
+        Term::Integer(found) => {
+            words.iter().any(|word| field.label.contains(word)).then_some(found)
+        }
+        _ => number(&field.value, words),
+    })
+}
+
+/// The greatest of those numbers.
+pub(super) fn highest_number(term: &Term, words: &[&str]) -> Option<i128> {
+    let numbers = term.fields().iter().filter_map(|field| match field.value {
+        Term::Integer(found) => {
+            words.iter().any(|word| field.label.contains(word)).then_some(found)
+        }
+        _ => highest_number(&field.value, words),
+    });
+    numbers.max()
+}
+
 /// Whether a message has a field with this number whose name suggests a fencing token.
 pub(super) fn has_epoch(term: &Term, epoch: u64) -> bool {
     term.fields().iter().any(|Field { label, value }| {
@@ -87,16 +133,35 @@ pub(super) fn part_about(term: &Term, operation: u64) -> Option<&Term> {
     term.fields().iter().find_map(|field| part_about(&field.value, operation))
 }
 
-/// Whether two messages differ in more than the numbers that their transport gives to each attempt.
-pub(super) fn differ_in_substance(one: &Term, other: &Term) -> bool {
-    let (Term::Compound(compound), Term::Compound(_)) = (one, other) else { return one != other };
+/// Whether two requests for the same thing differ in an idempotency key. That is a text, or the only number that differs. If
+/// several numbers differ, the sender has computed the request again.
+pub(super) fn differ_in_key(one: &Term, other: &Term) -> bool {
+    match &differences(one, other)[..] {
+        [(label, _)] => !["cell", "value"].contains(label),
+        all => all
+            .iter()
+            .any(|(label, it)| matches!(it, Term::Text(_)) || label.contains("idempotency")),
+    }
+}
+
+/// The fields of a message that differ in another one, except the numbers that their transport gives to each attempt.
+fn differences<'a>(one: &'a Term, other: &'a Term) -> Vec<(&'a str, &'a Term)> {
+    let is_request = matches!(one, Term::Compound(it) if it.shape == Shape::Request);
     let is_of_transport = |label: &str| {
-        let is_of_request =
-            compound.shape == Shape::Request && ["client", "number"].contains(&label);
-        is_of_request || TRANSPORT.iter().any(|part| label.contains(part))
+        is_request && ["client", "number"].contains(&label)
+            || TRANSPORT.iter().any(|part| label.contains(part))
     };
-    let mut pairs = one.fields().iter().zip(other.fields());
-    pairs.any(|(one, other)| {
-        !is_of_transport(&one.label) && differ_in_substance(&one.value, &other.value)
-    })
+    let pairs = one.fields().iter().zip(other.fields());
+    let differing =
+        pairs.filter(|(one, other)| !is_of_transport(&one.label) && one.value != other.value);
+    Vec::from_iter(differing.flat_map(|(one, other)| {
+        let is_whole = one.value.fields().is_empty()
+            || one.label.contains("idempotency")
+            || one.label == "cell";
+        if is_whole {
+            vec![(one.label.as_str(), &one.value)]
+        } else {
+            differences(&one.value, &other.value)
+        }
+    }))
 }

@@ -38,6 +38,8 @@ pub(crate) struct Step<'a> {
     pub has_written: bool,
     /// The step in which a sync made those writes durable.
     pub synced_by: Option<StepId>,
+    /// The step in which a sync of those writes failed.
+    pub failed_in: Option<StepId>,
     /// If it began a sync, when that ended, or else when its node crashed or its window of the trace ended.
     pub syncs_until_ns: Option<u64>,
     /// The indices of the faults that affected its clock, its disk or its controls.
@@ -247,6 +249,30 @@ impl<'a> Flow<'a> {
         let answered = self[step].sent.iter().find_map(|reply| self[*reply].call);
         let message = self[step].message().or(answered).or(self[self.begun_by(step)].message())?;
         Some((self[message].received.iter().copied().rfind(|arrival| *arrival <= step)?, message))
+    }
+
+    /// The first attempt of a message that its sender may have had to repeat.
+    pub fn first_attempt(&self, message: MessageId) -> MessageId {
+        let repeats = |later: &MessageId| {
+            let Trigger::Timer(Some(armed)) = self[self[*later].sent].trigger else { return None };
+            self[armed].sent.iter().copied().find(|earlier| {
+                self[*earlier].to == self[*later].to && self[*earlier].term() == self[*later].term()
+            })
+        };
+        std::iter::successors(Some(message), repeats).last().unwrap_or(message)
+    }
+
+    /// The step in which a node stored the message of this step, which may have been after some work or a wait.
+    pub fn stored_in(&self, arrival: StepId) -> Option<StepId> {
+        if self[arrival].has_written {
+            return Some(arrival);
+        }
+        self[arrival].continued_by.iter().copied().find(|step| self[*step].has_written)
+    }
+
+    /// The nodes that do the same job as a node, including that node.
+    pub fn peers(&self, node: NodeIndex) -> impl Iterator<Item = NodeIndex> {
+        (0..self.timeline.servers()).filter(move |other| self.are_alike(*other, node))
     }
 
     /// Whether a node is part of the system, and no client.

@@ -39,6 +39,12 @@ pub(super) fn follow(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
         return object.reordered(tracer, &nodes);
     };
     let node = merge.node;
+    // A replica's own update only reveals that an earlier merge has damaged its state.
+    let is_own = updates(merge)
+        .iter()
+        .all(|update| update.origin == node && object.arrival_ns(node, *update) == Some(merge.ns));
+    let is_in_doubt =
+        is_own || object.has_lost_updates() || object.may_be_senders_fault(merge, &flaw);
     let finding = match flaw {
         Flaw::Revived(remove) => {
             object.show_update(tracer, remove.origin, remove);
@@ -52,7 +58,9 @@ pub(super) fn follow(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
         }
     };
     let step = show_merge(tracer, merge)?;
-    Some(finding.blaming(step))
+    // The value may include updates that the replica has not reported, and then the merge was right.
+    let is_surplus = matches!(finding, Finding::Miscounted { found, expected, repeated: None, .. } if found > expected);
+    Some(if is_surplus || is_in_doubt { finding.unverified() } else { finding.blaming(step) })
 }
 
 /// Shows a merge with the message that brought its updates, and returns the step in which the replica made it.
@@ -156,6 +164,28 @@ impl<'a> Object<'a> {
         first.is_some() && first < self.arrivals.get(&(node, second))
     }
 
+    /// Whether a replica restarted without an update that it had before. A restart reports again what the replica still has.
+    fn has_lost_updates(&self) -> bool {
+        let facts = self.timeline.facts.iter().take_while(|it| it.ns <= self.until_ns);
+        facts.filter(|it| matches!(it.fact, Fact::Booted { .. })).any(|boot| {
+            let again = self.merges.iter().filter(|it| (it.node, it.ns) == (boot.node, boot.ns));
+            let again = BTreeSet::from_iter(again.flat_map(|it| updates(it)));
+            self.known(boot.node, boot.ns).iter().any(|(update, _)| !again.contains(update))
+        })
+    }
+
+    /// Whether the merge brought a remove that had worked at a third replica, so that this message may have lacked something.
+    fn may_be_senders_fault(&self, merge: &FactRecord, flaw: &Flaw) -> bool {
+        let Flaw::Revived(remove) = flaw else { return false };
+        let has_worked = |other: &&FactRecord| {
+            ![merge.node, remove.origin].contains(&other.node)
+                && other.ns < merge.ns
+                && updates(other).contains(remove)
+                && self.flaw(other).is_none()
+        };
+        updates(merge).contains(remove) && self.merges.iter().any(has_worked)
+    }
+
     /// The merge after which a replica's value was wrong, if it still was at one of its last two.
     fn first_flaw(&self, node: NodeIndex) -> Option<(&'a FactRecord, Flaw)> {
         let own = Vec::from_iter(self.merges.iter().copied().filter(|merge| merge.node == node));
@@ -228,6 +258,15 @@ impl<'a> Object<'a> {
     /// Two replicas with different values applied concurrent updates in opposite orders.
     fn reordered(&self, tracer: &mut Tracer<'_>, nodes: &[NodeIndex]) -> Option<Conclusion> {
         let &[one, other] = nodes else { return None };
+        // Only different states after the same updates show that the order mattered.
+        let has_diverged = tracer.anomaly.code == "SEC" || {
+            let updates = |node| {
+                BTreeSet::from_iter(self.known(node, self.until_ns).into_iter().map(|(it, _)| it))
+            };
+            updates(one) == updates(other)
+                && self.value(one, self.until_ns) != self.value(other, self.until_ns)
+        };
+        (has_diverged && !self.has_lost_updates()).then_some(())?;
         let known = self.known(other, self.until_ns);
         let recent = known.iter().rev().take(RECENT_MAX);
         let pairs =

@@ -55,11 +55,20 @@ pub(super) fn follow<'a>(
     if !flow.follows(change, read.complete.ns) {
         return None;
     }
-    let conclusion = miss.deposed(tracer).or_else(|| miss.follow_lost_update(tracer));
-    if conclusion.is_some() || miss.has_no_copy(tracer, &source) {
+    let conclusion = miss
+        .deposed(tracer)
+        .or_else(|| miss.follow_lost_update(tracer))
+        .or_else(|| miss.fell_back(tracer));
+    if conclusion.is_some() {
         return conclusion;
     }
-    miss.why_absent(tracer, source.node, source.answered, 0)
+    let has_copy = !miss.has_no_copy(tracer, &source);
+    let conclusion = has_copy.then(|| miss.why_absent(tracer, source.node, source.answered, 0));
+    Conclusion::best(conclusion.flatten(), || {
+        super::altered::follow_answer(tracer, read, Some(change)).or_else(|| {
+            super::storage::follow(tracer, change).filter(Conclusion::is_broken_promise)
+        })
+    })
 }
 
 /// Explains why a node reported that it lacks a change.
@@ -120,7 +129,14 @@ fn missing_increment<'a>(
         flow.covers(increment.invoke.ns, read.complete.ns)
             && Spread::new(flow, increment).arrival(source.node, source.answered).is_none()
     };
-    latest.into_iter().rev().find(is_missing)
+    // An increment that never took effect is missing everywhere.
+    let has_effect =
+        |it: &Operation| flow.noting(it.id).any(|(_, fact)| matches!(fact, Fact::Effect { .. }));
+    let reports_effects = latest.iter().any(|it| has_effect(it));
+    let is_void =
+        |it: &&Operation| reports_effects && !has_effect(it) && flow.follows(it, u64::MAX);
+    let oldest_first = latest.iter().copied().rev();
+    oldest_first.clone().find(is_void).or_else(|| oldest_first.clone().find(is_missing))
 }
 
 impl<'a> Miss<'a> {
@@ -163,9 +179,14 @@ impl<'a> Miss<'a> {
         let is_from_store = |reply: &MessageId| {
             flow[*reply].from == decider.node && !self.spread.has_value_in(*reply)
         };
+        let is_feed = |it: MessageId| {
+            flow[it].to == source.node
+                && flow[it].call.is_some_and(|call| flow[call].operations.is_empty())
+        };
         relays.iter().any(|relay| flow.are_alike(relay.node, source.node))
             && !flow.are_alike(decider.node, source.node)
             && source.replies.last().is_some_and(is_from_store)
+            && !flow.carrying(self.change.id).any(is_feed)
     }
 
     /// Explains why a node's copy lacked the change in the step `until`.
@@ -176,7 +197,9 @@ impl<'a> Miss<'a> {
         until: StepId,
         depth: usize,
     ) -> Option<Conclusion> {
-        if let Some(conclusion) = self.never_applied(tracer) {
+        if let Some(conclusion) =
+            self.never_applied(tracer).or_else(|| self.acknowledged_in_vain(tracer))
+        {
             return Some(conclusion);
         }
         let source = self.reads.last().filter(|source| source.answered == until);
@@ -196,6 +219,11 @@ impl<'a> Miss<'a> {
             );
         }
         if !is_quorum && let Some(conclusion) = self.follow_old_value(tracer, node, until, depth) {
+            return Some(conclusion);
+        }
+        if let Some(source) = source.filter(|_| is_quorum)
+            && let Some(conclusion) = self.missed_by_quorum(tracer, source)
+        {
             return Some(conclusion);
         }
         let Some(first) = self.spread.arrival(node, until) else {
@@ -219,7 +247,13 @@ impl<'a> Miss<'a> {
                 return Some(conclusion);
             }
         }
-        if let Some(conclusion) = self.jumped_over(tracer, first) {
+        if !is_quorum && let Some(conclusion) = self.reloading(tracer, node, until) {
+            return Some(conclusion);
+        }
+        let first = self.spread.surviving_arrival(node, until).unwrap_or(first);
+        if let Some(conclusion) =
+            self.jumped_over(tracer, first).or_else(|| self.lost_to_rival(tracer, node, until))
+        {
             return Some(conclusion);
         }
         let carrier = tracer.flow[first].message();
@@ -263,11 +297,20 @@ impl<'a> Miss<'a> {
             _ => false,
         };
         let was_applied = tracer.flow.facts_of(node, first..=until).any(is_applied);
-        Some(if was_applied { finding.unverified() } else { finding.blaming(until) })
+        // A store that reports its effects may have had a reason to refuse a change that another node has acknowledged.
+        let flow = tracer.flow;
+        let may_have_refused =
+            flow.facts_of(node, ..).any(|(_, fact)| matches!(fact, Fact::Effect { .. }))
+                && self.writes.last().is_some_and(|visit| !flow.are_alike(visit.node, node));
+        Some(if was_applied || may_have_refused {
+            finding.unverified()
+        } else {
+            finding.blaming(until)
+        })
     }
 
     /// The change was acknowledged and never took effect, although other changes do so at a node behind the one that answers.
-    pub fn never_applied(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+    fn never_applied(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let decider = self
             .writes
@@ -316,82 +359,44 @@ impl<'a> Miss<'a> {
         )
     }
 
+    /// The change never took effect, although the node that acknowledges other changes has applied them by then.
+    pub fn acknowledged_in_vain(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let decider = self.writes.last().filter(|_| self.spread.effect().is_none())?;
+        // Another kind of node may have told it that the change was done.
+        decider
+            .replies
+            .iter()
+            .all(|it| flow.are_alike(flow[*it].from, decider.node))
+            .then_some(())?;
+        let is_applied_first = |change: &Operation| {
+            flow.visits(change).last().is_some_and(|visit| {
+                flow.noting(change.id).any(|(step, fact)| {
+                    matches!(fact, Fact::Effect { .. })
+                        && flow[step].node == visit.node
+                        && step <= visit.answered
+                })
+            })
+        };
+        let healthy = healthy(tracer, self.change);
+        (!super::unfinished::is_refused(self.change)
+            && flow.follows(self.change, u64::MAX)
+            && is_usual(&healthy, is_applied_first))
+        .then_some(())?;
+        tracer.show_answer(self.change, decider);
+        Some(
+            Finding::AcknowledgedInVain { node: decider.node, change: self.change.id }
+                .blaming(decider.answered),
+        )
+    }
+
     /// Whether the change was still in flight when the read began.
-    fn is_unacknowledged(&self) -> bool {
+    pub fn is_unacknowledged(&self) -> bool {
         !self.change.is_ok() || self.read.is_some_and(|read| !self.change.precedes(read))
     }
 
-    /// The node had the change, crashed, and did not get it again.
-    pub fn lost_in_crash(
-        &self,
-        tracer: &mut Tracer<'a>,
-        node: NodeIndex,
-        until: StepId,
-    ) -> Option<Conclusion> {
-        let flow = tracer.flow;
-        let first = self.spread.arrival(node, until)?;
-        let last = self.spread.arrivals(node, until).next_back()?;
-        let crash = flow.first(Trigger::Crash, node, last..=until).filter(|_| flow.shows_disks)?;
-        let confirmation = self.confirmation(tracer, node, first, crash)?;
-        let written = flow.steps_of(node, first..crash).find(|step| flow[*step].has_written);
-        let synced = written.and_then(|step| flow[step].synced_by).filter(|step| *step < crash);
-        tracer.show_life(crash);
-        let change = self.change.id;
-        if synced.is_none_or(|step| step > confirmation) {
-            // A node that waited for its peers may have relied on their disks.
-            if written.is_none()
-                && let Some(conclusion) = broken_promise(tracer, self.change, until)
-            {
-                return Some(conclusion);
-            }
-            let finding = Finding::NotDurable { node, change, was_written: written.is_some() };
-            if self.writes.iter().all(|visit| visit.answered != confirmation) {
-                tracer.show_arrival(first, Some(change));
-                tracer.show_sending(*flow[confirmation].sent.first()?, Some(change));
-            }
-            return Some(finding.blaming(confirmation));
-        }
-        let boot = flow.first(Trigger::Boot, node, crash..=until)?;
-        tracer.show_life(boot);
-        let finding = Finding::NotRecovered { node, change };
-        if self.read.is_none() {
-            return Some(finding.blaming(boot));
-        }
-        // A node may have the change in its log, and apply it only some time after its restart.
-        let mut later = flow.facts_of(node, until..);
-        if let Some((applied, fact)) = later.find(|(_, fact)| self.spread.is_shown_by(node, fact)) {
-            tracer.show_fact(applied, fact);
-            return Some(Finding::NotReplayed { node, change }.blaming(until));
-        }
-        let has_log =
-            flow.facts_of(node, ..).any(|(_, fact)| matches!(fact, Fact::Committed { .. }));
-        (!has_log).then(|| finding.blaming(boot))
-    }
-
-    /// The step in which a node told another that it had the change.
-    fn confirmation(
-        &self,
-        tracer: &Tracer<'a>,
-        node: NodeIndex,
-        from: StepId,
-        to: StepId,
-    ) -> Option<StepId> {
-        let flow = tracer.flow;
-        if let Some(visit) = self.writes.last().filter(|visit| visit.node == node) {
-            return Some(visit.answered).filter(|step| *step < to);
-        }
-        // A node that only passed the acknowledgement on has promised nothing itself.
-        if self.writes.iter().any(|visit| visit.node == node) {
-            return None;
-        }
-        let reply = flow[flow[from].message()?].replies.first()?;
-        let awaited =
-            flow.all_visits(self.change).into_iter().find(|visit| visit.reply == *reply)?;
-        Some(awaited.answered).filter(|step| *step < to)
-    }
-
     /// Two nodes accepted the change and the older one that won, and the clock of one of them was wrong.
-    fn wrong_clock(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+    pub fn wrong_clock(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let older = self.older_change(tracer)?;
         let newer = self.writes.last()?;
@@ -419,40 +424,4 @@ impl<'a> Miss<'a> {
             .blaming(newer.answered),
         )
     }
-}
-
-/// A peer that the change waited for had confirmed it before it was on its disk, and lost it in a crash before `until`.
-pub(super) fn broken_promise(
-    tracer: &mut Tracer<'_>,
-    change: &Operation,
-    until: StepId,
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let to_peer =
-        |it: &MessageId| flow.are_alike(flow[*it].from, flow[*it].to) && flow[*it].call.is_none();
-    let mut calls = flow.carrying(change.id).filter(|_| flow.shows_disks).filter(to_peer);
-    calls.find_map(|call| {
-        let visit = flow.visit(change, *flow[call].replies.first()?)?;
-        let is_awaited = flow.all_visits(change).iter().any(|awaited| awaited.reply == visit.reply);
-        let crash =
-            flow.first(Trigger::Crash, visit.node, visit.answered..until).filter(|_| is_awaited)?;
-        let written = flow
-            .steps_of(visit.node, visit.asked..=visit.answered)
-            .find(|step| flow[*step].has_written);
-        // A peer that wrote nothing may have had the change before, unless it never writes at all.
-        let is_lost = match written {
-            Some(step) => flow[step].synced_by.is_none_or(|synced| synced > crash),
-            None => !flow.steps_of(visit.node, ..crash).any(|step| flow[step].has_written),
-        };
-        (is_lost && visit.calls.is_empty()).then_some(())?;
-        tracer.show_arrival(visit.asked, Some(change.id));
-        tracer.show_sending(visit.reply, Some(change.id));
-        tracer.show_life(crash);
-        let finding = Finding::NotDurable {
-            node: visit.node,
-            change: change.id,
-            was_written: written.is_some(),
-        };
-        Some(finding.blaming(visit.answered))
-    })
 }

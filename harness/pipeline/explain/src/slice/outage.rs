@@ -2,13 +2,15 @@
 
 use wrack_history::duration::SECOND;
 use wrack_history::slice::Finding;
-use wrack_history::{NodeIndex, Operation};
+use wrack_history::{Fact, NodeIndex, Operation};
 
-use super::flow::MessageId;
+use super::flow::{MessageId, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
 
 /// So many takeovers during an outage leave no leader the time to work.
 const CHURN_MIN: usize = 3;
+/// What happens so many times in a row is no accident.
+const REPEATS_MIN: usize = 3;
 
 pub(super) fn follow<'a>(
     tracer: &mut Tracer<'a>,
@@ -16,7 +18,9 @@ pub(super) fn follow<'a>(
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
     let run = flow.timeline.run;
-    let to_ns = crate::narrator::time_of(run, tracer.anomaly);
+    // A failed recovery is dated by the start of the time in which too few requests succeeded.
+    let dated_ns = crate::narrator::time_of(run, tracer.anomaly);
+    let to_ns = due.filter(|it| it.invoke.ns >= dated_ns).map_or(dated_ns, |it| it.complete.ns);
     let has_failed = |operation: &&Operation| {
         !operation.is_ok()
             && operation.invoke.ns <= to_ns
@@ -38,9 +42,10 @@ pub(super) fn follow<'a>(
     tracer.include_operation(operation, end);
 
     // The deepest hop is the first message of the last new kind.
+    let is_onward = |it: &MessageId| flow.is_server(flow[*it].to) && flow[*it].call.is_none();
     let mut kinds = Vec::new();
     let mut deepest = None;
-    for message in flow.carrying(operation.id).filter(|it| flow.is_server(flow[*it].to)) {
+    for message in flow.carrying(operation.id).filter(is_onward) {
         let kind = (flow.timeline.group(flow[message].to), flow[message].kind);
         if !kinds.contains(&kind) {
             kinds.push(kind);
@@ -81,8 +86,61 @@ pub(super) fn follow<'a>(
             finding.unverified()
         });
     }
-    flow[deepest].arrival()?;
+    let arrival = flow[deepest].arrival()?;
+    if let Some(conclusion) = backlogged(tracer, arrival).or_else(|| waiting(tracer, node, end)) {
+        return Some(conclusion);
+    }
     Some(Finding::Stuck { node, operation: operation.id }.unverified())
+}
+
+/// A node accepted a request in this step, when the last operations that it had completed were all too old for their clients.
+fn backlogged(tracer: &mut Tracer<'_>, arrival: StepId) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let node = flow[arrival].node;
+    let recent = flow.first_step_from(flow[arrival].ns.saturating_sub(SECOND))..arrival;
+    let done = Vec::from_iter(flow.facts_of(node, recent).filter_map(|(step, fact)| {
+        let Fact::Effect { operation, .. } = fact else { return None };
+        Some((step, fact, tracer.operation(*operation)?))
+    }));
+    let is_too_late = |(step, _, operation): &(StepId, &Fact, &Operation)| {
+        !operation.is_ok() && operation.complete.ns < flow[*step].ns
+    };
+    (done.len() >= REPEATS_MIN && done.iter().all(is_too_late)).then_some(())?;
+    let (step, fact, operation) = *done.last()?;
+    let queued = flow
+        .carrying(operation.id)
+        .filter(|it| flow[*it].to == node)
+        .find_map(|it| flow[it].arrival())?;
+    tracer.show_arrival(queued, Some(operation.id));
+    tracer.show_fact(step, fact);
+    Some(Finding::Backlogged { node, wait_ns: flow[step].ns - flow[queued].ns }.blaming(arrival))
+}
+
+/// Up to the step `end`, a node kept repeating a call that its callee received and never answered.
+fn waiting(tracer: &mut Tracer<'_>, node: NodeIndex, end: StepId) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let last = flow.steps_of(node, ..end).next_back()?;
+    let recent = flow.first_step_from(flow[last].ns.saturating_sub(SECOND))..end;
+    let repeats = flow.outbox(node, recent).filter(|it| {
+        let call = &flow[*it];
+        call.call_number().is_some() && call.call.is_none() && call.arrival().is_some()
+    });
+    let (first, last) = repeats.map(|it| (flow.first_attempt(it), it)).min()?;
+    let mut attempts = flow
+        .outbox(node, flow[first].sent..end)
+        .filter(|it| flow[*it].term() == flow[first].term());
+    (attempts.clone().count() >= REPEATS_MIN && attempts.all(|it| flow[it].replies.is_empty()))
+        .then_some(())?;
+    tracer.show_sending(first, None);
+    tracer.show_sending(last, None);
+    let finding = Finding::Waiting {
+        node,
+        callee: flow[first].to,
+        kind: flow[first].name().clone(),
+        since_ns: flow.sent_ns(first),
+    };
+    // The callee may be waiting for another node, as in a deadlock.
+    Some(finding.unverified())
 }
 
 /// No node had the exclusive role that one had before, or that role moved again and again.

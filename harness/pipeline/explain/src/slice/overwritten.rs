@@ -4,7 +4,7 @@ use wrack_history::slice::Finding;
 use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::content::has_value;
-use super::flow::{MessageId, StepId};
+use super::flow::{MessageId, StepId, Trigger};
 use super::missed::{COPIES_MAX, Miss};
 use super::spread::{Spread, stored_value};
 use super::tracer::{Conclude, Conclusion, Tracer};
@@ -70,14 +70,30 @@ impl<'a> Miss<'a> {
         tracer.show_arrival(had, Some(self.change.id));
         tracer.show_arrival(step, older.filter(|id| flow[message].operations.contains(id)));
 
-        if let Some(conclusion) = self.announced_early(tracer, had) {
+        if let Some(conclusion) =
+            self.announced_early(tracer, had).or_else(|| self.wrong_clock(tracer))
+        {
             return Some(conclusion);
         }
         if let Some(conclusion) = blind_write(tracer, message, had, Some(self.change.id)) {
             return Some(conclusion);
         }
+        // A node may trust the reply to its own question, and the node that it asked should have had the change by then.
+        if was_acknowledged
+            && flow[message].call_number().is_some_and(|(_, is_answer)| is_answer)
+            && depth < COPIES_MAX
+        {
+            return self.why_absent(tracer, sender, sent, depth + 1);
+        }
         let finding = Finding::Overwritten { node, sender, older, change: self.change.id };
-        Some(finding.blaming(step))
+        // A request that is still in flight may take effect at any time, so its arrival is no mistake.
+        let is_request = old
+            .is_some_and(|old| old.is_request(message) && flow[step].ns <= old.change.complete.ns);
+        // A node that confirms a message only after a sync applies it then.
+        let confirmed = flow[message].replies.iter().map(|reply| flow[*reply].sent);
+        let is_sync = |it: &StepId| *it > step && matches!(flow[*it].trigger, Trigger::Synced(_));
+        let applied = confirmed.filter(is_sync).min().unwrap_or(step);
+        Some(if is_request { finding.unverified() } else { finding.blaming(applied) })
     }
 
     /// The sender of a `fill` had just read the old value from a copy that was behind the node which decided the change.
@@ -144,6 +160,25 @@ impl<'a> Miss<'a> {
         is_fill
             && asked.term().contains_text(&read.key)
             && !asked.operations.contains(&self.change.id)
+    }
+
+    /// Another change to the key had been computed before the store had this one, and was written after it.
+    pub fn lost_to_rival(
+        &self,
+        tracer: &mut Tracer<'a>,
+        store: NodeIndex,
+        until: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let effect = self.spread.effect().filter(|step| flow[*step].node == store)?;
+        flow.facts_of(store, effect..until).find_map(|(stored, fact)| {
+            let Fact::Effect { operation, key, .. } = fact else { return None };
+            (*key == self.change.key && *operation != self.change.id).then_some(())?;
+            let write = flow.carrying(*operation).rfind(|it| {
+                flow[*it].to == store && flow[*it].arrival().is_some_and(|step| step <= stored)
+            })?;
+            blind_write(tracer, write, effect, Some(self.change.id))
+        })
     }
 
     /// The change was decided on a value that another change had already replaced.

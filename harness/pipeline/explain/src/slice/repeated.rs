@@ -5,7 +5,7 @@ use wrack_history::slice::{Finding, Repeat};
 use wrack_history::term::{Shape, Term};
 use wrack_history::{Fact, NodeIndex, Operation};
 
-use super::content::{differ_in_substance, part_about};
+use super::content::{differ_in_key, names_key, part_about};
 use super::flow::{MessageId, StepId, Trigger};
 use super::tracer::{Conclude, Conclusion, Tracer};
 
@@ -32,7 +32,10 @@ pub(super) fn follow_excess<'a>(
         Some((change, two_effects(tracer, change).filter(|[_, second]| second.0 < until)?))
     };
     let Some((change, [first, second])) = on_key.clone().filter(is_suspect).find_map(twice) else {
-        return replayed(tracer, answer, on_key);
+        let conclusion = replayed(tracer, answer, on_key.clone());
+        return conclusion.or_else(|| {
+            is_excess(tracer.anomaly).then(|| executed_twice(tracer, answer, on_key))?
+        });
     };
     if let Some(source) = flow.visits(answer).last() {
         tracer.show_answer(answer, source);
@@ -59,9 +62,12 @@ fn replayed<'a>(
             flow.carrying(change.id).filter(|it| flow[*it].to == node && flow[*it].call.is_some());
         let mut arrivals =
             fed.filter_map(|it| flow[it].arrival()).filter(|step| *step < source.answered);
-        let first = arrivals.find(|step| flow[*step].synced_by.is_some())?;
+        let is_durable =
+            |step: &StepId| flow.stored_in(*step).is_some_and(|it| flow[it].synced_by.is_some());
+        let first = arrivals.find(is_durable)?;
         let boot = flow.first(Trigger::Boot, node, first..)?;
-        Some((change, first, arrivals.find(|step| *step > boot && flow[*step].has_written)?))
+        let second = arrivals.find(|step| *step > boot && flow.stored_in(*step).is_some())?;
+        Some((change, first, second))
     })?;
     // A replay that had counted twice would have spoiled earlier answers too, and a later restart starts afresh.
     let has_answered = |other: &Operation| {
@@ -88,7 +94,34 @@ fn replayed<'a>(
         repeat: None,
         has_restarted: true,
     };
-    Some(finding.blaming(second))
+    Some(finding.blaming(flow.stored_in(second)?))
+}
+
+/// A node that reports no effects gave two different results for one increment, so it executed the increment twice.
+fn executed_twice<'a>(
+    tracer: &mut Tracer<'a>,
+    answer: &'a Operation,
+    mut changes: impl Iterator<Item = &'a Operation>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let source = flow.visits(answer).pop()?;
+    let (change, replies) = changes.find_map(|change| {
+        (change.function == "increment").then_some(())?;
+        let calls = flow.carrying(change.id).filter(|it| flow[*it].to == source.node);
+        let mut replies = calls.flat_map(|call| flow[call].replies.iter().copied()).filter(|it| {
+            flow[*it].sent < source.answered
+                && !flow[*it].is_error()
+                && flow[*it].operations.is_empty()
+        });
+        let first = replies.next()?;
+        let second = replies.find(|it| {
+            flow[*it].kind == flow[first].kind && flow[*it].term() != flow[first].term()
+        })?;
+        Some((change, [first, second]))
+    })?;
+    tracer.show_answer(answer, &source);
+    replies.iter().for_each(|reply| tracer.show_sending(*reply, Some(change.id)));
+    follow(tracer, replies.map(|reply| flow[reply].sent), Some(change))
 }
 
 /// The first effect of an operation, and another one at a different position in the same part.
@@ -124,11 +157,14 @@ pub(super) fn follow(
     let mut repeated = None;
     let mut has_relay_restarted = false;
     let mut is_reloaded = false;
+    // Two entries for one operation in one message may have different ids, so their receiver cannot tell.
+    let mut is_sent_twice = false;
 
     for hop in 0..HOPS_MAX {
         let Some([(one, earlier), (other, later)]) = inputs(tracer, steps, id) else { break };
 
         if one == other {
+            is_sent_twice = flow[later].operations.iter().filter(|it| Some(**it) == id).count() > 1;
             let sender = flow[flow[later].sent].node;
             repeat = repeat.or((hop > 0)
                 .then_some(Repeat::Resent(flow[steps[1]].node))
@@ -158,19 +194,22 @@ pub(super) fn follow(
             };
             // If a client's retry led to the second request, the sender went wrong when it took that retry for a new one.
             let upstream = inputs(tracer, [earlier, later].map(|message| flow[message].sent), id);
-            let retry = upstream
-                .map(|[_, retry]| retry)
-                .filter(|(_, message)| !flow.is_server(flow[*message].from));
-            retry.iter().for_each(|(arrival, _)| tracer.show_arrival(*arrival, id));
             // The sender may have needed several attempts with the new token.
             let is_attempt = |it: &MessageId| {
-                *it > earlier
-                    && (flow[*it].from, flow[*it].to) == (senders[1], node)
+                (flow[*it].from, flow[*it].to) == (senders[1], node)
                     && !has_new_token(tracer, [*it, later], id)
                     && flow[*it].kind == flow[later].kind
             };
-            let attempts = id.into_iter().flat_map(|id| flow.carrying(id));
-            let attempt = attempts.into_iter().find(is_attempt).unwrap_or(later);
+            let mut attempts = id.into_iter().flat_map(|id| flow.carrying(id));
+            let original = attempts.clone().find(|it| flow[*it].to == node).unwrap_or(earlier);
+            let attempt = attempts.find(is_attempt).filter(|it| *it > original).unwrap_or(later);
+            let is_on_its_own = matches!(flow[flow[attempt].sent].trigger, Trigger::Timer(_));
+            let retry = upstream.map(|[_, retry]| retry).filter(|(arrival, message)| {
+                !flow.is_server(flow[*message].from)
+                    && *arrival > flow[original].sent
+                    && !is_on_its_own
+            });
+            retry.iter().for_each(|(arrival, _)| tracer.show_arrival(*arrival, id));
             return Some(finding.blaming(retry.map_or(flow[attempt].sent, |(arrival, _)| arrival)));
         }
         // A node that loads an old change from another one has not been asked to repeat it.
@@ -209,6 +248,18 @@ pub(super) fn follow(
         .flat_map(|id| flow.noting(id))
         .filter(|(step, _)| flow[*step].node == node && *step < second);
     let is_handed_over = flow[first].node != node && own_effects.count() == 0;
+    if is_sent_twice && repeat.is_none() {
+        return Some(finding.unverified());
+    }
+    if let Some(operation) = operation.filter(|_| flow.covers(flow[first].ns, flow[second].ns))
+        && let Some(conclusion) = if is_handed_over {
+            left_behind(tracer, operation, [first, second])
+        } else {
+            has_relay_restarted.then(|| unrecognised(tracer, operation, [first, second])).flatten()
+        }
+    {
+        return Some(conclusion);
+    }
     let may_have_forgotten = has_restarted || has_relay_restarted;
     let has_gaps = !flow.covers(0, u64::MAX);
     if installed.is_some()
@@ -220,6 +271,61 @@ pub(super) fn follow(
         return Some(finding.without_step());
     }
     Some(finding.blaming(second))
+}
+
+/// The node of the first effect sent its state of the key to the node of the second one, which applied the change again.
+fn left_behind(
+    tracer: &mut Tracer<'_>,
+    operation: &Operation,
+    [first, second]: [StepId; 2],
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let (node, successor) = (flow[first].node, flow[second].node);
+    let (arrival, handover) = flow.inbox(successor, first..second).rfind(|(_, it)| {
+        let message = &flow[*it];
+        message.from == node
+            && message.sent > first
+            && message.operations.is_empty()
+            && names_key(message.term(), &operation.key)
+    })?;
+    let handover = flow.first_attempt(handover);
+    // A message to all peers is a part of a vote.
+    let twins =
+        flow[flow[handover].sent].sent.iter().filter(|it| flow[**it].kind == flow[handover].kind);
+    (flow[handover].sent > first && twins.count() == 1 && flow[handover].call.is_none())
+        .then_some(())?;
+    tracer.show_sending(handover, None);
+    tracer.show_arrival(arrival, None);
+    let finding = Finding::LeftBehind { node, successor, operation: operation.id };
+    Some(finding.blaming(flow[handover].sent))
+}
+
+/// The node that asked for the second effect had restarted, and had loaded the first one before the retry came.
+fn unrecognised(
+    tracer: &mut Tracer<'_>,
+    operation: &Operation,
+    [first, second]: [StepId; 2],
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let source = flow[second].node;
+    let again = flow
+        .carrying(operation.id)
+        .rfind(|it| flow[*it].to == source && flow[*it].sent < second)?;
+    let node = flow[again].from;
+    let boot = flow
+        .steps_of(node, first..flow[again].sent)
+        .rfind(|it| flow[*it].trigger == Trigger::Boot)?;
+    let (loaded, _) = flow.inbox(node, boot..flow[again].sent).find(|(step, it)| {
+        flow[*it].from == source
+            && flow[*it].operations.contains(&operation.id)
+            && flow[*step].has_written
+    })?;
+    let is_retry = |(_, it): (StepId, MessageId)| {
+        !flow.is_server(flow[it].from) && flow[it].operations.contains(&operation.id)
+    };
+    flow.inbox(node, loaded..=flow[again].sent).any(is_retry).then_some(())?;
+    tracer.show_arrival(loaded, Some(operation.id));
+    Some(Finding::Unrecognised { node, source, operation: operation.id }.blaming(loaded))
 }
 
 /// Whether some other change took effect only once, although a message like this one brought it again afterwards.
@@ -283,5 +389,5 @@ fn has_new_token(
     let compared = parts.filter(|(part, _)| !is_in_batch(part)).or(whole);
     is_call
         && earlier.name() == later.name()
-        && compared.is_some_and(|(old, new)| differ_in_substance(old, new))
+        && compared.is_some_and(|(old, new)| differ_in_key(old, new))
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::{Fact, NodeIndex, Operation, Value};
 
 use super::content::{has_entry, has_value};
-use super::flow::{Flow, MessageId, StepId};
+use super::flow::{Flow, MessageId, StepId, Trigger};
 
 /// How many syncs or timers a node may wait for before it announces a change.
 const DELAYS_MAX: usize = 2;
@@ -162,6 +162,20 @@ impl<'a> Spread<'a> {
     /// The first of those steps.
     pub fn arrival(&self, node: NodeIndex, until: StepId) -> Option<StepId> {
         self.arrivals(node, until).next()
+    }
+
+    /// The first of those steps whose copy has survived all crashes up to `until`, because the node had synced it.
+    pub fn surviving_arrival(&self, node: NodeIndex, until: StepId) -> Option<StepId> {
+        let flow = self.flow;
+        self.arrivals(node, until).find(|arrival| {
+            if flow[*arrival].failed_in.is_some() {
+                return false;
+            }
+            let crash = flow.first(Trigger::Crash, node, *arrival..=until);
+            let Some(crash) = crash.filter(|_| flow.shows_disks) else { return true };
+            let mut steps = flow.steps_of(node, flow.begun_by(*arrival)..crash);
+            steps.any(|step| flow[step].synced_by.is_some_and(|synced| synced < crash))
+        })
     }
 
     /// The step in which the change first took effect, at any node.

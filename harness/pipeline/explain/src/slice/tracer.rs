@@ -49,6 +49,26 @@ impl Conclude for Finding {
 }
 
 impl Conclusion {
+    /// A conclusion that is a cause, or else another one that is, or else whatever is known.
+    pub fn best(first: Option<Self>, second: impl FnOnce() -> Option<Self>) -> Option<Self> {
+        if first.as_ref().is_some_and(|it| it.is_cause) {
+            return first;
+        }
+        second().or(first)
+    }
+
+    pub fn has_step(&self) -> bool {
+        self.mistake.is_some()
+    }
+
+    /// Whether a node confirmed a change that its disk did not have.
+    pub fn is_broken_promise(&self) -> bool {
+        matches!(
+            self.finding,
+            Finding::NotDurable { .. } | Finding::IgnoredDiskError { has_confirmed: true, .. }
+        )
+    }
+
     /// If the trace has a gap between a change and the blamed step, the first such mistake may lie in that gap.
     pub fn unless_after_gap(self, flow: &Flow<'_>, change: Option<&Operation>) -> Self {
         let is_after_gap = |(step, change): (StepId, &Operation)| {
@@ -100,7 +120,7 @@ impl<'a> Tracer<'a> {
 
     fn show(&mut self, step: StepId, act: Act) {
         let order = match act {
-            Act::Received { .. } | Act::TimedOut | Act::CutOff => 0,
+            Act::Received { .. } | Act::TimedOut | Act::Synced { .. } | Act::CutOff => 0,
             Act::Reported { .. } => 1,
             Act::Sent(_) | Act::Answered { .. } => 2,
         };
@@ -367,6 +387,13 @@ impl<'a> Tracer<'a> {
             return;
         }
         let here = &self.flow[step];
+        if let Trigger::Synced(begun) = here.trigger
+            && here.facts.is_empty()
+            && here.sent.is_empty()
+        {
+            let has_failed = begun.is_some_and(|begun| self.flow[begun].failed_in == Some(step));
+            return self.show(step, Act::Synced { has_failed });
+        }
         let fact = here.facts.iter().find(|fact| !matches!(fact, Fact::Sometimes { .. }));
         match (here.message(), fact, here.sent.first()) {
             (Some(_), ..) => self.show_arrival(step, None),

@@ -6,8 +6,10 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::slice::Finding;
 
 use super::behind::healthy;
+use super::content::number;
 use super::flow::{MessageId, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
+use super::visit::Visit;
 
 /// Whether an anomaly is a conflict between transactions.
 pub(super) fn are_transactions(tracer: &Tracer<'_>) -> bool {
@@ -37,9 +39,7 @@ pub(super) fn follow<'a>(
     if let Some(link) = cycle.find(|link| link.kind == "realtime" || link.kind == "process") {
         return missed_earlier(tracer, tracer.operation(link.to)?, tracer.operation(link.from)?);
     }
-    if let Some((late, early)) =
-        late.zip(early).filter(|(late, early)| early.precedes(late) && tracer.only_reads(late))
-    {
+    if let Some((late, early)) = late.zip(early).filter(|(late, early)| early.precedes(late)) {
         return missed_earlier(tracer, late, early);
     }
     // The store had all the information when the last of them committed.
@@ -61,6 +61,12 @@ pub(super) fn follow<'a>(
     {
         return Some(finding.unverified());
     }
+    // In a second attempt, the store may have been told another snapshot than the one that the transaction had read.
+    let is_commit = |it: &MessageId| flow[*it].kind == flow[second.request].kind;
+    let mut commits = flow.carrying(last.id).filter(is_commit);
+    if commits.any(|it| flow[it].term() != flow[second.request].term()) {
+        return Some(finding.unverified());
+    }
     Some(finding.blaming(second.answered))
 }
 
@@ -78,7 +84,12 @@ fn missed_earlier(
     tracer.show_answer(late, &second);
     let reads_wrong_clock =
         |step: &StepId| flow[*step].faults.iter().any(|fault| flow.timeline.is_clock_fault(*fault));
-    let skewed = [first.asked, second.asked].into_iter().find(reads_wrong_clock)?;
+    let Some(skewed) = [first.asked, second.asked].into_iter().find(reads_wrong_clock) else {
+        let timestamp = |visit: &Visit| number(flow[*visit.calls.first()?].term(), &["stamp"]);
+        (timestamp(&first)? > timestamp(&second)?).then_some(())?;
+        let finding = Finding::StampedAhead { node: first.node, change: early.id, later: late.id };
+        return Some(finding.blaming(first.answered));
+    };
     let finding =
         Finding::WrongClock { node: first.node, change: early.id, skewed: flow[skewed].node };
     // If only the later node's clock was wrong, either node may have had to wait.

@@ -3,17 +3,21 @@
 use std::collections::BTreeSet;
 
 use wrack_history::duration::SECOND;
-use wrack_history::fact::Reported;
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, FactRecord, Operation, Outcome};
 
-use super::behind::{healthy, is_usual};
+use super::behind::healthy;
+use super::content::{has_value, highest_number, number};
 use super::flow::{Flow, MessageId, StepId, Trigger};
 use super::missed::Miss;
+use super::queues::{dead_letter, discarded, has_expired, not_resumed, still_queued};
 use super::tracer::{Conclude, Conclusion, Tracer};
 
 /// A crash within this time of a step may have cut its work short.
 pub(super) const SOON_NS: u64 = SECOND / 10;
+
+/// Words in the names of fields with which a fetch says where to go on.
+const CURSORS: [&str; 4] = ["after", "cursor", "offset", "position"];
 
 /// A kind of message between two kinds of nodes.
 type Hop<'a> = (&'a str, &'a str, &'a str);
@@ -45,7 +49,7 @@ pub(super) fn follow<'a>(
         return super::commit::blocked(tracer, prepared, change);
     }
     if is_refused(change) {
-        return follow_refused(tracer, due_step?, change);
+        return super::undone::follow(tracer, due_step?, change);
     }
     let end = flow.first_step_from(u64::MAX);
     let miss = Miss::new(tracer, change, end);
@@ -59,8 +63,11 @@ pub(super) fn follow<'a>(
     {
         return Some(conclusion);
     }
-    let conclusion =
-        super::commit::lost_promise(tracer, Some(change)).or_else(|| still_queued(tracer, change));
+    let conclusion = super::altered::follow_loss(tracer, change)
+        .or_else(|| miss.acknowledged_in_vain(tracer))
+        .or_else(|| super::commit::lost_promise(tracer, Some(change)))
+        .or_else(|| super::storage::follow(tracer, change))
+        .or_else(|| still_queued(tracer, change));
     if let Some(conclusion) = conclusion.or_else(|| unconfirmed(tracer, &miss)) {
         return Some(conclusion);
     }
@@ -72,39 +79,16 @@ pub(super) fn follow<'a>(
     let takes = |example: MessageId, other: &Operation| {
         arrived(flow, other).iter().any(|it| hop(flow, *it) == hop(flow, example))
     };
-    // Where a bug loses most changes, a few healthy ones must do.
-    let is_common = |example: &MessageId| {
-        3 * healthy.iter().filter(|other| takes(*example, other)).count() >= healthy.len()
-    };
-    let Some(example) = missing.find(is_common) else {
+    let Some(example) = missing.find(|it| is_common(&healthy, |other| takes(*it, other))) else {
         return follow_last_holder(tracer, &miss, &healthy);
     };
     follow_missing_hop(tracer, &miss, example)
 }
 
-/// A queue gave up on the change. Shows the last attempt to process it, and the call at which that attempt ended.
-pub(super) fn dead_letter(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let is_dead =
-        |(_, fact): &(_, &Fact)| matches!(Reported::of(fact), Some(Reported::DeadLettered(_)));
-    let (step, fact) = flow.noting(change.id).find(is_dead)?;
-    let node = flow[step].node;
-    let earlier = flow.carrying(change.id).filter(|it| flow[*it].sent < step);
-    if let Some(delivery) =
-        earlier.clone().rfind(|it| flow[*it].from == node && flow[*it].replies.is_empty())
-    {
-        tracer.show_sending(delivery, Some(change.id));
-        let consumer = flow[delivery].to;
-        let is_call =
-            |it: &MessageId| *it > delivery && flow[*it].from == consumer && flow[*it].to != node;
-        if let Some(call) = earlier.clone().rfind(is_call) {
-            tracer.show_sending(call, Some(change.id));
-            tracer.show_stop(flow[call].to, flow[call].sent);
-        }
-        tracer.include_silence(consumer, flow[delivery].sent, step);
-    }
-    tracer.show_fact(step, fact);
-    Some(Finding::Discarded { node, fact: fact.clone() }.blaming(step))
+/// Whether at least a third of the healthy changes have a property. Where a bug loses most changes, a few healthy ones must do.
+fn is_common(healthy: &[&Operation], holds: impl Fn(&Operation) -> bool) -> bool {
+    let count = healthy.iter().filter(|operation| holds(operation)).count();
+    count > 0 && 3 * count >= healthy.len()
 }
 
 /// A fact without an operation, such as a resource that nobody deletes: shows who asked for it and what became of that node.
@@ -115,44 +99,16 @@ fn follow_fact(tracer: &mut Tracer<'_>, due: StepId) -> Option<Conclusion> {
     let (node, sent) = (flow[request].from, flow[request].sent);
     let soon = flow.first_step_from(flow[due].ns + SOON_NS);
     tracer.include_silence(node, sent, soon);
-    let crash = flow.first(Trigger::Crash, node, sent..soon)?;
-    tracer.show_life(crash);
-    Some(
-        Finding::Abandoned { node, receiver: flow[request].to, kind: flow[request].name().clone() }
-            .blaming(sent),
-    )
-}
-
-/// A queue that removes what has been confirmed still holds the change, and hands out only other ones.
-fn still_queued(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let (queued, fact) =
-        flow.noting(change.id).rfind(|(_, fact)| matches!(fact, Fact::Queued { .. }))?;
-    let node = flow[queued].node;
-    let is_taken = |fact: &Fact| matches!(fact, Fact::Taken { .. });
-    let has_left = flow.noting(change.id).any(|(step, fact)| step > queued && is_taken(fact));
-    (!has_left && flow.facts_of(node, queued..).any(|(_, fact)| is_taken(fact))).then_some(())?;
-    let handed =
-        flow.carrying(change.id).rfind(|it| flow[*it].from == node && flow[*it].sent >= queued)?;
-    let is_next = |it: &MessageId| {
-        *it > handed && flow[*it].kind == flow[handed].kind && !flow[*it].operations.is_empty()
-    };
-    let last = flow.outbox(node, queued..).rfind(is_next)?;
-    let receiver = flow[handed].to;
-    tracer.show_fact(queued, fact);
-    tracer.show_sending(handed, Some(change.id));
-    tracer.include_silence(
-        receiver,
-        flow[handed].sent,
-        flow.first_step_from(flow[flow[handed].sent].ns + SECOND),
-    );
-    let crash = flow.first(Trigger::Crash, receiver, flow[handed].sent..flow[last].sent);
+    let crash = flow.first(Trigger::Crash, node, sent..soon);
     crash.iter().for_each(|crash| tracer.show_life(*crash));
-    tracer.show_sending(last, None);
-    let finding = Finding::PassedOver { node, receiver: flow[last].to, change: change.id };
-    // Unless the queue was asked for work, it could have sent the change again at any time, so no single step is at fault.
-    let was_asked = flow[last].call.is_some();
-    Some(if was_asked { finding.blaming(flow[last].sent) } else { finding.without_step() })
+    let finding = Finding::Abandoned {
+        node,
+        receiver: flow[request].to,
+        kind: flow[request].name().clone(),
+        has_crashed: crash.is_some(),
+    };
+    // Without a crash, the mistake may as well be that no collector ever ran.
+    Some(if crash.is_some() { finding.blaming(sent) } else { finding.unverified() })
 }
 
 /// The last node that was sent the change never confirmed it and did nothing with it, so its sender should have tried again.
@@ -176,14 +132,27 @@ fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusio
             |step: &StepId| flow[*step].trigger == Trigger::Crash || !flow[*step].faults.is_empty();
         let hit = flow.steps_of(receiver, arrival..soon).find(is_hit);
         tracer.include_silence(receiver, arrival, soon);
-        hit.or(flow[last].faults.first().map(|_| arrival))?;
+        // Without a fault, a receiver that need not reply may have dropped the change itself.
+        (hit.is_some() || !flow[last].faults.is_empty() || flow[last].call_number().is_some())
+            .then_some(())?;
         flow.first(Trigger::Crash, receiver, arrival..soon)
             .iter()
             .for_each(|crash| tracer.show_life(*crash));
     }
     tracer.show_sending(last, Some(change));
+    let gave_up = gave_up(flow, last);
+    let not_retried =
+        Finding::NotRetried { node, receiver, change, has_arrived: arrival.is_some() };
     if let Some(conclusion) = discarded(tracer, miss.change) {
-        return Some(conclusion);
+        // If the sender neither crashed nor ran out of time, the queue removed the change because the sender had moved on.
+        let soon = flow.first_step_from(flow[gave_up].ns + SOON_NS);
+        let has_moved_on = flow.first(Trigger::Crash, node, sent..soon).is_none()
+            && !has_expired(flow, miss.change);
+        return Some(if conclusion.has_step() || !has_moved_on {
+            conclusion
+        } else {
+            not_retried.blaming(gave_up)
+        });
     }
     // A node that fetches its work, and restarts before it is done, should fetch the same work again.
     let (_, source) =
@@ -198,10 +167,15 @@ fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusio
         tracer.show_life(boot);
         return Some(Finding::Unresumed { node, source: flow[source].from, change }.blaming(boot));
     }
-    Some(
-        Finding::NotRetried { node, receiver, change, has_arrived: arrival.is_some() }
-            .blaming(sent),
-    )
+    Some(not_retried.blaming(gave_up))
+}
+
+/// The step in which the sender of a call stopped waiting for the reply. For any other message, that is when it was sent.
+fn gave_up(flow: &Flow<'_>, message: MessageId) -> StepId {
+    let sent = flow[message].sent;
+    let is_timeout = |step: &StepId| matches!(flow[*step].trigger, Trigger::Timer(_));
+    let timeout = flow[sent].continued_by.iter().copied().rfind(is_timeout);
+    timeout.filter(|_| flow[message].call_number().is_some()).unwrap_or(sent)
 }
 
 /// The change did not take a hop that healthy changes take, such as `example`.
@@ -235,7 +209,7 @@ fn follow_missing_hop<'a>(
         let receiver = flow[attempt].to;
         let finding =
             Finding::NotRetried { node: sender, receiver, change: change.id, has_arrived: false };
-        return Some(finding.blaming(flow[attempt].sent));
+        return Some(finding.blaming(gave_up(flow, attempt)));
     }
     tracer.show_arrival(miss.spread.arrival(sender, got)?, Some(change.id));
     if flow[example].call.is_some() || flow[example].operations.len() > 1 {
@@ -249,8 +223,15 @@ fn follow_missing_hop<'a>(
         let finding = Finding::StoppedMidway { node: sender, change: change.id, kind };
         return Some(finding.blaming(if is_own { last } else { got }));
     }
-    if let Some(visit) =
-        flow.all_visits(change).iter().find(|visit| visit.node == sender && visit.calls.is_empty())
+    if let Some(boot) = not_resumed(tracer, change, sender) {
+        return Some(Finding::NotResumed { node: sender, change: change.id, kind }.blaming(boot));
+    }
+    // Which peer passes a request on depends on the roles at the time.
+    if !flow.are_alike(sender, flow[example].to)
+        && let Some(visit) = flow
+            .all_visits(change)
+            .iter()
+            .find(|visit| visit.node == sender && visit.calls.is_empty())
     {
         tracer.show_answer(change, visit);
         return Some(
@@ -258,99 +239,6 @@ fn follow_missing_hop<'a>(
         );
     }
     Some(Finding::NotPassedOn { node: sender, change: change.id, kind }.unverified())
-}
-
-/// A node took the change out of a queue, although it had not got to its end. Another node may have told it to.
-fn discarded(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let (step, fact) =
-        flow.noting(change.id).rfind(|(_, fact)| matches!(fact, Fact::Taken { .. }))?;
-    tracer.show_fact(step, fact);
-    let finding = Finding::Discarded { node: flow[step].node, fact: fact.clone() };
-    released_early(tracer, change, step).or(Some(finding.without_step()))
-}
-
-/// A node had fetched the change from a queue, and its confirmation made the queue remove the change in the step `removed`.
-fn released_early(
-    tracer: &mut Tracer<'_>,
-    change: &Operation,
-    removed: StepId,
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let source = flow[removed].node;
-    let deliveries =
-        flow.carrying(change.id).filter(|it| flow[*it].from == source && flow[*it].sent < removed);
-    let fetched = deliveries
-        .filter_map(|it| flow[it].arrival())
-        .rfind(|step| flow.is_server(flow[*step].node))?;
-    let node = flow[fetched].node;
-    // The queue may report the removal later, but the confirmations that lead to removals are all of one kind.
-    let removals = flow.facts_of(source, ..).filter(|(_, fact)| matches!(fact, Fact::Taken { .. }));
-    // A removal can share its sync with the request of a client.
-    let mut prompts = removals.filter_map(|(step, _)| flow[flow.begun_by(step)].message());
-    let example = prompts.find(|it| flow.are_alike(flow[*it].from, node))?;
-    let is_confirmation =
-        |it: &MessageId| flow[*it].to == source && flow[*it].kind == flow[example].kind;
-    let confirmation = flow.outbox(node, fetched..removed).find(is_confirmation)?;
-    let sent = flow[confirmation].sent;
-    // A node that first tried to pass the change on may have had a reason to give up.
-    let is_attempt = |it: MessageId| {
-        flow[it].from == node && flow[it].to != source && (fetched..sent).contains(&flow[it].sent)
-    };
-    let has_arrived = flow[confirmation].arrival().is_some_and(|step| step <= removed);
-    // After another fetch, the confirmation may be about other changes.
-    let is_next_fetch = |(step, it): (StepId, MessageId)| {
-        step > fetched
-            && flow[it].from == source
-            && flow[it].call.is_some()
-            && !flow[it].operations.is_empty()
-    };
-    let is_interrupted = flow.first(Trigger::Crash, node, fetched..sent).is_some()
-        || flow.inbox(node, fetched..=sent).any(is_next_fetch);
-    (has_arrived && !is_interrupted && !flow.carrying(change.id).any(is_attempt)).then_some(())?;
-    tracer.show_arrival(fetched, Some(change.id));
-    tracer.show_sending(confirmation, None);
-    let soon = flow.first_step_from(flow[sent].ns + SECOND);
-    tracer.include_silence(node, fetched, soon);
-    if let Some(crash) = flow.first(Trigger::Crash, node, sent..soon) {
-        tracer.show_life(crash);
-    }
-    Some(Finding::ReleasedEarly { node, source, change: change.id }.blaming(sent))
-}
-
-/// The operation failed or was refused, and yet a node acted on it in this step.
-pub(super) fn follow_refused(
-    tracer: &mut Tracer<'_>,
-    effect: StepId,
-    refused: &Operation,
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let decider = flow.visits(refused).into_iter().next()?;
-    tracer.show_answer(refused, &decider);
-    tracer.include_operation(refused, effect);
-    let node = flow[effect].node;
-    let mut inbox =
-        flow.inbox(node, ..=effect).filter(|(_, it)| flow[*it].operations.contains(&refused.id));
-    let (arrival, message) = inbox.next_back()?;
-    tracer.show_arrival(arrival, Some(refused.id));
-    // A later message about the operation, such as its cancellation, may have overtaken this one.
-    let is_newer = |(_, other): &(StepId, MessageId)| {
-        *other > message && flow[*other].name() != flow[message].name()
-    };
-    let (newer, _) = inbox.rfind(is_newer)?;
-    tracer.show_arrival(newer, Some(refused.id));
-    let fact = flow[effect].facts.iter().find(|fact| fact.operation() == Some(refused.id))?;
-    let stale = Some(tracer.transfer(message, Some(arrival), Some(refused.id)));
-    Some(
-        Finding::Contradicted {
-            node,
-            fact: (*fact).clone(),
-            earlier: None,
-            has_restarted: false,
-            stale,
-        }
-        .blaming(arrival),
-    )
 }
 
 /// Whether an operation ended with the answer that it had no effect.
@@ -386,8 +274,12 @@ fn passed_over<'a>(
     tracer.show_sending(skipping, None);
     tracer.include_silence(receiver, since, arrival);
     let last_contact = flow.inbox(receiver, ..since).rfind(|(_, it)| flow[*it].from == sender);
-    if let Some(boot) =
-        tracer.show_restart(receiver, last_contact.map_or(since, |it| it.0), arrival)
+    // A receiver that does not say where to go on cannot have lost its place.
+    let names_position =
+        flow[skipping].call.is_none_or(|fetch| number(flow[fetch].term(), &CURSORS).is_some());
+    if names_position
+        && let Some(boot) =
+            tracer.show_restart(receiver, last_contact.map_or(since, |it| it.0), arrival)
     {
         tracer.show_life(boot);
         return Some(
@@ -409,7 +301,30 @@ fn passed_over<'a>(
                 .blaming(arrival),
         );
     }
-    Some(Finding::PassedOver { node: sender, receiver, change }.blaming(flow[skipping].sent))
+    if let Some(fetch) = flow[skipping].call.filter(|fetch| asks_too_far(flow, *fetch)) {
+        tracer.show_sending(fetch, None);
+        let finding = Finding::SkippedGap { node: receiver, sender, change, has_restarted: false };
+        return Some(finding.blaming(flow[flow.first_attempt(fetch)].sent));
+    }
+    // A sender that restarted in between has lost its place then.
+    let boot = tracer.show_restart(sender, since, flow[skipping].sent);
+    boot.iter().for_each(|boot| tracer.show_life(*boot));
+    Some(
+        Finding::PassedOver { node: sender, receiver, change }
+            .blaming(boot.unwrap_or(flow[skipping].sent)),
+    )
+}
+
+/// Whether a fetch asks for the changes after a position that no earlier reply had reached.
+fn asks_too_far(flow: &Flow<'_>, fetch: MessageId) -> bool {
+    let replies = flow
+        .inbox(flow[fetch].from, ..=flow[fetch].sent)
+        .filter(|(_, it)| flow[*it].call.is_some_and(|call| flow[call].kind == flow[fetch].kind));
+    let highest = replies
+        .filter_map(|(_, it)| highest_number(flow[it].term(), &["version", "offset", "position"]))
+        .max();
+    let asked = number(flow[fetch].term(), &CURSORS);
+    highest.zip(asked).is_some_and(|(highest, asked)| asked > highest)
 }
 
 /// The change took every usual hop, so it ended at the last node that received it.
@@ -426,19 +341,39 @@ fn follow_last_holder<'a>(
     let got = *flow[last].received.last()?;
     tracer.show_arrival(got, Some(change.id));
     let reports = |operation: &Operation| {
-        flow.noting(operation.id).any(|(step, _)| flow.are_alike(flow[step].node, node))
+        flow.noting(operation.id).any(|(step, fact)| {
+            let is_applied =
+                !matches!(fact, Fact::Processed { .. } | Fact::Queued { .. } | Fact::Taken { .. });
+            is_applied && flow.are_alike(flow[step].node, node)
+        })
     };
     if let Some(conclusion) = miss.lost_in_crash(tracer, node, end) {
         return Some(conclusion);
     }
-    if reports(change) || !is_usual(healthy, reports) {
+    if reports(change) || !is_common(healthy, reports) {
         return None;
     }
     // A node that was told about the change may have been right to refuse it.
     let finding = Finding::NeverApplied { node, change: change.id };
-    Some(if miss.writes.last().is_some_and(|visit| visit.node == node) {
-        finding.blaming(got)
-    } else {
-        finding.unverified()
-    })
+    // After a crash, the first node may have given two changes one number, so that the second looks like a duplicate.
+    let has_restarted = miss.writes.iter().any(|visit| {
+        flow.first(
+            Trigger::Crash,
+            visit.node,
+            flow.first_step_from(change.invoke.ns.saturating_sub(2 * SECOND))..got,
+        )
+        .is_some()
+    });
+    let is_yes =
+        |it: &MessageId| !flow[*it].is_error() && !has_value(flow[*it].term(), &false.into());
+    let is_confirmed = flow[last].replies.iter().any(is_yes);
+    Some(
+        if miss.writes.last().is_some_and(|visit| visit.node == node)
+            || is_confirmed && !has_restarted
+        {
+            finding.blaming(got)
+        } else {
+            finding.unverified()
+        },
+    )
 }

@@ -168,7 +168,9 @@ impl Flow<'_> {
         }
         let last =
             single.next_back().filter(|reply| self[visit.answered].message() == Some(*reply))?;
-        let is_leader = self.timeline.exclusive_role(visit.node, self[visit.answered].ns).is_some();
+        let is_leader = [visit.asked, visit.answered]
+            .into_iter()
+            .any(|step| self.timeline.exclusive_role(visit.node, self[step].ns).is_some());
         let is_replication = is_leader && self.are_alike(visit.node, self[last].from);
         let is_read = self.timeline.run.functions.only_reads(operation);
         (!is_replication && (is_tagged(&last) || !is_read)).then_some(last)

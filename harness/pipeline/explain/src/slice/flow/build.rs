@@ -121,9 +121,13 @@ impl<'a> Builder<'a> {
                 if let Some((begun, _)) = sync {
                     self.flow.steps[begun.0].syncs_until_ns = Some(event.ns);
                 }
-                if *content == EventContent::Sync(Ok(())) {
-                    for written in sync.iter().flat_map(|(_, covered)| covered) {
-                        self.flow.steps[written.0].synced_by = Some(StepId(self.flow.steps.len()));
+                let ended = Some(StepId(self.flow.steps.len()));
+                for written in sync.iter().flat_map(|(_, covered)| covered) {
+                    let written = &mut self.flow.steps[written.0];
+                    if *content == EventContent::Sync(Ok(())) {
+                        written.synced_by = ended;
+                    } else {
+                        written.failed_in = ended;
                     }
                 }
                 Trigger::Synced(sync.map(|(begun, _)| begun))
@@ -164,6 +168,7 @@ impl<'a> Builder<'a> {
             continued_by: Vec::new(),
             has_written: false,
             synced_by: None,
+            failed_in: None,
             syncs_until_ns: None,
             faults: Vec::new(),
         };
