@@ -69,7 +69,8 @@ impl Timeline<'_> {
                 outages.iter().enumerate().filter(move |(_, outage)| has_begun(outage))
             };
             let surely_running = latest_ns..=earliest_ns + length_ns;
-            let mut is_certain = self.tests.len() == 1 && past().next().is_some();
+            let is_only_test = self.tests.len() == 1 && !test.is_command;
+            let mut is_certain = is_only_test && past().next().is_some();
             for (index, Outage { span_ns, .. }) in past() {
                 if surely_running.contains(&span_ns.0) || surely_running.contains(&span_ns.1) {
                     unclaimed[index] = unclaimed[index].saturating_sub(1);
@@ -180,6 +181,7 @@ mod tests {
                 name: String::new(),
                 duration_ns: Some((duration_us + 500) / 1_000 * MILLISECOND),
                 message: has_failed.then(|| index.to_string()),
+                is_command: false,
             });
         }
         if !is_in_order {
@@ -223,6 +225,7 @@ mod tests {
                 name: String::new(),
                 duration_ns: None,
                 message: Some(message.into()),
+                is_command: false,
             });
             let timeline = Timeline { tests: &tests, end_ns: None, last_answer_ns };
             timeline.attribute(&[outage]) == Attribution::Plausible

@@ -105,6 +105,7 @@ pub(crate) fn run_once(
             name: COMMAND.into(),
             duration_ns: None,
             message: Some(String::new()),
+            is_command: true,
         });
         failures.push(TestFailure { name: COMMAND.into(), message: message.into(), lines });
     }

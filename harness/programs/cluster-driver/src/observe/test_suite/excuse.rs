@@ -100,13 +100,8 @@ impl FailedRun<'_> {
             return doubt.map_or(Excuse::WrongAnswer, |why| Excuse::Unclear(0, why));
         };
         match self.timeline.attribute(&outages) {
-            // Without a report, the run may have had further failures.
-            Attribution::Certain
-                if !self.timeline.tests.is_empty() || self.ends_in_outage(first_ns) =>
-            {
-                Excuse::Outage
-            }
-            Attribution::Certain | Attribution::Plausible => Excuse::Assumed,
+            Attribution::Certain => Excuse::Outage,
+            Attribution::Plausible => Excuse::Assumed,
             Attribution::Missing { failure, ended_ns } if first_ns <= ended_ns => {
                 let why = "Another test met an outage, and this test may depend on that test or its setup";
                 Excuse::Unclear(failure, why)
@@ -120,11 +115,6 @@ impl FailedRun<'_> {
                 doubt.map_or(Excuse::Suspect(failure), |why| Excuse::Unclear(failure, why))
             }
         }
-    }
-
-    /// Whether no request was served after the first outage.
-    fn ends_in_outage(&self, first_ns: u64) -> bool {
-        self.traffic.last_answer_ns.is_none_or(|ns| ns <= first_ns)
     }
 
     fn outages(&self, baseline: &Baseline, faults: &FaultTimes) -> Vec<Outage> {
@@ -270,6 +260,7 @@ mod tests {
             name: String::new(),
             duration_ns: Some(ms * MILLISECOND),
             message: has_failed.then(String::new),
+            is_command: false,
         }));
         let end_ns = Some(1_000 * MILLISECOND);
         let timeline = &Timeline { tests: &tests, end_ns, last_answer_ns: end_ns };

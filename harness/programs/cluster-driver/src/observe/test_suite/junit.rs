@@ -24,6 +24,8 @@ pub(crate) struct ReportedTest {
     pub duration_ns: Option<u64>,
     /// Why it failed; `None` unless it did.
     pub message: Option<String>,
+    /// Whether it stands for the whole command, which may have run any number of tests.
+    pub is_command: bool,
 }
 
 #[derive(Debug, PartialEq)]
@@ -161,7 +163,12 @@ impl Results {
         let message = message.map(|text| if text == "Failed" { String::new() } else { text });
         // Node reports a test that is still to do as both skipped and failed.
         let message = if is_skipped { None } else { message };
-        self.tests.push(ReportedTest { name: name.clone(), duration_ns, message: message.clone() });
+        self.tests.push(ReportedTest {
+            name: name.clone(),
+            duration_ns,
+            message: message.clone(),
+            is_command: false,
+        });
         if is_skipped {
             return;
         }

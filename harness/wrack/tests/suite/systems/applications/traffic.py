@@ -56,6 +56,16 @@ elif role == "reread":
     assert ask(f"PUT {key}") == 200
     time.sleep(1)
     assert ask(f"GET {key}") == 200, "the value is gone"
+elif role == "unreported":
+    # Like a suite of several tests, it carries on after a failure.
+    failures = 0
+    for pause, verb in [(0, "PUT"), (0.8, "GET"), (0.5, "GET")]:
+        time.sleep(pause)
+        try:
+            failures += ask(f"{verb} {key}") != 200
+        except OSError:
+            failures += 1
+    sys.exit(failures)
 elif role == "flaky":
     # It counts its runs in the store's folder, and passes only in the smoke test.
     with open(os.environ["RUNS"], "a") as runs:

@@ -6,6 +6,7 @@ use super::{RUN, Shop, program, run};
 const SERVER: &str = "[system.kinds.web]\nnodes = 1\ncommand = 'python3 -S {here}/traffic.py serve'\nready = 'tcp://web:8000'\n";
 const CRASH: &str =
     "[[fault]]\nkind = 'crash'\ntarget = 'web'\nat = '500ms'\nfor = '200ms'\nmin_effect = 0\n";
+const WARNING: &str = "a failed test may hide a wrong answer";
 
 /// `variables` are those of the whole system.
 fn shop(test: &str, variables: &str) -> Option<Shop> {
@@ -31,13 +32,27 @@ fn tier_ci_a_prompt_wrong_answer_is_an_anomaly_but_a_refused_connection_is_not()
 
 #[test]
 fn tier_ci_a_refused_request_excuses_only_its_own_test() {
-    const WARNING: &str = "a failed test may hide a wrong answer";
     let Some(shop) = shop("pair {junit} PUT", "") else { return };
     let output = shop.expect(RUN, 0, &["valid"]);
     assert!(!output.contains(WARNING), "{output}");
     shop.edit("PUT", "GET").expect(RUN, 2, &["follows failed at", "Another test met an outage"]);
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
     shop.expect(RUN, 0, &[WARNING]);
+}
+
+#[test]
+fn tier_ci_without_a_report_an_outage_excuses_silently_only_if_no_request_was_answered() {
+    // The suite gets a wrong answer, either before or after a refused request.
+    for second_crash in ["700ms", "1200ms"] {
+        let Some(shop) = shop("unreported", "") else { return };
+        let first = CRASH.replace("500ms", "300ms").replace("200ms", "10ms");
+        shop.edit(CRASH, &(first + &CRASH.replace("500ms", second_crash)));
+        shop.expect(RUN, 0, &[WARNING]);
+    }
+    let Some(shop) = shop("write", "") else { return };
+    shop.edit("1500ms", "4s").edit("for = '200ms'", "for = '2s'");
+    let output = shop.expect("run ./case.toml -v", 0, &[" 1 failed)"]);
+    assert!(!output.contains(WARNING), "{output}");
 }
 
 #[test]
