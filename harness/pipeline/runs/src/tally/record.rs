@@ -9,14 +9,17 @@ use wrack_checkers::{LOST_WRITES, UNLISTED_ANOMALIES};
 use wrack_coverage::FunctionCoverage;
 use wrack_history::action::outcome::ActionStatus;
 use wrack_history::event::late_recovery_ns;
+use wrack_history::fault::ResolvedFault;
 use wrack_history::figure::Figure;
 use wrack_history::outage_matrix::OutageCase;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::slo_terms::SloTarget;
-use wrack_history::{Judgement, Run, Seed, SmolStr, Verdict};
+use wrack_history::stack::Hit;
+use wrack_history::{FaultKind, Judgement, Run, Seed, SmolStr, Verdict};
 use wrack_plain_text::asserted;
 use wrack_plain_text::fault::outcome;
 use wrack_plain_text::objective::terms::NOT_MEASURED;
+use wrack_runner::fault_profile::{FaultProfile, StopTime};
 use wrack_runner::states::Moment;
 use wrack_runner::{Purpose, swarm};
 use wrack_scenario::system::BACKGROUND;
@@ -110,7 +113,7 @@ pub struct RunRecord {
     /// The cells of the outage matrix that it tried.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub outages: BTreeSet<OutageCase>,
-    /// The kinds of its faults, and whether any of each kind had an effect.
+    /// The kinds of its faults, and whether any of each kind had an effect. A failpoint also counts as its action.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub faults: BTreeMap<SmolStr, bool>,
     /// If its verdict is unknown: the kinds of its faults whose command in the background had no effect.
@@ -243,7 +246,17 @@ fn effects(run: &Run) -> BTreeMap<SmolStr, bool> {
     for fault in &run.faults {
         *effects.entry(fault.kind.clone()).or_default() |= fault.effect > 0;
     }
+    let effective = run.faults.iter().filter(|fault| fault.effect > 0);
+    effects.extend(effective.filter_map(failpoint_action).map(|kind| (kind.into(), true)));
     effects
+}
+
+/// The fault that a failpoint carries out, and that causes name in its place. A stall of one thread is no such fault.
+fn failpoint_action(fault: &ResolvedFault) -> Option<FaultKind> {
+    match FaultProfile::of(&fault.kind, &fault.settings).stops? {
+        (hit, StopTime::AtFailpoint) if hit != Hit::Stall => Some(hit.into()),
+        _ => None,
+    }
 }
 
 fn failed_commands(run: &Run) -> BTreeSet<SmolStr> {

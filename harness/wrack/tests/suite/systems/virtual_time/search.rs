@@ -102,3 +102,19 @@ fn members_lose_their_power_along_with_the_one_at_the_failpoint() {
     let crashes = Vec::from_iter(crashes.map(|record| (&record["node"], &record["ns"])));
     assert_eq!(crashes, [(&0.into(), crashes[0].1), (&2.into(), crashes[0].1)]);
 }
+
+#[test]
+fn tier_ci_a_sweep_counts_the_action_of_a_failpoint_as_a_fault_with_an_effect() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let limits = "[system.search]\nfaults = ['power-failure', 'crash', 'pause', 'failpoint']\n";
+    let forgetful = store_in_python().replace("if words[2:]", "if False");
+    let folder = project(&(store("python3 {here}/store.py") + limits), &forgetful, "");
+    // This seed has only failpoints.
+    let sweep = ["sweep", "--system", "system.toml", "--seeds", "3..4"];
+    let out = check(folder.path(), &sweep, 1, "Triggered by the power failure of n1").out;
+    let line = |start| out.lines().find(|line| line.starts_with(start)).unwrap();
+    assert!(line("  tried: ").contains("power-failure"), "{out}");
+    assert!(!line("  never reached or without effect: ").contains("power-failure"), "{out}");
+}
