@@ -2,7 +2,7 @@
 
 use wrack_history::duration::seconds;
 use wrack_history::event::{
-    Damage, DiskChange, FileLength, LossReason, LostChange, ShortWrite, SyncOutcome,
+    Damage, DiskChange, FailedSync, FileLength, LossReason, LostChange, ShortWrite, SyncOutcome,
 };
 
 /// A sync without its node: `syncs its disk`.
@@ -42,6 +42,21 @@ pub fn short_write(ShortWrite { file, length, written, call_site }: &ShortWrite)
     match written {
         0 => format!("refused a write of {length} bytes to {file}{place}"),
         _ => format!("took only {written} of {length} bytes of a write to {file}{place}"),
+    }
+}
+
+/// `sync of log failed with EIO, in save (db.py:12)`
+pub fn failed_sync(sync: &FailedSync) -> String {
+    let place = sync.call_site.as_ref().map(|name| format!(", {name}")).unwrap_or_default();
+    format!("{} failed with EIO{place}", sync_of(sync))
+}
+
+/// `sync of log`
+pub fn sync_of(sync: &FailedSync) -> String {
+    match sync.file.as_deref() {
+        None => "sync".into(),
+        Some("") => "sync of the data folder".into(),
+        Some(file) => format!("sync of {file}"),
     }
 }
 

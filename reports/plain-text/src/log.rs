@@ -15,6 +15,7 @@ pub fn line(entry: &LogEntry) -> String {
             format!("the power failure loses {}", disk::lost_change(lost))
         }
         LogEntry::ShortWrite(write) => format!("the full disk {}", disk::short_write(write)),
+        LogEntry::FailedSync(sync) => format!("a {}", disk::failed_sync(sync)),
         LogEntry::HttpFault(fault) => http_fault(fault),
     };
     format!("wrack: {note}")

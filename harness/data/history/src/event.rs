@@ -20,7 +20,9 @@ use crate::stack::{FaultBacktrace, Passed};
 pub use disk::{
     Damage, DiskChange, FileAccess, FileLength, LaterRead, LossReason, LostChange, SyncOutcome,
 };
-pub use log::{HttpAction, HttpFault, LogEntry, LogLine, ShortWrite, Stall, StallPoint};
+pub use log::{
+    FailedSync, HttpAction, HttpFault, LogEntry, LogLine, ShortWrite, Stall, StallPoint,
+};
 pub use member::{Exit, ExitPolicy, ExitStatus, MemberEvent, is_damaged, refusing};
 pub use monitored::{
     Assertion, ErrorClass, Errors, Mention, MentionedRequest, Row, Sampled, Settling,

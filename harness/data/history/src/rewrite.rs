@@ -7,8 +7,8 @@ use std::sync::Arc;
 use smol_str::SmolStr;
 
 use crate::event::{
-    Assertion, Damage, Errors, Event, EventKind, Exit, HttpFault, LogEntry, LogLine, LostChange,
-    MemberEvent, Mention, Note, Row, Sampled, ShortWrite, Stall,
+    Assertion, Damage, Errors, Event, EventKind, Exit, FailedSync, HttpFault, LogEntry, LogLine,
+    LostChange, MemberEvent, Mention, Note, Row, Sampled, ShortWrite, Stall,
 };
 use crate::stack::{FaultBacktrace, Frame, MissingFrames, Passed, Stack};
 use crate::term::Term;
@@ -208,6 +208,10 @@ impl Rewrite for LogLine {
             LogEntry::LostChange(lost) => lost.rewrite(change),
             LogEntry::ShortWrite(write) => {
                 let ShortWrite { file, length: _, written: _, call_site } = &mut **write;
+                rewrite!(change: file, call_site);
+            }
+            LogEntry::FailedSync(sync) => {
+                let FailedSync { file, call_site } = &mut **sync;
                 rewrite!(change: file, call_site);
             }
             LogEntry::HttpFault(fault) => {

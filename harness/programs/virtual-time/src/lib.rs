@@ -27,9 +27,9 @@ mod protocol;
 pub use certificates::{Certificate, Validity};
 pub use data::Data;
 pub use protocol::{
-    Call, Debugged, DiskModel, Input, Loop, Measured, MemoryStalls, Notice, Place, PowerFailure,
-    Report, Request, Restored, ResumeConfig, Segment, Setup, ShortWrite, Stacks, Stall, StallPoint,
-    Struck, Trapped,
+    Call, Debugged, DiskModel, FailedSync, Input, Loop, Measured, MemoryStalls, Notice, Place,
+    PowerFailure, Report, Request, Restored, ResumeConfig, Segment, Setup, ShortWrite, Stacks,
+    Stall, StallPoint, Struck, Trapped,
 };
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

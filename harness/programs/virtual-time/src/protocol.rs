@@ -326,6 +326,8 @@ pub struct Report {
     pub power_failures: Vec<PowerFailure>,
     /// The first writes of members for which their disks had too little space.
     pub short_writes: Vec<ShortWrite>,
+    /// The first syncs of members that returned an error.
+    pub failed_syncs: Vec<FailedSync>,
     /// For each host, the time and the path of the first sync in its `/tmp` during the run.
     pub temporary_syncs: BTreeMap<u16, (u64, String)>,
     /// The stalls of threads.
@@ -397,6 +399,19 @@ pub struct ShortWrite {
     pub length: u64,
     /// The number of those that the disk took.
     pub written: u64,
+    /// Its place, if it is one.
+    pub place: Option<PlaceId>,
+}
+
+/// A sync has returned an input/output error.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FailedSync {
+    /// The virtual time since the director started, in nanoseconds.
+    pub ns: u64,
+    /// The host.
+    pub host: NodeId,
+    /// Its file or folder; `None` for a sync of mapped memory or of the whole disk.
+    pub file: Option<SmolStr>,
     /// Its place, if it is one.
     pub place: Option<PlaceId>,
 }

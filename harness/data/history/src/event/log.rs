@@ -30,6 +30,8 @@ pub enum LogEntry {
     LostChange(Box<LostChange>),
     /// A full disk took only a part of a write, or nothing.
     ShortWrite(Box<ShortWrite>),
+    /// A sync returned an input/output error.
+    FailedSync(Box<FailedSync>),
     /// A fault hit a request to the member.
     HttpFault(Box<HttpFault>),
     /// A line of Wrack in a result of an earlier release, which has only its words.
@@ -80,6 +82,15 @@ pub struct ShortWrite {
     pub length: u64,
     /// The number that the call returned; 0 if it failed.
     pub written: u64,
+    /// The name of its call site, as for a [`Stall`].
+    pub call_site: Option<SmolStr>,
+}
+
+/// A sync that returned an input/output error.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedSync {
+    /// The name that its file or folder had then; `None` for a sync of mapped memory or of the whole disk.
+    pub file: Option<SmolStr>,
     /// The name of its call site, as for a [`Stall`].
     pub call_site: Option<SmolStr>,
 }

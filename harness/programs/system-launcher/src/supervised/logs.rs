@@ -4,9 +4,10 @@ use std::path::Path;
 use std::{fs, io};
 
 use wrack_cluster_driver::with_lines;
-use wrack_history::event::{Event, LogEntry, LogLine, ShortWrite, Stall, StallPoint};
+use wrack_history::event::{Event, FailedSync, LogEntry, LogLine, ShortWrite, Stall, StallPoint};
 use wrack_history::rewrite::Rewrite;
 use wrack_history::sort::OrderBy;
+use wrack_history::stack::PlaceId;
 use wrack_history::{NodeIndex, SmolStr};
 use wrack_plain_text::{log, stack};
 use wrack_scenario::Secrets;
@@ -26,11 +27,12 @@ pub(super) struct Added<'a> {
     pub hosts: &'a [SmolStr],
 }
 
-/// The stalls, the short writes and the lost changes, in order of time.
+/// The stalls, the short writes, the failed syncs and the lost changes, in order of time.
 pub(super) fn of_supervisor(report: &Report, secrets: &Secrets) -> Vec<LogLine> {
     let mut lines =
         Vec::from_iter((0..report.stalls.len()).filter_map(|index| stall(report, index)));
     lines.extend(report.short_writes.iter().map(|write| short_write(report, write)));
+    lines.extend(report.failed_syncs.iter().map(|sync| failed_sync(report, sync)));
     for failure in &report.power_failures {
         lines.extend(most_relevant(failure, CHANGES_MAX).map(|lost| LogLine {
             ns: failure.ns.saturating_sub(report.span_ns.0),
@@ -45,13 +47,27 @@ pub(super) fn of_supervisor(report: &Report, secrets: &Secrets) -> Vec<LogLine> 
 
 fn short_write(report: &Report, write: &wrack_virtual_time::ShortWrite) -> LogLine {
     let wrack_virtual_time::ShortWrite { ns, host, file, length, written, place } = write.clone();
-    let place = report.stacks.places.iter().find(|one| Some(one.id) == place);
-    let call_site = place.map(|place| stack::words(&place.stack).into());
+    let call_site = call_site(report, place);
     LogLine {
         ns: ns.saturating_sub(report.span_ns.0),
         node: host.0,
         entry: LogEntry::ShortWrite(Box::new(ShortWrite { file, length, written, call_site })),
     }
+}
+
+fn failed_sync(report: &Report, sync: &wrack_virtual_time::FailedSync) -> LogLine {
+    let wrack_virtual_time::FailedSync { ns, host, file, place } = sync.clone();
+    let call_site = call_site(report, place);
+    LogLine {
+        ns: ns.saturating_sub(report.span_ns.0),
+        node: host.0,
+        entry: LogEntry::FailedSync(Box::new(FailedSync { file, call_site })),
+    }
+}
+
+fn call_site(report: &Report, place: Option<PlaceId>) -> Option<SmolStr> {
+    let place = report.stacks.places.iter().find(|one| Some(one.id) == place)?;
+    Some(stack::words(&place.stack).into())
 }
 
 /// `None` if the thread is on no host.

@@ -10,13 +10,16 @@ use wrack_history::event::Note;
 
 use super::calls::name_of;
 use super::thread::Thread;
-use crate::{Call, Input, LINKS, Loop, PowerFailure, Report, ShortWrite, Stall, Validity};
+use crate::{
+    Call, FailedSync, Input, LINKS, Loop, PowerFailure, Report, ShortWrite, Stall, Validity,
+};
 
 /// A run is given up if programs make this many system calls in each of several virtual seconds,
 /// or Wrack itself at one instant.
 const BUSY_CALLS: usize = 500_000;
 const BUSY_SECONDS: u64 = 4;
-const SHORT_WRITES_MAX: usize = 1_000;
+/// The number of short writes that a report lists, and the number of failed syncs.
+const FAILED_CALLS_MAX: usize = 1_000;
 
 #[derive(Default)]
 pub struct Record {
@@ -40,8 +43,14 @@ impl Record {
     }
 
     pub fn note_short_write(&mut self, write: ShortWrite) {
-        if self.report.short_writes.len() < SHORT_WRITES_MAX {
+        if self.report.short_writes.len() < FAILED_CALLS_MAX {
             self.report.short_writes.push(write);
+        }
+    }
+
+    pub fn note_failed_sync(&mut self, sync: FailedSync) {
+        if self.report.failed_syncs.len() < FAILED_CALLS_MAX {
+            self.report.failed_syncs.push(sync);
         }
     }
 

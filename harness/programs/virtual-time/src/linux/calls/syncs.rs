@@ -14,12 +14,15 @@ use wrack_isolated_hosts::Mapping;
 use wrack_tracee::Tid;
 
 use super::arguments::Fd;
+use super::places::path_of;
 use super::stat::kind;
 use super::table::{Advise, SyncFiles};
 use super::{Caller, Outcome, Step};
+use crate::FailedSync;
 use crate::linux::disk::{Descriptor, PAGE, Scope, WHOLE, id_of};
-use crate::linux::host::Clock;
+use crate::linux::host::{Clock, node_of};
 use crate::linux::machine::Machine;
+use crate::linux::stacks::Passing;
 
 /// A power failure waits for a sync at most this long.
 const PATIENCE_NS: u64 = 40 * MILLISECOND;
@@ -159,6 +162,9 @@ pub fn end_at_once(caller: &mut Caller<'_>, fd: Option<Fd>) -> Result<()> {
         let (host, now) = (caller.thread().host, caller.machine.now);
         caller.machine.record.note_sync(now, host);
     }
+    if result.is_err() {
+        note_failed_sync(caller, fd);
+    }
     for inode in sync.inodes().filter(|_| sync.is_failing()) {
         let others = descriptors_of(caller, inode).into_iter().filter(|other| Some(*other) != own);
         caller.host().disk.owe_error(others);
@@ -171,6 +177,17 @@ pub fn end_at_once(caller: &mut Caller<'_>, fd: Option<Fd>) -> Result<()> {
         }
     }
     result
+}
+
+fn note_failed_sync(caller: &mut Caller<'_>, fd: Option<Fd>) {
+    let path = fd.and_then(|fd| caller.file(fd).ok()).map(|file| path_of(&file));
+    let sync = FailedSync {
+        ns: caller.machine.now,
+        host: node_of(caller.thread().host),
+        file: path.map(|path| caller.host().disk.relative(&path)),
+        place: caller.wait().passing.as_ref().map(Passing::id),
+    };
+    caller.machine.record.note_failed_sync(sync);
 }
 
 /// A thread of each process on a host.
