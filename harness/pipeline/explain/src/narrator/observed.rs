@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use wrack_history::duration::MILLISECOND;
-use wrack_history::event::{EventKind, LogEntry, LogLine, LostChange, ShortWrite};
+use wrack_history::event::{EventKind, FailedSync, LogEntry, LogLine, LostChange, ShortWrite};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::typed_trace::EventContent;
 use wrack_history::{FaultKind, NodeIndex, Operation, TraceEvent, TraceKind};
@@ -105,13 +105,53 @@ impl<'a> Timeline<'a> {
         &self,
         fault: &ResolvedFault,
     ) -> impl Iterator<Item = (&'a LogLine, &'a ShortWrite)> {
-        self.trace.logs.iter().filter_map(move |line| {
-            let LogEntry::ShortWrite(write) = &line.entry else { return None };
-            let is_aimed = fault.nodes.contains(self.run.nodes.get(usize::from(line.node))?);
-            let span = fault.injected_ns?..=fault.healed_ns.unwrap_or(u64::MAX);
-            (fault.kind == FaultKind::DiskFull && is_aimed && span.contains(&line.ns))
-                .then_some((line, &**write))
+        self.failed_calls(fault).filter_map(|line| match &line.entry {
+            LogEntry::ShortWrite(write) => Some((line, &**write)),
+            _ => None,
         })
+    }
+
+    /// The syncs that a fault failed, in order of time.
+    pub(super) fn failed_syncs(
+        &self,
+        fault: &ResolvedFault,
+    ) -> impl Iterator<Item = (&'a LogLine, &'a FailedSync)> {
+        self.failed_calls(fault).filter_map(|line| match &line.entry {
+            LogEntry::FailedSync(sync) => Some((line, &**sync)),
+            _ => None,
+        })
+    }
+
+    /// The log lines of the writes and syncs that a fault failed, in order of time.
+    pub(super) fn failed_calls(&self, fault: &ResolvedFault) -> impl Iterator<Item = &'a LogLine> {
+        self.trace.logs.iter().filter(move |line| self.has_failed(fault, line))
+    }
+
+    fn has_failed(&self, fault: &ResolvedFault, line: &LogLine) -> bool {
+        let is_aimed = |fault: &ResolvedFault| {
+            let name = self.run.nodes.get(usize::from(line.node));
+            name.is_some_and(|name| fault.nodes.contains(name))
+                && fault.injected_ns.is_some_and(|ns| ns <= line.ns)
+        };
+        let is_active = |fault: &ResolvedFault| fault.healed_ns.is_none_or(|ns| line.ns <= ns);
+        match line.entry {
+            LogEntry::ShortWrite(_) => {
+                fault.kind == FaultKind::DiskFull && is_aimed(fault) && is_active(fault)
+            }
+            // A sync that began during a fault can return its error after the fault has ended.
+            LogEntry::FailedSync(_) if fault.kind == FaultKind::DiskError => {
+                let begun = self.run.faults.iter().filter(|other| {
+                    other.kind == FaultKind::DiskError && other.effect > 0 && is_aimed(other)
+                });
+                begun.max_by_key(|other| (is_active(other), other.injected_ns)) == Some(fault)
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether a member completed a sync without an error in this time.
+    pub(super) fn has_synced(&self, node: NodeIndex, time: RangeInclusive<u64>) -> bool {
+        self.events(time).iter().any(|one| (one.kind, one.node) == (TraceKind::Synced, node))
     }
 
     /// The changes that a member lost when it went down at this time: the latest first.

@@ -13,6 +13,7 @@ use wrack_scenario::system::UPGRADE;
 use super::context::AnomalyContext;
 use super::needed::Blame;
 use super::rerun::Seen;
+use super::suspects::Reach;
 use super::targets;
 use super::trials::{Doubt, Shown};
 
@@ -222,6 +223,13 @@ fn has_upgrade(context: &AnomalyContext<'_>, faults: &[usize]) -> bool {
     faults.iter().any(|at| context.timeline.run.faults[*at].kind == UPGRADE)
 }
 
+/// A fault that failed a write or a sync on the path of the anomaly has changed more than the timing.
+fn has_failed_call(context: &AnomalyContext<'_>, faults: &[usize]) -> bool {
+    let timeline = context.timeline;
+    let reach = Reach::new(timeline, context.anomaly);
+    faults.iter().any(|at| reach.has_failed_call(timeline, &timeline.run.faults[*at]))
+}
+
 /// The earlier faults that were shown neither to be needed nor not to be.
 fn earlier(context: &AnomalyContext<'_>, shown: &Shown) -> Option<String> {
     let Shown { others, near, are_others_tested, .. } = shown;
@@ -235,6 +243,9 @@ fn earlier(context: &AnomalyContext<'_>, shown: &Shown) -> Option<String> {
     Some(match are_others_tested {
         true if has_upgrade(context, near) => {
             format!("This anomaly did not recur without {earlier}. {NEW_VERSION}")
+        }
+        true if has_failed_call(context, near) => {
+            format!("This anomaly did not recur without {earlier}")
         }
         true => format!("This anomaly did not recur without {earlier}, but {they} {ONLY_TIMING}"),
         false => format!("Wrack did not try a rerun without {earlier}"),

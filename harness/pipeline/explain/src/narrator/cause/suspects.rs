@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use wrack_history::duration::SECOND;
+use wrack_history::event::{LogEntry, LogLine};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::sort::OrderBy;
 use wrack_history::stack::Hit;
@@ -37,8 +38,10 @@ pub struct Likelihood {
     pub has_effect: bool,
     /// It acted between the first change of the anomaly and the moment when that showed, or was over only just before.
     pub is_near: bool,
-    /// It took data from a disk that was read afterwards, or cut a write short.
+    /// It took data from a disk that was read afterwards, cut a write short, or crashed a member after a failed sync.
     pub is_lossy: bool,
+    /// It failed a write or a sync on the path of the anomaly.
+    pub has_failed_call: bool,
     /// It concerns a node of the anomaly.
     pub is_aimed: bool,
     /// It stopped a node, cut one off, or ran a command of the system file, which can do either.
@@ -105,6 +108,8 @@ pub(super) struct Reach {
     /// No later fault can have led to it.
     pub until_ns: u64,
     nodes: BTreeSet<NodeIndex>,
+    /// When each of its changes was in flight.
+    changes_ns: Vec<RangeInclusive<u64>>,
 }
 
 impl Reach {
@@ -112,6 +117,7 @@ impl Reach {
         let (run, named) = (timeline.run, named(timeline.run, anomaly));
         let is_outage = wrack_checkers::profile(&anomaly.code).is_liveness;
         let changes = changes(run, anomaly).into_iter();
+        let changes_ns = changes.clone().map(|one| one.invoke.ns..=one.complete.ns).collect();
         let trail = trail::of(run, anomaly);
         let begins = changes.map(|one| one.invoke.ns).chain(trail.iter().map(|(one, _)| one.ns));
         // What is left undone is dated by its operation, and only the end of the run shows it.
@@ -129,7 +135,36 @@ impl Reach {
             from_ns: begins.min(),
             until_ns: if is_undone { run.phases.end_ns } else { until_ns },
             nodes: serving.chain(ends).chain(anomaly.nodes.iter().copied()).collect(),
+            changes_ns,
         }
+    }
+
+    /// Whether a fault failed a write or a sync on the path of the anomaly.
+    pub fn has_failed_call(&self, timeline: &Timeline<'_>, fault: &ResolvedFault) -> bool {
+        timeline.failed_calls(fault).any(|call| self.is_on_path(timeline, call))
+    }
+
+    /// Whether a member of the anomaly made a call during one of its changes, or later but before it had synced that change.
+    pub fn is_on_path(&self, timeline: &Timeline<'_>, call: &LogLine) -> bool {
+        let concerns = |change_ns: &RangeInclusive<u64>| {
+            change_ns.contains(&call.ns)
+                || *change_ns.end() < call.ns
+                    && !timeline.has_synced(call.node, *change_ns.start()..=call.ns)
+        };
+        self.nodes.contains(&call.node)
+            && call.ns <= self.until_ns
+            && self.changes_ns.iter().any(concerns)
+    }
+
+    /// After a failed sync, a member may have a change only in its memory, so that any crash loses the change.
+    fn is_crash_after_failed_sync(&self, timeline: &Timeline<'_>, stop: Stop<'_>) -> bool {
+        let is_earlier_failure = |line: &&LogLine| {
+            matches!(line.entry, LogEntry::FailedSync(_))
+                && line.node == stop.node
+                && line.ns <= stop.ns
+        };
+        let mut failures = timeline.trace.logs.iter().filter(is_earlier_failure);
+        stop.is_crash() && failures.any(|line| self.is_on_path(timeline, line))
     }
 
     /// The stop of a fault that most likely did the harm.
@@ -160,7 +195,9 @@ impl Reach {
         };
         let is_damage = FaultProfile::of_kind(&fault.kind).data == Data::Damaged;
         let has_cut = timeline.short_writes(fault).any(|(_, write)| write.written > 0);
-        let is_lossy = is_damage || has_cut || stop.is_some_and(|stop| is_lossy(timeline, stop));
+        let loses_data =
+            |stop| is_lossy(timeline, stop) || self.is_crash_after_failed_sync(timeline, stop);
+        let is_lossy = is_damage || has_cut || stop.is_some_and(loses_data);
         let over_ns = match (stop, fault.settings.duration("down")) {
             // The new version stays after the heal.
             _ if fault.settings.flag(ROLLBACK) == Some(false) => Some(u64::MAX),
@@ -174,6 +211,7 @@ impl Reach {
             has_effect: fault.effect > 0,
             is_near: over_ns.is_some_and(|ns| self.overlaps(harm_ns..=ns)),
             is_lossy,
+            has_failed_call: self.has_failed_call(timeline, fault),
             is_aimed: fault.nodes.is_empty() && stop.is_none() || self.nodes.iter().any(is_its),
             is_stop: stop.is_some() || fault.kind == FaultKind::Partition || is_commanded,
             distance_ns: self.distance_ns(harm_ns),

@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use super::super::needs::{Need, lacks};
 use super::stacks::build;
-use super::{RESULT, RUN, check, fault, of_python, project, store, store_in_python};
+use super::{RESULT, RUN, check, fault, log, of_python, project, store, store_in_python};
 use crate::causes::cause_in;
 use crate::program::root;
 
@@ -277,4 +277,52 @@ fn a_write_that_a_full_disk_cut_short_is_named_with_its_file() {
     );
     edit(&folder, "keys = 8", "keys = 1\noperations = 100");
     check_cause(&folder, &["The full disk of n1 took only ", "Triggered by disk full F1."]);
+}
+
+const IGNORES_EIO: &str = include_str!("causes/ignores_eio.py");
+
+#[test]
+fn tier_ci_an_ignored_error_of_a_sync_is_the_cause_of_the_loss_at_a_later_restart() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let line = 1 + IGNORES_EIO.lines().position(|line| line.contains("os.fsync")).unwrap();
+    let retries = IGNORES_EIO
+        .replace("import os", "import os, time")
+        .replace("return", "time.sleep(0.3)\n        os.fsync(file)");
+    let regardless = "n1's sync of k0 failed, but n1 acknowledged write(2) on k0 regardless.";
+    let retried =
+        "n1's sync of k0 failed, and n1 acknowledged write(2) on k0 after a later sync succeeded.";
+    let calls = [(100, "'write'\nvalue = 1"), (600, "'write'\nvalue = 2"), (2900, "'read'")];
+    let operations = String::from_iter(calls.map(|(ms, function)| {
+        format!(
+            "[[operation]]\nat = '{ms}ms'\nclient = 'client-1'\nkey = 'k0'\nfunction = {function}\n"
+        )
+    }));
+    let error = fault("disk-error", "").replace("1500ms", "500ms").replace("1s", "200ms");
+    for (store, summary) in [(IGNORES_EIO, regardless), (&retries, retried)] {
+        let stop = fault("power-failure", "lucky = '0%'\ntorn = '0%'");
+        let folder = of_python(store, &format!("{error}{stop}{operations}"));
+        edit(&folder, "keys = 8\nrate = \"40/s\"", "");
+        let step = format!("n1's sync of k0 failed with EIO, in sync (store.py:{line})");
+        let cause = check_cause(&folder, &[summary, &step, "Triggered by disk error F1 and the "]);
+        assert!(!cause.contains("timing"), "{cause}");
+        assert!(log(&folder).contains("wrack: a sync of k0 failed with EIO"), "{}", log(&folder));
+    }
+}
+
+#[test]
+fn tier_ci_a_search_blames_the_disk_error_that_failed_the_sync_of_a_lost_write() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let system =
+        store("python3 -S {here}/store.py").replace("nodes", "tolerates = ['disk-error']\nnodes");
+    let limits = "[system.search]\nfaults = ['disk-error', 'crash', 'failpoint', 'pause']\n";
+    let folder = project(&(system + limits), IGNORES_EIO, "");
+    let sweep = "sweep --system system.toml --jobs 1 --until-found --seeds 0..100";
+    let sweep = Vec::from_iter(sweep.split(' '));
+    let cause =
+        cause_in(&check(folder.path(), &sweep, 1, " failed, but n1 acknowledged write(").out);
+    assert!(cause.contains("Triggered by disk error F") && cause.contains("n1 crashed"), "{cause}");
 }

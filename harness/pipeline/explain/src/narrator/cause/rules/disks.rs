@@ -2,18 +2,21 @@
 
 use std::cmp::Reverse;
 
-use wrack_history::FaultKind;
-use wrack_history::event::{DiskChange, FileAccess, LaterRead, LossReason, LostChange};
+use wrack_history::event::{
+    DiskChange, FailedSync, FileAccess, LaterRead, LogLine, LossReason, LostChange,
+};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::sort::OrderBy;
-use wrack_plain_text::disk;
+use wrack_history::{FaultKind, Operation};
 use wrack_plain_text::text::{self, moment};
+use wrack_plain_text::{disk, operation};
 
 use super::members::FaultHit;
 use super::{Explanation, clients};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::cause::stop::Stop;
 use crate::narrator::cause::suspects::Reach;
+use crate::narrator::observed::Answer;
 
 /// The number of further files that are named.
 const FILES_MAX: usize = 3;
@@ -146,7 +149,11 @@ impl Loss<'_> {
 
 /// What each of the other needed faults did to a disk before the anomaly.
 pub fn damages(context: &AnomalyContext<'_>) -> Vec<Explanation> {
-    let of_fault = |(at, fault)| short_write(context, at, fault).or_else(|| damage(context, fault));
+    let of_fault = |(at, fault)| {
+        short_write(context, at, fault)
+            .or_else(|| failed_sync(context, at, fault))
+            .or_else(|| damage(context, fault))
+    };
     context.needed().filter_map(of_fault).collect()
 }
 
@@ -172,6 +179,67 @@ fn short_write(
         ..Explanation::from_steps([
             Sentence::at(line.ns, step).mistake(line.node, format!("a write {result}"))
         ])
+    })
+}
+
+/// The syncs that a needed fault failed before the anomaly.
+fn failed_syncs<'a>(
+    context: &AnomalyContext<'a>,
+    at: usize,
+    fault: &ResolvedFault,
+) -> impl Iterator<Item = (&'a LogLine, &'a FailedSync)> {
+    context.timeline.failed_syncs(fault).filter(move |(line, _)| {
+        line.ns <= context.at_ns && !context.confirmed.spared.contains(&(at, line.node))
+    })
+}
+
+/// The first sync that a fault failed; preferably one on the path of the anomaly.
+fn failed_sync(
+    context: &AnomalyContext<'_>,
+    at: usize,
+    fault: &ResolvedFault,
+) -> Option<Explanation> {
+    let reach = Reach::new(context.timeline, context.anomaly);
+    let rank = |line: &LogLine| {
+        (acknowledged_despite(context, line).is_none(), !reach.is_on_path(context.timeline, line))
+    };
+    let (line, sync) = failed_syncs(context, at, fault).min_by_key(|(line, _)| rank(line))?;
+    let name = context.name(line.node);
+    let step = format!("At {}, {name}'s {}", moment(line.ns), disk::failed_sync(sync));
+    Some(Explanation::from_steps([Sentence::at(line.ns, step).mistake(line.node, "a sync fails")]))
+}
+
+/// The summary if a member acknowledged a lost change although a sync had failed since the request arrived.
+pub fn ignored_sync(context: &AnomalyContext<'_>) -> Option<String> {
+    let mut syncs = context.needed().flat_map(|(at, fault)| failed_syncs(context, at, fault));
+    syncs.find_map(|(line, sync)| {
+        let (change, answer) = acknowledged_despite(context, line)?;
+        let name = context.name(line.node);
+        let failure = format!("{name}'s {} failed", disk::sync_of(sync));
+        let change = operation::whole(change);
+        if context.timeline.has_synced(line.node, line.ns..=answer.sent_ns) {
+            return Some(format!(
+                "{failure}, and {name} acknowledged {change} after a later sync succeeded. \
+                 A later sync does not restore the data that a failed sync has discarded"
+            ));
+        }
+        Some(format!("{failure}, but {name} acknowledged {change} regardless"))
+    })
+}
+
+/// The lost change that a member was serving when this call failed, and that it then acknowledged.
+fn acknowledged_despite<'c>(
+    context: &'c AnomalyContext<'_>,
+    call: &LogLine,
+) -> Option<(&'c Operation, Answer)> {
+    let is_loss = context.anomaly.code == "LOST";
+    let is_lost = |change: &&Operation| {
+        is_loss || context.read.is_some_and(|read| context.misses(read, change))
+    };
+    context.acknowledged().filter(is_lost).find_map(|change| {
+        let answer = context.timeline.served(change)?;
+        let is_serving = (answer.asked_ns..=answer.sent_ns).contains(&call.ns);
+        (answer.node == call.node && is_serving).then_some((change, answer))
     })
 }
 

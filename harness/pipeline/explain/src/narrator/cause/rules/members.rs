@@ -35,7 +35,9 @@ pub fn hits<'a>(context: &AnomalyContext<'a>) -> Vec<FaultHit<'a>> {
 
 /// The stops, and what the needed faults did to disks. Of several power failures, only the last loss that was read counts.
 pub fn harm(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Explanation {
-    let stops = Explanation::from_steps(hits.iter().map(|hit| hit.sentence(context)));
+    let mut stops = Explanation::from_steps(hits.iter().map(|hit| hit.sentence(context)));
+    // An ignored error says more than the loss that followed it.
+    stops.summary = disks::ignored_sync(context);
     let is_read = |hit: &FaultHit<'_>| hit.losses.iter().any(Loss::is_read);
     let lossy = hits.iter().rev().filter(|hit| is_read(hit) || !hits.iter().any(is_read));
     let losses = lossy.filter_map(|hit| disks::lost(context, hit)).take(1);

@@ -2,12 +2,12 @@
 //!
 //! An anomaly that stays without some faults does not need them. One that is gone may have lost only its timing, for in a
 //! real program each fault changes all that follows. So a fault counts as needed only if the anomaly is gone without it,
-//! and is there with it under a second timing; or if it took data from a disk on the way of the anomaly.
+//! and is there with it under a second timing; or if it took data from a disk, or failed a call, on the path of the anomaly.
 //!
 //! | step | runs | with |
 //! |---|---|---|
 //! | 1 | 1 | no faults |
-//! | 2 | 1 | only the likeliest one; if that is enough, it goes on with step 5 |
+//! | 2 | up to 3 | only the likeliest one, only those that failed a call, and both; if that is enough, the bisection is skipped |
 //! | 3 | 1 or 2, and a bisection if the guess is wrong | the first few faults, to find the last one that is needed |
 //! | 4 | up to 3 | that one, and fewer of the earlier ones |
 //! | 5 | up to 1 | other random draws after it, unless the timing has already changed |
@@ -68,22 +68,17 @@ impl Search<'_> {
         if calm >= Seen::Like || breaks_anyway && !(signs.is_near && signs.is_lossy) {
             return Some(Blame::None { is_same: calm == Seen::Same });
         }
-        let is_enough = self.suspects.len() > 1 && self.stays(&[guess])?;
-        let kept = if is_enough {
-            vec![guess]
-        } else {
-            Vec::from_iter(0..=self.last(guess, breaks_anyway)?)
-        };
+        let kept = self.enough(guess, breaks_anyway)?;
         let last = kept[kept.len() - 1];
         let signs = self.suspects[last].likelihood;
         let is_direct = !breaks_anyway && signs.is_near;
-        if is_direct && (signs.is_stop || signs.is_lossy) {
+        if is_direct && (signs.is_stop || signs.is_lossy || signs.has_failed_call) {
             // Under another timing, such a fault hits other operations.
             self.least = Seen::Elsewhere;
         }
         let kept = self.fewer(kept);
         let has_shifted = |at| !kept.contains(&at) && self.suspects[at].likelihood.has_effect;
-        let is_sure = is_direct && signs.is_lossy && signs.is_aimed
+        let is_sure = is_direct && (signs.is_lossy && signs.is_aimed || signs.has_failed_call)
             || !breaks_anyway && (0..last).any(has_shifted);
         let doubt = match is_sure.then_some(true).or_else(|| self.stays_retimed(&kept, last)) {
             Some(true) => None,
@@ -93,6 +88,23 @@ impl Search<'_> {
             None => Some(Doubt::Untested),
         };
         Some(Blame::Tried(Shown { breaks_anyway, ..self.one_by_one(kept, doubt) }))
+    }
+
+    /// Some faults that are enough: the likeliest ones, or else all up to the last one that is needed.
+    fn enough(&mut self, guess: usize, breaks_anyway: bool) -> Option<Vec<usize>> {
+        let all = 0..self.suspects.len();
+        let failing = Vec::from_iter(all.clone().filter(|at| self.has_failed_call(*at)));
+        let both = all.clone().filter(|at| *at == guess || failing.contains(at)).collect();
+        for likely in [vec![guess], failing, both] {
+            if (1..all.len()).contains(&likely.len()) && self.stays(&likely)? {
+                return Some(likely);
+            }
+        }
+        Some(Vec::from_iter(0..=self.last(guess, breaks_anyway)?))
+    }
+
+    fn has_failed_call(&self, fault: usize) -> bool {
+        self.suspects[fault].likelihood.has_failed_call
     }
 
     /// The fault with which the first ones are enough, while they are not without it. If a fault near the anomaly breaks
@@ -129,7 +141,10 @@ impl Search<'_> {
             let without = Vec::from_iter(kept.iter().copied().filter(|other| *other != one));
             match self.stays(&without) {
                 Some(true) => kept = without,
-                Some(false) if self.stays_retimed(&kept, one) == Some(true) => {
+                Some(false)
+                    if self.has_failed_call(one)
+                        || self.stays_retimed(&kept, one) == Some(true) =>
+                {
                     needed.insert(0, one)
                 }
                 _ => {}
@@ -153,7 +168,7 @@ impl Search<'_> {
         let signs = |at: &usize| self.suspects[*at].likelihood;
         let mut near = faults.to_vec();
         near.retain(|at| signs(at).has_effect && signs(at).is_near);
-        near.order_by(signs);
+        near.order_by(|at| (self.has_failed_call(*at), signs(at)));
         near.drain(..near.len().saturating_sub(NEAR_MAX));
         near.sort_unstable();
         near
@@ -243,6 +258,29 @@ mod tests {
             Some(if trial.faults.contains(&0) { Seen::Elsewhere } else { Seen::Nothing })
         });
         assert_eq!(shown(blame).needed, [0]);
+    }
+
+    #[test]
+    fn a_fault_that_failed_a_call_is_needed_although_another_timing_hides_the_anomaly() {
+        let suspects = Vec::from_iter((0..15).map(|fault| {
+            let likelihood = Likelihood {
+                has_effect: true,
+                is_near: true,
+                is_aimed: true,
+                is_lossy: fault == 9,
+                has_failed_call: fault == 4,
+                ..Likelihood::default()
+            };
+            Suspect { fault, harm_ns: fault as u64, likelihood }
+        }));
+        for real in [vec![4], vec![4, 9]] {
+            let blame = blame(&suspects, &mut |trial| {
+                let has_all = real.iter().all(|fault| trial.faults.contains(fault));
+                Some(if has_all && trial.retimed_ns.is_none() { Seen::Same } else { Seen::Nothing })
+            });
+            let Shown { needed, doubt, others, .. } = shown(blame);
+            assert_eq!((needed, doubt, others), (real, None, 0));
+        }
     }
 
     proptest! {
