@@ -52,6 +52,7 @@ pub use arguments::{Fd, Signal};
 pub use containers::{Container, Origin};
 pub use fifo::Opening;
 pub use futex::Futexes;
+pub use names::reached;
 pub use open::note_program;
 pub use signals::bit;
 pub use stat::FileStatus;

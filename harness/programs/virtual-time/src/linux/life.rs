@@ -298,6 +298,7 @@ impl Machine {
             for path in executable.into_iter().chain(named) {
                 note_program(&mut Caller { machine: self, tid: pid }, &path);
             }
+            self.note_started(pid, &path);
         }
         self.strace_event(pid, || format!("+++ executes \"{}\" +++", path.display()));
         self.watch_functions(pid);

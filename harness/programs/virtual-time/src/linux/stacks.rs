@@ -21,11 +21,15 @@ mod waits;
 mod walk;
 
 use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 
 use wrack_history::stack::MissingFrames;
 use wrack_history::stack::PlaceId;
 use wrack_tracee::Tid;
 
+use super::calls::{Fd, reached};
 use super::host::node_of;
 use super::machine::Machine;
 use super::thread::State;
@@ -34,7 +38,7 @@ use hits::{FaultHit, Member};
 pub use jvm::{Jvm, MethodCode};
 pub use module::Kind;
 use module::{Module, Modules};
-use naming::Names;
+use naming::{Links, Names};
 pub use origin::Origin;
 use places::Known;
 pub use places::Passing;
@@ -59,6 +63,7 @@ pub struct Unwinder {
     /// The stack of each stall of the scheduler.
     stalls: Vec<Trace>,
     waits: Waits,
+    links: Links,
 }
 
 /// A stack without names.
@@ -98,6 +103,17 @@ impl Unwinder {
 }
 
 impl Machine {
+    /// Notes the executable of a process that has just started `path`, unless that is a script.
+    pub fn note_started(&mut self, pid: Tid, path: &Path) -> Option<()> {
+        let executable = format!("/proc/{}/exe", pid.0);
+        let file_name = fs::read_link(&executable).ok()?.file_name()?.to_str()?.into();
+        let id = |path: &Path| fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
+        if id(&reached(pid, Fd::default(), path))? == id(executable.as_ref())? {
+            self.unwinder.links.insert((self.threads[pid].program, file_name));
+        }
+        Some(())
+    }
+
     /// The file whose code a thread has at an address.
     pub fn file_at(&mut self, tid: Tid, address: u64) -> Option<Loaded> {
         let pid = self.threads[tid].pid;
@@ -167,8 +183,9 @@ impl Machine {
 
     /// The stacks of the run, with names.
     pub fn stacks(&self) -> Stacks {
-        let Unwinder { modules, scripts, places, fault_hits, stalls, waits, .. } = &self.unwinder;
-        let mut names = Names::new(modules, scripts, self.record.names());
+        let Unwinder { modules, scripts, places, fault_hits, stalls, waits, links, .. } =
+            &self.unwinder;
+        let mut names = Names::new(modules, scripts, self.record.names(), links);
         let place = |(id, Known { act, count, trace }): (&PlaceId, &Known)| Place {
             id: *id,
             act: *act,

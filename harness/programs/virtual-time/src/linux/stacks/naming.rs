@@ -1,6 +1,9 @@
 //! Gives the frames of traces their functions, files and lines.
 
+use std::collections::BTreeSet;
+
 use rustc_hash::FxHashMap;
+use wrack_history::SmolStr;
 use wrack_history::stack::MissingFrames;
 use wrack_history::stack::{Frame, Stack};
 
@@ -16,17 +19,27 @@ const BRIEF_FRAMES: usize = 12;
 const LAUNCHERS: [&str; 3] = ["main", "main.main", "<module>"];
 const RUST_START: &str = "std::rt::lang_start";
 
+/// The position of each name by which a program was started, with the name of its executable. The two differ for a link:
+/// Debian's `redis-server` is the file `redis-check-rdb`.
+pub type Links = BTreeSet<(u16, SmolStr)>;
+
 pub struct Names<'a> {
     modules: &'a Modules,
     scripts: &'a Scripts,
     programs: &'a [String],
-    /// A site has several frames if calls were inlined there.
-    known: FxHashMap<Site, Vec<(Frame, Origin)>>,
+    links: &'a Links,
+    /// By program and site. A site has several frames if calls were inlined there.
+    known: FxHashMap<(u16, Site), Vec<(Frame, Origin)>>,
 }
 
 impl<'a> Names<'a> {
-    pub fn new(modules: &'a Modules, scripts: &'a Scripts, programs: &'a [String]) -> Self {
-        Self { modules, scripts, programs, known: FxHashMap::default() }
+    pub fn new(
+        modules: &'a Modules,
+        scripts: &'a Scripts,
+        programs: &'a [String],
+        links: &'a Links,
+    ) -> Self {
+        Self { modules, scripts, programs, links, known: FxHashMap::default() }
     }
 
     /// Only the innermost frames of the program's own code, which is enough for words.
@@ -49,7 +62,7 @@ impl<'a> Names<'a> {
     fn stack<'s>(&mut self, trace: &Trace, sites: impl Iterator<Item = &'s Site>) -> Stack {
         let call = trace.call.map(name_of).unwrap_or_default();
         let mut frames = Vec::new();
-        sites.for_each(|site| frames.extend_from_slice(self.frames(*site)));
+        sites.for_each(|site| frames.extend_from_slice(self.frames(trace.program, *site)));
         // A program that is linked statically contains the function that makes the call.
         let is_call = |first: &Frame| first.function == call && !first.code.is_empty();
         if let Some((_, origin)) = frames.first_mut().filter(|(first, _)| is_call(first)) {
@@ -70,9 +83,15 @@ impl<'a> Names<'a> {
         Stack { program: program.into(), call: call.into(), frames, missing }
     }
 
-    fn frames(&mut self, site: Site) -> &[(Frame, Origin)] {
-        self.known.entry(site).or_insert_with(|| match site {
-            Site::Code { module, address } => frames_of_code(&self.modules[module], address),
+    fn frames(&mut self, program: u16, site: Site) -> &[(Frame, Origin)] {
+        self.known.entry((program, site)).or_insert_with(|| match site {
+            Site::Code { module, address } => {
+                let module = &self.modules[module];
+                let is_started = self.links.contains(&(program, module.name.clone()));
+                let name =
+                    if is_started { &self.programs[usize::from(program)] } else { &*module.name };
+                frames_of_code(module, name, address)
+            }
             Site::Script(position) => {
                 let Script { function, file, line, origin } = self.scripts[position].clone();
                 vec![(Frame { function, file, line, ..Frame::default() }, origin)]
@@ -81,8 +100,8 @@ impl<'a> Names<'a> {
     }
 }
 
-fn frames_of_code(module: &Module, address: u64) -> Vec<(Frame, Origin)> {
-    let bare = Frame { code: format!("{}+{address:#x}", module.name).into(), ..Frame::default() };
+fn frames_of_code(module: &Module, name: &str, address: u64) -> Vec<(Frame, Origin)> {
+    let bare = Frame { code: format!("{name}+{address:#x}").into(), ..Frame::default() };
     // The lines of a runtime are not worth the time that its debug information takes.
     if module.origin == Origin::Runtime {
         let name = module.image.function_at(address).map(|function| function.name());

@@ -122,6 +122,18 @@ fn a_program_without_symbols_is_said_to_lack_them() {
 }
 
 #[test]
+fn a_program_that_was_started_through_a_link_has_the_name_of_the_link() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let folder = beside_store("{here}/saves", ("saves.c", IN_C), &at("synced"));
+    build(&folder, "cc -O2 -s -o checker saves.c && ln -s checker saves");
+    check(folder.path(), &RUN, 0, "saves lacks symbols");
+    let log = log(&folder);
+    assert!(log.contains("wrack: crash in saves+0x") && !log.contains("checker"), "{log}");
+}
+
+#[test]
 fn the_library_of_rust_is_skipped_and_an_idle_member_names_its_last_place() {
     if lacks(&[Need::Namespaces]) {
         return;
