@@ -1,5 +1,6 @@
 //! The part of a failed command's output that people should see.
 
+use anstream::adapter::strip_str;
 use wrack_history::SmolStr;
 
 use crate::context::SystemContext;
@@ -22,7 +23,7 @@ pub(crate) struct Excerpt {
 
 impl Excerpt {
     pub fn of(output: &str, context: &SystemContext) -> Self {
-        let masked = context.mask(output);
+        let masked = context.mask(&without_colours(output));
         let all = Vec::from_iter(masked.lines().filter(|line| !line.trim().is_empty()));
         let names_failure =
             |signs: &&[&str]| all.iter().rfind(|line| signs.iter().any(|sign| line.contains(sign)));
@@ -39,8 +40,16 @@ impl Excerpt {
 
     /// The first line of a message, if it has one.
     pub fn first_line(message: &str, context: &SystemContext) -> Option<SmolStr> {
-        context.mask(message).lines().map(str::trim).find(|line| !line.is_empty()).map(shown)
+        let masked = context.mask(&without_colours(message));
+        masked.lines().map(str::trim).find(|line| !line.is_empty()).map(shown)
     }
+}
+
+/// Removes the escape sequences of terminals. It works line by line, so an unfinished sequence cannot hide later lines.
+fn without_colours(text: &str) -> String {
+    // XML forbids the escape character, so pytest spells it out in its reports.
+    let text = text.replace("#x1B[", "\x1b[");
+    text.split_inclusive('\n').flat_map(strip_str).collect()
 }
 
 fn shown(line: &str) -> SmolStr {
@@ -65,6 +74,8 @@ mod tests {
             ("--- FAIL: TestAdds\n    add_test.go:6: got 3\nFAIL", "add_test.go:6: got 3"),
             ("one\n  two\n\n", "two"),
             (" 2 | HTTP 200\n   |      ^^^ actual value is <503>\n   |", "actual value is <503>"),
+            ("\x1b[1;31mError\x1b[0m: gone\n\x1b[0m\n1 failed", "Error: gone"),
+            ("#x1B[1m#x1B[31mE assert 1 == 2#x1B[0m", "E assert 1 == 2"),
             ("", ""),
         ] {
             assert_eq!(Excerpt::of(output, &context("")).summary, summary);

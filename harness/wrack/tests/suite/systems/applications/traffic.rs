@@ -84,6 +84,15 @@ fn tests_that_reach_no_member_are_a_setup_error_that_is_shown_at_once() {
 }
 
 #[test]
+fn the_error_of_a_failed_test_has_no_colour_codes() {
+    let Some(shop) = shop("write", "") else { return };
+    shop.write("test.sh", r"printf '\033[1;31mError\033[0m: no milk\n#x1B[32m1 failed\n'; exit 1");
+    let output =
+        shop.edit("python3 -S traffic.py write", "sh test.sh").expect(RUN, 65, &["Error: no milk"]);
+    assert!(!output.contains("[0m") && !output.contains("[32m"), "{output}");
+}
+
+#[test]
 fn a_sweep_names_the_member_that_refused_the_tests() {
     let Some(shop) = shop("write", "STORE = 'web'") else { return };
     shop.write("traffic.py", &include_str!("traffic.py").replace("8000), 1)", "8080), 1)"));
