@@ -10,6 +10,7 @@ use wrack_coverage::FunctionCoverage;
 use wrack_history::action::outcome::ActionStatus;
 use wrack_history::event::late_recovery_ns;
 use wrack_history::fault::ResolvedFault;
+use wrack_history::fault::failpoints::AIMING_PAUSE_NS;
 use wrack_history::figure::Figure;
 use wrack_history::outage_matrix::OutageCase;
 use wrack_history::run::{Pooled, Slo};
@@ -251,8 +252,12 @@ fn effects(run: &Run) -> BTreeMap<SmolStr, bool> {
     effects
 }
 
-/// The fault that a failpoint carries out, and that causes name in its place. A stall of one thread is no such fault.
+/// The fault that a failpoint carries out, and that causes name in its place. A stall of one thread is no such fault, and
+/// neither is the brief pause that aims a disk fault.
 fn failpoint_action(fault: &ResolvedFault) -> Option<FaultKind> {
+    if fault.settings.duration("down") == Some(AIMING_PAUSE_NS) {
+        return None;
+    }
     match FaultProfile::of(&fault.kind, &fault.settings).stops? {
         (hit, StopTime::AtFailpoint) if hit != Hit::Stall => Some(hit.into()),
         _ => None,
