@@ -414,7 +414,17 @@ impl Words<'_> {
                     "writes on an outdated read",
                 )
             }
-            Finding::HalfDone { node, operation, done, failed } => worded(
+            Finding::HalfDone { node, operation, done, failed, was_first: false } => worded(
+                format!(
+                    "The call from {} to {} for {} failed, but another call of that request changed {}, and nothing undid that change",
+                    name(node),
+                    name(failed),
+                    what(operation),
+                    name(done)
+                ),
+                "leaves the request half done",
+            ),
+            Finding::HalfDone { node, operation, done, failed, was_first: true } => worded(
                 format!(
                     "{} had already changed {} for {} when its call to {} did not succeed, and nothing undid that change",
                     name(node),

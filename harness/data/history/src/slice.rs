@@ -16,6 +16,8 @@ pub struct Slice {
     pub events: Vec<Event>,
     /// The indices of the faults that affected any step or message of the slice.
     pub faults: Vec<usize>,
+    /// Those of the faults that affected only parts of an architecture through which the wrong data does not pass.
+    pub side_faults: Vec<usize>,
 }
 
 /// One thing that a node did, or that happened to it.
@@ -215,8 +217,14 @@ pub enum Finding {
     DecidedAlone { node: NodeIndex, operation: u64, has_committed: bool },
     /// It never told the `participant` how a transaction ended.
     NeverDecided { node: NodeIndex, participant: NodeIndex, operation: u64, has_restarted: bool },
-    /// It had changed the node `done` for the operation when its call to `failed` did not succeed.
-    HalfDone { node: NodeIndex, operation: u64, done: NodeIndex, failed: NodeIndex },
+    /// Its call to `failed` did not succeed, but the operation changed the node `done`. `was_first` if it had made that change before.
+    HalfDone {
+        node: NodeIndex,
+        operation: u64,
+        done: NodeIndex,
+        failed: NodeIndex,
+        was_first: bool,
+    },
     /// It asked the `receiver` to create something that no node ever deleted, and perhaps crashed soon afterwards.
     Abandoned { node: NodeIndex, receiver: NodeIndex, kind: SmolStr, has_crashed: bool },
     /// It committed a log entry that only the `holders` had, which are no majority.

@@ -183,9 +183,11 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
             causes[*index].1.anomalies.push(place);
             continue;
         }
-        let blame = reruns.blame(anomaly, touched);
+        let mut blame = reruns.blame(anomaly, touched);
         let this = Identity::from_anomaly(anomaly, run);
         let mut seen = |trial: &Trial| reruns.seen(trial, &this);
+        let aside =
+            slice.as_ref().map(|slice| blame.set_aside(&slice.side_faults)).unwrap_or_default();
         let confirmed = confirm::confirm(timeline, anomaly, &blame, &mut seen);
         let mut context = AnomalyContext::new(timeline, anomaly, (&blame, &confirmed));
         (context.race, context.stall) = stalled::find(&context, &mut seen);
@@ -203,6 +205,7 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
             continue;
         }
         let mut cause = account::tell(&context, explanation, &blame);
+        cause.account.remarks.extend(blame::side_remark(&context, &aside));
         if touched.is_some() && finding.is_none() && !flow.covers(0, u64::MAX) {
             cause.account.remarks.push(PARTLY_TRACED.into());
         }

@@ -181,16 +181,42 @@ fn half_done<'a>(
             && !flow.are_alike(flow[*it].to, done)
             && flow[*it].call.is_none()
     };
-    let next = flow.carrying(operation.id).rfind(is_next)?;
-    let failed = flow[next].to;
+    // A call that runs in parallel may also fail first, and in another service.
+    let is_refused = |it: &MessageId| {
+        let call = &flow[*it];
+        let is_leaf = !flow
+            .carrying_anywhere(operation.id)
+            .any(|other| flow[other].from == call.to && flow[other].call.is_none());
+        flow.is_server(call.from)
+            && !flow.are_alike(call.to, done)
+            && is_leaf
+            && call.replies.iter().any(|reply| flow[*reply].is_error())
+    };
+    let is_fatal =
+        |it: &MessageId| flow[*it].replies.iter().any(|reply| flow[*reply].arrival().is_some());
+    let later = flow.carrying(operation.id).rfind(is_next);
+    let next = later
+        .or_else(|| flow.carrying_anywhere(operation.id).filter(is_refused).rfind(is_fatal))?;
+    let (node, failed) = (flow[next].from, flow[next].to);
     let has_succeeded =
         flow.noting(operation.id).any(|(step, _)| flow.are_alike(flow[step].node, failed));
     (!has_succeeded).then_some(())?;
     tracer.show_sending(next, Some(operation.id));
+    let error = flow[next].replies.iter().find(|reply| later.is_none() && flow[**reply].is_error());
+    error.iter().for_each(|error| tracer.show_sending(**error, Some(operation.id)));
     let given_up = flow.first_step_from(operation.complete.ns);
     tracer.include_silence(failed, flow[next].sent, given_up);
     tracer.show_stop(failed, given_up);
-    Some(Finding::HalfDone { node, operation: operation.id, done, failed }.without_step())
+    Some(
+        Finding::HalfDone {
+            node,
+            operation: operation.id,
+            done,
+            failed,
+            was_first: later.is_some(),
+        }
+        .without_step(),
+    )
 }
 
 /// A node reported in this step that it relies on its role, which another node had taken.

@@ -41,6 +41,7 @@ pub(super) fn follow(
             && it.id != operation.id
             && (!it.is_ok() || is_refused(it))
             && first_request(flow, it, effect).is_some()
+            && flow.noting(it.id).any(|(step, _)| flow[step].node == store)
     });
     Some(if may_have_released {
         finding.without_step()

@@ -205,8 +205,10 @@ impl<'a> Miss<'a> {
         let source = self.reads.last().filter(|source| source.answered == until);
         let is_quorum = source
             .is_some_and(|source| source.is_quorum(tracer.flow) && !source.replies.is_empty());
+        let has_heard = source
+            .is_some_and(|source| source.replies.iter().any(|it| self.spread.has_value_in(*it)));
         if let Some(earlier) = self.shown_by.as_ref().filter(|earlier| {
-            is_quorum && self.is_unacknowledged() && earlier.is_quorum(tracer.flow)
+            is_quorum && !has_heard && self.is_unacknowledged() && earlier.is_quorum(tracer.flow)
         }) && tracer
             .flow
             .timeline
@@ -286,7 +288,7 @@ impl<'a> Miss<'a> {
         }
         let is_leader = tracer.flow.timeline.exclusive_role(node, tracer.flow[until].ns).is_some();
         // The answer may rest on what other nodes said, unless they said what the answer lacks.
-        let was_told = !is_quorum && source.replies.iter().any(|it| self.spread.has_value_in(*it));
+        let was_told = !is_quorum && has_heard;
         (source.replies.is_empty() || was_told || is_leader && is_quorum).then_some(())?;
         // If the node had applied the change, something that the trace does not show may have replaced it since.
         let is_applied = |(_, fact): (_, &Fact)| match fact {

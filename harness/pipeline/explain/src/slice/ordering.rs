@@ -28,7 +28,9 @@ pub(super) fn follow(
     let is_one_link = (flow[ahead].from, flow[ahead].to) == (flow[behind].from, flow[behind].to);
     let was_sent_first =
         |it: MessageId| it < ahead && flow[it].from == flow[ahead].from && flow[it].to == node;
-    Some(if is_one_link && flow.carrying(late.id).any(was_sent_first) {
+    let place = |change: &Operation| flow[ahead].operations.iter().position(|it| *it == change.id);
+    let was_listed_first = ahead == behind && place(late) < place(early);
+    Some(if was_listed_first || is_one_link && flow.carrying(late.id).any(was_sent_first) {
         finding.blaming(first)
     } else {
         parted(tracer, node, [early, late]).unwrap_or(finding.unverified())

@@ -106,6 +106,14 @@ impl<'a> Miss<'a> {
         let flow = tracer.flow;
         let (node, cache) = (flow[fill].from, flow[fill].to);
         let lookup = flow[flow[fill].sent].message().filter(|_| flow[fill].call.is_none())?;
+        // A service may only have passed on what another cache returned.
+        let passed_on = |reply: &MessageId| {
+            flow[flow[*reply].sent].message().filter(|it| flow[*it].call.is_some())
+        };
+        let inner = std::iter::successors(Some(lookup), passed_on).take(COPIES_MAX).last();
+        let inner =
+            inner.filter(|it| flow.timeline.is_cache(flow[*it].from) && flow[*it].from != cache);
+        let lookup = inner.unwrap_or(lookup);
         let (copy, answered) = (flow[lookup].from, flow[lookup].sent);
         let decider = self.writes.last()?;
         let is_replica = copy != decider.node
@@ -113,7 +121,8 @@ impl<'a> Miss<'a> {
             && !flow.are_alike(copy, node);
         let is_behind =
             decider.answered < answered && self.spread.arrival(copy, answered).is_none();
-        (flow[lookup].call.is_some() && is_replica && is_behind).then_some(())?;
+        (flow[lookup].call.is_some() && (is_replica || inner.is_some()) && is_behind)
+            .then_some(())?;
         if let Some(told) = self.spread.arrival(cache, filled) {
             tracer.show_arrival(told, Some(self.change.id));
         }

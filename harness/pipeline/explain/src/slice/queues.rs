@@ -165,7 +165,9 @@ pub(super) fn not_resumed(
     let last = flow.carrying(change.id).rfind(|it| flow[*it].from == node)?;
     let soon = flow.first_step_from(flow.sent_ns(last) + SECOND);
     let crash = flow.first(Trigger::Crash, node, flow[last].sent.max(queued)..soon)?;
-    let boot = flow.first(Trigger::Boot, node, crash..)?;
+    // A restart reports again what the node has recovered from its disk.
+    let boot =
+        flow.first(Trigger::Boot, node, crash..).filter(|it| flow[*it].facts.contains(&fact))?;
     tracer.show_fact(queued, fact);
     tracer.show_sending(last, Some(change.id));
     tracer.show_life(crash);

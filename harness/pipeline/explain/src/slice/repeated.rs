@@ -248,7 +248,8 @@ pub(super) fn follow(
         .flat_map(|id| flow.noting(id))
         .filter(|(step, _)| flow[*step].node == node && *step < second);
     let is_handed_over = flow[first].node != node && own_effects.count() == 0;
-    if is_sent_twice && repeat.is_none() {
+    // A restart may only report again what the node had applied before.
+    if is_sent_twice && repeat.is_none() || flow[second].trigger == Trigger::Boot {
         return Some(finding.unverified());
     }
     if let Some(operation) = operation.filter(|_| flow.covers(flow[first].ns, flow[second].ns))

@@ -361,6 +361,7 @@ impl<'a> Tracer<'a> {
             self.show_somehow(step);
         }
         let mut faults = self.faults();
+        let mut side_faults = self.side_faults();
         let mut events = Vec::new();
         let marked = self.acts.keys().rfind(|(step, _)| Some(*step) == mistake).copied();
         for (place, acts) in self.acts {
@@ -378,7 +379,8 @@ impl<'a> Tracer<'a> {
         let until_ns = events.last().map_or(until_ns, |last| last.ns.max(until_ns));
         faults.retain(|index| flow.timeline.run.faults[*index].injected_ns <= Some(until_ns));
         let is_cause = conclusion.as_ref().is_some_and(|it| it.is_cause);
-        Slice { finding: conclusion.map(|it| it.finding), is_cause, events, faults }
+        side_faults.retain(|index| faults.contains(index));
+        Slice { finding: conclusion.map(|it| it.finding), is_cause, events, faults, side_faults }
     }
 
     /// Gives a step an event, unless it has one.
@@ -395,12 +397,43 @@ impl<'a> Tracer<'a> {
             return self.show(step, Act::Synced { has_failed });
         }
         let fact = here.facts.iter().find(|fact| !matches!(fact, Fact::Sometimes { .. }));
-        match (here.message(), fact, here.sent.first()) {
+        // A timer may also complete work for other operations.
+        let is_timer = matches!(here.trigger, Trigger::Timer(_));
+        let own = here.sent.iter().find(|it| self.messages.contains(it));
+        let is_other_answer = |it: &&MessageId| is_timer && self.flow[**it].call.is_some();
+        match (here.message(), fact, own.or(here.sent.first().filter(|it| !is_other_answer(it)))) {
             (Some(_), ..) => self.show_arrival(step, None),
             (None, Some(fact), _) => self.show_fact(step, fact),
             (None, None, Some(message)) => self.show_sending(*message, None),
             (None, None, None) => self.show(step, Act::TimedOut),
         }
+    }
+
+    /// The faults that touched only calls to unrelated parts, none of which the slice shows.
+    fn side_faults(&self) -> Vec<usize> {
+        let flow = self.flow;
+        let is_shown = |node: NodeIndex| {
+            self.acts.iter().any(|((step, _), acts)| {
+                let is_receiver =
+                    |act: &Act| matches!(act, Act::Sent(transfer) if transfer.to == node);
+                flow[*step].node == node || acts.iter().any(is_receiver)
+            })
+        };
+        let matters = |node: NodeIndex| flow.is_related(node) || is_shown(node);
+        let mut touches = BTreeMap::<usize, bool>::new();
+        let mut add = |faults: &[usize], is_direct: bool| {
+            faults.iter().for_each(|fault| *touches.entry(*fault).or_default() |= is_direct);
+        };
+        for message in self.messages.iter().map(|id| &flow[*id]) {
+            add(&message.faults, matters(message.from) && matters(message.to));
+            for step in message.received.iter().chain([&message.sent]) {
+                add(&flow[*step].faults, matters(flow[*step].node));
+            }
+        }
+        for step in self.steps.iter().map(|id| &flow[*id]) {
+            add(&step.faults, matters(step.node));
+        }
+        touches.into_iter().filter(|(_, is_direct)| !is_direct).map(|(fault, _)| fault).collect()
     }
 
     /// The faults that touched a message or a step, or stopped or changed its node while it had work from the slice.

@@ -122,7 +122,11 @@ fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusio
     let (node, receiver, sent) = (flow[last].from, flow[last].to, flow[last].sent);
     let is_confirmed =
         flow.carrying(change).any(|it| flow[it].to == receiver && !flow[it].replies.is_empty());
-    if is_confirmed || flow.noting(change).any(|(step, _)| flow[step].node == receiver) {
+    let has_answered = miss.writes.iter().any(|visit| visit.node == receiver);
+    if is_confirmed
+        || has_answered
+        || flow.noting(change).any(|(step, _)| flow[step].node == receiver)
+    {
         return None;
     }
     let arrival = flow[last].arrival();
@@ -167,7 +171,8 @@ fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusio
         tracer.show_life(boot);
         return Some(Finding::Unresumed { node, source: flow[source].from, change }.blaming(boot));
     }
-    Some(not_retried.blaming(gave_up))
+    // A sender that had stored the change should have sent it again after its restart.
+    Some(not_retried.blaming(not_resumed(tracer, miss.change, node).unwrap_or(gave_up)))
 }
 
 /// The step in which the sender of a call stopped waiting for the reply. For any other message, that is when it was sent.

@@ -105,6 +105,14 @@ pub(super) fn remarks(
     (vec![words], named)
 }
 
+/// The remark on faults that the anomaly needs, although they only hit calls that its data does not pass through.
+pub(super) fn side_remark(context: &AnomalyContext<'_>, faults: &[usize]) -> Option<String> {
+    let faults = (!faults.is_empty()).then(|| list(context, faults))?;
+    Some(format!(
+        "This instance also needs {faults}, which did not touch the wrong data and {ONLY_TIMING}."
+    ))
+}
+
 /// What the remarks and the trigger claim, as data.
 pub(super) fn necessity(context: &AnomalyContext<'_>, blame: &Blame) -> Necessity {
     match blame {

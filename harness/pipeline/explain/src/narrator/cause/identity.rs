@@ -74,6 +74,10 @@ impl<'a> Identity<'a> {
     }
 
     pub fn is(&self, one: &Trail) -> bool {
+        // A lack of progress is dated by the end of the faults, so it moves whenever the last fault is removed.
+        if wrack_checkers::profile(self.code()).is_liveness {
+            return self.is_same_kind(one);
+        }
         self.is_same_kind(one)
             && one.anomaly.key == self.anomaly.key
             && match (&self.marks[..], self.origin_ns) {

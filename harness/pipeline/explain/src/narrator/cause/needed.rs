@@ -47,6 +47,16 @@ pub(super) enum Blame {
 }
 
 impl Blame {
+    /// Takes these faults out of the needed ones and returns them, unless no other fault is needed.
+    pub fn set_aside(&mut self, side_faults: &[usize]) -> Vec<usize> {
+        match self {
+            Self::Each { faults, .. } if faults.iter().any(|it| !side_faults.contains(it)) => {
+                faults.extract_if(.., |fault| side_faults.contains(fault)).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
     /// The faults that a cause can name.
     pub fn faults(&self) -> &[usize] {
         if let Self::NotRepeated { active } = self { active } else { self.needed() }
