@@ -97,6 +97,35 @@ impl Architecture {
         calls
     }
 
+    /// Whether any service reads from the replicas of a store.
+    pub fn reads_replicas(&self, store: PartId) -> bool {
+        let mut is_read = false;
+        for service in self.parts.iter().filter_map(Part::service) {
+            for step in service.endpoints.iter().flat_map(|endpoint| &endpoint.steps) {
+                step.for_each_call(&mut |call| {
+                    is_read |= call.verb == Verb::ReadReplica
+                        && service.links[call.link].to.contains(&store);
+                });
+            }
+        }
+        is_read
+    }
+
+    /// The queue whose consumer changes a part, if there is one.
+    pub fn queue_before(&self, target: PartId) -> Option<PartId> {
+        let mut flows = Flows::new(&self.parts);
+        (0..).map(PartId).zip(&self.parts).find_map(|(part, consumer)| {
+            let service = consumer.service()?;
+            service.endpoints.iter().enumerate().find_map(|(index, endpoint)| {
+                let Trigger::Event { queue, .. } = &endpoint.trigger else { return None };
+                let changes = flows.of_endpoint(EndpointId { part, index }).ok()?.changes;
+                let is_direct =
+                    changes.iter().any(|change| change.part == target && !change.is_async);
+                is_direct.then(|| service.links[queue.link].to[0])
+            })
+        })
+    }
+
     /// The number of nodes that belong to stores. Only the other nodes make calls.
     pub fn store_nodes(&self) -> usize {
         self.stores().map(|(part, _)| part.nodes.len()).sum()

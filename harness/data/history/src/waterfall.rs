@@ -100,6 +100,8 @@ pub enum WaitKind {
     Rejected(SmolStr),
     /// The node told its caller to ask another one.
     Redirected,
+    /// An ordered queue held it back, because an earlier event with its key was waiting to be delivered again.
+    Blocked,
 }
 
 impl WaitKind {

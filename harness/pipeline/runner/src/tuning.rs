@@ -17,6 +17,10 @@ pub enum Knob {
     Longer(SmolStr),
     /// More workers.
     Workers(NodeIndex),
+    /// A higher rate limit.
+    RateLimit(NodeIndex),
+    /// A shorter wait before a queue delivers an unconfirmed event again.
+    Redelivery(NodeIndex),
     /// More events that a consumer processes at once.
     Concurrency(NodeIndex),
     /// A shorter pause between the polls of a relay.
@@ -97,6 +101,8 @@ impl Knob {
     ) -> Option<(SettingOwner, SmolStr, [Setting; 2])> {
         let (Self::Shorter(_, Some(node))
         | Self::Workers(node)
+        | Self::RateLimit(node)
+        | Self::Redelivery(node)
         | Self::Concurrency(node)
         | Self::Poll(node)
         | Self::LongerTtl(node)
@@ -119,6 +125,16 @@ impl Knob {
                 (key.as_str(), shorten_parameter(&mut store.settings, key, factor)?)
             }
             (Self::Workers(_), _) => ("workers", raise(part.admission.workers.as_mut()?, factor)),
+            (Self::RateLimit(_), _) => {
+                let rate = part.admission.rate_per_kilosecond.as_mut()?;
+                let before = std::mem::replace(rate, rate.saturating_mul(factor.into()));
+                let per_second =
+                    |rate: u64| Setting::Choice(format!("{}/s", rate as f64 / 1e3).into());
+                ("rate_limit", [before, *rate].map(per_second))
+            }
+            (Self::Redelivery(_), PartKind::Queue(queue)) => {
+                ("redeliver_after", shorten(&mut queue.redelivery_ns, factor))
+            }
             (Self::Concurrency(_), PartKind::Service(service)) => {
                 let mut triggers = service.endpoints.iter_mut().map(|one| &mut one.trigger);
                 let concurrency = triggers.find_map(|trigger| match trigger {

@@ -82,6 +82,7 @@ pub fn label(run: &Run, span: &Span) -> String {
         WaitKind::Timer => format!("{node}: timer"),
         WaitKind::Resending => format!("{node}: resending to {peer}"),
         WaitKind::Backoff => format!("{node}: back-off"),
+        WaitKind::Blocked => format!("{node}: behind an earlier event"),
         WaitKind::Pool => format!("{node}: waits for a connection to {callee}"),
         WaitKind::Held => format!("inside {node}"),
         WaitKind::Failed(CallError::Shed) => CallError::Shed.words().into(),
@@ -211,6 +212,11 @@ fn activity(run: &Run, wait: &Wait) -> String {
         WaitKind::Timer => format!("waiting for a timer at {node}"),
         WaitKind::Resending => format!("at {node}, which kept resending it to {peer}"),
         WaitKind::Backoff => format!("backing off between retries at {node}"),
+        WaitKind::Blocked => {
+            format!(
+                "in {node}, behind an earlier event with the same key that was not confirmed yet"
+            )
+        }
         WaitKind::Pool => {
             format!("at {node}, waiting for a free connection to {}", part(run, wait.peer))
         }

@@ -17,6 +17,7 @@ use wrack_history::{FactRecord, Run};
 use wrack_metrics::{BadRequest, Fold, MetricSources, Profile, Samples, alerts};
 use wrack_runner::{Case, staleness};
 use wrack_scenario::Objective;
+use wrack_scenario::slo::place::Place;
 
 use harm::Harm;
 use mechanism::Miss;
@@ -45,6 +46,24 @@ pub(super) fn charts(trials: &Trials<'_>, facts: &[FactRecord]) -> Vec<Objective
     sampled(run, case, facts).iter().enumerate().map(chart).collect()
 }
 
+/// The SLO whose requests or changes explain this one. An endpoint of an architecture is stale because of the replicas that it
+/// reads, or else because of the queue that feeds its data. `None` if it depends on neither.
+fn behind(slo: &Objective, case: Case<'_>) -> Option<Objective> {
+    let architecture = case.scenario.architecture.as_ref().filter(|_| slo.metric == "staleness");
+    let endpoint =
+        architecture.zip(slo.function.as_ref()).and_then(|(all, name)| all.endpoint(name));
+    let Some((architecture, source)) = architecture.zip(endpoint.and_then(|it| it.returns)) else {
+        return Some(slo.clone());
+    };
+    if architecture.reads_replicas(source) {
+        return Some(slo.clone());
+    }
+    let queue = architecture.part(architecture.queue_before(source)?);
+    let mut lag = Objective { metric: "event-lag".into(), function: None, ..slo.clone() };
+    lag.selection.place = Some(Place::Part(queue.name.clone()));
+    Some(lag)
+}
+
 /// Why the SLO at this place was missed.
 fn explain(
     run: &Run,
@@ -60,7 +79,9 @@ fn explain(
     let profile = profile.unwrap_or(Profile::Requests(BadRequest::Failed));
     let sources = MetricSources::new(run, facts);
     let contributors = match slo.filter(|_| profile != Profile::Alerting) {
-        Some(slo) => sources.contributors(slo, objective.slo.limit.unwrap_or(0)),
+        Some(slo) => behind(slo, case).map_or_else(Vec::new, |slo| {
+            sources.contributors(&slo, objective.slo.limit.unwrap_or(0))
+        }),
         None => sources.all_requests(),
     };
     let mut harm = Harm::new(run, contributors, &objective.losses());

@@ -97,7 +97,7 @@ impl Miss<'_> {
                 self.stale_hits()
             }
             Profile::Changes(..) => {
-                let mut found = self.of_paths();
+                let mut found = self.no_consumer().map_or_else(|| self.of_paths(), |gap| vec![gap]);
                 found.extend(self.backlog());
                 return found;
             }

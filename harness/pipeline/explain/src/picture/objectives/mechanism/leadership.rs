@@ -1,6 +1,7 @@
 //! Mechanisms of quorums, elections and failovers.
 
 use wrack_history::mechanism::{Absence, Mechanism};
+use wrack_history::waterfall::WaitKind;
 use wrack_history::{Fact, NodeIndex};
 
 use super::Miss;
@@ -53,8 +54,21 @@ impl Miss<'_> {
     }
 
     pub(super) fn no_leader(&self) -> Option<Mechanism> {
+        self.main_gap(|gap| self.proven_part(gap))
+    }
+
+    /// The changes waited for a consumer of an architecture that did not have its lease yet.
+    pub(super) fn no_consumer(&self) -> Option<Mechanism> {
+        let wait = self.suspects().next().filter(|wait| wait.kind == WaitKind::Held)?;
+        let architecture = self.case.scenario.architecture.as_ref()?;
+        architecture.part(architecture.part_of(wait.node)?).service()?.lease.as_ref()?;
+        self.main_gap(|gap| gap)
+    }
+
+    /// The time without a leader in whose proven part most of the harm was done.
+    fn main_gap(&self, proven_part: impl Fn(Period) -> Period) -> Option<Mechanism> {
         let gaps = self.reach.leaderless();
-        let proven = self.harm.main_span(gaps.iter().map(|gap| self.proven_part(*gap)))?;
+        let proven = self.harm.main_span(gaps.iter().map(|gap| proven_part(*gap)))?;
         let gap = *gaps.iter().find(|gap| gap.from_ns == proven.from_ns)?;
         let former = self.reach.leader(gap.from_ns - 1)?;
         let successor = self.reach.leader(gap.to_ns);

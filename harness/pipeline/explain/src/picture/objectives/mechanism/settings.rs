@@ -133,7 +133,10 @@ impl Miss<'_> {
         });
         for wait in paths.suspects().chain(earlier) {
             match wait.kind {
-                _ if is_overload(wait) => knobs.push(Knob::Workers(wait.node)),
+                _ if is_overload(wait) => {
+                    knobs.extend([Knob::Workers(wait.node), Knob::RateLimit(wait.node)]);
+                }
+                WaitKind::Blocked => knobs.push(Knob::Redelivery(wait.node)),
                 WaitKind::Pool | WaitKind::Failed(CallError::Limit) => {
                     knobs.push(call(CallKnob::Limit, wait))
                 }

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_history::NodeIndex;
 use wrack_history::waterfall::{Wait, WaitKind};
+use wrack_history::{Fact, NodeIndex};
 
 use super::{Frame, Walk};
 use crate::picture::objectives::harm::Period;
@@ -32,8 +32,7 @@ impl Walk<'_> {
         let Step { node, ns, trigger, sender, .. } = flow[step];
         let floor_ns = frame.period.from_ns;
         let since = |from_ns| Period { from_ns, to_ns: ns };
-        if let Some((queued, consumer)) = send.and_then(|send| self.queued_behind_others(send)) {
-            self.push(WaitKind::Queue.at(consumer), frame, since(flow[queued].ns));
+        if let Some(queued) = send.and_then(|send| self.wait_in_queue(send, frame)) {
             return Some((queued, None));
         }
         if let Some(sender) = sender.filter(|sender| flow.is_server(*sender)) {
@@ -59,27 +58,47 @@ impl Walk<'_> {
         Some((earlier, flow[earlier].sent.last().copied()))
     }
 
-    /// Checks whether an architecture's queue handed out the followed event with this message only after several others. The
-    /// consumer's time for those is then this event's wait. Returns the step in which the event arrived, and the consumer.
-    fn queued_behind_others(&self, send: MessageId) -> Option<(StepId, NodeIndex)> {
-        let flow = &self.tracer.flow;
+    /// Accounts for the time until an architecture's queue handed out the followed event with this message, if its consumer
+    /// or other events explain that time. Returns the step in which the event arrived.
+    fn wait_in_queue(&mut self, send: MessageId, frame: Frame) -> Option<StepId> {
+        let tracer = self.tracer;
+        let flow = &tracer.flow;
         let Message { from, to, sent, kind, .. } = flow[send];
-        (self.tracer.run.service_map.is_some()
-            && self.is_own(send)
-            && flow[send].call_number().is_none())
-        .then_some(())?;
+        (tracer.run.service_map.is_some() && kind == "Events" && self.is_own(send)).then_some(())?;
         let (queued, _) = flow
             .noting(self.operation?)
             .find(|(step, _)| flow[*step].node == from && *step < sent)?;
-        let is_other_event = |one: &MessageId| {
-            flow[*one].kind == kind && !flow[*one].operations.is_empty() && !self.is_own(*one)
-        };
-        let ahead = flow.outbox(from, queued..sent).filter(is_other_event).count();
-        let is_running = self
-            .tracer
-            .stopped(to, Period { from_ns: flow[queued].ns, to_ns: flow[sent].ns })
-            .is_none();
-        (kind == "Events" && ahead >= AHEAD_MIN && is_running).then_some((queued, to))
+        let period = Period { from_ns: flow[queued].ns, to_ns: flow[sent].ns };
+
+        // A standby asks for no events until it has the lease.
+        let mut roles =
+            flow.facts_of(to, queued..sent).filter(|(_, fact)| matches!(fact, Fact::Role { .. }));
+        if let Some((promoted, _)) = roles.next_back() {
+            self.push(WaitKind::Held.at(to), frame, period.clip(0, flow[promoted].ns));
+            self.push(WaitKind::Queue.at(to), frame, period.clip(flow[promoted].ns, u64::MAX));
+            return Some(queued);
+        }
+        let answers = flow
+            .outbox(from, queued..sent)
+            .filter(|it| flow[*it].kind == kind && flow.are_alike(flow[*it].to, to));
+        let (empty, deliveries): (Vec<_>, Vec<_>) =
+            answers.partition(|it| flow[*it].operations.is_empty());
+        let others = deliveries.iter().filter(|it| !self.is_own(**it)).count();
+
+        // A consumer that is told again and again that there are no events has workers to spare.
+        if let Some(last) =
+            empty.last().filter(|_| empty.len() >= AHEAD_MIN && others == deliveries.len())
+        {
+            let ahead = deliveries.iter().filter(|it| *it > last).count();
+            let freed_ns = if ahead >= AHEAD_MIN { flow.sent_ns(*last) } else { period.to_ns };
+            self.push(WaitKind::Blocked.at(from), frame, period.clip(0, freed_ns));
+            self.push(WaitKind::Queue.at(to), frame, period.clip(freed_ns, u64::MAX));
+            return Some(queued);
+        }
+        // The consumer's time for the events ahead is this event's wait.
+        (others >= AHEAD_MIN && tracer.stopped(to, period).is_none()).then_some(())?;
+        self.push(WaitKind::Queue.at(to), frame, period);
+        Some(queued)
     }
 
     /// Accounts for the time that a node sat on a request, until a timer or anything else made it go on and perhaps `send`.
