@@ -1,5 +1,10 @@
 //! The cause of each broken variant, and whether the faults that a cause names are needed.
 
+mod built_in;
+mod findings;
+mod pipeline;
+mod register;
+
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 

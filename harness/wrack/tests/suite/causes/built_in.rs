@@ -1,0 +1,52 @@
+//! Findings that the broken variants of the reference designs show.
+
+use std::fs;
+
+use wrack::Catalogue;
+use wrack_history::slice::Finding;
+
+use super::findings::{Failure, finds};
+use crate::program::root;
+
+/// A design or a scenario file, a variant, the group of nodes that the slice blames, and the finding.
+type Row = (&'static str, &'static str, Option<&'static str>, fn(&Failure) -> bool);
+
+#[rustfmt::skip]
+const ROWS: [Row; 16] = [
+    ("backup", "no_log_replay", Some("pod"), finds!(Finding::Altered { .. })),
+    ("backup", "no_dedupe_restore", Some("pod"), finds!(Finding::Unrecognised { .. })),
+    ("event-sourcing", "early_serve", Some("view"), finds!(Finding::Reloading { .. })),
+    ("inventory", "crdt_counter", Some("west"), finds!(Finding::Admitted { .. })),
+    ("locks", "no_ttl", None, finds!(Finding::Waiting { .. })),
+    ("outbox/sale-out-of-order.toml", "apply_as_it_comes", None, finds!(Finding::Overtook { .. })),
+    ("partitioned-log", "random_partition", Some("service"), finds!(Finding::Partitioned { .. })),
+    ("paxos", "ignore_highest", Some("n"), finds!(Finding::Disregarded { .. })),
+    ("pbft", "quorum_2f", Some("replica"), finds!(Finding::NoQuorum { .. })),
+    ("regions", "two_homes", Some("region"), finds!(Finding::FellBack { .. })),
+    ("replicas", "forgets_what_it_read", Some("gateway"), finds!(Finding::OutdatedToken { .. })),
+    ("retries/retry-storm.toml", "unbounded_queue", Some("backend"), finds!(Finding::Backlogged { .. })),
+    ("saga", "lossy_compensation", Some("orchestrator"), finds!(Finding::NotUndone { .. })),
+    ("saga", "non_commutative", Some("flight"), finds!(Finding::Unrecorded { .. })),
+    ("schema-migration", "in_place", Some("app"), finds!(Finding::Miscomputed { .. })),
+    ("sharding", "retries_left_behind", Some("shard"), finds!(Finding::LeftBehind { .. })),
+];
+
+#[test]
+fn each_variant_has_its_finding_and_blames_the_node_with_the_bug() {
+    let catalogue = Catalogue::builtin();
+    let names = catalogue.names();
+    for (source, variant, faulty, expected) in ROWS {
+        let text = match names.design(source) {
+            Some(design) => wrack_scenario::search(design, &names).unwrap(),
+            None => fs::read_to_string(root().join("scenarios").join(source)).unwrap(),
+        };
+        let scenario = wrack_scenario::read(source, &text, &names).unwrap();
+        let mut failures =
+            (13_000..13_030).filter_map(|seed| Failure::of(&catalogue, &scenario, variant, seed));
+        let failure = failures.find(expected);
+        let failure = failure.unwrap_or_else(|| panic!("{source}: {variant} lacks its finding"));
+        let is_numbering = |it: char| it == '-' || it.is_ascii_digit();
+        let group = failure.blamed.as_ref().map(|node| node.trim_end_matches(is_numbering));
+        assert_eq!(group, faulty, "{}", failure.description);
+    }
+}

@@ -1,0 +1,94 @@
+//! Runs a variant, and checks the typed slices of its failures.
+
+use wrack::Catalogue;
+use wrack::kit::Node;
+use wrack_explain::narrator::cause::slice_of;
+use wrack_history::SmolStr;
+use wrack_history::slice::{Event, Slice};
+use wrack_plain_text::slice::Words;
+use wrack_plain_text::summary;
+use wrack_runner::{Case, swarm};
+use wrack_scenario::{Expectation, Scenario};
+
+/// The number of seeds with which a law is checked.
+const SEEDS: u64 = 20;
+
+/// A predicate that is true if the finding of a [`Failure`] matches a pattern.
+macro_rules! finds {
+    ($finding:pat) => {
+        |failure: &$crate::causes::findings::Failure| {
+            matches!(failure.slice.finding, Some($finding))
+        }
+    };
+}
+pub(super) use finds;
+
+/// The explanation of the first anomaly of a run.
+pub struct Failure {
+    pub slice: Slice,
+    /// The name of the node whose step the slice blames.
+    pub blamed: Option<SmolStr>,
+    /// For the message of a failed assertion.
+    pub description: String,
+}
+
+impl Failure {
+    /// `None` if the run has no anomaly.
+    pub fn of(catalogue: &Catalogue, scenario: &Scenario, name: &str, seed: u64) -> Option<Self> {
+        let variant = Expectation { variant: name.into(), ..scenario.variants[0].clone() };
+        let case = Case { scenario, design: catalogue.of(scenario), variant: &variant };
+        let run = case.run(seed);
+        let anomaly = summary::first_anomaly(&run)?;
+        let drawn = swarm::draw(scenario, case.design, seed);
+        let slice = slice_of(&run, Case { scenario: &drawn, ..case }, anomaly, None).unwrap();
+        let blamed = mistake(&slice).map(|event| run.nodes[usize::from(event.node)].clone());
+        let steps = Vec::from_iter(Words(&run).steps(&slice).into_iter().map(|step| step.text));
+        let description = format!(
+            "{}/{name}, seed {seed}: {}, {:?}, blames {blamed:?}: {}",
+            scenario.design,
+            anomaly.code,
+            slice.finding,
+            steps.join(". ")
+        );
+        Some(Self { slice, blamed, description })
+    }
+}
+
+/// Whether this is the first node, which is the only one with the bug in a design of equal members.
+pub fn is_first(node: &Node) -> bool {
+    node.id().index() == 0
+}
+
+/// The event that a slice blames.
+pub fn mistake(slice: &Slice) -> Option<&Event> {
+    slice.events.iter().find(|event| event.is_mistake)
+}
+
+/// Checks the law of a planted bug, and returns all failures.
+///
+/// Whenever the variant fails, the slice blames either no step or the `faulty` node, and at least one failure is of the
+/// expected kind. The correct design passes with the seeds that fail, so the bug is the only reason for each failure.
+#[track_caller]
+pub fn check<D: wrack::Design>(
+    sections: &str,
+    variant: &str,
+    faulty: &str,
+    expected: fn(&Failure) -> bool,
+) -> Vec<Failure> {
+    let catalogue = Catalogue::builtin().design::<D>();
+    let text = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}");
+    let scenario = wrack_scenario::read("law.toml", &text, &catalogue.names());
+    let scenario = scenario.unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
+    let mut failures = Vec::new();
+    for seed in 0..SEEDS {
+        let Some(failure) = Failure::of(&catalogue, &scenario, variant, seed) else { continue };
+        let is_right = failure.blamed.as_ref().is_none_or(|node| node == faulty);
+        assert!(is_right, "the bug is in {faulty}: {}", failure.description);
+        let correct = Failure::of(&catalogue, &scenario, "reference", seed);
+        assert_eq!(correct.map(|failure| failure.description), None);
+        failures.push(failure);
+    }
+    let all = Vec::from_iter(failures.iter().map(|failure| &failure.description));
+    assert!(failures.iter().any(expected), "no failure is as expected: {all:#?}");
+    failures
+}

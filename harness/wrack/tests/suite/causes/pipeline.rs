@@ -1,0 +1,210 @@
+//! Findings about nodes that store orders and pass them on.
+
+mod ring;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use wrack::kit::{
+    DONE, GroupCommit, MILLISECOND, Node, State, calls, crash_recovery, design, join,
+};
+use wrack::{NodeId, Reply, Request, SmolStr, Tag, Value};
+use wrack_history::slice::{Act, Finding};
+
+use super::findings::{check, finds, mistake};
+
+design! {
+    /// Orders go from a source through a relay to a sink, where each takes effect once.
+    pub struct Pipeline = DesignInfo {
+        name: "pipeline",
+        functions: &["add", "read"],
+        guarantees: &["no-missing-effects", "no-duplicate-effects"],
+        tolerates: crash_recovery!(),
+        ..DesignInfo::BLANK
+    };
+    variants {
+        /// The relay confirms an order although its sync failed.
+        IgnoresDiskError = "ignores_disk_error",
+        /// The relay confirms an order without a sync.
+        NoSync = "no_sync",
+        /// The relay drops an order when its call times out.
+        GivesUp = "gives_up",
+        /// After a restart, the relay does not send the orders that it has on its disk.
+        NoResume = "no_resume",
+        /// The relay picks a new idempotency key for each attempt.
+        NewKey = "new_key",
+        /// The sink ignores idempotency keys.
+        NoDedupe = "no_dedupe",
+    }
+    nodes { SOURCE = "source" => source, RELAY = "relay" => relay, SINK = "sink" => sink }
+    clients = SOURCE;
+}
+
+calls! {
+    /// Returns the order's tag once the order is durable.
+    Pass { order: Arc<Request> } -> Tag;
+    /// Executes an order, at a price and a fee that the sender computes for each attempt.
+    Execute { order: Arc<Request>, key: SmolStr, price: u64, fee: u64 } -> ();
+}
+
+/// The orders of a node, by the ids of their operations.
+#[derive(Default)]
+struct Orders {
+    all: BTreeMap<u64, Arc<Request>>,
+}
+
+impl State for Orders {
+    type Record = Arc<Request>;
+    type Outcome = ();
+
+    fn apply(&mut self, order: Arc<Request>, node: &Node) {
+        node.queued("orders", order.tag);
+        self.all.insert(order.tag.operation(), order);
+    }
+}
+
+type Queue<'a> = GroupCommit<'a, Orders>;
+
+/// Stores the orders of clients, and answers their reads.
+async fn serve(node: &Node, queue: &Queue<'_>) {
+    node.serve(async |request| {
+        if request.function != "read" {
+            return queue.write(request).await.map(|()| DONE);
+        }
+        let orders = queue.get();
+        let on_key = orders.all.values().filter(|order| order.key == request.key);
+        Some(Reply::Ok(Value::list(on_key.map(|order| order.argument.clone()))))
+    })
+    .await;
+}
+
+/// Offers each order that is not `done` to `send`, in rounds, until `send` returns true.
+async fn forward(
+    node: &Node,
+    queue: &Queue<'_>,
+    done: BTreeSet<u64>,
+    send: impl AsyncFn(Arc<Request>) -> bool,
+) {
+    let done = RefCell::new(done);
+    node.every(300 * MILLISECOND, async || {
+        let orders = queue.get().all.clone();
+        for (operation, order) in orders {
+            if !done.borrow().contains(&operation) && send(order).await {
+                done.borrow_mut().insert(operation);
+            }
+        }
+    })
+    .await;
+}
+
+async fn pass(node: &Node, to: NodeId, order: Arc<Request>) -> bool {
+    node.call(to, Pass { order }).await.is_some()
+}
+
+async fn source(node: &Node, _: Rules) {
+    let queue = Queue::recover(node, Orders::default());
+    let send = async |order| pass(node, node.all(RELAY)[0], order).await;
+    join!(serve(node, &queue), forward(node, &queue, BTreeSet::new(), send));
+}
+
+async fn relay(node: &Node, Rules { variant, .. }: Rules) {
+    let queue = Queue::recover(node, Orders::default());
+    let recovered = queue.get().all.keys().copied().collect();
+    let done = if variant == Variant::NoResume { recovered } else { BTreeSet::new() };
+    let accept = async |Pass { order }, _| {
+        let tag = order.tag;
+        match variant {
+            Variant::IgnoresDiskError => queue.write(order).await.unwrap_or_default(),
+            Variant::NoSync => queue.write_unsynced(order),
+            _ => queue.write(order).await?,
+        }
+        Some(tag)
+    };
+    let send = async |order: Arc<Request>| {
+        let now = node.now();
+        let key = if variant == Variant::NewKey { now } else { order.tag.operation() };
+        let call = Execute { order, key: format!("order-{key}").into(), price: now, fee: now / 9 };
+        node.call(SINK, call).await.is_some() || variant == Variant::GivesUp
+    };
+    join!(node.on(accept), forward(node, &queue, done, send));
+}
+
+struct Effects {
+    variant: Variant,
+    keys: Vec<SmolStr>,
+}
+
+impl State for Effects {
+    type Record = Execute;
+    type Outcome = ();
+
+    fn apply(&mut self, Execute { order, key, .. }: Execute, node: &Node) {
+        if !self.keys.contains(&key) || self.variant == Variant::NoDedupe {
+            self.keys.push(key);
+            node.effect(order.tag, &order.key, &order.argument, self.keys.len() as u64);
+            node.dequeued("orders", order.tag);
+        }
+    }
+}
+
+async fn sink(node: &Node, Rules { variant, .. }: Rules) {
+    let effects = GroupCommit::recover(node, Effects { variant, keys: Vec::new() });
+    node.on(async |call: Execute, _| effects.write(call).await).await;
+}
+
+/// How long `Node::call` waits for an answer.
+const CALL_TIMEOUT_MS: u64 = 300;
+const CRASH: &str = "kind = 'crash', target = 'relay'";
+const LOSS: &str = "kind = 'loss', share = '30%'";
+
+fn scenario(fault: &str) -> String {
+    format!(
+        "design.name = 'pipeline'
+        workload = {{ name = 'append-set', rate = '10/s', clients = 2, mix = {{ add = 1 }} }}
+        phases = {{ faults = '3s', quiet = '4s' }}
+        fault = [{{ {fault}, at = '1500ms', for = '1s' }}]"
+    )
+}
+
+#[test]
+fn a_relay_that_confirms_a_failed_sync_ignored_a_disk_error() {
+    let scenario = scenario("kind = 'disk-error', target = 'relay', share = '50%'");
+    let expected = finds!(Finding::IgnoredDiskError { has_confirmed: true, .. });
+    check::<Pipeline>(&scenario, "ignores_disk_error", "relay", expected);
+}
+
+#[test]
+fn an_order_that_a_relay_confirms_without_a_sync_is_not_durable() {
+    let expected = finds!(Finding::NotDurable { was_written: true, .. });
+    check::<Pipeline>(&scenario(CRASH), "no_sync", "relay", expected);
+}
+
+#[test]
+fn a_relay_that_gives_up_is_blamed_at_its_timeout() {
+    let expected = finds!(Finding::NotRetried { .. });
+    let failures = check::<Pipeline>(&scenario(LOSS), "gives_up", "relay", expected);
+    for failure in failures.iter().filter(|failure| expected(failure)) {
+        let call = failure.slice.events.iter().find(|event| matches!(event.act, Act::Sent(_)));
+        let wait_ns = mistake(&failure.slice).unwrap().ns - call.unwrap().ns;
+        assert_eq!(wait_ns / MILLISECOND, CALL_TIMEOUT_MS, "{}", failure.description);
+    }
+}
+
+#[test]
+fn a_relay_that_ignores_its_queue_after_a_restart_has_not_resumed() {
+    check::<Pipeline>(&scenario(CRASH), "no_resume", "relay", finds!(Finding::NotResumed { .. }));
+}
+
+#[test]
+fn a_request_with_a_new_idempotency_key_has_a_new_token() {
+    check::<Pipeline>(&scenario(LOSS), "new_key", "relay", finds!(Finding::NewToken { .. }));
+}
+
+#[test]
+fn a_request_whose_numbers_are_computed_again_has_no_new_token() {
+    let expected = finds!(Finding::Duplicated { .. });
+    for failure in check::<Pipeline>(&scenario(LOSS), "no_dedupe", "sink", expected) {
+        assert!(expected(&failure), "{}", failure.description);
+    }
+}
