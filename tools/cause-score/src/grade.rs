@@ -184,7 +184,7 @@ fn visible_ns(anomaly: &Anomaly, run: &Run) -> u64 {
         && !named.clone().any(|operation| run.functions.only_reads(operation));
     match anomaly.code.as_str() {
         // These have the time of the acknowledgement, and any later step can have prevented or undone the effect.
-        "MISS" => u64::MAX,
+        "MISS" | "AUD" => u64::MAX,
         "LOST" if has_no_witness => u64::MAX,
         // It has the time of the effect, which may become one too many only when the client is refused.
         "DUP" => named

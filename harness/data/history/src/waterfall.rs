@@ -102,6 +102,8 @@ pub enum WaitKind {
     Redirected,
     /// An ordered queue held it back, because an earlier event with its key was waiting to be delivered again.
     Blocked,
+    /// A queue had sent it to the peer, got no confirmation, and waited before it delivered it again.
+    Redelivery,
 }
 
 impl WaitKind {

@@ -1,5 +1,6 @@
 //! The cause of each broken variant, and whether the faults that a cause names are needed.
 
+mod architectures;
 mod built_in;
 mod findings;
 mod pipeline;

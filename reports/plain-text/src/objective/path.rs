@@ -83,6 +83,7 @@ pub fn label(run: &Run, span: &Span) -> String {
         WaitKind::Resending => format!("{node}: resending to {peer}"),
         WaitKind::Backoff => format!("{node}: back-off"),
         WaitKind::Blocked => format!("{node}: behind an earlier event"),
+        WaitKind::Redelivery => format!("{node}: waits to redeliver"),
         WaitKind::Pool => format!("{node}: waits for a connection to {callee}"),
         WaitKind::Held => format!("inside {node}"),
         WaitKind::Failed(CallError::Shed) => CallError::Shed.words().into(),
@@ -216,6 +217,9 @@ fn activity(run: &Run, wait: &Wait) -> String {
             format!(
                 "in {node}, behind an earlier event with the same key that was not confirmed yet"
             )
+        }
+        WaitKind::Redelivery => {
+            format!("in {node}, waiting to be delivered again because {peer} had not confirmed it")
         }
         WaitKind::Pool => {
             format!("at {node}, waiting for a free connection to {}", part(run, wait.peer))

@@ -262,6 +262,20 @@ impl<'a> Flow<'a> {
         std::iter::successors(Some(message), repeats).last().unwrap_or(message)
     }
 
+    /// The different call with which the sender of a call went on for an operation, when it timed out.
+    pub fn fallback(&self, call: MessageId, operation: u64) -> Option<MessageId> {
+        let is_next = |it: &MessageId| *it > call && self[*it].from == self[call].from;
+        let next = self.carrying_anywhere(operation).find(is_next)?;
+        let step = self[next].sent;
+        let mut replies = self[call].replies.iter().filter_map(|reply| self[*reply].arrival());
+        let has_timed_out = matches!(self[step].trigger, Trigger::Timer(_))
+            && self[call].call_number().is_some_and(|(_, is_answer)| !is_answer)
+            && !replies.any(|arrival| arrival <= step);
+        let is_other_call =
+            self[next].to != self[call].to || self[next].name() != self[call].name();
+        (has_timed_out && is_other_call && self[next].call.is_none()).then_some(next)
+    }
+
     /// The step in which a node stored the message of this step, which may have been after some work or a wait.
     pub fn stored_in(&self, arrival: StepId) -> Option<StepId> {
         if self[arrival].has_written {

@@ -228,8 +228,13 @@ impl<'a> Miss<'a> {
         {
             return Some(conclusion);
         }
-        let Some(first) = self.spread.arrival(node, until) else {
-            return self.why_behind(tracer, node, until);
+        // A write that the disk refused has left nothing behind.
+        let is_stored = |step: &StepId| tracer.flow[*step].failed_in.is_none();
+        let Some(first) = self.spread.arrivals(node, until).find(is_stored) else {
+            let has_failed = self.spread.arrival(node, until).is_some();
+            let ignored = has_failed.then(|| super::storage::follow(tracer, self.change)).flatten();
+            let ignored = ignored.filter(Conclusion::is_broken_promise);
+            return ignored.or_else(|| self.why_behind(tracer, node, until));
         };
         let lost = self.lost_in_crash(tracer, node, until);
         if let Some(conclusion) =
@@ -371,6 +376,13 @@ impl<'a> Miss<'a> {
             .iter()
             .all(|it| flow.are_alike(flow[*it].from, decider.node))
             .then_some(())?;
+        // Peers that confirmed the change have stored it, even if an older value won afterwards.
+        let is_confirmation = |reply: &MessageId| {
+            flow[*reply].call.is_some_and(|call| {
+                flow[call].call_number().is_some() && self.spread.has_value_in(call)
+            })
+        };
+        (!decider.replies.iter().any(is_confirmation)).then_some(())?;
         let is_applied_first = |change: &Operation| {
             flow.visits(change).last().is_some_and(|visit| {
                 flow.noting(change.id).any(|(step, fact)| {

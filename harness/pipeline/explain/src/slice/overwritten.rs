@@ -39,7 +39,9 @@ impl<'a> Miss<'a> {
         let older = self.older_change(tracer);
         let old = older.map(|older| Spread::new(flow, older));
         let since = flow.first_step_from(self.change.invoke.ns);
-        let had = self.spread.arrivals(node, until).next_back();
+        // A store ignores a message that brings a change again after its effect.
+        let effect = self.spread.effect().filter(|step| flow[*step].node == node && *step <= until);
+        let had = effect.or_else(|| self.spread.arrivals(node, until).next_back());
         let brings_old = |(_, message): &(StepId, MessageId)| {
             let has_old = match &old {
                 Some(old) => old.is_in(*message),

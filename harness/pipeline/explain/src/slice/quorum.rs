@@ -158,6 +158,7 @@ impl<'a> Miss<'a> {
         source.replies.iter().find_map(|reply| {
             let (peer, replied) = (flow[*reply].from, flow[*reply].sent);
             let confirmed = waited_for.iter().filter(|it| it.node == peer && it.answered < replied);
+            let confirmed = confirmed.filter(|visit| self.spread.is_in(visit.request));
             let had = confirmed.map(|visit| visit.asked).max()?;
             let brings_old =
                 |(_, it): &(StepId, MessageId)| flow[*it].call.is_none() && old.is_in(*it);

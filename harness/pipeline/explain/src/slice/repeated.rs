@@ -1,6 +1,7 @@
 //! Something happened twice: it follows both occurrences backwards, to where their ways part.
 
 use wrack_checkers::explanation::is_excess;
+use wrack_history::fact::Reported;
 use wrack_history::slice::{Finding, Repeat};
 use wrack_history::term::{Shape, Term};
 use wrack_history::{Fact, NodeIndex, Operation};
@@ -157,6 +158,7 @@ pub(super) fn follow(
     let mut repeated = None;
     let mut has_relay_restarted = false;
     let mut is_reloaded = false;
+    let mut is_key_passed_on = false;
     // Two entries for one operation in one message may have different ids, so their receiver cannot tell.
     let mut is_sent_twice = false;
 
@@ -181,7 +183,13 @@ pub(super) fn follow(
             break;
         }
         let senders = [earlier, later].map(|message| flow[message].from);
-        if hop == 0 && has_new_token(tracer, [earlier, later], id) {
+        // A node that passes a request on has not made up its key.
+        let has_key_changed =
+            has_new_token(tracer, [earlier, later], id) && (hop == 0 || is_key_passed_on);
+        let upstream = inputs(tracer, [earlier, later].map(|message| flow[message].sent), id);
+        is_key_passed_on = has_key_changed
+            && upstream.is_some_and(|[one, other]| has_new_token(tracer, [one.1, other.1], id));
+        if has_key_changed && !is_key_passed_on {
             tracer.show_sending(earlier, id);
             tracer.show_sending(later, id);
             let has_restarted =
@@ -193,15 +201,15 @@ pub(super) fn follow(
                 has_restarted,
             };
             // If a client's retry led to the second request, the sender went wrong when it took that retry for a new one.
-            let upstream = inputs(tracer, [earlier, later].map(|message| flow[message].sent), id);
             // The sender may have needed several attempts with the new token.
             let is_attempt = |it: &MessageId| {
-                (flow[*it].from, flow[*it].to) == (senders[1], node)
+                (flow[*it].from, flow[*it].to) == (senders[1], flow[later].to)
                     && !has_new_token(tracer, [*it, later], id)
                     && flow[*it].kind == flow[later].kind
             };
             let mut attempts = id.into_iter().flat_map(|id| flow.carrying(id));
-            let original = attempts.clone().find(|it| flow[*it].to == node).unwrap_or(earlier);
+            let original =
+                attempts.clone().find(|it| flow[*it].to == flow[earlier].to).unwrap_or(earlier);
             let attempt = attempts.find(is_attempt).filter(|it| *it > original).unwrap_or(later);
             let is_on_its_own = matches!(flow[flow[attempt].sent].trigger, Trigger::Timer(_));
             let retry = upstream.map(|[_, retry]| retry).filter(|(arrival, message)| {
@@ -222,7 +230,6 @@ pub(super) fn follow(
         } else {
             Repeat::TwoSenders(senders[0], senders[1])
         });
-        let upstream = inputs(tracer, [earlier, later].map(|message| flow[message].sent), id);
         if !flow.is_server(senders[1]) || upstream.is_none_or(|[one, other]| one.0 == other.0) {
             tracer.show_sending(earlier, id);
             let lost = flow[earlier].replies.iter().find(|reply| flow[**reply].arrival().is_none());
@@ -235,9 +242,10 @@ pub(super) fn follow(
         steps = [earlier, later].map(|message| flow[message].sent);
     }
     let has_restarted = tracer.show_restart(node, first, second).is_some();
-    let installed = flow
-        .facts_of(node, first..second)
-        .rfind(|(_, fact)| matches!(fact, Fact::Installed { .. }));
+    let installed = flow.facts_of(node, first..second).rfind(|(_, fact)| {
+        matches!(fact, Fact::Installed { .. })
+            || matches!(Reported::of(fact), Some(Reported::Reset))
+    });
     installed.iter().for_each(|(step, fact)| tracer.show_fact(*step, fact));
     let finding =
         Finding::Duplicated { node, first: flow[first].node, operation: id, repeat, has_restarted };
@@ -313,6 +321,8 @@ fn unrecognised(
         .carrying(operation.id)
         .rfind(|it| flow[*it].to == source && flow[*it].sent < second)?;
     let node = flow[again].from;
+    // A peer applies the change like any other node, so its replay is not at fault.
+    (!flow.are_alike(node, source)).then_some(())?;
     let boot = flow
         .steps_of(node, first..flow[again].sent)
         .rfind(|it| flow[*it].trigger == Trigger::Boot)?;

@@ -64,6 +64,14 @@ impl<'a> Spread<'a> {
             messages: flow.carrying(change.id).collect(),
             positions: effects.collect(),
         };
+        // A node may tag a question that it asks before it sends the change.
+        let is_question = |it: &MessageId| {
+            let has_answer = flow[*it].replies.iter().any(|reply| flow[*reply].term().has_labels());
+            has_answer
+                && flow.are_alike(flow[*it].from, flow[*it].to)
+                && !has_value(flow[*it].term(), value)
+        };
+        spread.messages.retain(|it| !(is_unique && is_question(it)));
         spread.add_announcements();
         spread
     }

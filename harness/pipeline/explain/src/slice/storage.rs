@@ -129,7 +129,7 @@ impl<'a> Miss<'a> {
         if self.writes.iter().any(|visit| visit.node == node) {
             return None;
         }
-        let reply = flow[flow[from].message()?].replies.first()?;
+        let reply = flow[flow[from].message()?].replies.first().filter(|_| self.change.is_ok())?;
         let awaited =
             flow.all_visits(self.change).into_iter().find(|visit| visit.reply == *reply)?;
         Some(awaited.answered).filter(|step| *step < to)

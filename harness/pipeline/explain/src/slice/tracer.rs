@@ -173,6 +173,9 @@ impl<'a> Tracer<'a> {
     /// Shows the last call between two parts that failed for an operation. It may have led to a retry or a fallback.
     pub fn show_failed_call(&mut self, operation: &Operation, range: impl RangeBounds<StepId>) {
         let flow = self.flow;
+        let fallback = |call: MessageId| {
+            flow.fallback(call, operation.id).filter(|it| range.contains(&flow[*it].sent))
+        };
         let has_failed = |it: &MessageId| {
             let call = &flow[*it];
             let is_between_parts = flow.timeline.part_of(call.from).is_some_and(|part| {
@@ -183,9 +186,14 @@ impl<'a> Tracer<'a> {
             is_between_parts
                 && flow.is_related(call.from)
                 && range.contains(&call.sent)
-                && (is_lost || call.replies.iter().any(is_error))
+                && (is_lost || call.replies.iter().any(is_error) || fallback(*it).is_some())
         };
         let Some(call) = flow.carrying_anywhere(operation.id).rfind(has_failed) else { return };
+        if let Some(fallback) = fallback(call) {
+            self.show_sending(call, Some(operation.id));
+            self.show(flow[fallback].sent, Act::TimedOut);
+            return self.show_sending(fallback, Some(operation.id));
+        }
         let reply = flow[call].replies.first().filter(|_| flow[call].arrival().is_some());
         self.show_sending(reply.copied().unwrap_or(call), Some(operation.id));
     }
@@ -400,8 +408,10 @@ impl<'a> Tracer<'a> {
         // A timer may also complete work for other operations.
         let is_timer = matches!(here.trigger, Trigger::Timer(_));
         let own = here.sent.iter().find(|it| self.messages.contains(it));
-        let is_other_answer = |it: &&MessageId| is_timer && self.flow[**it].call.is_some();
-        match (here.message(), fact, own.or(here.sent.first().filter(|it| !is_other_answer(it)))) {
+        let is_for_others = |it: &&MessageId| {
+            is_timer && (self.flow[**it].call.is_some() || !self.flow[**it].operations.is_empty())
+        };
+        match (here.message(), fact, own.or(here.sent.first().filter(|it| !is_for_others(it)))) {
             (Some(_), ..) => self.show_arrival(step, None),
             (None, Some(fact), _) => self.show_fact(step, fact),
             (None, None, Some(message)) => self.show_sending(*message, None),

@@ -148,10 +148,17 @@ fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusio
     let not_retried =
         Finding::NotRetried { node, receiver, change, has_arrived: arrival.is_some() };
     if let Some(conclusion) = discarded(tracer, miss.change) {
-        // If the sender neither crashed nor ran out of time, the queue removed the change because the sender had moved on.
+        // Unless the sender crashed, ran out of time or fetched its work again, it had moved on and let the queue remove the change.
         let soon = flow.first_step_from(flow[gave_up].ns + SOON_NS);
+        let is_fetch = |call: &MessageId| {
+            flow.carrying(change).any(|it| {
+                flow[it].to == node
+                    && flow[it].call.is_some_and(|fetch| flow[fetch].kind == flow[*call].kind)
+            })
+        };
         let has_moved_on = flow.first(Trigger::Crash, node, sent..soon).is_none()
-            && !has_expired(flow, miss.change);
+            && !has_expired(flow, miss.change)
+            && !flow[gave_up].sent.iter().any(is_fetch);
         return Some(if conclusion.has_step() || !has_moved_on {
             conclusion
         } else {
@@ -166,6 +173,8 @@ fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusio
         node,
         sent..flow.first_step_from(flow[sent].ns + 10 * SOON_NS + SECOND),
     );
+    // A call that timed out without another attempt had been given up before the crash.
+    let boot = boot.filter(|_| gave_up == sent);
     if let Some((source, boot)) = source.filter(|it| flow[*it].call.is_some()).zip(boot) {
         tracer.show_restart(node, sent, boot);
         tracer.show_life(boot);
@@ -313,6 +322,9 @@ fn passed_over<'a>(
     }
     // A sender that restarted in between has lost its place then.
     let boot = tracer.show_restart(sender, since, flow[skipping].sent);
+    if boot.is_some() {
+        miss.spread.surviving_arrival(sender, flow[skipping].sent)?;
+    }
     boot.iter().for_each(|boot| tracer.show_life(*boot));
     Some(
         Finding::PassedOver { node: sender, receiver, change }

@@ -136,7 +136,7 @@ impl Miss<'_> {
                 _ if is_overload(wait) => {
                     knobs.extend([Knob::Workers(wait.node), Knob::RateLimit(wait.node)]);
                 }
-                WaitKind::Blocked => knobs.push(Knob::Redelivery(wait.node)),
+                WaitKind::Blocked | WaitKind::Redelivery => knobs.push(Knob::Redelivery(wait.node)),
                 WaitKind::Pool | WaitKind::Failed(CallError::Limit) => {
                     knobs.push(call(CallKnob::Limit, wait))
                 }

@@ -32,8 +32,8 @@ impl Walk<'_> {
         let Step { node, ns, trigger, sender, .. } = flow[step];
         let floor_ns = frame.period.from_ns;
         let since = |from_ns| Period { from_ns, to_ns: ns };
-        if let Some(queued) = send.and_then(|send| self.wait_in_queue(send, frame)) {
-            return Some((queued, None));
+        if let Some(earlier) = send.and_then(|send| self.wait_in_queue(send, frame)) {
+            return Some(earlier);
         }
         if let Some(sender) = sender.filter(|sender| flow.is_server(*sender)) {
             let message = flow[step].message();
@@ -59,8 +59,8 @@ impl Walk<'_> {
     }
 
     /// Accounts for the time until an architecture's queue handed out the followed event with this message, if its consumer
-    /// or other events explain that time. Returns the step in which the event arrived.
-    fn wait_in_queue(&mut self, send: MessageId, frame: Frame) -> Option<StepId> {
+    /// or other events explain that time. Returns the point at which that wait began.
+    fn wait_in_queue(&mut self, send: MessageId, frame: Frame) -> Option<Point> {
         let tracer = self.tracer;
         let flow = &tracer.flow;
         let Message { from, to, sent, kind, .. } = flow[send];
@@ -76,29 +76,36 @@ impl Walk<'_> {
         if let Some((promoted, _)) = roles.next_back() {
             self.push(WaitKind::Held.at(to), frame, period.clip(0, flow[promoted].ns));
             self.push(WaitKind::Queue.at(to), frame, period.clip(flow[promoted].ns, u64::MAX));
-            return Some(queued);
+            return Some((queued, None));
         }
-        let answers = flow
-            .outbox(from, queued..sent)
-            .filter(|it| flow[*it].kind == kind && flow.are_alike(flow[*it].to, to));
-        let (empty, deliveries): (Vec<_>, Vec<_>) =
-            answers.partition(|it| flow[*it].operations.is_empty());
-        let others = deliveries.iter().filter(|it| !self.is_own(**it)).count();
-
-        // A consumer that is told again and again that there are no events has workers to spare.
-        if let Some(last) =
-            empty.last().filter(|_| empty.len() >= AHEAD_MIN && others == deliveries.len())
-        {
-            let ahead = deliveries.iter().filter(|it| *it > last).count();
-            let freed_ns = if ahead >= AHEAD_MIN { flow.sent_ns(*last) } else { period.to_ns };
+        let is_answer = |it: &MessageId| flow[*it].kind == kind && flow.are_alike(flow[*it].to, to);
+        let answers = Vec::from_iter(flow.outbox(from, queued..sent).filter(is_answer));
+        let attempt = answers.iter().copied().rfind(|it| self.is_own(*it));
+        let answers = answers.iter().copied().filter(|it| Some(*it) > attempt);
+        // The queue hands out the oldest event that is due. If it answers with none or a later one, it is holding this one back.
+        let is_later = |event: &u64| {
+            flow.noting(*event).any(|(step, fact)| {
+                matches!(fact, Fact::Queued { .. }) && flow[step].node == from && step > queued
+            })
+        };
+        let (passed_over, ahead): (Vec<_>, Vec<_>) =
+            answers.partition(|it| flow[*it].operations.iter().all(is_later));
+        let Some(last) = passed_over.last().filter(|_| passed_over.len() >= AHEAD_MIN) else {
+            // The consumer's time for the events ahead is this event's wait.
+            (ahead.len() >= AHEAD_MIN && tracer.stopped(to, period).is_none()).then_some(())?;
+            self.push(WaitKind::Queue.at(to), frame, period);
+            return Some((queued, None));
+        };
+        let has_queued = ahead.iter().filter(|it| *it > last).count() >= AHEAD_MIN;
+        let freed_ns = if has_queued { flow.sent_ns(*last) } else { period.to_ns };
+        self.push(WaitKind::Queue.at(to), frame, period.clip(freed_ns, u64::MAX));
+        let Some(attempt) = attempt else {
             self.push(WaitKind::Blocked.at(from), frame, period.clip(0, freed_ns));
-            self.push(WaitKind::Queue.at(to), frame, period.clip(freed_ns, u64::MAX));
-            return Some(queued);
-        }
-        // The consumer's time for the events ahead is this event's wait.
-        (others >= AHEAD_MIN && tracer.stopped(to, period).is_none()).then_some(())?;
-        self.push(WaitKind::Queue.at(to), frame, period);
-        Some(queued)
+            return Some((queued, None));
+        };
+        let wait = WaitKind::Redelivery.between(from, flow[attempt].to);
+        self.push(wait, frame, period.clip(flow.sent_ns(attempt), freed_ns));
+        Some((flow[attempt].sent, Some(attempt)))
     }
 
     /// Accounts for the time that a node sat on a request, until a timer or anything else made it go on and perhaps `send`.
