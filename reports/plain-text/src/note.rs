@@ -76,7 +76,7 @@ pub fn details(note: &Note) -> Option<String> {
             import `TcpListener` and `TcpStream` from `wrack_io::tcp` instead".into(),
         Note::StaticsNotChecked => "such data survives simulated crashes; Wrack can only find it on turmoil, \
             if a key is both written and read, and the service answers within 2 s of a start with empty disks".into(),
-        Note::TestFailuresNotChecked => "Wrack excused it, but could not show that this test's own requests met an outage".into(),
+        Note::TestFailuresNotChecked => "Wrack excused it, but could not show that the test ended on a request that failed".into(),
         Note::FailedWritesNotCounted => "Wrack counts failed writes only with --time virtual".into(),
         Note::OneMemberServesReads => "only one member serves reads".into(),
     })

@@ -81,6 +81,8 @@ pub struct Incident {
     pub count: u32,
     /// The first and the last moment, in nanoseconds since the monitor started.
     pub span_ns: (u64, u64),
+    /// The first answer since its beginning that was not a server error, including the answer that ended a delay.
+    pub served_ns: Option<u64>,
 }
 
 /// What a monitor has seen.
@@ -281,8 +283,10 @@ impl TrafficMonitor {
         if begins && !is_body {
             connection.has_failed = matches!(incident, Some(IncidentKind::ServerError(_)));
         }
+        let answer_ns = Some(ns.saturating_sub(self.began_ns));
+        let is_served =
+            !connection.has_failed && !matches!(incident, Some(IncidentKind::ServerError(_)));
         if !connection.has_failed {
-            let answer_ns = Some(ns.saturating_sub(self.began_ns));
             self.traffic.last_answer_ns = self.traffic.last_answer_ns.max(answer_ns);
         }
         if let Some(kind) = incident {
@@ -291,6 +295,11 @@ impl TrafficMonitor {
         connection.body = body;
         if body.is_none() {
             self.end_wait(member, connection, ns);
+        }
+        if is_served {
+            for incident in &mut self.traffic.incidents {
+                incident.served_ns = incident.served_ns.or(answer_ns);
+            }
         }
     }
 
@@ -337,7 +346,10 @@ impl TrafficMonitor {
                 last.span_ns = (last.span_ns.0.min(from_ns), last.span_ns.1.max(to_ns));
             }
             None if is_full => self.traffic.has_gaps = true,
-            None => incidents.push(Incident { member, kind, count: 1, span_ns: (from_ns, to_ns) }),
+            None => {
+                let span_ns = (from_ns, to_ns);
+                incidents.push(Incident { member, kind, count: 1, span_ns, served_ns: None });
+            }
         }
     }
 }

@@ -115,3 +115,23 @@ fn a_long_run_has_few_entries_that_count_every_incident() {
     assert_eq!(incidents.len(), SPANS_MAX);
     assert_eq!(incidents.iter().map(|incident| incident.count).sum::<u32>(), 1_000);
 }
+
+#[test]
+fn an_incident_records_the_next_answer_that_is_not_a_server_error() {
+    let mut monitor = TrafficMonitor::new(TESTS.0, 2, 0);
+    replay(&mut monitor, &[(0, true, Open), (1, false, PacketContent::Reset)]);
+    replay(&mut monitor, &[(2, true, Open), (3, false, Open)]);
+    let answers: [(_, &[u8]); 3] = [(70, b"+OK\r\n"), (140, b"+OK\r\n"), (300, b"-LOADING\r\n")];
+    for (ms, answer) in answers {
+        replay(&mut monitor, &[(ms - 60, true, Data(b"ask")), (ms, false, Data(answer))]);
+    }
+    replay(&mut monitor, &[(301, true, Close)]);
+    let incidents = monitor.finish(900 * MILLISECOND).incidents.into_iter();
+    let found = Vec::from_iter(incidents.map(|it| (it.kind, it.served_ns)));
+    let served_ns = Some(70 * MILLISECOND);
+    let loading = ServerError("LOADING".into());
+    assert_eq!(
+        found,
+        [(Refused, served_ns), (Delayed, served_ns), (loading, None), (Delayed, None)]
+    );
+}

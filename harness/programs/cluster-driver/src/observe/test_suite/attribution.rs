@@ -27,11 +27,13 @@ pub(super) struct Outage {
     pub count: u32,
     /// It excuses only tests that took at least this long.
     pub wait_ns_min: u64,
+    /// When the tests were next served. A test that was still running then may have failed on a wrong answer.
+    pub served_ns: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Attribution {
-    /// Each failed test met an outage, or followed one and got no answer at all.
+    /// Each failed test met an outage and was not served afterwards, or followed one and got no answer at all.
     Certain,
     /// That may be so, but the report does not show it.
     Plausible,
@@ -70,11 +72,14 @@ impl Timeline<'_> {
             };
             let surely_running = latest_ns..=earliest_ns + length_ns;
             let is_only_test = self.tests.len() == 1 && !test.is_command;
-            let mut is_certain = is_only_test && past().next().is_some();
-            for (index, Outage { span_ns, .. }) in past() {
+            let is_final = |outage: &Outage| outage.served_ns.is_none_or(|ns| ns > ended_ns);
+            let mut has_met_outage = is_only_test && past().next().is_some();
+            let mut is_certain = is_only_test && past().any(|(_, outage)| is_final(outage));
+            for (index, outage @ Outage { span_ns, .. }) in past() {
                 if surely_running.contains(&span_ns.0) || surely_running.contains(&span_ns.1) {
                     unclaimed[index] = unclaimed[index].saturating_sub(1);
-                    is_certain = true;
+                    has_met_outage = true;
+                    is_certain |= is_final(outage);
                 }
             }
             if let Some(message) = &test.message {
@@ -95,7 +100,7 @@ impl Timeline<'_> {
                     |ns: u64| self.last_answer_ns.is_none_or(|last_ns| last_ns <= ns);
                 is_certain |= past().next().is_some() && is_silent_after(earliest_ns);
                 match nearest {
-                    _ if is_certain || repeats_error => {}
+                    _ if is_certain || has_met_outage || repeats_error => {}
                     Some((index, outage)) => {
                         unclaimed[index] -= 1;
                         gaps_ns = start_ns(outage) - earliest_ns;
@@ -141,6 +146,7 @@ mod tests {
         PassesAfterOutage,
         FailsInOutage,
         GetsWrongAnswer,
+        GetsWrongAnswerAfterOutage,
     }
     const CORRECT: [Fate; 3] = [Fate::Passes, Fate::PassesAfterOutage, Fate::FailsInOutage];
 
@@ -162,6 +168,10 @@ mod tests {
         )
     }
 
+    fn outage_at(ns: u64) -> Outage {
+        Outage { span_ns: (ns, ns), count: 1, wait_ns_min: 0, served_ns: None }
+    }
+
     fn attribute(tests: &[Test], is_in_order: bool) -> Attribution {
         let mut now_ns = 0;
         let mut last_answer_ns = None;
@@ -170,13 +180,16 @@ mod tests {
         for (index, &(fate, gap_us, duration_us, percent)) in tests.iter().enumerate() {
             let asked_ns = now_ns + gap_us * 1_000 + duration_us * 10 * percent;
             now_ns += (gap_us + duration_us) * 1_000;
-            if matches!(fate, Fate::PassesAfterOutage | Fate::FailsInOutage) {
-                outages.push(Outage { span_ns: (asked_ns, asked_ns), count: 1, wait_ns_min: 0 });
+            if !matches!(fate, Fate::Passes | Fate::GetsWrongAnswer) {
+                outages.push(outage_at(asked_ns));
             }
             if fate != Fate::FailsInOutage {
                 last_answer_ns = Some(asked_ns + 1);
+                for outage in &mut outages {
+                    outage.served_ns = outage.served_ns.or(last_answer_ns);
+                }
             }
-            let has_failed = matches!(fate, Fate::FailsInOutage | Fate::GetsWrongAnswer);
+            let has_failed = !matches!(fate, Fate::Passes | Fate::PassesAfterOutage);
             reported.push(ReportedTest {
                 name: String::new(),
                 duration_ns: Some((duration_us + 500) / 1_000 * MILLISECOND),
@@ -207,6 +220,13 @@ mod tests {
         }
 
         #[test]
+        fn a_wrong_answer_after_a_retry_is_excused_without_certainty(mut tests in tests(1, 0..100), wrong in 0..8usize, is_in_order: bool) {
+            let wrong = wrong % tests.len();
+            tests[wrong].0 = Fate::GetsWrongAnswerAfterOutage;
+            prop_assert_eq!(attribute(&tests, is_in_order), Attribution::Plausible);
+        }
+
+        #[test]
         fn only_the_wrong_answer_lacks_an_excuse_if_no_request_is_near_another_test(mut tests in tests(100_000, 35..65), wrong in 0..8usize) {
             prop_assert_eq!(attribute(&tests, true), Attribution::Certain);
             let wrong = wrong % tests.len();
@@ -219,7 +239,7 @@ mod tests {
 
     #[test]
     fn one_request_excuses_further_tests_only_if_they_repeat_its_error_or_get_no_answer() {
-        let outage = Outage { span_ns: (MILLISECOND, MILLISECOND), count: 1, wait_ns_min: 0 };
+        let outage = outage_at(MILLISECOND);
         let is_excused = |messages: [&str; 2], last_answer_ns| {
             let tests = messages.map(|message| ReportedTest {
                 name: String::new(),

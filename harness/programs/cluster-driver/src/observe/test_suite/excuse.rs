@@ -22,10 +22,13 @@ type Span = (u64, u64);
 /// What the traffic says about a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Excuse {
-    /// Each failed test had a request that was refused, reset, delayed or answered with an error.
+    /// Each failed test ended on a request that got no answer or a server error.
     Outage,
-    /// The run met an outage, but Wrack cannot tell whether each failed test did.
+    /// The run met an outage, but Wrack cannot tell whether each failed test ended on one. A test that retries until it
+    /// gets a wrong answer has the same traffic as a test that fails in an outage and then cleans up.
     Assumed,
+    /// The only outages were delays, and every request was answered without an error.
+    OnlyDelayed,
     /// The test of the failure with this index met no outage, but the system may be correct for this reason.
     Unclear(usize, &'static str),
     /// The failure with this index is a wrong answer if the report lists the tests in the order in which they ran.
@@ -101,6 +104,9 @@ impl FailedRun<'_> {
         };
         match self.timeline.attribute(&outages) {
             Attribution::Certain => Excuse::Outage,
+            Attribution::Plausible if self.was_only_delayed(baseline, faults) => {
+                Excuse::OnlyDelayed
+            }
             Attribution::Plausible => Excuse::Assumed,
             Attribution::Missing { failure, ended_ns } if first_ns <= ended_ns => {
                 let why = "Another test met an outage, and this test may depend on that test or its setup";
@@ -136,7 +142,10 @@ impl FailedRun<'_> {
         let mut outages =
             Vec::from_iter(self.traffic.incidents.iter().filter(is_outage).map(|incident| {
                 let count = if self.traffic.has_gaps { u32::MAX } else { incident.count };
-                Outage { span_ns: incident.span_ns, count, wait_ns_min: 0 }
+                // An unreadable answer may have been a server error.
+                let served_ns =
+                    incident.served_ns.filter(|_| incident.kind != IncidentKind::Unreadable);
+                Outage { span_ns: incident.span_ns, count, wait_ns_min: 0, served_ns }
             }));
         let gave_up_on_background_work = baseline.has_background_work()
             && has_waited
@@ -145,18 +154,49 @@ impl FailedRun<'_> {
             faults.faults.iter().filter(|(fault, _)| overlap(*fault, self.span_ns))
         {
             let from_ns = fault.0.saturating_sub(began_ns);
+            // These faults fail no request, so they never prove that the answers were right.
+            let served_ns = Some(0);
             if *changes_time {
                 outages.push(Outage {
                     span_ns: (from_ns, u64::MAX),
                     count: u32::MAX,
                     wait_ns_min: 0,
+                    served_ns,
                 });
             } else if gave_up_on_background_work {
                 let span_ns = (from_ns, fault.1 - began_ns);
-                outages.push(Outage { span_ns, count: u32::MAX, wait_ns_min: UNUSUAL_NS });
+                outages.push(Outage {
+                    span_ns,
+                    count: u32::MAX,
+                    wait_ns_min: UNUSUAL_NS,
+                    served_ns,
+                });
             }
         }
         outages
+    }
+
+    /// Whether every request was answered without an error, and nothing but its delay can excuse a failure.
+    fn was_only_delayed(&self, baseline: &Baseline, faults: &FaultTimes) -> bool {
+        let is_harmless = |incident: &Incident| match incident.kind {
+            IncidentKind::Delayed => incident.served_ns.is_some(),
+            IncidentKind::Closed => !self.was_cut(incident, faults),
+            _ => false,
+        };
+        let changes_time =
+            |(fault, changes_time): &(Span, bool)| *changes_time && overlap(*fault, self.span_ns);
+        self.traffic.incidents.iter().all(is_harmless)
+            && !self.traffic.has_given_up
+            && !self.traffic.has_gaps
+            && !baseline.has_background_work()
+            && !faults.faults.iter().any(changes_time)
+    }
+
+    /// Whether a crash closed a connection on which no request was waiting.
+    fn was_cut(&self, incident: &Incident, faults: &FaultTimes) -> bool {
+        let (from_ns, to_ns) = self.span_of(incident);
+        let mut down = faults.down_in((from_ns, to_ns + IN_FLIGHT_NS));
+        incident.kind == IncidentKind::Closed && down.any(|member| member == incident.member)
     }
 
     /// Whether the tests got all answers, and lost so little time that few tests would fail for it. A thread that Wrack stalls
@@ -171,11 +211,7 @@ impl FailedRun<'_> {
     fn doubt(&self, baseline: &Baseline, faults: &FaultTimes) -> Option<&'static str> {
         let has =
             |is_wanted: &dyn Fn(&Incident) -> bool| self.traffic.incidents.iter().any(is_wanted);
-        let was_cut = |incident: &Incident| {
-            let (from_ns, to_ns) = self.span_of(incident);
-            let mut down = faults.down_in((from_ns, to_ns + IN_FLIGHT_NS));
-            incident.kind == IncidentKind::Closed && down.any(|member| member == incident.member)
-        };
+        let was_cut = |incident: &Incident| self.was_cut(incident, faults);
         let is_usual_failure = |incident: &Incident| {
             !matches!(incident.kind, IncidentKind::Closed | IncidentKind::ClientError)
         };
@@ -241,6 +277,7 @@ mod tests {
             kind: kind.clone(),
             count: 1,
             span_ns: (ms * MILLISECOND, ms * MILLISECOND),
+            served_ns: None,
         });
         Traffic {
             reached: [STORE].into(),
@@ -326,5 +363,21 @@ mod tests {
         assert_eq!(excuse(&[(700, true), (300, true)], 900), Excuse::Suspect(0));
         assert!(matches!(excuse(&[(300, true), (700, true)], 500), Excuse::Unclear(0, _)));
         assert!(matches!(excuse(&[(700, true), (300, true)], 500), Excuse::Unclear(1, _)));
+    }
+
+    #[test]
+    fn a_test_that_was_served_after_its_last_outage_is_not_excused_with_certainty() {
+        for (kind, has_given_up, expected) in [
+            (Refused, false, Excuse::Assumed),
+            (ServerError("503".into()), false, Excuse::Assumed),
+            (Delayed, true, Excuse::Assumed),
+            (Delayed, false, Excuse::OnlyDelayed),
+            (Unreadable, false, Excuse::Outage),
+        ] {
+            let wait_ns_max = 300 * MILLISECOND;
+            let mut seen = Traffic { has_given_up, wait_ns_max, ..traffic(&[(kind, 500)]) };
+            seen.incidents[0].served_ns = Some(800 * MILLISECOND);
+            assert_eq!(excuse(&seen, traffic(&[])), expected, "{seen:?}");
+        }
     }
 }

@@ -16,6 +16,9 @@ const FAILURES_MAX: usize = 5;
 /// A test that also passes after the faults is an anomaly only if it fails this often.
 const RELAPSES_MIN: usize = 3;
 const DID_NOT_RUN: &str = "the tests did not run often enough after the faults";
+const NO_OUTAGE: &str = "its traffic shows no outage";
+const ACCEPT: &str =
+    "If such failures are acceptable, set `during_faults = \"may-fail\"` in `[system.tests]`";
 
 /// What the verdict depends on, beside the runs.
 struct Circumstances {
@@ -136,14 +139,18 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
 
 /// The verdict on a suite that has recovered. By default, each of its failures needs an excuse.
 fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
+    let is_auto = circumstances.during_faults == DuringFaults::Auto;
     for Ended { ended_ns, run, excuse, .. } in runs {
-        let (failure, advice) = match *excuse {
-            Some(Excuse::Unclear(failure, why)) if circumstances.during_faults == DuringFaults::Auto => (
-                failure,
-                format!("{why}. If such failures are acceptable, set `during_faults = \"may-fail\"` in `[system.tests]`"),
+        let (failure, traffic, advice) = match *excuse {
+            Some(Excuse::Unclear(failure, why)) if is_auto => (failure, NO_OUTAGE, format!("{why}. {ACCEPT}")),
+            Some(Excuse::OnlyDelayed) if is_auto => (
+                0,
+                "every request was answered without an error",
+                format!("An answer was late, so it was also wrong, or the test depends on timing. {ACCEPT}"),
             ),
             Some(Excuse::Suspect(failure)) => (
                 failure,
+                NO_OUTAGE,
                 "By the report's order and durations, it ended before any test met an outage, so it probably got a wrong \
                  answer. To confirm that, let `command` run only this test"
                     .into(),
@@ -152,7 +159,7 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
         };
         let TestFailure { name, message, .. } = &run.failures[failure];
         return Verdict::Unknown(format!(
-            "{name} failed at {}, although its traffic shows no outage: {message}. {advice}",
+            "{name} failed at {}, although {traffic}: {message}. {advice}",
             moment(*ended_ns)
         ));
     }

@@ -19,6 +19,12 @@ def ask(request):
         return int(link.recv(99).split()[1])
 
 
+def report_one(has_passed):
+    failure = "" if has_passed else "<failure/>"
+    with open(sys.argv[2], "w") as report:
+        report.write(f'<testsuite><testcase name="{role}">{failure}</testcase></testsuite>')
+
+
 if role == "serve":
     fails_every = int(os.environ.get("FAILS_EVERY", "0")) * os.path.exists("started")
     open("started", "w").close()
@@ -56,6 +62,20 @@ elif role == "reread":
     assert ask(f"PUT {key}") == 200
     time.sleep(1)
     assert ask(f"GET {key}") == 200, "the value is gone"
+elif role == "retry":
+    # It retries through an outage, and reports itself as the only test.
+    status = ask(f"PUT {key}")
+    time.sleep(0.6)
+    for _ in range(50):
+        try:
+            status = ask(f"GET {key}")
+            break
+        except OSError:
+            time.sleep(0.05)
+    report_one(status == 200)
+elif role == "prompt":
+    began = time.time()
+    report_one(ask(f"PUT {key}") == 200 and time.time() < began + 0.2)
 elif role == "unreported":
     # Like a suite of several tests, it carries on after a failure.
     failures = 0

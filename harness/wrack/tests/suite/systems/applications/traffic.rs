@@ -41,6 +41,17 @@ fn tier_ci_a_refused_request_excuses_only_its_own_test() {
 }
 
 #[test]
+fn tier_ci_a_test_that_fails_after_an_answer_is_never_excused_silently() {
+    let Some(retries) = shop("retry {junit}", "") else { return };
+    retries.expect(RUN, 0, &[WARNING]);
+    let Some(shop) = shop("prompt {junit}", "") else { return };
+    shop.edit("'crash'", "'pause'").edit("for = '200ms'", "for = '700ms'");
+    shop.expect(RUN, 2, &["although every request was answered without an error"]);
+    shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
+    shop.expect(RUN, 0, &[WARNING]);
+}
+
+#[test]
 fn tier_ci_without_a_report_an_outage_excuses_silently_only_if_no_request_was_answered() {
     // The suite gets a wrong answer, either before or after a refused request.
     for second_crash in ["700ms", "1200ms"] {
