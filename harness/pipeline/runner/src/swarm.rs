@@ -16,7 +16,9 @@ use serde::{Deserialize, Serialize};
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::outage_matrix::OutageCase;
-use wrack_history::{Branch, Fact, Run, ScenarioKind, ScheduledFault, SmolStr, Swarm, When};
+use wrack_history::{
+    Branch, Fact, FaultKind, Run, ScenarioKind, ScheduledFault, SmolStr, Swarm, When,
+};
 use wrack_nemesis::swarm::{Conditions, Theme, stream};
 use wrack_scenario::{Load, Scenario, System};
 
@@ -182,6 +184,15 @@ pub fn themes(scenario: &Scenario) -> Vec<&'static str> {
     let Some((system, swarm)) = themed_system(scenario) else { return Vec::new() };
     let order = ThemeOrder::new(scenario, system, swarm);
     (0..order.first_round()).map(|seed| order.theme(seed).theme.name()).collect()
+}
+
+/// Whether this seed of a system's search is meant to inject faults, rather than to look for races.
+pub fn intends_faults(scenario: &Scenario, seed: u64) -> bool {
+    let Some((system, swarm)) = themed_system(scenario) else { return false };
+    let mut kinds = swarm.faults.iter().chain(system.search.faults.iter().flatten());
+    let theme = ThemeOrder::new(scenario, system, swarm).theme(seed).theme;
+    kinds.any(|kind| *kind != FaultKind::Failpoint && system.search.allows(kind))
+        && !theme.looks_for_races()
 }
 
 /// What the runs of a group can reach, and what they must reach.

@@ -27,7 +27,7 @@ use wrack_history::comparison::Comparison;
 use wrack_history::figure::MetricSummary;
 use wrack_history::gameday::Standing;
 use wrack_history::outage_matrix::OutageCount;
-use wrack_history::{Seed, SmolStr};
+use wrack_history::{FaultKind, Seed, SmolStr};
 use wrack_runner::swarm::{self, Coverage};
 
 use crate::group::{Group, GroupSummary};
@@ -49,6 +49,8 @@ pub use traffic::{Durations, Traffic};
 
 /// With fewer seeds, a swarm can miss a required situation or fault by chance.
 const COVERAGE_SEEDS_MIN: u64 = 100;
+const NO_FAULT_TESTED: &str = "no fault had an effect in any seed, so the search did not test how the system handles faults: \
+    run more seeds, or allow more kinds of faults in `[system.search]`";
 
 /// The result of many runs of one scenario and variant.
 #[derive(Clone, Debug, Serialize)]
@@ -161,6 +163,8 @@ pub struct Tally {
     outages: Vec<OutageCount>,
     /// Whether each kind of fault has had an effect.
     faults: BTreeMap<SmolStr, bool>,
+    /// Whether any seed was meant to inject faults into a system.
+    intends_faults: bool,
     failed_commands: BTreeSet<SmolStr>,
     errors: SweepErrors,
     exits: SweepExits,
@@ -192,6 +196,7 @@ impl Tally {
             faults: drawn.map(|kind| (kind, false)).collect(),
             group,
             expected,
+            intends_faults: false,
             failed_commands: BTreeSet::new(),
             failures: Vec::new(),
             unknown: Vec::new(),
@@ -272,6 +277,7 @@ impl Tally {
             *self.cells.entry(cell.clone()).or_default() += 1;
             self.faults.insert(swarm::kind_of(cell).into(), true);
         }
+        self.intends_faults |= record.intends_faults;
         self.failed_commands.extend(record.failed_commands.iter().cloned());
         for (kind, had_effect) in &record.faults {
             *self.faults.entry(kind.clone()).or_default() |= had_effect;
@@ -373,7 +379,15 @@ impl Tally {
         let unreached = unreached.map(|name| format!("no seed reached \"{name}\""));
         let ineffective = self.coverage.faults_required.iter().filter(|kind| !self.faults[*kind]);
         let ineffective = ineffective.map(|kind| format!("{kind} had no effect in any seed"));
-        unreached.chain(ineffective).collect()
+        let untested = self.has_tested_no_fault().then(|| NO_FAULT_TESTED.to_owned());
+        unreached.chain(ineffective).chain(untested).collect()
+    }
+
+    /// A failpoint counts only as its action, because it may merely have stalled a thread or aimed a disk fault.
+    fn has_tested_no_fault(&self) -> bool {
+        let is_tested =
+            |(kind, had_effect): (&SmolStr, &bool)| *had_effect && *kind != FaultKind::Failpoint;
+        self.intends_faults && self.failures.is_empty() && !self.faults.iter().any(is_tested)
     }
 
     fn standing(&self) -> Standing {
@@ -438,7 +452,8 @@ pub fn report(tallies: &[Tally]) -> Report {
             standing,
             failures: sorted(&tally.failures),
             unknown: sorted(&tally.unknown),
-            at_most: (is_flawless && is_fair_sample).then(|| at_most(group.verdicts)),
+            at_most: (is_flawless && is_fair_sample && !tally.has_tested_no_fault())
+                .then(|| at_most(group.verdicts)),
             simulated_ns: tally.simulated_ns,
             sometimes: tally.sometimes.clone(),
             cells: tally.cells.clone(),

@@ -62,7 +62,7 @@ pub enum Theme {
     DuringStall,
     /// Writes or syncs fail briefly, the member carries on, and then it restarts.
     DiskErrors,
-    /// The same, but each failure hits the call at one of the next few known places.
+    /// Each failure hits the call at one of the next few known places. Restarts follow if crashes are allowed.
     DiskErrorsAtPlaces,
     /// An action that the description offers, with failures in it. Only the cycles of such systems get it.
     Operators,
@@ -102,12 +102,12 @@ impl Theme {
     pub fn cycle(swarm: &Swarm, members: usize, has_transactions: bool) -> Vec<Self> {
         let has = |kind: &str| swarm.faults.iter().any(|name| name == kind);
         let can_fail = has(CRASH) || has(POWER_FAILURE);
-        let has_disk_errors = has(CRASH) && (has(DISK_FULL) || has(DISK_ERROR));
+        let has_disk_errors = has(DISK_FULL) || has(DISK_ERROR);
         let can_act = |theme: &Self| match *theme {
             Self::Races | Self::Chance | Self::Operators | Self::Outage => true,
             Self::LostResponses => members > 1 && has(CONNECTION_RESET),
-            Self::DiskErrors => has_disk_errors,
-            Self::DiskErrorsAtPlaces => has_disk_errors && has(FAILPOINT) && has(PAUSE),
+            Self::DiskErrors => has_disk_errors && has(CRASH),
+            Self::DiskErrorsAtPlaces => has_disk_errors && has(FAILPOINT),
             Self::DuringStall => can_fail && has(FAILPOINT),
             Self::AfterAnswer | Self::InRecovery => can_fail,
             Self::AtPlaces(action) => has(FAILPOINT) && (action == STALL || has(action)),
@@ -123,6 +123,11 @@ impl Theme {
         let times = |theme| 1 + usize::from(has_transactions && theme == Self::Races);
         let themes = CYCLE.into_iter().filter(can_act);
         themes.flat_map(|theme| std::iter::repeat_n(theme, times(theme))).collect()
+    }
+
+    /// Whether the theme only shifts the timing of threads.
+    pub fn looks_for_races(self) -> bool {
+        matches!(self, Self::Races | Self::AtPlaces(STALL))
     }
 
     /// The name of the theme in summaries.
@@ -157,6 +162,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use wrack_history::catalogue::{DesignInfo, NamedDoc};
+    use wrack_history::fault::failpoints::AIMING_PAUSE_NS;
     use wrack_history::{ScheduledFault, When};
 
     use super::*;
@@ -203,7 +209,10 @@ mod tests {
                 let ids = BTreeSet::from_iter(faults.iter().map(|one| one.id));
                 assert_eq!(ids.len(), faults.len());
                 for ScheduledFault { fault, when, lasts_ns, .. } in &faults {
-                    let action = fault.settings.choice("action").filter(|name| name != STALL);
+                    let only_aims = fault.settings.duration("down") == Some(AIMING_PAUSE_NS);
+                    let action = fault.settings.choice("action");
+                    let action =
+                        action.filter(|name| name != STALL && !(only_aims && name == PAUSE));
                     let mut needed = action.iter().chain([&fault.kind]);
                     assert!(needed.all(|kind| kinds.contains(&&**kind)), "{kinds:?}: {fault:?}");
                     if let When::At(ns) = when {

@@ -1,5 +1,6 @@
 //! Keeps the faults that a swarm has drawn for a running system within its `[system.search]`.
 
+use wrack_history::fault::failpoints::AIMING_PAUSE_NS;
 use wrack_history::setting::Delay;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Fault, FaultKind, ScheduledFault, Setting, SmolStr, Target};
@@ -10,7 +11,12 @@ use wrack_scenario::system::SearchLimits;
 
 pub(super) fn narrow(faults: &mut Vec<ScheduledFault>, system: &System, seed: u64) {
     let limits = &system.search;
-    faults.retain(|one| limits.allows(&one.fault.kind) && limits.allows(&acts_as(&one.fault)));
+    faults.retain(|one| {
+        let Fault { kind, settings } = &one.fault;
+        let only_aims =
+            *kind == FaultKind::Failpoint && settings.duration("down") == Some(AIMING_PAUSE_NS);
+        limits.allows(kind) && (limits.allows(&acts_as(&one.fault)) || only_aims && may_aim(limits))
+    });
     faults.iter_mut().for_each(|fault| bound(fault, limits));
     if !limits.spared.is_empty() {
         faults.retain_mut(|ScheduledFault { id, fault, .. }| {
@@ -22,6 +28,11 @@ pub(super) fn narrow(faults: &mut Vec<ScheduledFault>, system: &System, seed: u6
             aim_only_at(&exposed, fault).is_some()
         });
     }
+}
+
+/// Whether a brief pause may aim a disk fault at a call. `faults` need not list `pause` for that.
+pub(super) fn may_aim(limits: &SearchLimits) -> bool {
+    !limits.without.iter().any(|kind| *kind == FaultKind::Pause)
 }
 
 /// The kind of a fault; for a failpoint, that of its action. A stall is the pause of one thread.

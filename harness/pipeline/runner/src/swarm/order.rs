@@ -7,6 +7,7 @@ use wrack_history::Swarm;
 use wrack_nemesis::swarm::Theme;
 use wrack_scenario::{Scenario, System};
 
+use super::limits::may_aim;
 use super::load::{SeedTheme, objects};
 use super::outages::OutagePlan;
 
@@ -78,6 +79,7 @@ impl<'a> ThemeOrder<'a> {
         let mut cycle =
             Theme::cycle(swarm, system.first_members().len(), objects(scenario).is_some());
         cycle.retain(|theme| *theme != Theme::Outage || plan.seeds() > 0);
+        cycle.retain(|theme| *theme != Theme::DiskErrorsAtPlaces || may_aim(&system.search));
         super::operators::insert(&mut cycle, scenario, swarm);
         // An outage costs as much as several other seeds. In a cluster without dependencies, most themes already stop a member.
         let every = if system.kinds.len() > 1 { 2 } else { 4 };

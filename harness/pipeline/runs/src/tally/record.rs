@@ -117,6 +117,9 @@ pub struct RunRecord {
     /// The kinds of its faults, and whether any of each kind had an effect. A failpoint also counts as its action.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub faults: BTreeMap<SmolStr, bool>,
+    /// Whether it is a seed of a system's search that is meant to inject faults.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub intends_faults: bool,
     /// If its verdict is unknown: the kinds of its faults whose command in the background had no effect.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub failed_commands: BTreeSet<SmolStr>,
@@ -329,6 +332,7 @@ impl RunRecord {
             cells: if scenario.swarm.is_some() { swarm::cells(run) } else { BTreeSet::new() },
             outages: swarm::tried_outages(scenario, &run.faults),
             faults: effects(run),
+            intends_faults: swarm::intends_faults(scenario, run.seed),
             failed_commands: failed_commands(run),
             ok_operations: run.counts.ok,
             simulated_ns: run.phases.end_ns,

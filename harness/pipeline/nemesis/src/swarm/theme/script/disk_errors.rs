@@ -49,7 +49,7 @@ impl Script<'_> {
                 let nth = episode as u32 + 1;
                 fault.when = When::OnFact { fact: "paused".into(), by: None, nth, delay_ns: 0 };
             }
-            if episode % 2 == 1 {
+            if episode % 2 == 1 && self.has(CRASH) {
                 self.restart_late_in(span);
             }
         }
