@@ -747,6 +747,9 @@ fn a_fault_without_an_effect_says_why() {
     ] {
         assert_eq!(text.matches(end).count(), 1, "{end}in {text}");
     }
+    *run.nodes.last_mut().unwrap() = wrack_history::run::TEST_RUNNER.into();
+    let text = human(&run, &Links::default());
+    assert!(text.contains(": had no effect\n") && !text.contains("no request"), "{text}");
 }
 
 #[test]

@@ -192,7 +192,7 @@ pub fn clients(run: &Run) -> (u32, u32) {
     (run.clients - readers - u32::from(has_test_runner(run)), readers)
 }
 
-fn has_test_runner(run: &Run) -> bool {
+pub(crate) fn has_test_runner(run: &Run) -> bool {
     run.nodes.iter().rev().take(run.clients as usize).any(|name| name == TEST_RUNNER)
 }
 

@@ -105,6 +105,8 @@ fn fault(run: &Run, fault: &ResolvedFault) -> String {
     let open = fault.operations_open;
     let touched = match (fault.effect, open) {
         _ if fault.injected_ns.is_none() => String::new(),
+        // The requests of a test suite are not in the history, so they are not counted.
+        (0, 0) if summary::has_test_runner(run) => ": had no effect".into(),
         (0, 0) => ": had no effect, and overlapped no request".into(),
         (0, _) => format!(": had no effect, but overlapped {}", text::counted(open, "requests")),
         (effect, 0) => format!(": {}", text::effect(effect, &fault.unit)),
