@@ -1,5 +1,7 @@
 //! Puts a cause together: its summary, its steps in order of time, and what reruns have shown.
 
+use wrack_history::Fact;
+use wrack_history::event::LogLine;
 use wrack_history::picture::{Cause, CauseAccount, CauseStep};
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::cause::NOT_FOUND;
@@ -14,10 +16,18 @@ use super::{blame, trigger};
 pub(super) fn tell(context: &AnomalyContext<'_>, mut rule: Explanation, blame: &Blame) -> Cause {
     rule.sentences
         .extend(failpoint(context, &rule.sentences).filter(|_| blame.needed().len() == 1));
+    let is_open =
+        rule.summary.is_none() || !context.is_tested || matches!(blame, Blame::Suspected(_));
+    let failed_call = is_open.then(|| last_failed_call(context)).flatten();
+    let failed_ns = failed_call.as_ref().and_then(|call| call.ns);
+    if rule.sentences.iter().all(|sentence| sentence.ns != failed_ns) {
+        rule.sentences.extend(failed_call);
+    }
     let (remarks, faults) = blame::remarks(context, blame, &context.mentioned(&rule.sentences));
     let trigger = trigger::sentence(context, blame, &faults, &rule.sentences);
     let account = CauseAccount {
-        summary: rule.summary.unwrap_or_else(|| not_found(context, &faults, rule.known)) + ".",
+        summary: rule.summary.unwrap_or_else(|| not_found(context, &faults, rule.known, failed_ns))
+            + ".",
         steps: in_order(rule.sentences.into_iter()),
         remarks: remarks.into_iter().chain(rule.remarks).map(|words| words + ".").collect(),
         documented_bug: None,
@@ -33,8 +43,26 @@ pub(super) fn tell(context: &AnomalyContext<'_>, mut rule: Explanation, blame: &
     }
 }
 
-/// What is known about an anomaly that nothing explains, and where to look.
-fn not_found(context: &AnomalyContext<'_>, faults: &[usize], known: Option<String>) -> String {
+/// The last write or sync that failed at a member since its last start. The member may never have recovered from that.
+fn last_failed_call(context: &AnomalyContext<'_>) -> Option<Sentence> {
+    let has_restarted = |call: &LogLine| {
+        context.timeline.facts.iter().any(|one| {
+            one.node == call.node
+                && matches!(one.fact, Fact::Booted { .. })
+                && (call.ns..=context.at_ns).contains(&one.ns)
+        })
+    };
+    let calls = context.failed_calls(0..context.timeline.run.faults.len());
+    context.failed_call(calls.into_iter().rfind(|call| !has_restarted(call))?)
+}
+
+/// What is known about an anomaly that nothing explains, and where to look. `failed_ns` is the time of a failed write or sync.
+fn not_found(
+    context: &AnomalyContext<'_>,
+    faults: &[usize],
+    known: Option<String>,
+    failed_ns: Option<u64>,
+) -> String {
     if let Some(known) = known {
         return format!("{NOT_FOUND}. What is known: {known}");
     }
@@ -45,11 +73,14 @@ fn not_found(context: &AnomalyContext<'_>, faults: &[usize], known: Option<Strin
         let faults = trigger::names(context, faults, &[]);
         return format!(
             "{NOT_FOUND}. The anomaly followed {faults}; see the timeline from {}",
-            moment(ns)
+            moment(ns.min(failed_ns.unwrap_or(ns)))
         );
     }
     let from_ns = context.named.first().map_or(context.at_ns, |first| first.invoke.ns);
-    format!("{NOT_FOUND}. See the timeline from {}", moment(from_ns))
+    format!(
+        "{NOT_FOUND}. See the timeline from {}",
+        moment(from_ns.min(failed_ns.unwrap_or(from_ns)))
+    )
 }
 
 fn in_order(sentences: impl Iterator<Item = Sentence>) -> Vec<CauseStep> {

@@ -13,7 +13,6 @@ use wrack_scenario::system::UPGRADE;
 use super::context::AnomalyContext;
 use super::needed::Blame;
 use super::rerun::Seen;
-use super::suspects::Reach;
 use super::targets;
 use super::trials::{Doubt, Shown};
 
@@ -201,10 +200,17 @@ fn tried(context: &AnomalyContext<'_>, shown: &Shown) -> Vec<String> {
         _ => necessity_remarks(context, &faults, shown.breaks_anyway),
     };
     let is_reset = |at: &usize| context.timeline.run.faults[*at].kind == FaultKind::ConnectionReset;
+    let has_failed_call = !context.failed_calls(shown.needed.iter().copied()).is_empty();
     let doubt = |doubt| match doubt {
         _ if has_upgrade(context, &shown.needed) => NEW_VERSION.into(),
         // With other timing, resets hit other responses, so the instance always disappears.
         Doubt::Timing if shown.needed.iter().any(is_reset) => LOST_RESPONSE.into(),
+        Doubt::Timing if has_failed_call => {
+            "This instance disappears when later events are timed differently".into()
+        }
+        Doubt::Untested if has_failed_call => {
+            "Wrack did not try a rerun with different timing".into()
+        }
         Doubt::Timing => format!(
             "That fault {ONLY_TIMING}: this instance disappears when later events are timed differently"
         ),
@@ -231,16 +237,13 @@ fn has_upgrade(context: &AnomalyContext<'_>, faults: &[usize]) -> bool {
     faults.iter().any(|at| context.timeline.run.faults[*at].kind == UPGRADE)
 }
 
-/// A fault that failed a write or a sync on the path of the anomaly has changed more than the timing.
-fn has_failed_call(context: &AnomalyContext<'_>, faults: &[usize]) -> bool {
-    let timeline = context.timeline;
-    let reach = Reach::new(timeline, context.anomaly);
-    faults.iter().any(|at| reach.has_failed_call(timeline, &timeline.run.faults[*at]))
-}
-
 /// The earlier faults that were shown neither to be needed nor not to be.
 fn earlier(context: &AnomalyContext<'_>, shown: &Shown) -> Option<String> {
     let Shown { others, near, are_others_tested, .. } = shown;
+    // A fault that failed a write or a sync has changed more than the timing.
+    let failed_call = context.failed_calls(others.iter().copied()).pop();
+    let failed_call = failed_call.and_then(|call| context.failed_call(call));
+    let others = others.len();
     let (earlier, they) = match (others, &near[..]) {
         (0, _) => return None,
         (1, [_]) => (list(context, near), "that"),
@@ -248,14 +251,18 @@ fn earlier(context: &AnomalyContext<'_>, shown: &Shown) -> Option<String> {
         (_, []) => (format!("the {others} earlier faults"), "they"),
         _ => (format!("the {others} earlier faults, such as {}", list(context, near)), "they"),
     };
-    Some(match are_others_tested {
+    let words = match are_others_tested {
         true if has_upgrade(context, near) => {
             format!("This anomaly did not recur without {earlier}. {NEW_VERSION}")
         }
-        true if has_failed_call(context, near) => {
+        true if failed_call.is_some() => {
             format!("This anomaly did not recur without {earlier}")
         }
         true => format!("This anomaly did not recur without {earlier}, but {they} {ONLY_TIMING}"),
         false => format!("Wrack did not try a rerun without {earlier}"),
+    };
+    Some(match failed_call {
+        Some(call) => format!("{words}. {}", call.words),
+        None => words,
     })
 }

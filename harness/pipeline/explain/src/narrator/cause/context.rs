@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use wrack_history::event::{LogEntry, LogLine};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{Anchor, AnchorKind};
 use wrack_history::sort::OrderBy;
 use wrack_history::stack::Hit;
 use wrack_history::{Anomaly, NodeIndex, Operation, Value};
-use wrack_plain_text::text;
+use wrack_plain_text::{disk, text};
 use wrack_runner::fault_profile::FaultProfile;
 
 use super::bisection::NeededStall;
@@ -224,6 +225,28 @@ impl<'a> AnomalyContext<'a> {
     /// Whether the operation asks for no change.
     pub fn only_reads(&self, operation: &Operation) -> bool {
         self.timeline.run.functions.only_reads(operation)
+    }
+
+    /// The writes and syncs that these faults failed at members of the anomaly before it, in order of time.
+    pub fn failed_calls(&self, faults: impl IntoIterator<Item = usize>) -> Vec<&'a LogLine> {
+        let timeline = self.timeline;
+        let reach = Reach::new(timeline, self.anomaly);
+        let calls =
+            faults.into_iter().flat_map(|at| timeline.failed_calls(&timeline.run.faults[at]));
+        let mut calls = Vec::from_iter(calls.filter(|call| reach.is_earlier_call(timeline, call)));
+        calls.order_by(|call| call.ns);
+        calls
+    }
+
+    /// `At 1.000 s, n1's sync of log failed with EIO`
+    pub fn failed_call(&self, call: &LogLine) -> Option<Sentence> {
+        let what = match &call.entry {
+            LogEntry::FailedSync(sync) => disk::failed_sync(sync),
+            LogEntry::ShortWrite(write) => format!("full disk {}", disk::short_write(write)),
+            _ => return None,
+        };
+        let words = format!("At {}, {}'s {what}", text::moment(call.ns), self.name(call.node));
+        Some(Sentence::at(call.ns, words))
     }
 
     /// `n1 crashed at 1.000 s`

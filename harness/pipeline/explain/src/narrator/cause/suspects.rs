@@ -144,6 +144,12 @@ impl Reach {
         timeline.failed_calls(fault).any(|call| self.is_on_path(timeline, call))
     }
 
+    /// Whether a member of the anomaly made a call before it. A failed test names no member, so any member counts then.
+    pub fn is_earlier_call(&self, timeline: &Timeline<'_>, call: &LogLine) -> bool {
+        let has_members = self.nodes.iter().any(|node| timeline.is_server(*node));
+        call.ns <= self.until_ns && (self.nodes.contains(&call.node) || !has_members)
+    }
+
     /// Whether a member of the anomaly made a call during one of its changes, or later but before it had synced that change.
     pub fn is_on_path(&self, timeline: &Timeline<'_>, call: &LogLine) -> bool {
         let concerns = |change_ns: &RangeInclusive<u64>| {

@@ -326,3 +326,31 @@ fn tier_ci_a_search_blames_the_disk_error_that_failed_the_sync_of_a_lost_write()
         cause_in(&check(folder.path(), &sweep, 1, " failed, but n1 acknowledged write(").out);
     assert!(cause.contains("Triggered by disk error F") && cause.contains("n1 crashed"), "{cause}");
 }
+
+/// A project whose disk fails at 500 ms, and k0 is written at 100 ms and 600 ms.
+fn with_failed_sync(store: &str, rest: &str) -> TempDir {
+    let error = fault("disk-error", "").replace("1500ms", "500ms").replace("1s", "200ms");
+    let writes = operation(100, "'write'\nvalue = 1") + &operation(600, "'write'\nvalue = 2");
+    let folder = of_python(store, &format!("{error}{writes}{rest}"));
+    edit(&folder, "keys = 8\nrate = \"40/s\"", "");
+    folder
+}
+
+fn operation(ms: u32, function: &str) -> String {
+    format!(
+        "[[operation]]\nat = '{ms}ms'\nclient = 'client-1'\nkey = 'k0'\nfunction = {function}\n"
+    )
+}
+
+#[test]
+fn tier_ci_a_cause_shows_a_sync_that_failed_before_the_lost_write_began() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // After a failed sync, the store no longer writes to its files.
+    let store = IGNORES_EIO.replace("        return", "        os.write = lambda *_: 0");
+    let later = operation(1000, "'write'\nvalue = 3") + &operation(2900, "'read'");
+    let folder = with_failed_sync(&store, &(later + &fault("crash", "")));
+    let cause = check_cause(&folder, &["n1's sync of k0 failed with EIO"]);
+    assert!(!cause.contains("timing"), "{cause}");
+}

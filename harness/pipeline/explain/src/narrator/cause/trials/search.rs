@@ -30,8 +30,8 @@ pub(in super::super) struct Shown {
     /// Why that may be chance. There is then only one of them.
     pub doubt: Option<Doubt>,
     pub breaks_anyway: bool,
-    /// The number of earlier faults that were shown neither to be needed nor not to be, and the likeliest of them.
-    pub others: usize,
+    /// The earlier faults that were shown neither to be needed nor not to be, and the likeliest of them.
+    pub others: Vec<usize>,
     pub near: Vec<usize>,
     /// Whether it is gone without them.
     pub are_others_tested: bool,
@@ -157,7 +157,7 @@ impl Search<'_> {
             needed: self.places(&needed),
             doubt,
             breaks_anyway: false,
-            others: others.len(),
+            others: self.places(&others),
             near: self.places(&self.near(&others)),
             are_others_tested: is_enough.is_some(),
         }
@@ -230,7 +230,7 @@ mod tests {
     fn a_right_guess_takes_two_runs() {
         let (blame, runs) = search(15, 9, |trial| trial.faults.contains(&9));
         let Shown { needed, doubt, others, .. } = shown(blame);
-        assert_eq!((needed, doubt, others, runs), (vec![9], None, 0, 2));
+        assert_eq!((needed, doubt, others.len(), runs), (vec![9], None, 0, 2));
         assert_eq!(search(15, 9, |_| true), (Blame::None { is_same: true }, 1));
         assert_eq!(search(0, 0, |_| true), (Blame::EarlierStart, 0));
     }
@@ -279,7 +279,7 @@ mod tests {
                 Some(if has_all && trial.retimed_ns.is_none() { Seen::Same } else { Seen::Nothing })
             });
             let Shown { needed, doubt, others, .. } = shown(blame);
-            assert_eq!((needed, doubt, others), (real, None, 0));
+            assert_eq!((needed, doubt, others.len()), (real, None, 0));
         }
     }
 
@@ -306,7 +306,7 @@ mod tests {
                 None => prop_assert_eq!(doubt, Some(Doubt::Timing)),
             }
             prop_assert!(doubt.is_some() || needed.iter().all(|one| real.contains(one)));
-            prop_assert!(others > 0 || real.iter().all(|one| needed.contains(one)));
+            prop_assert!(!others.is_empty() || real.iter().all(|one| needed.contains(one)));
         }
     }
 }
