@@ -354,3 +354,15 @@ fn tier_ci_a_cause_shows_a_sync_that_failed_before_the_lost_write_began() {
     let cause = check_cause(&folder, &["n1's sync of k0 failed with EIO"]);
     assert!(!cause.contains("timing"), "{cause}");
 }
+
+#[test]
+fn tier_ci_an_exit_after_a_failed_sync_is_no_finding() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let store = IGNORES_EIO.replace("        return", "        os._exit(1)");
+    let folder = with_failed_sync(&store, &operation(2900, "'read'"));
+    let verbose = [&RUN[..], &["-v"]].concat();
+    let out = check(folder.path(), &verbose, 0, "n1 exited with code 1").out;
+    assert!(!out.contains("finding"), "{out}");
+}
