@@ -366,3 +366,14 @@ fn tier_ci_an_exit_after_a_failed_sync_is_no_finding() {
     let out = check(folder.path(), &verbose, 0, "n1 exited with code 1").out;
     assert!(!out.contains("finding"), "{out}");
 }
+
+#[test]
+fn tier_ci_a_cause_that_is_not_found_shows_the_last_failed_sync() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    // The store invents a value with or without faults, so no rule mentions the disk error.
+    let store = IGNORES_EIO.replace("values.get(key)", "key == 'k0' and '77' or values.get(key)");
+    let folder = with_failed_sync(&store, &operation(2900, "'read'"));
+    check_cause(&folder, &["could not find the cause", "n1's sync of k0 failed with EIO"]);
+}
