@@ -177,6 +177,9 @@ fn evidence(run: &Run) -> Option<Line> {
 }
 
 fn passed(run: &Run) -> Option<Line> {
+    if crate::test_suite::is_in_doubt(run) {
+        return None;
+    }
     let mut names = names(run, Verdict::Valid, usize::MAX)?;
     let mut valid = run.judgements.iter().filter(|judgement| judgement.verdict == Verdict::Valid);
     let may_hide_a_loss = valid.any(|judgement| judgement.examined.contains_key(UNVERIFIED_WRITES));

@@ -1,7 +1,7 @@
 //! The runs of a system's own test suite.
 
 use wrack_history::event::{Event, TestFailure, TestOutcome, TestRun};
-use wrack_history::{Run, SmolStr};
+use wrack_history::{Run, SmolStr, Verdict};
 
 use crate::members::Summary;
 use crate::{errors, fault, text};
@@ -59,7 +59,10 @@ fn counts(all: &[(u64, &TestRun)]) -> String {
         (!runs.is_empty())
             .then(|| format!("{} {when} ({outcomes})", text::counted(runs.len() as u64, "runs")))
     };
-    let phases = Vec::from_iter([false, true].into_iter().filter_map(phase)).join(", ");
+    let mut phases = Vec::from_iter([false, true].into_iter().filter_map(phase)).join(", ");
+    if all.iter().any(|(_, run)| !run.is_after_faults && run.outcome == TestOutcome::Failed) {
+        phases += "; tests that fail during a fault are not run again until the faults change";
+    }
     match all
         .iter()
         .filter(|(_, run)| run.outcome == TestOutcome::Passed)
@@ -68,4 +71,10 @@ fn counts(all: &[(u64, &TestRun)]) -> String {
         Some(count) => format!("{}: {phases}", text::counted(count.into(), "tests")),
         None => phases,
     }
+}
+
+/// Whether a failed test may be the reason why a run is unknown. Its assertions have not passed then.
+pub(crate) fn is_in_doubt(run: &Run) -> bool {
+    let mut runs = run.events.iter().filter_map(Event::test_run);
+    run.verdict == Verdict::Unknown && runs.any(|one| one.outcome == TestOutcome::Failed)
 }

@@ -146,7 +146,7 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
             Some(Excuse::OnlyDelayed) if is_auto => (
                 0,
                 "every request was answered without an error",
-                format!("An answer was late, so it was also wrong, or the test depends on timing. {ACCEPT}"),
+                format!("An answer was late. Either that answer was also wrong, or the test depends on timing. {ACCEPT}"),
             ),
             Some(Excuse::Suspect(failure)) => (
                 failure,
@@ -186,7 +186,7 @@ fn lasting_failures(runs: &[Ended], heal_ns: u64) -> Verdict {
     let waited = short_duration(ended_ns.saturating_sub(heal_ns));
     let lasting = failing(after.len());
     if !lasting.is_empty() {
-        let remark = format!("; it still failed {waited} after the faults had ended");
+        let remark = format!("; it still failed {waited} after the fault phase had ended");
         return Verdict::Failed(lasting, remark);
     }
     let recurring = failing(RELAPSES_MIN);
@@ -195,7 +195,8 @@ fn lasting_failures(runs: &[Ended], heal_ns: u64) -> Verdict {
             "the tests did not keep passing after the faults, but no single test kept failing";
         return Verdict::Unknown(why.into());
     }
-    let remark = format!("; it still failed intermittently {waited} after the faults had ended");
+    let remark =
+        format!("; it still failed intermittently {waited} after the fault phase had ended");
     Verdict::Failed(recurring, remark)
 }
 

@@ -46,7 +46,12 @@ fn tier_ci_a_test_that_fails_after_an_answer_is_never_excused_silently() {
     retries.expect(RUN, 0, &[WARNING]);
     let Some(shop) = shop("prompt {junit}", "") else { return };
     shop.edit("'crash'", "'pause'").edit("for = '200ms'", "for = '700ms'");
-    shop.expect(RUN, 2, &["although every request was answered without an error"]);
+    let parts = [
+        "although every request was answered without an error",
+        "not run again until the faults change",
+    ];
+    let out = shop.expect(RUN, 2, &parts);
+    assert!(!out.contains("guarantees passed"), "{out}");
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
     shop.expect(RUN, 0, &[WARNING]);
 }
