@@ -183,15 +183,6 @@ impl Words<'_> {
                 ),
                 &format!("answers without {}", what(change)),
             ),
-            Finding::StampedAhead { node, change, later } => worded(
-                format!(
-                    "{} acknowledged {} before its timestamp had passed on all clocks, so the later {} got an earlier timestamp",
-                    name(node),
-                    what(change),
-                    what(later)
-                ),
-                "does not wait for its timestamp to pass",
-            ),
             Finding::Altered { node, store, kind, change } => {
                 let result = change
                     .as_ref()

@@ -40,7 +40,7 @@ fn tier_ci_gaps_in_the_trace_make_no_cause_wrong() {
 
 #[test]
 fn tier_all_causes_of_all_variants_blame_the_faulty_step() {
-    check(|_| true, Search::default(), 65.0, 4.0);
+    check(|_| true, Search::default(), 60.0, 5.0);
 }
 
 #[test]

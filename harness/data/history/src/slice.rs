@@ -113,8 +113,6 @@ pub enum Finding {
     Ignored { node: NodeIndex, change: u64 },
     /// It gave the change a place in the order that real time contradicts, while the clock of the `skewed` node was wrong.
     WrongClock { node: NodeIndex, change: u64, skewed: NodeIndex },
-    /// It acknowledged the change with a timestamp that was greater than the timestamp of a `later` transaction.
-    StampedAhead { node: NodeIndex, change: u64, later: u64 },
     /// It sent a message of this kind for no client, after which the `store` lacked the change or had a value that nobody wrote.
     Altered { node: NodeIndex, store: NodeIndex, kind: SmolStr, change: Option<u64> },
     /// It had the change, and then took the value of an `older` one from the `sender`.

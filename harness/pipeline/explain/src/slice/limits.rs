@@ -31,6 +31,8 @@ pub(super) fn follow(
     let request = first_request(flow, operation, effect)?;
     let node = flow[request].from;
     let earlier = other.and_then(|other| first_request(flow, other, effect));
+    // The node cannot have known of an operation that it sent later.
+    earlier.is_none_or(|earlier| earlier < request).then_some(())?;
     let rival = earlier.map(|it| flow[it].from).filter(|rival| *rival != node);
     tracer.show_sending(request, Some(operation.id));
     let finding = Finding::Admitted { node, operation: operation.id, rival };
@@ -41,7 +43,6 @@ pub(super) fn follow(
             && it.id != operation.id
             && (!it.is_ok() || is_refused(it))
             && first_request(flow, it, effect).is_some()
-            && flow.noting(it.id).any(|(step, _)| flow[step].node == store)
     });
     Some(if may_have_released {
         finding.without_step()

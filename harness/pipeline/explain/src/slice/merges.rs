@@ -12,6 +12,8 @@ use wrack_history::slice::Finding;
 
 /// The number of a replica's latest updates that are searched for two concurrent ones.
 const RECENT_MAX: usize = 50;
+/// An update that arrives this long after it was made has probably been sent again, from a state that may have changed.
+const RESENT_NS: u64 = 200 * wrack_history::duration::MILLISECOND;
 
 /// A replica's value is not what its updates add up to, or depends on their order. `None` if the key has no merges.
 pub(super) fn follow(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
@@ -174,7 +176,7 @@ impl<'a> Object<'a> {
         })
     }
 
-    /// Whether the merge brought a remove that had worked at a third replica, so that this message may have lacked something.
+    /// Whether the merge brought an old remove that had worked at a third replica, so that this message may have lacked something.
     fn may_be_senders_fault(&self, merge: &FactRecord, flaw: &Flaw) -> bool {
         let Flaw::Revived(remove) = flaw else { return false };
         let has_worked = |other: &&FactRecord| {
@@ -183,7 +185,9 @@ impl<'a> Object<'a> {
                 && updates(other).contains(remove)
                 && self.flaw(other).is_none()
         };
-        updates(merge).contains(remove) && self.merges.iter().any(has_worked)
+        let origin = self.first_merge(remove.origin, *remove);
+        let is_late = origin.is_some_and(|origin| merge.ns > origin.ns + RESENT_NS);
+        is_late && updates(merge).contains(remove) && self.merges.iter().any(has_worked)
     }
 
     /// The merge after which a replica's value was wrong, if it still was at one of its last two.

@@ -384,7 +384,9 @@ impl<'a> Miss<'a> {
         };
         (!decider.replies.iter().any(is_confirmation)).then_some(())?;
         let is_applied_first = |change: &Operation| {
-            flow.visits(change).last().is_some_and(|visit| {
+            let visit =
+                flow.visits(change).pop().filter(|it| flow.are_alike(it.node, decider.node));
+            visit.is_some_and(|visit| {
                 flow.noting(change.id).any(|(step, fact)| {
                     matches!(fact, Fact::Effect { .. })
                         && flow[step].node == visit.node

@@ -201,16 +201,13 @@ pub(super) fn follow(
                 has_restarted,
             };
             // If a client's retry led to the second request, the sender went wrong when it took that retry for a new one.
-            // The sender may have needed several attempts with the new token.
-            let is_attempt = |it: &MessageId| {
-                (flow[*it].from, flow[*it].to) == (senders[1], flow[later].to)
-                    && !has_new_token(tracer, [*it, later], id)
-                    && flow[*it].kind == flow[later].kind
-            };
-            let mut attempts = id.into_iter().flat_map(|id| flow.carrying(id));
-            let original =
-                attempts.clone().find(|it| flow[*it].to == flow[earlier].to).unwrap_or(earlier);
-            let attempt = attempts.find(is_attempt).filter(|it| *it > original).unwrap_or(later);
+            // Either request may have needed several attempts, and the one with the new token may have arrived first.
+            let attempts = id.into_iter().flat_map(|id| flow.carrying(id));
+            let mut attempts = attempts
+                .filter(|it| flow[*it].kind == flow[later].kind && flow[*it].to == flow[later].to);
+            let original = attempts.next().unwrap_or(earlier);
+            let attempt =
+                attempts.find(|it| has_new_token(tracer, [original, *it], id)).unwrap_or(later);
             let is_on_its_own = matches!(flow[flow[attempt].sent].trigger, Trigger::Timer(_));
             let retry = upstream.map(|[_, retry]| retry).filter(|(arrival, message)| {
                 !flow.is_server(flow[*message].from)

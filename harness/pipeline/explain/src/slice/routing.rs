@@ -98,6 +98,8 @@ impl<'a> Miss<'a> {
     pub fn fell_back(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let (read, source) = self.read.zip(self.reads.last())?;
+        // A node that makes a change calls its peers to replicate it, and not to ask them.
+        tracer.only_reads(read).then_some(())?;
         let is_question = |call: &&MessageId| {
             flow[**call].operations.contains(&read.id) && !source.has_fanned_out(flow, **call)
         };

@@ -6,10 +6,8 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::slice::Finding;
 
 use super::behind::healthy;
-use super::content::number;
 use super::flow::{MessageId, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
-use super::visit::Visit;
 
 /// Whether an anomaly is a conflict between transactions.
 pub(super) fn are_transactions(tracer: &Tracer<'_>) -> bool {
@@ -84,12 +82,7 @@ fn missed_earlier(
     tracer.show_answer(late, &second);
     let reads_wrong_clock =
         |step: &StepId| flow[*step].faults.iter().any(|fault| flow.timeline.is_clock_fault(*fault));
-    let Some(skewed) = [first.asked, second.asked].into_iter().find(reads_wrong_clock) else {
-        let timestamp = |visit: &Visit| number(flow[*visit.calls.first()?].term(), &["stamp"]);
-        (timestamp(&first)? > timestamp(&second)?).then_some(())?;
-        let finding = Finding::StampedAhead { node: first.node, change: early.id, later: late.id };
-        return Some(finding.blaming(first.answered));
-    };
+    let skewed = [first.asked, second.asked].into_iter().find(reads_wrong_clock)?;
     let finding =
         Finding::WrongClock { node: first.node, change: early.id, skewed: flow[skewed].node };
     // If only the later node's clock was wrong, either node may have had to wait.

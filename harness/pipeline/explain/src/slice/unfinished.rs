@@ -229,6 +229,13 @@ fn follow_missing_hop<'a>(
     if flow[example].call.is_some() || flow[example].operations.len() > 1 {
         return passed_over(tracer, miss, wanted, got);
     }
+    // A retry finds the change stored, so the work that was cut short is that of the first attempt.
+    let is_cut_short = |arrival: &StepId| {
+        let soon = flow.first_step_from(flow[*arrival].ns + SOON_NS);
+        let crash = flow.first(Trigger::Crash, sender, *arrival..soon);
+        flow[*arrival].synced_by.zip(crash).is_some_and(|(synced, crash)| synced < crash)
+    };
+    let got = miss.spread.arrivals(sender, got).find(is_cut_short).unwrap_or(got);
     let next = flow.steps_of(sender, got..).find(|step| flow[*step].ns > flow[got].ns + SOON_NS);
     if let Some(crash) = flow.first(Trigger::Crash, sender, got..next.unwrap_or(end)) {
         tracer.show_life(crash);

@@ -142,16 +142,27 @@ fn the_last_fault_to_end_does_not_trigger_a_lack_of_progress() {
 
 #[test]
 fn a_fault_on_an_unrelated_call_is_no_trigger() {
+    // With this seed, the read finds the replica behind only because a lost message has delayed the write.
     let scenario = "
         workload = { rate = '60/s', keys = 10, mix = { balance = 3, pay = 1 } }
-        service.api.endpoint.pay.calls = [{ call = 'fraud', optional = true, timeout = '50ms' }, { write = 'ledger' }]
-        service.api.endpoint.balance.calls = [{ read = 'ledger', timeout = '100ms', fallback = { read = 'ledger', from = 'replica' } }]
+        phases = { faults = '10s', quiet = '5s' }
+        service.api.replicas = 2
+        service.api.endpoint.balance.calls = [
+            { call = 'auth', cache = 'sessions' },
+            { read = 'ledger', timeout = '100ms', fallback = { read = 'ledger', from = 'replica' } },
+        ]
         service.api.endpoint.balance.promises.read-your-writes = true
+        service.api.endpoint.pay.calls = [{ call = 'fraud', optional = true, timeout = '50ms' }, { write = 'ledger' }]
+        service.auth.time = '2ms'
+        cache.sessions.ttl = '5s'
         external.fraud.time = '5ms'
-        store.ledger = { replicas = 1, lag = '1500ms' }
+        store.ledger = { replicas = 1, lag = '1500ms', time = '2ms' }
         fault = [
-            { kind = 'loss', call = 'api -> fraud', share = '20%', at = '2s', for = '10s' },
-            { kind = 'slow-worker', target = 'ledger-1', delay = '200ms', at = '5s', for = '8s' },
+            { kind = 'loss', call = 'api -> fraud', share = '20%', at = '2s', for = '8s' },
+            { kind = 'slow-worker', target = 'ledger-1', delay = '200ms', at = '5s', for = '3s' },
+            { kind = 'eviction', target = 'sessions', at = '3s', for = '4s' },
         ]";
-    check(scenario, &["Triggered by slow worker F2"], "message loss F1");
+    let cause = printed(scenario, &["--seed", "0", "--keep", "none"]);
+    assert!(cause.contains("Triggered by slow worker F2."), "{cause}");
+    assert!(cause.contains("also needs the loss fault"), "{cause}");
 }
