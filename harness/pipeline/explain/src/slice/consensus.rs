@@ -81,7 +81,7 @@ fn elected_by_too_few(tracer: &mut Tracer<'_>, elected: StepId) -> Option<Conclu
     Some(finding.blaming(elected))
 }
 
-/// A follower reported in this step that its log differs from that of the `leader`, whose message it had just accepted.
+/// A follower reported in this step that its log differs from the `leader`'s log, just after it accepted the leader's message.
 fn appended_to_other_log(
     tracer: &mut Tracer<'_>,
     step: StepId,

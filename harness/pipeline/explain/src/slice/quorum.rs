@@ -34,7 +34,7 @@ pub(super) fn follow_disagreement(
     follow_inquiry(tracer, &Spread::new(flow, earlier), later, flow[proposal].sent)
 }
 
-fn is_to_peer(flow: &Flow<'_>, message: MessageId) -> bool {
+pub(super) fn is_to_peer(flow: &Flow<'_>, message: MessageId) -> bool {
     flow[message].call.is_none() && flow.are_alike(flow[message].from, flow[message].to)
 }
 

@@ -5,6 +5,7 @@ use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::flow::{MessageId, StepId, Trigger};
 use super::missed::Miss;
+use super::quorum::is_to_peer;
 use super::tracer::{Conclude, Conclusion, Tracer};
 
 /// Finds a node that wrote a change, lost that write to a disk error or a crash, and never received the change again.
@@ -179,8 +180,7 @@ pub(super) fn broken_promise(
     until: StepId,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
-    let to_peer =
-        |it: &MessageId| flow.are_alike(flow[*it].from, flow[*it].to) && flow[*it].call.is_none();
+    let to_peer = |it: &MessageId| is_to_peer(flow, *it);
     let mut calls = flow.carrying(change.id).filter(|_| flow.shows_disks).filter(to_peer);
     calls.find_map(|call| {
         let visit = flow.visit(change, *flow[call].replies.first()?)?;

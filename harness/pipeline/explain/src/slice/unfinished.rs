@@ -229,7 +229,7 @@ fn follow_missing_hop<'a>(
     if flow[example].call.is_some() || flow[example].operations.len() > 1 {
         return passed_over(tracer, miss, wanted, got);
     }
-    // A retry finds the change stored, so the work that was cut short is that of the first attempt.
+    // A retry finds the change stored, so it is the first attempt that was cut short.
     let is_cut_short = |arrival: &StepId| {
         let soon = flow.first_step_from(flow[*arrival].ns + SOON_NS);
         let crash = flow.first(Trigger::Crash, sender, *arrival..soon);
