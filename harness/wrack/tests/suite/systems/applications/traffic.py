@@ -104,7 +104,7 @@ elif role == "report":
 elif role == "hog":
     # Each run starts the virtual clock anew, so only a later run finds a mark from its future.
     while any(name.isdigit() and int(name) > time.time_ns() for name in os.listdir()):
-        # Computing takes no virtual time, so no machine is fast enough to reach the mark within the budget.
+        # Computing takes no virtual time, so no machine reaches the mark within the budget.
         sum(range(10**6))
     open(str(time.time_ns()), "w").close()
     assert ask(f"PUT {key}") == 200
