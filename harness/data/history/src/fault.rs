@@ -199,4 +199,27 @@ pub mod failpoints {
     pub const NEW_PLACE: &str = "new-place";
     /// A pause this short only holds a member before a call, so that a disk fault can begin in time to fail that call.
     pub const AIMING_PAUSE_NS: u64 = 2 * crate::duration::MILLISECOND;
+
+    /// Whether a fault is such a pause. A failpoint that crashes a member for as long is an ordinary crash.
+    pub fn is_aiming_pause(kind: &str, settings: &super::Settings) -> bool {
+        kind == crate::FaultKind::Failpoint.name()
+            && settings.choice("action").is_some_and(|action| action == crate::FaultKind::Pause)
+            && settings.duration("down") == Some(AIMING_PAUSE_NS)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::failpoints::{AIMING_PAUSE_NS, is_aiming_pause};
+    use crate::{Setting, Settings};
+
+    #[test]
+    fn a_brief_crash_at_a_failpoint_does_not_aim_a_disk_fault() {
+        for (action, aims) in [("pause", true), ("crash", false), ("power-failure", false)] {
+            let settings = Settings::default()
+                .with("action", Setting::Choice(action.into()))
+                .with("down", Setting::Duration(AIMING_PAUSE_NS));
+            assert_eq!(is_aiming_pause("failpoint", &settings), aims);
+        }
+    }
 }

@@ -162,7 +162,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use wrack_history::catalogue::{DesignInfo, NamedDoc};
-    use wrack_history::fault::failpoints::AIMING_PAUSE_NS;
+    use wrack_history::fault::failpoints::is_aiming_pause;
     use wrack_history::{ScheduledFault, When};
 
     use super::*;
@@ -209,10 +209,9 @@ mod tests {
                 let ids = BTreeSet::from_iter(faults.iter().map(|one| one.id));
                 assert_eq!(ids.len(), faults.len());
                 for ScheduledFault { fault, when, lasts_ns, .. } in &faults {
-                    let only_aims = fault.settings.duration("down") == Some(AIMING_PAUSE_NS);
+                    let only_aims = is_aiming_pause(&fault.kind, &fault.settings);
                     let action = fault.settings.choice("action");
-                    let action =
-                        action.filter(|name| name != STALL && !(only_aims && name == PAUSE));
+                    let action = action.filter(|name| name != STALL && !only_aims);
                     let mut needed = action.iter().chain([&fault.kind]);
                     assert!(needed.all(|kind| kinds.contains(&&**kind)), "{kinds:?}: {fault:?}");
                     if let When::At(ns) = when {

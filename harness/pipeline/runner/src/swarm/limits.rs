@@ -1,6 +1,6 @@
 //! Keeps the faults that a swarm has drawn for a running system within its `[system.search]`.
 
-use wrack_history::fault::failpoints::AIMING_PAUSE_NS;
+use wrack_history::fault::failpoints::is_aiming_pause;
 use wrack_history::setting::Delay;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Fault, FaultKind, ScheduledFault, Setting, SmolStr, Target};
@@ -13,8 +13,7 @@ pub(super) fn narrow(faults: &mut Vec<ScheduledFault>, system: &System, seed: u6
     let limits = &system.search;
     faults.retain(|one| {
         let Fault { kind, settings } = &one.fault;
-        let only_aims =
-            *kind == FaultKind::Failpoint && settings.duration("down") == Some(AIMING_PAUSE_NS);
+        let only_aims = is_aiming_pause(kind, settings);
         limits.allows(kind) && (limits.allows(&acts_as(&one.fault)) || only_aims && may_aim(limits))
     });
     faults.iter_mut().for_each(|fault| bound(fault, limits));

@@ -10,7 +10,7 @@ use wrack_coverage::FunctionCoverage;
 use wrack_history::action::outcome::ActionStatus;
 use wrack_history::event::late_recovery_ns;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::fault::failpoints::AIMING_PAUSE_NS;
+use wrack_history::fault::failpoints::is_aiming_pause;
 use wrack_history::figure::Figure;
 use wrack_history::outage_matrix::OutageCase;
 use wrack_history::run::{Pooled, Slo};
@@ -258,7 +258,7 @@ fn effects(run: &Run) -> BTreeMap<SmolStr, bool> {
 /// The fault that a failpoint carries out, and that causes name in its place. A stall of one thread is no such fault, and
 /// neither is the brief pause that aims a disk fault.
 fn failpoint_action(fault: &ResolvedFault) -> Option<FaultKind> {
-    if fault.settings.duration("down") == Some(AIMING_PAUSE_NS) {
+    if is_aiming_pause(&fault.kind, &fault.settings) {
         return None;
     }
     match FaultProfile::of(&fault.kind, &fault.settings).stops? {

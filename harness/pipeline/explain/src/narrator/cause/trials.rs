@@ -7,7 +7,7 @@ mod search;
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::fault::ResolvedFault;
-use wrack_history::fault::failpoints::AIMING_PAUSE_NS;
+use wrack_history::fault::failpoints::is_aiming_pause;
 use wrack_history::{Anomaly, FaultKind, Run, SmolStr};
 use wrack_runner::Case;
 
@@ -92,8 +92,7 @@ impl<'a> Trials<'a> {
 
 /// Whether a brief pause has set off a disk fault, so that the call after the pause fails.
 fn aims(pause: &ResolvedFault, fault: &ResolvedFault) -> bool {
-    pause.kind == FaultKind::Failpoint
-        && pause.settings.duration("down") == Some(AIMING_PAUSE_NS)
+    is_aiming_pause(&pause.kind, &pause.settings)
         && (fault.kind == FaultKind::DiskFull || fault.kind == FaultKind::DiskError)
         && pause.effect_span_ns.is_some_and(|(first_ns, _)| fault.injected_ns == Some(first_ns))
 }
