@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use wrack_guarantees::EXIT;
-use wrack_history::event::{Event, EventKind, Exit, ExitPolicy, MemberEvent, is_damaged, refusing};
+use wrack_history::event::{
+    Damage, Event, EventKind, Exit, ExitPolicy, MemberEvent, is_damaged, is_due_to_damage, refusing,
+};
 use wrack_history::{Fact, NodeIndex, Run, SmolStr};
 
 use crate::{disk, errors, fault, text};
@@ -31,6 +33,8 @@ pub struct Summary {
 #[derive(Default)]
 struct Life {
     damage: Vec<String>,
+    /// Failed syncs are recorded with each exit, but listed once.
+    has_failed_syncs: bool,
     /// Exits that are alike: their times, and the last one. The latest exit is at the end.
     exits: Vec<(Vec<u64>, Exit)>,
     /// Why it is down for good.
@@ -82,7 +86,7 @@ pub fn reported_exits(run: &Run) -> Vec<(&Event, &Exit)> {
             run.anomalies().any(|one| one.code == EXIT && one.nodes.contains(&event.node));
         let is_allowed = exit.status.code == Some(0)
             || ExitPolicy::of(event.node, &run.events) == ExitPolicy::Accepted
-            || is_damaged(event.node, event.ns, &run.events);
+            || is_due_to_damage(event.node, event.ns, exit, &run.events);
         let is_known =
             reported.iter().any(|(first, other)| first.node == event.node && other.is_like(exit));
         if !(is_anomaly || is_allowed || is_known) {
@@ -96,7 +100,9 @@ pub fn reported_exits(run: &Run) -> Vec<(&Event, &Exit)> {
 pub fn exit_finding(run: &Run, event: &Event, exit: &Exit) -> String {
     let (name, at) = (text::node(run, event.node), text::moment(event.ns));
     let faults = errors::circumstances(run, event.ns, fault::in_time);
-    format!("{name} exited with {} at {at} {faults}", exit.status)
+    let is_damaged = is_damaged(event.node, event.ns, &run.events);
+    let remark = if is_damaged { "; a sync had failed before it last started" } else { "" };
+    format!("{name} exited with {} at {at} {faults}{remark}", exit.status)
 }
 
 fn lives(run: &Run) -> BTreeMap<NodeIndex, Life> {
@@ -105,7 +111,9 @@ fn lives(run: &Run) -> BTreeMap<NodeIndex, Life> {
         let Some(event) = record.member_event() else { continue };
         let life = lives.entry(record.node).or_default();
         match event {
+            MemberEvent::Damaged(Damage::FailedSyncs) if life.has_failed_syncs => {}
             MemberEvent::Damaged(damage) => {
+                life.has_failed_syncs |= *damage == Damage::FailedSyncs;
                 life.damage.push(format!("{} ({})", disk::damage(damage), text::moment(record.ns)));
             }
             MemberEvent::Exited(exit) => {

@@ -23,7 +23,9 @@ pub use disk::{
 pub use log::{
     FailedSync, HttpAction, HttpFault, LogEntry, LogLine, ShortWrite, Stall, StallPoint,
 };
-pub use member::{Exit, ExitPolicy, ExitStatus, MemberEvent, is_damaged, refusing};
+pub use member::{
+    Exit, ExitPolicy, ExitStatus, MemberEvent, is_damaged, is_due_to_damage, refusing,
+};
 pub use monitored::{
     Assertion, ErrorClass, Errors, Mention, MentionedRequest, Row, Sampled, Settling,
 };

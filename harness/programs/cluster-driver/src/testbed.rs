@@ -257,6 +257,7 @@ impl Testbed {
     /// Starts a member that has no process.
     pub fn boot(&mut self, member: usize) {
         self.boots[member] += 1;
+        self.count_failed_syncs_at_start(member);
         match self.members.restart(member) {
             Ok(()) => self.note(member, Fact::Booted { boot: self.boots[member] }),
             Err(error) => self.failed(member, "started again", &error),

@@ -38,7 +38,7 @@ pub enum Damage {
     },
     /// All files are gone.
     LostDisk,
-    /// Syncs have failed.
+    /// Syncs have failed. The event has the time of an exit if the process that exited saw the error.
     FailedSyncs,
     /// Syncs have succeeded, and made nothing durable.
     FalseSyncs,

@@ -109,6 +109,25 @@ pub fn is_damaged(member: NodeIndex, ns: u64, events: &[Event]) -> bool {
     events.iter().any(|event| event.node == member && event.ns <= ns && event.damage().is_some())
 }
 
+/// Whether damage to its disk explains an exit of a member.
+///
+/// A damaged file can stop a member whenever it reads the file. A failed sync explains only the exit of the process that
+/// saw the error, exits like that one, and a refusal to start again. It does not explain an unrelated panic later on.
+pub fn is_due_to_damage(member: NodeIndex, ns: u64, exit: &Exit, events: &[Event]) -> bool {
+    let own = || events.iter().filter(|event| event.node == member);
+    let damages = || own().filter(|event| event.ns <= ns && event.damage().is_some());
+    if damages().any(|event| event.damage() != Some(&Damage::FailedSyncs)) {
+        return true;
+    }
+    let mut exits = own().filter_map(|event| Some((event.ns, event.exit()?)));
+    let is_refusal = refusing(events).get(&member).is_some_and(|damaged_ns| *damaged_ns <= ns)
+        && exits.clone().next_back().is_some_and(|(_, last)| last.is_like(exit));
+    is_refusal
+        || exits.any(|(exit_ns, other)| {
+            other.is_like(exit) && damages().any(|damage| damage.ns == exit_ns)
+        })
+}
+
 /// The members that stay down after damage to their disks, as they may. Each has the time of its first damage.
 pub fn refusing(events: &[Event]) -> BTreeMap<NodeIndex, u64> {
     let mut damaged = BTreeMap::new();

@@ -24,8 +24,16 @@ pub(crate) struct Damages {
     at_first: Vec<Sectors>,
     /// The bit rot that the nemesis has asked for.
     due: BTreeMap<(FaultHandle, usize), Vec<Damage>>,
-    /// The faults that make syncs of a member lose data, each with its damage until that is recorded.
-    of_syncs: BTreeMap<(FaultHandle, usize), Option<event::Damage>>,
+    /// The faults that make syncs of a member lose data.
+    of_syncs: BTreeMap<(FaultHandle, usize), LossySyncs>,
+}
+
+struct LossySyncs {
+    damage: event::Damage,
+    /// How many syncs the fault had hit when the member last started, and when that was.
+    hits_before_start: u64,
+    started_ns: u64,
+    is_recorded: bool,
 }
 
 impl Damages {
@@ -45,7 +53,8 @@ impl Damages {
             DiskTrouble::Lying => event::Damage::FalseSyncs,
             DiskTrouble::Slow(_) | DiskTrouble::Full { .. } => return,
         };
-        self.of_syncs.insert((fault, node.index()), Some(damage));
+        let syncs = LossySyncs { damage, hits_before_start: 0, started_ns: 0, is_recorded: false };
+        self.of_syncs.insert((fault, node.index()), syncs);
     }
 }
 
@@ -81,12 +90,29 @@ impl Testbed {
         }
     }
 
-    /// Records, once for each fault, that syncs of a member have lost data before it exited.
-    pub fn note_failed_syncs(&mut self, member: usize, ns: u64) {
-        let (net, all) = (&self.net, self.damages.of_syncs.iter_mut());
-        let hits = all.filter(|((fault, of), _)| *of == member && net.touched(*fault) > 0);
-        for damage in hits.filter_map(|(_, damage)| damage.take()) {
-            self.shared.observe_at(ns, member, EventKind::Member(MemberEvent::Damaged(damage)));
+    /// Notes that a new process of a member has not seen the syncs that failed so far.
+    pub fn count_failed_syncs_at_start(&mut self, member: usize) {
+        let now_ns = self.shared.now_ns();
+        for ((fault, _), syncs) in self.damages.of_syncs.iter_mut().filter(|it| it.0.1 == member) {
+            syncs.hits_before_start = self.net.touched(*fault);
+            syncs.started_ns = now_ns;
+        }
+    }
+
+    /// Records that syncs of a member have lost data before it exited. If only an earlier process saw them fail, the damage
+    /// dates from the start of this process.
+    pub fn note_failed_syncs(&mut self, member: usize, exit_ns: u64) {
+        for ((fault, _), syncs) in self.damages.of_syncs.iter_mut().filter(|it| it.0.1 == member) {
+            let hits = self.net.touched(*fault);
+            let has_seen_them = hits > syncs.hits_before_start;
+            let may_repeat = has_seen_them && syncs.damage == event::Damage::FailedSyncs;
+            if hits == 0 || syncs.is_recorded && !may_repeat {
+                continue;
+            }
+            syncs.is_recorded = true;
+            let ns = if has_seen_them { exit_ns } else { syncs.started_ns };
+            let event = MemberEvent::Damaged(syncs.damage.clone());
+            self.shared.observe_at(ns, member, EventKind::Member(event));
         }
     }
 

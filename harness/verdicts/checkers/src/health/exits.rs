@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{SECOND, seconds};
-use wrack_history::event::{Exit, ExitPolicy, MemberEvent, is_damaged, refusing};
+use wrack_history::event::{Exit, ExitPolicy, MemberEvent, is_damaged, is_due_to_damage, refusing};
 use wrack_history::{Anomaly, Conflict, Fact, Judgement, NemesisEvent, NodeIndex, Settings};
 
 use crate::support::anomaly::fact_at;
@@ -78,17 +78,24 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
                 (*first_ns, first, "although no fault preceded it".to_owned())
             }
             Some(event) => stays_down(evidence, exits, event),
-            None if policy == ExitPolicy::Forbidden
-                && !is_damaged(*member, *first_ns, evidence.derived.events) =>
-            {
-                (
-                    *first_ns,
-                    first,
-                    format!(
-                        "{}which its `exits` setting forbids",
-                        after_fault(evidence, *first_ns)
-                    ),
-                )
+            None if policy == ExitPolicy::Forbidden => {
+                let events = evidence.derived.events;
+                let is_explained =
+                    |(ns, exit): &&(u64, Exit)| is_due_to_damage(*member, *ns, exit, events);
+                let Some((ns, exit)) = exits.iter().find(|it| !is_explained(it)) else { continue };
+                if is_damaged(*member, *ns, events) {
+                    judgement.doubt(format!(
+                        "{} exited with {} at {}, which its `exits` setting forbids, unless it had found the damage \
+                         from an earlier failed sync",
+                        node(evidence.nodes, *member),
+                        exit.status,
+                        seconds(*ns)
+                    ));
+                    continue;
+                }
+                let why =
+                    format!("{}which its `exits` setting forbids", after_fault(evidence, *ns));
+                (*ns, exit, why)
             }
             None => continue,
         };

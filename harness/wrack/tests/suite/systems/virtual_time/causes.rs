@@ -368,6 +368,28 @@ fn tier_ci_an_exit_after_a_failed_sync_is_no_finding() {
 }
 
 #[test]
+fn tier_ci_a_failed_sync_does_not_hide_the_exit_of_a_later_process() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let panics = "        if written == ['3']:\n            os._exit(7)\n        for value in";
+    let later = operation(2500, "'write'\nvalue = 3") + &operation(2900, "'read'");
+    // The process that saw the error either exits, or carries on until it is crashed.
+    for (reaction, crash) in [("os._exit(1)", String::new()), ("return", fault("crash", ""))] {
+        let store = IGNORES_EIO.replace("        return", &format!("        {reaction}"));
+        let store = store.replace("        for value in", panics);
+        let folder = with_failed_sync(&store, &(crash.replace("1s", "200ms") + &later));
+        let out = check(folder.path(), &RUN, 0, "a sync had failed before it last started").out;
+        assert!(out.contains("finding: n1 exited with code 7"), "{out}");
+        assert!(!out.contains("finding: n1 exited with code 1"), "{out}");
+        let path = folder.path().join("system.toml");
+        let system = fs::read_to_string(&path).unwrap();
+        fs::write(path, system.replace("nodes", "exits = 'forbidden'\nnodes")).unwrap();
+        check(folder.path(), &RUN, 2, "unless it had found the damage");
+    }
+}
+
+#[test]
 fn tier_ci_a_cause_that_is_not_found_shows_the_last_failed_sync() {
     if lacks(&[Need::Namespaces]) {
         return;
