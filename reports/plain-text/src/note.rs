@@ -35,7 +35,7 @@ pub fn title(note: &Note) -> String {
         Note::TasksTakeTurns => "races between threads were not tested".into(),
         Note::TcpKeepsWrites => "message framing was not tested".into(),
         Note::StaticsNotChecked => "data in a `static` was not looked for".into(),
-        Note::TestFailuresNotChecked => "a failed test may hide a wrong answer".into(),
+        Note::TestFailureNotChecked { .. } => "a failed test may hide a wrong answer".into(),
         Note::FailedWritesNotCounted => "the full disk may not have failed any write".into(),
         Note::OneMemberServesReads => "convergence was not checked".into(),
     }
@@ -76,7 +76,9 @@ pub fn details(note: &Note) -> Option<String> {
             import `TcpListener` and `TcpStream` from `wrack_io::tcp` instead".into(),
         Note::StaticsNotChecked => "such data survives simulated crashes; Wrack can only find it on turmoil, \
             if a key is both written and read, and the service answers within 2 s of a start with empty disks".into(),
-        Note::TestFailuresNotChecked => "Wrack excused it, but could not show that the test ended on a request that failed".into(),
+        Note::TestFailureNotChecked { test, ns, message, doubt } => {
+            format!("Wrack excused {test}, which failed at {} with: {message}. {doubt}", seconds(*ns))
+        }
         Note::FailedWritesNotCounted => "Wrack counts failed writes only with --time virtual".into(),
         Note::OneMemberServesReads => "only one member serves reads".into(),
     })

@@ -54,12 +54,14 @@ impl Rewrite for Note {
             | Self::UnexplainedAnswers { count: _, first: text }
             | Self::RacesNotSearched { code: text } => text.rewrite(change),
             Self::NoIdempotencyKey { mock, field } => rewrite!(change: mock, field),
+            Self::TestFailureNotChecked { test, ns: _, message, doubt: _ } => {
+                rewrite!(change: test, message)
+            }
             Self::CpuidNotTrapped
             | Self::TasksTakeTurns
             | Self::TcpKeepsWrites
             | Self::StaticsNotChecked
             | Self::FailedWritesNotCounted
-            | Self::TestFailuresNotChecked
             | Self::CasNotMeasured
             | Self::OneMemberServesReads
             | Self::UnevenLoad { clients: _ }

@@ -66,8 +66,17 @@ pub enum Note {
     TcpKeepsWrites,
     /// Wrack could not test whether a service keeps its data outside of its hosts.
     StaticsNotChecked,
-    /// Failed tests were excused, although Wrack could not show that their own requests met an outage.
-    TestFailuresNotChecked,
+    /// A failed test was excused, although Wrack could not show that an outage made it fail. Only the first one is noted.
+    TestFailureNotChecked {
+        /// The name of the test.
+        test: SmolStr,
+        /// When its run ended, in nanoseconds since the run began.
+        ns: u64,
+        /// Why it failed.
+        message: SmolStr,
+        /// Why it may or may not have got a wrong answer.
+        doubt: SmolStr,
+    },
     /// A disk was full in real time, where Wrack cannot see whether that made a call fail.
     FailedWritesNotCounted,
 }
@@ -107,7 +116,7 @@ impl Note {
             | Self::TcpKeepsWrites
             | Self::StaticsNotChecked
             | Self::FailedWritesNotCounted
-            | Self::TestFailuresNotChecked
+            | Self::TestFailureNotChecked { .. }
             | Self::UnevenLoad { .. }
             | Self::DefaultTimeout { .. }
             | Self::PromisesNotChecked { .. }
@@ -132,7 +141,7 @@ impl Note {
             Self::TasksTakeTurns => "tasks take turns",
             Self::TcpKeepsWrites => "tcp keeps writes",
             Self::StaticsNotChecked => "statics not checked",
-            Self::TestFailuresNotChecked => "test failures not checked",
+            Self::TestFailureNotChecked { .. } => "test failures not checked",
             Self::FailedWritesNotCounted => "failed writes not counted",
             Self::CasNotMeasured => "cas not measured",
             Self::OneMemberServesReads => "one member serves reads",

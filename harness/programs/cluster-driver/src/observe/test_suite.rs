@@ -8,6 +8,7 @@
 mod attribution;
 mod baseline;
 mod command;
+mod error_words;
 mod excuse;
 mod junit;
 mod verdict;
@@ -213,10 +214,16 @@ impl Runner<'_> {
         let timeline = &self.baseline.timeline(&command);
         let excuse = |traffic: &Traffic| {
             let span_ns = (began_ns, ended_ns);
-            FailedRun { span_ns, traffic, timeline, may_have_leftovers }
-                .excuse(&self.baseline, &faults)
+            FailedRun {
+                span_ns,
+                traffic,
+                timeline,
+                failures: &command.failures,
+                may_have_leftovers,
+            }
+            .excuse(&self.baseline, &faults)
         };
-        let excuse = command.traffic.as_ref().map_or(Excuse::Assumed, excuse);
+        let excuse = command.traffic.as_ref().map_or(Excuse::Assumed(0), excuse);
         let CommandRun { passed, failures, traffic, .. } = command;
         runs.push(Ended {
             ended_ns,

@@ -86,6 +86,16 @@ impl Baseline {
         self.traffic.iter().any(is_in_background)
     }
 
+    /// Whether a member answered requests, so that it may hold the tests' data.
+    pub(super) fn is_server(&self, member: NodeId) -> bool {
+        self.traffic.iter().any(|it| it.servers.contains(&member) || it.reached.contains(&member))
+    }
+
+    /// Whether a member sent data to other members, as a proxy does.
+    pub(super) fn has_peers(&self, member: NodeId) -> bool {
+        self.traffic.iter().any(|traffic| traffic.senders.contains(&member))
+    }
+
     /// The members that only call other members, did so in each run of the smoke test, and sent nothing in this traffic.
     pub(super) fn silent_workers(&self, traffic: &Traffic) -> Vec<NodeId> {
         let is_worker = |member: &NodeId| {

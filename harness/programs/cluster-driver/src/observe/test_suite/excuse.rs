@@ -1,6 +1,7 @@
 //! Decides from the traffic of a failed test run whether an outage explains the failure, or the tests got a wrong answer.
 
 use wrack_history::duration::MILLISECOND;
+use wrack_history::event::TestFailure;
 use wrack_history::{Fact, FactRecord, FaultKind, NemesisEvent};
 use wrack_isolated_hosts::{Incident, IncidentKind, Traffic};
 use wrack_sim::NodeId;
@@ -8,6 +9,7 @@ use wrack_sim::NodeId;
 use super::Baseline;
 use super::attribution::{Attribution, Outage, Timeline};
 use super::baseline::count;
+use super::error_words::reports_outage;
 
 /// Packets that a fault has affected can arrive this long after its end.
 const IN_FLIGHT_NS: u64 = 20 * MILLISECOND;
@@ -24,15 +26,17 @@ type Span = (u64, u64);
 pub(super) enum Excuse {
     /// Each failed test ended on a request that got no answer or a server error.
     Outage,
-    /// The run met an outage, but Wrack cannot tell whether each failed test ended on one. A test that retries until it
-    /// gets a wrong answer has the same traffic as a test that fails in an outage and then cleans up.
-    Assumed,
+    /// The run met an outage, but Wrack cannot tell whether the failure with this index is due to it. A test that retries
+    /// until it gets a wrong answer has the same traffic as a test that fails in an outage and then cleans up.
+    Assumed(usize),
     /// The only outages were delays, and every request was answered without an error.
     OnlyDelayed,
     /// The test of the failure with this index met no outage, but the system may be correct for this reason.
     Unclear(usize, &'static str),
-    /// The failure with this index is a wrong answer if the report lists the tests in the order in which they ran.
-    Suspect(usize),
+    /// The same, but a member that holds data has restarted and then answered the test. No setting excuses that.
+    MayHaveLostData(usize, &'static str),
+    /// The failure with this index is probably a wrong answer, so no setting excuses it. This says what doubt remains.
+    Suspect(usize, &'static str),
     /// A member was down, and yet each request got a prompt answer that reported no failure.
     WrongAnswer,
 }
@@ -91,6 +95,8 @@ pub(super) struct FailedRun<'a> {
     pub span_ns: Span,
     pub traffic: &'a Traffic,
     pub timeline: &'a Timeline<'a>,
+    /// The failed tests of the timeline.
+    pub failures: &'a [TestFailure],
     /// Whether the run before it was interrupted, and may have left data behind.
     pub may_have_leftovers: bool,
 }
@@ -99,15 +105,17 @@ impl FailedRun<'_> {
     pub fn excuse(&self, baseline: &Baseline, faults: &FaultTimes) -> Excuse {
         let outages = self.outages(baseline, faults);
         let Some(first_ns) = outages.iter().map(|outage| outage.span_ns.0).min() else {
-            let doubt = self.doubt(baseline, faults);
-            return doubt.map_or(Excuse::WrongAnswer, |why| Excuse::Unclear(0, why));
+            let failure = self.first_without_outage_error().unwrap_or(0);
+            return self.doubt(failure, baseline, faults).unwrap_or(Excuse::WrongAnswer);
         };
         match self.timeline.attribute(&outages) {
             Attribution::Certain => Excuse::Outage,
             Attribution::Plausible if self.was_only_delayed(baseline, faults) => {
                 Excuse::OnlyDelayed
             }
-            Attribution::Plausible => Excuse::Assumed,
+            Attribution::Plausible => {
+                self.first_without_outage_error().map_or(Excuse::Outage, Excuse::Assumed)
+            }
             Attribution::Missing { failure, ended_ns } if first_ns <= ended_ns => {
                 let why = "Another test met an outage, and this test may depend on that test or its setup";
                 Excuse::Unclear(failure, why)
@@ -116,11 +124,32 @@ impl FailedRun<'_> {
                 let mut traffic = self.traffic.clone();
                 traffic.incidents.retain(|incident| incident.span_ns.0 <= ended_ns);
                 let span_ns = (self.span_ns.0, self.span_ns.0 + ended_ns);
-                let doubt =
-                    FailedRun { span_ns, traffic: &traffic, ..*self }.doubt(baseline, faults);
-                doubt.map_or(Excuse::Suspect(failure), |why| Excuse::Unclear(failure, why))
+                let why = "By the report's order and durations, it ended before any test met an outage, so it probably got a wrong \
+                           answer. To confirm that, let `command` run only this test";
+                let until_then = FailedRun { span_ns, traffic: &traffic, ..*self };
+                until_then.doubt(failure, baseline, faults).unwrap_or(Excuse::Suspect(failure, why))
             }
         }
+    }
+
+    /// The first failure that does not report an outage itself. The output of a whole command may hide further failures.
+    fn first_without_outage_error(&self) -> Option<usize> {
+        let failed = self.timeline.tests.iter().filter(|test| test.message.is_some());
+        failed.zip(self.failures).position(|(test, failure)| {
+            test.is_command || !reports_outage(&failure.message, self.traffic)
+        })
+    }
+
+    /// Whether a member that holds data has restarted, and a test then failed on an answer.
+    fn may_have_lost_data(&self, failure: usize, baseline: &Baseline, faults: &FaultTimes) -> bool {
+        let (began_ns, ended_ns) = self.span_ns;
+        let Some(answered_ns) = self.traffic.last_answer_ns else { return false };
+        let has_restarted = |(member, (_, up_ns)): &(NodeId, Span)| {
+            baseline.is_server(*member)
+                && (began_ns..ended_ns.min(began_ns + answered_ns)).contains(up_ns)
+        };
+        faults.downtimes.iter().any(has_restarted)
+            && !reports_outage(&self.failures[failure].message, self.traffic)
     }
 
     fn outages(&self, baseline: &Baseline, faults: &FaultTimes) -> Vec<Outage> {
@@ -207,23 +236,25 @@ impl FailedRun<'_> {
         delays > 0 && !self.traffic.has_given_up && lost_ns < UNUSUAL_NS
     }
 
-    /// Why a correct system can fail a test without any sign in its traffic.
-    fn doubt(&self, baseline: &Baseline, faults: &FaultTimes) -> Option<&'static str> {
-        let has =
-            |is_wanted: &dyn Fn(&Incident) -> bool| self.traffic.incidents.iter().any(is_wanted);
-        let was_cut = |incident: &Incident| self.was_cut(incident, faults);
-        let is_usual_failure = |incident: &Incident| {
-            !matches!(incident.kind, IncidentKind::Closed | IncidentKind::ClientError)
+    /// Why a correct system can fail a test that met no outage.
+    fn doubt(&self, failure: usize, baseline: &Baseline, faults: &FaultTimes) -> Option<Excuse> {
+        let Some(why) = self.disturbance(baseline, faults) else {
+            return Some(Excuse::Suspect(failure, self.remote_doubt(baseline, faults)?));
         };
-        let is_rejected_in_fault = |incident: &Incident| {
-            incident.kind == IncidentKind::ClientError && faults.overlap(self.span_of(incident))
-        };
-        let is_member_down = faults.down_in(self.span_ns).next().is_some();
-        let doubts = [
+        if self.may_have_lost_data(failure, baseline, faults) {
+            return Some(Excuse::MayHaveLostData(failure, why));
+        }
+        Some(Excuse::Unclear(failure, why))
+    }
+
+    /// What may have made a test fail although it got no wrong answer.
+    fn disturbance(&self, baseline: &Baseline, faults: &FaultTimes) -> Option<&'static str> {
+        let incidents = || self.traffic.incidents.iter();
+        let reasons = [
             (self.traffic.reached.is_empty(), "The tests sent no request in that run"),
             (self.traffic.has_gaps, "The tests made too many requests to follow them all"),
             (
-                has(&|incident| incident.kind == IncidentKind::Unreadable),
+                incidents().any(|incident| incident.kind == IncidentKind::Unreadable),
                 "Wrack cannot read the protocol, so an answer may have reported an error",
             ),
             (
@@ -231,16 +262,39 @@ impl FailedRun<'_> {
                 "The system works in the background, so the result may only have been late",
             ),
             (self.may_have_leftovers, "An interrupted test may have left data behind"),
-            (has(&was_cut), "A crash also closed one of the tests' connections"),
+            (
+                incidents().any(|incident| self.was_cut(incident, faults)),
+                "A crash also closed one of the tests' connections",
+            ),
             (
                 self.was_only_a_little_late(),
                 "An answer was slightly late, so the test depends on timing, or the answer was wrong",
             ),
+        ];
+        reasons.into_iter().find_map(|(applies, why)| applies.then_some(why))
+    }
+
+    /// Why the answers may have been right, although nothing disturbed the tests.
+    fn remote_doubt(&self, baseline: &Baseline, faults: &FaultTimes) -> Option<&'static str> {
+        let incidents = || self.traffic.incidents.iter();
+        let is_usual_failure = |incident: &Incident| {
+            !matches!(incident.kind, IncidentKind::Closed | IncidentKind::ClientError)
+        };
+        let may_report_outage = |incident: &Incident| {
+            incident.kind == IncidentKind::ClientError
+                && baseline.has_peers(incident.member)
+                && faults.overlap(self.span_of(incident))
+        };
+        let is_member_down = faults.down_in(self.span_ns).next().is_some();
+        let reasons = [
             (
-                has(&is_rejected_in_fault),
+                incidents().any(may_report_outage),
                 "A status such as 404 during a fault is a wrong answer, unless a proxy reports outages that way",
             ),
-            (has(&is_usual_failure), "Some answers were slow or errors, as in the smoke test"),
+            (
+                incidents().any(is_usual_failure),
+                "Some answers were slow or errors, as in the smoke test",
+            ),
             (
                 !is_member_down && faults.overlap(self.span_ns),
                 "A fault was active but no member was down, so the answer was wrong, or the test depends on timing",
@@ -250,7 +304,7 @@ impl FailedRun<'_> {
                 "No member was down in that run, so the test may be flaky or depend on timing",
             ),
         ];
-        doubts.into_iter().find_map(|(applies, why)| applies.then_some(why))
+        reasons.into_iter().find_map(|(applies, why)| applies.then_some(why))
     }
 
     fn span_of(&self, incident: &Incident) -> Span {
@@ -293,6 +347,12 @@ mod tests {
 
     /// The store is down for a part of a run that takes a second. Each test has its milliseconds, and whether it failed.
     fn excuse_of(tests: &[(u64, bool)], seen: &Traffic, usual: Traffic) -> Excuse {
+        excuse_with("the value is gone", tests, seen, usual)
+    }
+
+    fn excuse_with(message: &str, tests: &[(u64, bool)], seen: &Traffic, usual: Traffic) -> Excuse {
+        let failure = TestFailure { name: "".into(), message: message.into(), lines: vec![] };
+        let failures = &vec![failure; tests.len()];
         let tests = Vec::from_iter(tests.iter().map(|(ms, has_failed)| ReportedTest {
             name: String::new(),
             duration_ns: Some(ms * MILLISECOND),
@@ -310,6 +370,7 @@ mod tests {
             span_ns: (0, 1_000 * MILLISECOND),
             traffic: seen,
             timeline,
+            failures,
             may_have_leftovers: false,
         }
         .excuse(&baseline, &faults)
@@ -329,7 +390,7 @@ mod tests {
                 let is_excused =
                     ms == 500 && !matches!(kind, ClientError | Closed) || is_failure && !is_usual;
                 assert_eq!(found == Excuse::Outage, is_excused, "{kind:?} at {ms}");
-                let is_wrong = ms != 500 && matches!(kind, ClientError | Closed);
+                let is_wrong = *kind == ClientError || *kind == Closed && ms != 500;
                 assert_eq!(found == Excuse::WrongAnswer, is_wrong, "{kind:?} at {ms}");
             }
         }
@@ -357,20 +418,59 @@ mod tests {
     }
 
     #[test]
+    fn a_404_during_a_fault_is_doubted_only_if_it_may_come_from_a_proxy() {
+        let seen = traffic(&[(ClientError, 500)]);
+        let proxied = Traffic { senders: [STORE].into(), ..traffic(&[]) };
+        assert!(matches!(excuse(&seen, proxied), Excuse::Suspect(..)));
+    }
+
+    /// The law: a test that met no outage, and failed on an answer after a restart, gets no excuse that a setting accepts.
+    #[test]
+    fn an_answer_after_a_restart_is_never_acceptable() {
+        let incidents = [(Closed, 500), (Unreadable, 900), (ClientError, 500), (Delayed, 500)];
+        for choice in 0..1 << (incidents.len() + 2) {
+            let is_chosen = |bit: usize| choice >> bit & 1 == 1;
+            let chosen = incidents.iter().enumerate().filter(|(bit, _)| is_chosen(*bit));
+            let seen = Traffic {
+                has_given_up: false,
+                has_gaps: is_chosen(incidents.len()),
+                last_answer_ns: Some(900 * MILLISECOND),
+                ..traffic(&Vec::from_iter(chosen.map(|(_, incident)| incident.clone())))
+            };
+            let usual =
+                Traffic { has_background_work: is_chosen(incidents.len() + 1), ..traffic(&[]) };
+            let found = excuse(&seen, usual);
+            assert!(matches!(found, Excuse::MayHaveLostData(..) | Excuse::WrongAnswer), "{seen:?}");
+        }
+    }
+
+    #[test]
+    fn a_test_that_reports_its_outage_may_be_served_afterwards() {
+        let excuse = |kind| {
+            let mut seen = traffic(&[(kind, 500)]);
+            seen.last_answer_ns = Some(800 * MILLISECOND);
+            seen.incidents[0].served_ns = seen.last_answer_ns;
+            excuse_with("ConnectionError", &[(1_000, true)], &seen, traffic(&[]))
+        };
+        assert_eq!(excuse(Refused), Excuse::Outage);
+        assert!(matches!(excuse(Closed), Excuse::Unclear(..)));
+    }
+
+    #[test]
     fn the_outage_of_another_test_is_no_excuse() {
         let excuse = |tests: &[_], ms| excuse_of(tests, &traffic(&[(Refused, ms)]), traffic(&[]));
         assert_eq!(excuse(&[(700, false), (300, true)], 900), Excuse::Outage);
-        assert_eq!(excuse(&[(700, true), (300, true)], 900), Excuse::Suspect(0));
-        assert!(matches!(excuse(&[(300, true), (700, true)], 500), Excuse::Unclear(0, _)));
+        assert!(matches!(excuse(&[(700, true), (300, true)], 900), Excuse::Suspect(0, _)));
+        assert!(matches!(excuse(&[(300, true), (700, true)], 500), Excuse::Suspect(0, _)));
         assert!(matches!(excuse(&[(700, true), (300, true)], 500), Excuse::Unclear(1, _)));
     }
 
     #[test]
     fn a_test_that_was_served_after_its_last_outage_is_not_excused_with_certainty() {
         for (kind, has_given_up, expected) in [
-            (Refused, false, Excuse::Assumed),
-            (ServerError("503".into()), false, Excuse::Assumed),
-            (Delayed, true, Excuse::Assumed),
+            (Refused, false, Excuse::Assumed(0)),
+            (ServerError("503".into()), false, Excuse::Assumed(0)),
+            (Delayed, true, Excuse::Assumed(0)),
             (Delayed, false, Excuse::OnlyDelayed),
             (Unreadable, false, Excuse::Outage),
         ] {

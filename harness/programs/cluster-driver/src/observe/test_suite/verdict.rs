@@ -57,8 +57,8 @@ pub(crate) fn record(
     };
     match decide(&runs, &circumstances) {
         Verdict::Passed => {
-            if runs.iter().filter_map(|ended| ended.excuse).any(|excuse| excuse != Excuse::Outage) {
-                shared.observe(host, EventKind::Note(Note::TestFailuresNotChecked));
+            if let Some(note) = runs.iter().find_map(unproven_excuse) {
+                shared.observe(host, EventKind::Note(note));
             }
         }
         Verdict::Unknown(why) => _ = testbed.doubts.insert(Doubt::Untested(why)),
@@ -142,19 +142,24 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
     let is_auto = circumstances.during_faults == DuringFaults::Auto;
     for Ended { ended_ns, run, excuse, .. } in runs {
         let (failure, traffic, advice) = match *excuse {
-            Some(Excuse::Unclear(failure, why)) if is_auto => (failure, NO_OUTAGE, format!("{why}. {ACCEPT}")),
+            Some(Excuse::Unclear(failure, why)) if is_auto => {
+                (failure, NO_OUTAGE, format!("{why}. {ACCEPT}"))
+            }
             Some(Excuse::OnlyDelayed) if is_auto => (
                 0,
                 "every request was answered without an error",
-                format!("An answer was late. Either that answer was also wrong, or the test depends on timing. {ACCEPT}"),
+                format!(
+                    "An answer was late. Either that answer was also wrong, or the test depends on timing. {ACCEPT}"
+                ),
             ),
-            Some(Excuse::Suspect(failure)) => (
+            Some(Excuse::MayHaveLostData(failure, why)) => (
                 failure,
                 NO_OUTAGE,
-                "By the report's order and durations, it ended before any test met an outage, so it probably got a wrong \
-                 answer. To confirm that, let `command` run only this test"
-                    .into(),
+                format!(
+                    "It got an answer after a member had restarted, so data may have been lost. {why}"
+                ),
             ),
+            Some(Excuse::Suspect(failure, why)) => (failure, NO_OUTAGE, why.into()),
             _ => continue,
         };
         let TestFailure { name, message, .. } = &run.failures[failure];
@@ -164,6 +169,21 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
         ));
     }
     Verdict::Passed
+}
+
+/// The warning about a failure that was excused without proof.
+fn unproven_excuse(Ended { ended_ns, run, excuse, .. }: &Ended) -> Option<Note> {
+    let (failure, doubt) = match (*excuse)? {
+        Excuse::Assumed(failure) => (
+            failure,
+            "Its run met an outage, but Wrack cannot show that the test failed because of that",
+        ),
+        Excuse::OnlyDelayed => (0, "Its answers were late, but none reported an error"),
+        Excuse::Unclear(failure, why) => (failure, why),
+        _ => return None,
+    };
+    let TestFailure { name, message, .. } = run.failures[failure].clone();
+    Some(Note::TestFailureNotChecked { test: name, ns: *ended_ns, message, doubt: doubt.into() })
 }
 
 /// The tests that failed in every run after the faults, or else those that kept failing between passes.
@@ -207,7 +227,7 @@ mod tests {
     use super::*;
 
     /// Each word is a run that takes a second: `.` passes, `s` skips, and other letters are failed tests. Their failure is
-    /// a wrong answer if it is `w`, probably one if it is `p`, and unclear if it is `u`. The faults begin during the second run, and end at `|`.
+    /// a wrong answer if it is `w`, probably one if it is `p` or `l`, and unclear if it is `u`. The faults begin during the second run, and end at `|`.
     fn verdict(words: &str, during_faults: DuringFaults, cannot_recover: bool) -> String {
         let (during, after) = words.split_once('|').unwrap_or((words, ""));
         let all = during
@@ -220,7 +240,8 @@ mod tests {
                 "s" => (TestOutcome::Skipped, None),
                 "w" => (TestOutcome::Failed, Some(Excuse::WrongAnswer)),
                 "u" => (TestOutcome::Failed, Some(Excuse::Unclear(0, ""))),
-                "p" => (TestOutcome::Failed, Some(Excuse::Suspect(0))),
+                "p" => (TestOutcome::Failed, Some(Excuse::Suspect(0, ""))),
+                "l" => (TestOutcome::Failed, Some(Excuse::MayHaveLostData(0, ""))),
                 _ => (TestOutcome::Failed, Some(Excuse::Outage)),
             };
             let names = word.chars().filter(|_| outcome == TestOutcome::Failed);
@@ -261,6 +282,7 @@ mod tests {
             (". a | a a . . . . .", "valid"),
             (". u | . . . . .", "valid"),
             (". p | . . . . .", "unknown"),
+            (". l | . . . . .", "unknown"),
             (". w", "w"),
             (". . | ab ac ab", "a"),
             (". . | a . a . a", "a"),

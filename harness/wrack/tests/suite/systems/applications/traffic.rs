@@ -31,6 +31,20 @@ fn tier_ci_a_prompt_wrong_answer_is_an_anomaly_but_a_refused_connection_is_not()
 }
 
 #[test]
+fn tier_ci_lost_data_is_never_valid_even_if_tests_may_fail() {
+    let Some(shop) = shop("reread", "STORE = 'web'") else { return };
+    shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
+    // The 404 arrives while a second fault is active.
+    let slow = "[[fault]]\nkind = 'slow-disk'\ntarget = 'web'\nat = '100ms'\nfor = '1400ms'\nmin_effect = 0\n";
+    shop.edit(CRASH, &format!("{slow}{CRASH}"));
+    shop.expect(RUN, 1, &["the value is gone"]);
+    // With a member that may be a worker, the value may only be late.
+    let idle = "[system.kinds.idle]\nnodes = 1\ncommand = 'sleep 1000'\n";
+    shop.edit("[system.tests]", &format!("{idle}[system.tests]"));
+    shop.expect(RUN, 2, &["the value is gone", "data may have been lost"]);
+}
+
+#[test]
 fn tier_ci_a_refused_request_excuses_only_its_own_test() {
     let Some(shop) = shop("pair {junit} PUT", "") else { return };
     let output = shop.expect(RUN, 0, &["valid"]);
@@ -43,7 +57,7 @@ fn tier_ci_a_refused_request_excuses_only_its_own_test() {
 #[test]
 fn tier_ci_a_test_that_fails_after_an_answer_is_never_excused_silently() {
     let Some(retries) = shop("retry {junit}", "") else { return };
-    retries.expect(RUN, 0, &[WARNING]);
+    retries.expect(RUN, 0, &[WARNING, "Wrack excused retry, which failed at "]);
     let Some(shop) = shop("prompt {junit}", "") else { return };
     shop.edit("'crash'", "'pause'").edit("for = '200ms'", "for = '700ms'");
     let parts = [

@@ -1,0 +1,71 @@
+//! Recognises the errors with which HTTP clients and database drivers report an outage.
+
+use wrack_isolated_hosts::{IncidentKind, Traffic};
+
+/// In lower case and without spaces, so that `ConnectionRefusedError` and `Connection refused` are the same.
+const BROKEN_CONNECTION: [&str; 15] = [
+    "brokenpipe",
+    "closedtheconnection",
+    "connectexception",
+    "connectionaborted",
+    "connectionclosed",
+    "connectionerror",
+    "connectionisclosed",
+    "connectionrefused",
+    "connectionreset",
+    "connectionterminated",
+    "econnrefused",
+    "econnreset",
+    "remotedisconnected",
+    "sockethangup",
+    "writeepipe",
+];
+const TIMEOUT: [&str; 2] = ["timedout", "timeout"];
+
+/// Whether the message of a failed test reports something that its traffic confirms. For example, "timed out" counts
+/// only if the tests gave up on a request, because a test that polls for a lost value times out too.
+pub(super) fn reports_outage(message: &str, traffic: &Traffic) -> bool {
+    let squeezed = message.to_lowercase().replace(' ', "");
+    let has_any = |phrases: &[&str]| phrases.iter().any(|phrase| squeezed.contains(phrase));
+    traffic.incidents.iter().any(|incident| match &incident.kind {
+        IncidentKind::Refused | IncidentKind::Reset | IncidentKind::Closed => {
+            has_any(&BROKEN_CONNECTION)
+        }
+        IncidentKind::Delayed => traffic.has_given_up && has_any(&TIMEOUT),
+        IncidentKind::ServerError(code) => {
+            message.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == code)
+        }
+        IncidentKind::ClientError | IncidentKind::Unreadable => false,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use IncidentKind::{Delayed, Refused, Reset, ServerError};
+    use wrack_isolated_hosts::Incident;
+    use wrack_sim::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn a_message_counts_only_if_the_traffic_confirms_it() {
+        let unavailable = || ServerError("503".into());
+        for (message, kind, has_given_up, expected) in [
+            ("ConnectionRefusedError: [Errno 111]", Refused, false, true),
+            ("read ECONNRESET", Reset, false, true),
+            ("read ECONNRESET", unavailable(), false, false),
+            ("assert connection.get('k') == 'milk'", Refused, false, false),
+            ("assert 503 == 200", unavailable(), false, true),
+            ("order 15030 is missing", unavailable(), false, false),
+            ("assert 404 == 200", unavailable(), false, false),
+            ("Read timed out", Delayed, true, true),
+            ("timed out waiting for the order", Delayed, false, false),
+            ("timed out waiting for the order", Refused, true, false),
+        ] {
+            let incident =
+                Incident { member: NodeId(0), kind, count: 1, span_ns: (0, 0), served_ns: None };
+            let traffic = Traffic { incidents: vec![incident], has_given_up, ..Traffic::default() };
+            assert_eq!(reports_outage(message, &traffic), expected, "{message}");
+        }
+    }
+}
