@@ -9,6 +9,8 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{ErrorClass, LogLine};
 use wrack_history::sort::OrderBy;
 
+use crate::clients::output::without_colours;
+
 /// Lines that belong together follow each other within this time.
 const TOGETHER_NS: u64 = 100 * MILLISECOND;
 /// The number of lines that an error keeps.
@@ -36,7 +38,12 @@ pub struct Found {
 pub fn find<'a>(lines: impl IntoIterator<Item = &'a LogLine>) -> Vec<Found> {
     let mut finder = Finder::default();
     for line in lines {
-        let Some(text) = line.output().filter(|text| !is_blank(text)) else { continue };
+        let Some(text) = line.output() else { continue };
+        let plain = text.contains('\x1b').then(|| without_colours(text));
+        let text = plain.as_deref().unwrap_or(text);
+        if is_blank(text) {
+            continue;
+        }
         finder.expire(line.ns);
         finder.read(line.ns, text);
         finder.last_ns = line.ns;
@@ -241,6 +248,11 @@ mod tests {
         check(&format!("{STACK}{}Gone: b", "  frame\n".repeat(30)), &[(Exception, "Gone: b", 10)]);
         check(&format!("{STACK}INFO: other\nsocket.timeout"), &[(Exception, "timeout", 3)]);
         check(STACK, &[(Exception, "last):", 3)]);
+    }
+
+    #[test]
+    fn colours_neither_hide_an_error_nor_appear_in_its_title() {
+        check("\x1b[31mERROR\x1b[0m no milk\x1b[0m\n\x1b[0m", &[(Logged, "ERROR no milk", 0)]);
     }
 
     #[test]

@@ -46,7 +46,7 @@ impl Excerpt {
 }
 
 /// Removes the escape sequences of terminals. It works line by line, so an unfinished sequence cannot hide later lines.
-fn without_colours(text: &str) -> String {
+pub(crate) fn without_colours(text: &str) -> String {
     // XML forbids the escape character, so pytest spells it out in its reports.
     let text = text.replace("#x1B[", "\x1b[");
     text.split_inclusive('\n').flat_map(strip_str).collect()

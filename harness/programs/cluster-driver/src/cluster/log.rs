@@ -22,6 +22,7 @@ use wrack_history::{NodeIndex, SmolStr};
 
 use wrack_plain_text::log;
 
+use crate::clients::output::without_colours;
 use crate::cluster::log_tail::LogTail;
 use crate::context::SystemContext;
 
@@ -65,6 +66,7 @@ impl Log {
         self.complete();
         let bytes = fs::read(&self.path).unwrap_or_default();
         let text = String::from_utf8_lossy(bytes.get(self.earlier_bytes..).unwrap_or_default());
+        let text = without_colours(&text);
         let lines = text.lines().filter_map(split).filter(|(_, text)| !text.is_empty());
         let (times_ns, lines): (Vec<_>, Vec<_>) =
             lines.map(|(ns, text)| (ns.unwrap_or(0), text.to_owned())).unzip();
