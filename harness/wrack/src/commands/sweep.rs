@@ -6,9 +6,10 @@ mod examples;
 mod findings;
 mod grid;
 mod resume;
+mod schedule;
+mod sizing;
 mod skip;
 
-use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
 use std::task::Poll;
@@ -16,23 +17,22 @@ use std::time::Duration;
 
 use wrack_history::ScenarioKind;
 use wrack_plain_text::text::counted;
-use wrack_runner::{Case, Catalogue, Purpose, engines, parallel};
-use wrack_runs::pipeline::{self, Executed};
-use wrack_runs::tally::{GroupReport, RunRecord, Tally};
+use wrack_runner::{Case, Catalogue, engines, parallel};
+use wrack_runs::pipeline::Executed;
+use wrack_runs::tally::{GroupReport, Tally};
 
 use super::system::{Placement, smoke_test_for_sweep, snapshots};
-use super::work::{
-    self, Queue, Results, SharedCase, TIME_LIMIT_IF_COSTLY, Task, Terms, Work, signal,
-};
+use super::work::{self, Queue, Results, SharedCase, TIME_LIMIT_IF_COSTLY, Terms, Work, signal};
 use super::{files, gate, limit_jobs, run, with_engine};
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::{lock_folder, print};
-use crate::sweeps::{self, Log, Plan, SeedOrder, View};
+use crate::sweeps::{self, Log, Plan, View};
 use budget::CauseBudget;
 use examples::Examples;
 pub use examples::{store, with_logs_in};
 use grid::{Placed, Settings};
+use schedule::{Schedule, Swept};
 
 /// Runs all seeds of all groups that are not stored yet, and prints the summary.
 pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure> {
@@ -87,7 +87,11 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     let mut schedule = Schedule::new(&cases, &plan, options, is_limited);
     store.log.resume(&plan, &mut store.tallies, &mut schedule.orders)?;
     work.resume(store.tallies.iter().map(Tally::seeds).sum());
-    store.keep_all(work.tasks("no result yet", schedule))?;
+    let mut runs = work.tasks("no result yet", schedule);
+    store.keep_all(&mut runs)?;
+    let skipped_seeds = String::from_iter(runs.tasks.skipped_seeds());
+    drop(runs);
+    work.tell(&skipped_seeds);
     let Store { mut tallies, mut examples, .. } = store;
     if !work.is_over() {
         for (group, tally) in tallies.iter().enumerate() {
@@ -122,11 +126,15 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     let exit = sweeps::finish(&options.out, &plan, &tallies, &view)?;
     for (case, tally) in cases.iter().zip(&tallies) {
         // A finding has its own command.
-        let is_untold = tally.sightings().is_empty();
-        if let Some(seed) =
-            tally.first_failure().filter(|_| is_untold && !json && plan.grid.is_none())
-        {
+        if json || plan.grid.is_some() || !tally.sightings().is_empty() {
+            continue;
+        }
+        if let Some(seed) = tally.first_failure() {
             print(format!("  run it: {}\n", case.command(seed)))?;
+        } else if let (_, Some((seed, _))) = tally.inconclusive()
+            && case.design.abilities.is_black_box
+        {
+            print(format!("  run the seed without a verdict: {}\n", case.command(seed)))?;
         }
     }
     if is_cut {
@@ -257,88 +265,6 @@ fn verify_guided(cases: &[Case<'_>]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The runs of a sweep, in their order.
-struct Schedule<'a> {
-    plan: &'a Plan,
-    /// These three have one entry for each group.
-    cases: &'a [Case<'a>],
-    groups: Vec<pipeline::Plan>,
-    orders: Vec<SeedOrder>,
-    /// The groups that have seeds left, the next one first.
-    turns: VecDeque<usize>,
-    /// Whether there is a time limit. Then the groups take turns, seed by seed.
-    is_limited: bool,
-}
-
-/// The result of a run in a sweep.
-struct Swept {
-    record: RunRecord,
-    /// The whole run if it has a finding or misses an SLO: it may be the first of its kind.
-    run: Option<Box<Executed>>,
-}
-
-impl<'a> Schedule<'a> {
-    fn new(
-        cases: &'a [Case<'a>],
-        plan: &'a Plan,
-        options: &'a cli::Sweep,
-        is_limited: bool,
-    ) -> Self {
-        let order =
-            |(group, case): (_, &Case<'_>)| plan.order(group, case.scenario.phases.faults_ns);
-        let orders = cases.iter().enumerate().map(order).collect();
-        let purpose = if options.guided {
-            Purpose::Search
-        } else if options.stop_early {
-            Purpose::EarlySweep
-        } else if plan.grid.is_some() {
-            Purpose::Comparison
-        } else {
-            Purpose::Sweep
-        };
-        let group = |(index, case): (usize, &Case<'_>)| pipeline::Plan {
-            group: index as u32,
-            known: plan.skipped_in(index).into(),
-            purpose,
-            // Guided seeds are not a random sample, so a baseline says nothing about their metrics.
-            measures_traffic: !options.guided
-                && plan.contexts.get(index).is_some_and(|context| !context.is_search),
-            ..pipeline::Plan::new(*case, plan.seeds.clone())
-        };
-        let groups = cases.iter().enumerate().map(group).collect();
-        Self { plan, cases, groups, orders, turns: (0..cases.len()).collect(), is_limited }
-    }
-}
-
-impl From<Executed> for Swept {
-    fn from(executed: Executed) -> Self {
-        let record = &executed.record;
-        let misses_slo = record.slos.iter().any(|slo| slo.met == Some(false));
-        if record.signatures.is_empty() && record.exits.is_empty() && !misses_slo {
-            return Self { record: executed.record, run: None };
-        }
-        Self { record: executed.record.clone(), run: Some(Box::new(executed)) }
-    }
-}
-
-impl Iterator for Schedule<'_> {
-    type Item = Task<Swept>;
-
-    fn next(&mut self) -> Option<Task<Swept>> {
-        loop {
-            let group = *self.turns.front()?;
-            match self.orders[group].next() {
-                Some(seed) => {
-                    self.turns.rotate_left(usize::from(self.is_limited));
-                    return Some(self.groups[group].task(seed, Swept::from));
-                }
-                None if self.orders[group].is_waiting() => return None,
-                None => self.turns.pop_front(),
-            };
-        }
-    }
-}
-
 /// What a sweep keeps of its runs.
 struct Store<'a> {
     log: Log,
@@ -350,15 +276,13 @@ type Runs<'a, 'b> = Results<'a, Swept, Schedule<'b>>;
 
 impl Store<'_> {
     /// Keeps runs until there are no more, or the sweep must end.
-    fn keep_all(&mut self, mut runs: Runs<'_, '_>) -> Result<(), Failure> {
+    fn keep_all(&mut self, runs: &mut Runs<'_, '_>) -> Result<(), Failure> {
         while !self.examples.ends_the_sweep() {
+            runs.tasks.budget_left = runs.work.budget_left();
             match runs.poll() {
-                Poll::Ready(Some(Ok(swept))) => self.keep(swept, &mut runs)?,
+                Poll::Ready(Some(Ok(swept))) => self.keep(swept, runs)?,
                 Poll::Ready(Some(Err(_interruption))) => {
-                    return runs
-                        .take_ended()
-                        .into_iter()
-                        .try_for_each(|one| self.keep(one, &mut runs));
+                    return runs.take_ended().into_iter().try_for_each(|one| self.keep(one, runs));
                 }
                 Poll::Ready(None) => return Ok(()),
                 Poll::Pending if runs.work.is_overspent() => {
@@ -366,7 +290,7 @@ impl Store<'_> {
                     runs.work
                         .tell("abandoned the runs in progress, which had used up the budget; the total below omits them\n");
                     let ended = runs.take_ended();
-                    return ended.into_iter().try_for_each(|one| self.keep(one, &mut runs));
+                    return ended.into_iter().try_for_each(|one| self.keep(one, runs));
                 }
                 Poll::Pending => {}
             }
@@ -379,7 +303,7 @@ impl Store<'_> {
 
     fn keep(
         &mut self,
-        Swept { record, run }: Swept,
+        Swept { record, run, cpu_time }: Swept,
         runs: &mut Runs<'_, '_>,
     ) -> Result<(), Failure> {
         let group = record.group as usize;
@@ -390,7 +314,7 @@ impl Store<'_> {
         self.log.add(&record)?;
         self.log.flush()?;
         self.tallies[group].add(&record);
-        runs.tasks.orders[group].learn(&record);
+        runs.tasks.learn(&record, cpu_time);
         Ok(())
     }
 

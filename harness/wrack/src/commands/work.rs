@@ -180,6 +180,11 @@ impl Work {
         self.progress.is_time_over() || signal::has_arrived()
     }
 
+    /// What is left of the nearer limit; `None` without a limit, and unless runs are costly.
+    pub fn budget_left(&self) -> Option<Duration> {
+        self.progress.terms.is_costly.then(|| self.progress.budget_left())?
+    }
+
     /// Whether costly runs are still in progress although a limit was passed some time ago.
     pub fn is_overspent(&mut self) -> bool {
         self.progress.terms.is_costly && self.progress.is_overspent()

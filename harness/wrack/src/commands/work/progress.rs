@@ -90,6 +90,13 @@ impl Progress {
                 || cpu_limit.is_some_and(|limit| self.cpu_time() >= limit))
     }
 
+    pub fn budget_left(&self) -> Option<Duration> {
+        let Terms { time_limit, cpu_limit, .. } = self.terms;
+        let time = time_limit.map(|limit| limit.saturating_sub(self.began.elapsed()));
+        let cpu_time = cpu_limit.map(|limit| limit.saturating_sub(self.cpu_time()));
+        time.into_iter().chain(cpu_time).min()
+    }
+
     /// Whether the runs in progress have taken the command a tenth beyond a limit. Their CPU time counts, too.
     pub fn is_overspent(&mut self) -> bool {
         let Terms { time_limit, cpu_limit, runs_min, .. } = self.terms;
