@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use wrack_explain::narrator::cause::slice_of;
+use wrack_history::slice::Slice;
 use wrack_history::{Anomaly, NodeIndex, Run, SmolStr};
 use wrack_plain_text::slice::Words;
 use wrack_plain_text::summary;
@@ -129,7 +130,7 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>, traced_one_in: Option<u64>)
             marks.len(),
             nearest(&on_path, near_ns, &run)
         ),
-        Words(&run).summary(&slice).unwrap_or("no finding".into()),
+        describe_finding(&slice, &run),
         Vec::from_iter(Words(&run).steps(&slice).into_iter().map(|step| step.text)).join(". "),
         format!("wrack run {} --variant {} --seed {seed}", scenario.path, variant.name),
     ];
@@ -193,6 +194,13 @@ fn visible_ns(anomaly: &Anomaly, run: &Run) -> u64 {
             .fold(at_ns, u64::max),
         _ => at_ns,
     }
+}
+
+/// With the heading under which a user sees it.
+fn describe_finding(slice: &Slice, run: &Run) -> String {
+    let Some(summary) = Words(run).summary(slice) else { return "no finding".into() };
+    let heading = if slice.is_cause { "cause" } else { "what is known" };
+    format!("{heading}: {summary}")
 }
 
 fn describe_anomaly(anomaly: &Anomaly) -> String {
