@@ -85,7 +85,8 @@ pub fn reported_exits(run: &Run) -> Vec<(&Event, &Exit)> {
         let is_anomaly =
             run.anomalies().any(|one| one.code == EXIT && one.nodes.contains(&event.node));
         let is_allowed = exit.status.code == Some(0)
-            || ExitPolicy::of(event.node, &run.events) == ExitPolicy::Accepted
+            // The verdict covers exits that are forbidden.
+            || ExitPolicy::of(event.node, &run.events) != ExitPolicy::Reported
             || is_due_to_damage(event.node, event.ns, exit, &run.events);
         let is_known =
             reported.iter().any(|(first, other)| first.node == event.node && other.is_like(exit));

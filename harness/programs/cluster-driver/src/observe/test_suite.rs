@@ -223,7 +223,8 @@ impl Runner<'_> {
             }
             .excuse(&self.baseline, &faults)
         };
-        let excuse = command.traffic.as_ref().map_or(Excuse::Assumed(0), excuse);
+        let excuse = (outcome == TestOutcome::Failed)
+            .then(|| command.traffic.as_ref().map_or(Excuse::Assumed(0), excuse));
         let CommandRun { passed, failures, traffic, .. } = command;
         runs.push(Ended {
             ended_ns,
@@ -236,7 +237,7 @@ impl Runner<'_> {
                 usual_errors: Vec::new(),
                 silent_members: Vec::new(),
             },
-            excuse: (outcome == TestOutcome::Failed).then_some(excuse),
+            excuse,
             overlaps_fault: faults.overlap((began_ns, ended_ns)),
             silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),
         });

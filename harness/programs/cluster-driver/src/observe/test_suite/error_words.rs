@@ -1,4 +1,4 @@
-//! Recognises the errors with which HTTP clients and database drivers report an outage.
+//! Reads the error of a failed test: whether its client reported an outage, or whether it got an answer and objected to it.
 
 use wrack_isolated_hosts::{IncidentKind, Traffic};
 
@@ -39,6 +39,13 @@ pub(super) fn reports_outage(message: &str, traffic: &Traffic) -> bool {
     })
 }
 
+/// Whether a test failed on one of its own checks, as pytest, JUnit, jest, mocha and testify word that.
+pub(super) fn is_assertion(message: &str) -> bool {
+    let message = message.to_lowercase();
+    let mut words = message.split(|letter: char| !letter.is_alphanumeric());
+    words.any(|word| word.starts_with("assert") || matches!(word, "expect" | "expected"))
+}
+
 #[cfg(test)]
 mod tests {
     use IncidentKind::{Delayed, Refused, Reset, ServerError};
@@ -46,6 +53,13 @@ mod tests {
     use wrack_sim::NodeId;
 
     use super::*;
+
+    #[test]
+    fn assertions_differ_from_errors_of_a_client() {
+        let assertions = ["assert 404 == 200", "AssertionError", "expect(received).toBe(expected)"];
+        assert!(assertions.into_iter().all(is_assertion));
+        assert!(!["Unexpected end of JSON input", "KeyError: 'id'"].into_iter().any(is_assertion));
+    }
 
     #[test]
     fn a_message_counts_only_if_the_traffic_confirms_it() {

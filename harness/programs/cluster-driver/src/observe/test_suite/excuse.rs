@@ -9,7 +9,8 @@ use wrack_sim::NodeId;
 use super::Baseline;
 use super::attribution::{Attribution, Outage, Timeline};
 use super::baseline::count;
-use super::error_words::reports_outage;
+use super::error_words::{is_assertion, reports_outage};
+use super::junit::ReportedTest;
 
 /// Packets that a fault has affected can arrive this long after its end.
 const IN_FLIGHT_NS: u64 = 20 * MILLISECOND;
@@ -31,7 +32,7 @@ pub(super) enum Excuse {
     Assumed(usize),
     /// The only outages were delays, and every request was answered without an error.
     OnlyDelayed,
-    /// The test of the failure with this index met no outage, but the system may be correct for this reason.
+    /// No outage explains the failure with this index, but the system may be correct for this reason.
     Unclear(usize, &'static str),
     /// The same, but a member that holds data has restarted and then answered the test. No setting excuses that.
     MayHaveLostData(usize, &'static str),
@@ -82,6 +83,10 @@ impl FaultTimes {
         self.faults.iter().any(|((start_ns, end_ns), _)| *start_ns < ns && *end_ns == u64::MAX)
     }
 
+    fn change_time_in(&self, span: Span) -> bool {
+        self.faults.iter().any(|(fault, changes_time)| *changes_time && overlap(*fault, span))
+    }
+
     fn down_in(&self, span: Span) -> impl Iterator<Item = NodeId> {
         self.downtimes.iter().filter(move |(_, down)| overlap(*down, span)).map(|(it, _)| *it)
     }
@@ -105,7 +110,7 @@ impl FailedRun<'_> {
     pub fn excuse(&self, baseline: &Baseline, faults: &FaultTimes) -> Excuse {
         let outages = self.outages(baseline, faults);
         let Some(first_ns) = outages.iter().map(|outage| outage.span_ns.0).min() else {
-            let failure = self.first_without_outage_error().unwrap_or(0);
+            let failure = self.without_outage_error().next().map_or(0, |(failure, _)| failure);
             return self.doubt(failure, baseline, faults).unwrap_or(Excuse::WrongAnswer);
         };
         match self.timeline.attribute(&outages) {
@@ -113,9 +118,7 @@ impl FailedRun<'_> {
             Attribution::Plausible if self.was_only_delayed(baseline, faults) => {
                 Excuse::OnlyDelayed
             }
-            Attribution::Plausible => {
-                self.first_without_outage_error().map_or(Excuse::Outage, Excuse::Assumed)
-            }
+            Attribution::Plausible => self.by_errors(&outages, baseline, faults),
             Attribution::Missing { failure, ended_ns } if first_ns <= ended_ns => {
                 let why = "Another test met an outage, and this test may depend on that test or its setup";
                 Excuse::Unclear(failure, why)
@@ -132,12 +135,42 @@ impl FailedRun<'_> {
         }
     }
 
-    /// The first failure that does not report an outage itself. The output of a whole command may hide further failures.
-    fn first_without_outage_error(&self) -> Option<usize> {
+    /// The run met an outage, but only the errors of its tests can tell whether they failed because of it.
+    fn by_errors(&self, outages: &[Outage], baseline: &Baseline, faults: &FaultTimes) -> Excuse {
+        let Some((first, _)) = self.without_outage_error().next() else { return Excuse::Outage };
+        let objects_to_answer = |(failure, test): &(usize, &ReportedTest)| {
+            !test.is_command && is_assertion(&self.failures[*failure].message)
+        };
+        let objection = self.without_outage_error().find(objects_to_answer);
+        // A changed time and a stopped worker fail assertions without failing a request.
+        let is_expected = faults.change_time_in(self.span_ns)
+            || outages.iter().any(|outage| outage.wait_ns_min > 0);
+        let Some((failure, _)) = objection.filter(|_| !is_expected) else {
+            return Excuse::Assumed(first);
+        };
+        let why = "Its run met an outage, but its error does not mention one, so it may have got a wrong answer";
+        self.unclear(failure, why, baseline, faults)
+    }
+
+    /// The failures that do not report an outage themselves. The output of a whole command may hide further failures.
+    fn without_outage_error(&self) -> impl Iterator<Item = (usize, &ReportedTest)> {
         let failed = self.timeline.tests.iter().filter(|test| test.message.is_some());
-        failed.zip(self.failures).position(|(test, failure)| {
-            test.is_command || !reports_outage(&failure.message, self.traffic)
+        failed.enumerate().filter(|(failure, test)| {
+            test.is_command || !reports_outage(&self.failures[*failure].message, self.traffic)
         })
+    }
+
+    fn unclear(
+        &self,
+        failure: usize,
+        why: &'static str,
+        baseline: &Baseline,
+        faults: &FaultTimes,
+    ) -> Excuse {
+        if self.may_have_lost_data(failure, baseline, faults) {
+            return Excuse::MayHaveLostData(failure, why);
+        }
+        Excuse::Unclear(failure, why)
     }
 
     /// Whether a member that holds data has restarted, and a test then failed on an answer.
@@ -212,13 +245,11 @@ impl FailedRun<'_> {
             IncidentKind::Closed => !self.was_cut(incident, faults),
             _ => false,
         };
-        let changes_time =
-            |(fault, changes_time): &(Span, bool)| *changes_time && overlap(*fault, self.span_ns);
         self.traffic.incidents.iter().all(is_harmless)
             && !self.traffic.has_given_up
             && !self.traffic.has_gaps
             && !baseline.has_background_work()
-            && !faults.faults.iter().any(changes_time)
+            && !faults.change_time_in(self.span_ns)
     }
 
     /// Whether a crash closed a connection on which no request was waiting.
@@ -241,10 +272,7 @@ impl FailedRun<'_> {
         let Some(why) = self.disturbance(baseline, faults) else {
             return Some(Excuse::Suspect(failure, self.remote_doubt(baseline, faults)?));
         };
-        if self.may_have_lost_data(failure, baseline, faults) {
-            return Some(Excuse::MayHaveLostData(failure, why));
-        }
-        Some(Excuse::Unclear(failure, why))
+        Some(self.unclear(failure, why, baseline, faults))
     }
 
     /// What may have made a test fail although it got no wrong answer.
@@ -313,171 +341,4 @@ impl FailedRun<'_> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use IncidentKind::{ClientError, Closed, Delayed, Refused, Reset, ServerError, Unreadable};
-
-    use super::super::junit::ReportedTest;
-    use super::*;
-
-    const STORE: NodeId = NodeId(0);
-    const OUTAGE_NS: Span = (400 * MILLISECOND, 600 * MILLISECOND);
-
-    /// The traffic of a run with these incidents, each at its millisecond.
-    fn traffic(incidents: &[(IncidentKind, u64)]) -> Traffic {
-        let incidents = incidents.iter().map(|(kind, ms)| Incident {
-            member: STORE,
-            kind: kind.clone(),
-            count: 1,
-            span_ns: (ms * MILLISECOND, ms * MILLISECOND),
-            served_ns: None,
-        });
-        Traffic {
-            reached: [STORE].into(),
-            incidents: incidents.collect(),
-            has_given_up: true,
-            ..Traffic::default()
-        }
-    }
-
-    fn excuse(seen: &Traffic, usual: Traffic) -> Excuse {
-        excuse_of(&[(1_000, true)], seen, usual)
-    }
-
-    /// The store is down for a part of a run that takes a second. Each test has its milliseconds, and whether it failed.
-    fn excuse_of(tests: &[(u64, bool)], seen: &Traffic, usual: Traffic) -> Excuse {
-        excuse_with("the value is gone", tests, seen, usual)
-    }
-
-    fn excuse_with(message: &str, tests: &[(u64, bool)], seen: &Traffic, usual: Traffic) -> Excuse {
-        let failure = TestFailure { name: "".into(), message: message.into(), lines: vec![] };
-        let failures = &vec![failure; tests.len()];
-        let tests = Vec::from_iter(tests.iter().map(|(ms, has_failed)| ReportedTest {
-            name: String::new(),
-            duration_ns: Some(ms * MILLISECOND),
-            message: has_failed.then(String::new),
-            is_command: false,
-        }));
-        let end_ns = Some(1_000 * MILLISECOND);
-        let timeline = &Timeline { tests: &tests, end_ns, last_answer_ns: end_ns };
-        let faults =
-            FaultTimes { faults: vec![(OUTAGE_NS, false)], downtimes: vec![(STORE, OUTAGE_NS)] };
-        let duration = Duration::from_secs(1);
-        let baseline =
-            Baseline { duration, traffic: vec![usual], members: 1, ..Baseline::default() };
-        FailedRun {
-            span_ns: (0, 1_000 * MILLISECOND),
-            traffic: seen,
-            timeline,
-            failures,
-            may_have_leftovers: false,
-        }
-        .excuse(&baseline, &faults)
-    }
-
-    #[test]
-    fn only_prompt_and_readable_answers_are_wrong_answers() {
-        assert_eq!(excuse(&traffic(&[]), traffic(&[])), Excuse::WrongAnswer);
-        let kinds =
-            [Refused, Reset, Delayed, ServerError("503".into()), ClientError, Unreadable, Closed];
-        for (kind, ms) in kinds.iter().flat_map(|kind| [100, 500, 900].map(|ms| (kind, ms))) {
-            let seen = traffic(&[(kind.clone(), ms)]);
-            for usual in [traffic(&[]), seen.clone()] {
-                let is_usual = !usual.incidents.is_empty();
-                let found = excuse(&seen, usual);
-                let is_failure = matches!(kind, Refused | Reset | ServerError(_));
-                let is_excused =
-                    ms == 500 && !matches!(kind, ClientError | Closed) || is_failure && !is_usual;
-                assert_eq!(found == Excuse::Outage, is_excused, "{kind:?} at {ms}");
-                let is_wrong = *kind == ClientError || *kind == Closed && ms != 500;
-                assert_eq!(found == Excuse::WrongAnswer, is_wrong, "{kind:?} at {ms}");
-            }
-        }
-    }
-
-    #[test]
-    fn a_slightly_late_answer_is_no_excuse() {
-        for (wait_ms, delays) in (50..400).step_by(30).flat_map(|ms| [(ms, 1), (ms, 2), (ms, 5)]) {
-            let seen = Traffic {
-                wait_ns_max: wait_ms * MILLISECOND,
-                has_given_up: false,
-                ..traffic(&vec![(Delayed, 500); delays])
-            };
-            let found = excuse(&seen, traffic(&[]));
-            let is_unclear = matches!(found, Excuse::Unclear(..));
-            assert_eq!(is_unclear, wait_ms * (delays as u64) < 200, "{delays} times {wait_ms} ms");
-            assert_ne!(found, Excuse::WrongAnswer);
-        }
-    }
-
-    #[test]
-    fn a_system_that_works_in_the_background_is_not_accused_of_a_late_result() {
-        let usual = Traffic { has_background_work: true, ..traffic(&[]) };
-        assert!(matches!(excuse(&traffic(&[]), usual), Excuse::Unclear(..)));
-    }
-
-    #[test]
-    fn a_404_during_a_fault_is_doubted_only_if_it_may_come_from_a_proxy() {
-        let seen = traffic(&[(ClientError, 500)]);
-        let proxied = Traffic { senders: [STORE].into(), ..traffic(&[]) };
-        assert!(matches!(excuse(&seen, proxied), Excuse::Suspect(..)));
-    }
-
-    /// The law: a test that met no outage, and failed on an answer after a restart, gets no excuse that a setting accepts.
-    #[test]
-    fn an_answer_after_a_restart_is_never_acceptable() {
-        let incidents = [(Closed, 500), (Unreadable, 900), (ClientError, 500), (Delayed, 500)];
-        for choice in 0..1 << (incidents.len() + 2) {
-            let is_chosen = |bit: usize| choice >> bit & 1 == 1;
-            let chosen = incidents.iter().enumerate().filter(|(bit, _)| is_chosen(*bit));
-            let seen = Traffic {
-                has_given_up: false,
-                has_gaps: is_chosen(incidents.len()),
-                last_answer_ns: Some(900 * MILLISECOND),
-                ..traffic(&Vec::from_iter(chosen.map(|(_, incident)| incident.clone())))
-            };
-            let usual =
-                Traffic { has_background_work: is_chosen(incidents.len() + 1), ..traffic(&[]) };
-            let found = excuse(&seen, usual);
-            assert!(matches!(found, Excuse::MayHaveLostData(..) | Excuse::WrongAnswer), "{seen:?}");
-        }
-    }
-
-    #[test]
-    fn a_test_that_reports_its_outage_may_be_served_afterwards() {
-        let excuse = |kind| {
-            let mut seen = traffic(&[(kind, 500)]);
-            seen.last_answer_ns = Some(800 * MILLISECOND);
-            seen.incidents[0].served_ns = seen.last_answer_ns;
-            excuse_with("ConnectionError", &[(1_000, true)], &seen, traffic(&[]))
-        };
-        assert_eq!(excuse(Refused), Excuse::Outage);
-        assert!(matches!(excuse(Closed), Excuse::Unclear(..)));
-    }
-
-    #[test]
-    fn the_outage_of_another_test_is_no_excuse() {
-        let excuse = |tests: &[_], ms| excuse_of(tests, &traffic(&[(Refused, ms)]), traffic(&[]));
-        assert_eq!(excuse(&[(700, false), (300, true)], 900), Excuse::Outage);
-        assert!(matches!(excuse(&[(700, true), (300, true)], 900), Excuse::Suspect(0, _)));
-        assert!(matches!(excuse(&[(300, true), (700, true)], 500), Excuse::Suspect(0, _)));
-        assert!(matches!(excuse(&[(700, true), (300, true)], 500), Excuse::Unclear(1, _)));
-    }
-
-    #[test]
-    fn a_test_that_was_served_after_its_last_outage_is_not_excused_with_certainty() {
-        for (kind, has_given_up, expected) in [
-            (Refused, false, Excuse::Assumed(0)),
-            (ServerError("503".into()), false, Excuse::Assumed(0)),
-            (Delayed, true, Excuse::Assumed(0)),
-            (Delayed, false, Excuse::OnlyDelayed),
-            (Unreadable, false, Excuse::Outage),
-        ] {
-            let wait_ns_max = 300 * MILLISECOND;
-            let mut seen = Traffic { has_given_up, wait_ns_max, ..traffic(&[(kind, 500)]) };
-            seen.incidents[0].served_ns = Some(800 * MILLISECOND);
-            assert_eq!(excuse(&seen, traffic(&[])), expected, "{seen:?}");
-        }
-    }
-}
+mod tests;

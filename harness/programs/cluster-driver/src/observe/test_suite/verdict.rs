@@ -16,7 +16,7 @@ const FAILURES_MAX: usize = 5;
 /// A test that also passes after the faults is an anomaly only if it fails this often.
 const RELAPSES_MIN: usize = 3;
 const DID_NOT_RUN: &str = "the tests did not run often enough after the faults";
-const NO_OUTAGE: &str = "its traffic shows no outage";
+const NO_OUTAGE: &str = "no outage explains that";
 const ACCEPT: &str =
     "If such failures are acceptable, set `during_faults = \"may-fail\"` in `[system.tests]`";
 
@@ -155,9 +155,7 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
             Some(Excuse::MayHaveLostData(failure, why)) => (
                 failure,
                 NO_OUTAGE,
-                format!(
-                    "It got an answer after a member had restarted, so data may have been lost. {why}"
-                ),
+                format!("{why}. A member restarted during that run, so data may have been lost"),
             ),
             Some(Excuse::Suspect(failure, why)) => (failure, NO_OUTAGE, why.into()),
             _ => continue,

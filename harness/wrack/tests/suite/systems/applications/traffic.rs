@@ -45,6 +45,15 @@ fn tier_ci_lost_data_is_never_valid_even_if_tests_may_fail() {
 }
 
 #[test]
+fn tier_ci_tests_that_pass_after_a_restart_need_no_excuse() {
+    let Some(shop) = shop("reread", "STORE = 'web'") else { return };
+    let idle = "[system.kinds.idle]\nnodes = 1\ncommand = 'sleep 1000'\n";
+    shop.edit("[system.tests]", &format!("{idle}[system.tests]"));
+    shop.write("traffic.py", &include_str!("traffic.py").replace("GET {key}", "PUT {key}"));
+    shop.expect(RUN, 0, &["valid"]);
+}
+
+#[test]
 fn tier_ci_a_refused_request_excuses_only_its_own_test() {
     let Some(shop) = shop("pair {junit} PUT", "") else { return };
     let output = shop.expect(RUN, 0, &["valid"]);

@@ -385,7 +385,8 @@ fn tier_ci_a_failed_sync_does_not_hide_the_exit_of_a_later_process() {
         let path = folder.path().join("system.toml");
         let system = fs::read_to_string(&path).unwrap();
         fs::write(path, system.replace("nodes", "exits = 'forbidden'\nnodes")).unwrap();
-        check(folder.path(), &RUN, 2, "unless it had found the damage");
+        let out = check(folder.path(), &RUN, 2, "unless it had found the damage").out;
+        assert!(!out.contains("does not affect the verdict"), "{out}");
     }
 }
 
