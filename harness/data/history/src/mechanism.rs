@@ -77,6 +77,10 @@ pub enum Mechanism {
     Path(PathSummary),
     /// The workers that those requests queued for were mostly busy with this call.
     WorkersHeld(Wait),
+    /// The typical bad request waited for the slowest of several calls in parallel, while most of them were fast.
+    FanOut { call: Wait, calls: u32, median_ns: u64, longest_ns: u64 },
+    /// It spent most of its time in many calls to one part, one after another.
+    CallsInSequence { call: Wait, calls: u32, total_ns: u64 },
     /// What became of the earlier calls that opened a breaker, filled a pool, or got replicas ejected.
     EarlierCalls(Wait),
     /// What became of the health checks that took replicas out of rotation.

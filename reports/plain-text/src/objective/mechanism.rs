@@ -54,10 +54,26 @@ fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Opti
         Mechanism::WorkersHeld(call) => {
             format!("The workers of {} were tied up in calls to {}.", name(&call.node), path::part(run, call.peer))
         }
+        Mechanism::FanOut { call, calls, median_ns, longest_ns } => format!(
+            "{} fanned out to {} and waited for the slowest of {calls} calls, which took {}; the median call took {}.",
+            name(&call.node),
+            path::part(run, call.peer),
+            duration(*longest_ns),
+            duration(*median_ns)
+        ),
+        Mechanism::CallsInSequence { call, calls, total_ns } => format!(
+            "{} called {} {calls} times in a row for that request, which took {} in total.",
+            name(&call.node),
+            path::part(run, call.peer),
+            duration(*total_ns)
+        ),
         Mechanism::EarlierCalls(wait) => format!("The calls before that {}.", path::fate(run, wait)),
         Mechanism::HealthChecks(wait) => format!("Their health checks {}.", path::fate(run, wait)),
-Mechanism::StaleHits { count } => format!("Caches answered {} with values that a write had already replaced.", text::counted(*count, "reads")),
-Mechanism::NoFailover { role, node } => {
+        Mechanism::StaleHits { count } => format!(
+            "Caches answered {} with values that a write had already replaced.",
+            text::counted(*count, "reads")
+        ),
+        Mechanism::NoFailover { role, node } => {
             format!("{} remained the {role} throughout, so no other node took over.", name(node))
         }
         Mechanism::RetryLayers { layers, callee } => retry_layers(layers, callee),

@@ -190,6 +190,25 @@ fn requests_that_queue_name_the_call_that_holds_the_workers() {
 }
 
 #[test]
+fn many_calls_are_named_only_if_their_number_makes_the_request_slow() {
+    let number_of_calls = |step: &str, backend: &str| {
+        let miss = missed(&[&format!(
+            "workload = {{ rate = '50/s', mix = {{ page = 1 }} }}
+            service.api.endpoint.page.calls = [{{ call = 'backend', {step} }}]
+            service.backend = {{ replicas = 3, {backend} }}
+            slo = [{{ metric = 'latency', quantile = 'p90', at_most = '100ms' }}]\n"
+        )]);
+        let fans_out = miss.has(|one| matches!(one, Mechanism::FanOut { calls: 20, .. }));
+        (fans_out, miss.has(|one| matches!(one, Mechanism::CallsInSequence { calls: 20, .. })))
+    };
+    let tail = "time = '1ms', slow = { share = '2%', time = '500ms' }";
+    assert_eq!(number_of_calls("fan_out = 20", tail), (true, false));
+    assert_eq!(number_of_calls("fan_out = 20", "time = '200ms'"), (false, false));
+    assert_eq!(number_of_calls("repeat = 20", "time = '10ms'"), (false, true));
+    assert_eq!(number_of_calls("repeat = 20", tail), (false, false));
+}
+
+#[test]
 fn an_slo_of_a_call_is_explained_by_that_call_alone() {
     let slow = "fault = [{ kind = 'slow-worker', target = 'bank', delay = '300ms', at = '2s', for = '8s' },
             { kind = 'slow-disk', target = 'db', delay = '50ms', at = '2s', for = '8s' }]

@@ -3,6 +3,7 @@
 //! For requests and changes, their paths come first. A state of the cluster, such as a time without a leader, gives a path its
 //! familiar name if most of the bad samples fall into that state. No rule knows a particular design.
 
+mod fan_out;
 mod leadership;
 mod load;
 mod settings;
@@ -184,6 +185,7 @@ impl Miss<'_> {
         {
             found.extend(self.no_quorum_in_part(wait.peer));
         }
+        found.extend(fan_out::find(paths));
         found.extend(paths.summaries[1..].iter().cloned().map(Mechanism::Path));
         found
     }
