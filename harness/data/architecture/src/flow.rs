@@ -1,6 +1,6 @@
 //! Follows the calls of each endpoint through the architecture, to find out which data the endpoint reads and changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Action, Call, Part, PartId, PartKind, Service, Step, Verb};
 
@@ -31,6 +31,8 @@ pub struct Change {
 pub struct DataFlow {
     /// The parts whose values its steps return to it, in order.
     pub reads: Vec<PartId>,
+    /// The stores from whose replicas it reads.
+    pub replica_reads: BTreeSet<PartId>,
     /// The parts that it changes, in order.
     pub changes: Vec<Change>,
     /// The number of calls that it causes, without retries.
@@ -137,6 +139,7 @@ impl<'a> Flows<'a> {
             }
             (Verb::External | Verb::Invalidate, _) => DataFlow::default(),
         };
+        flow.replica_reads.extend((call.verb == Verb::ReadReplica).then_some(callee));
         flow.calls = flow.calls.saturating_add(1);
         flow.depth += 1;
         Ok(flow)
@@ -200,6 +203,7 @@ impl DataFlow {
     /// Adds what the same request does as well.
     fn add(&mut self, other: Self) {
         self.add_reads(&other.reads);
+        self.replica_reads.extend(&other.replica_reads);
         for change in other.changes {
             let Some(known) = self.change_of(change.part) else {
                 self.changes.push(change);
@@ -216,6 +220,7 @@ impl DataFlow {
     /// The flow of a request that takes either this way or the other one.
     fn or(mut self, mut other: Self) -> Self {
         self.add_reads(&other.reads);
+        self.replica_reads.extend(&other.replica_reads);
         for change in &mut self.changes {
             let alternative = other.change_of(change.part);
             change.is_certain &= alternative.as_ref().is_some_and(|other| other.is_certain);

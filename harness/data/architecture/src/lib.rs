@@ -97,18 +97,10 @@ impl Architecture {
         calls
     }
 
-    /// Whether any service reads from the replicas of a store.
-    pub fn reads_replicas(&self, store: PartId) -> bool {
-        let mut is_read = false;
-        for service in self.parts.iter().filter_map(Part::service) {
-            for step in service.endpoints.iter().flat_map(|endpoint| &endpoint.steps) {
-                step.for_each_call(&mut |call| {
-                    is_read |= call.verb == Verb::ReadReplica
-                        && service.links[call.link].to.contains(&store);
-                });
-            }
-        }
-        is_read
+    /// Whether a request to a public endpoint can read from the replicas of a store.
+    pub fn reads_replicas(&self, endpoint: &str, store: PartId) -> bool {
+        let flow = Flows::new(&self.parts).of_any_callee(&self.entries, endpoint);
+        flow.is_ok_and(|flow| flow.replica_reads.contains(&store))
     }
 
     /// The queue whose consumer changes a part, if there is one.

@@ -55,7 +55,7 @@ fn behind(slo: &Objective, case: Case<'_>) -> Option<Objective> {
     let Some((architecture, source)) = architecture.zip(endpoint.and_then(|it| it.returns)) else {
         return Some(slo.clone());
     };
-    if architecture.reads_replicas(source) {
+    if architecture.reads_replicas(&endpoint?.name, source) {
         return Some(slo.clone());
     }
     let queue = architecture.part(architecture.queue_before(source)?);

@@ -72,6 +72,12 @@ fn a_replica_that_nothing_reads_makes_no_endpoint_stale() {
         fault = [{ kind = 'pause', target = 'db-relay', at = '4s', for = '5s' }]
         slo = [{ metric = 'staleness', endpoint = 'search', at_most = '1s' }]";
     check(scenario, &["db-relay, which was paused"], "db-2");
+    // Neither does a replica that only another endpoint reads.
+    let browse = "store.index = { replicas = 1, lag = '3s' }
+        service.api.endpoint.browse.calls = [{ read = 'index', from = 'replica' }]";
+    let scenario =
+        scenario.replace("store.index = {}", browse).replace("post = 1", "post = 1, browse = 1");
+    check(&scenario, &["db-relay, which was paused"], "index-2");
 }
 
 #[test]
