@@ -3,7 +3,7 @@
 use wrack_isolated_hosts::{IncidentKind, Traffic};
 
 /// In lower case and without spaces, so that `ConnectionRefusedError` and `Connection refused` are the same.
-const BROKEN_CONNECTION: [&str; 15] = [
+const BROKEN_CONNECTION: [&str; 17] = [
     "brokenpipe",
     "closedtheconnection",
     "connectexception",
@@ -11,12 +11,14 @@ const BROKEN_CONNECTION: [&str; 15] = [
     "connectionclosed",
     "connectionerror",
     "connectionisclosed",
+    "connectionlost",
     "connectionrefused",
     "connectionreset",
     "connectionterminated",
+    "disconnect",
     "econnrefused",
     "econnreset",
-    "remotedisconnected",
+    "lostconnection",
     "sockethangup",
     "writeepipe",
 ];

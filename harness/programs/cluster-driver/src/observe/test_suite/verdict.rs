@@ -16,7 +16,7 @@ const FAILURES_MAX: usize = 5;
 /// A test that also passes after the faults is an anomaly only if it fails this often.
 const RELAPSES_MIN: usize = 3;
 const DID_NOT_RUN: &str = "the tests did not run often enough after the faults";
-const NO_OUTAGE: &str = "no outage explains that";
+const NO_OUTAGE: &str = "and Wrack cannot tie that to an outage";
 const ACCEPT: &str =
     "If such failures are acceptable, set `during_faults = \"may-fail\"` in `[system.tests]`";
 
@@ -147,7 +147,7 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
             }
             Some(Excuse::OnlyDelayed) if is_auto => (
                 0,
-                "every request was answered without an error",
+                "although every request was answered without an error",
                 format!(
                     "An answer was late. Either that answer was also wrong, or the test depends on timing. {ACCEPT}"
                 ),
@@ -162,7 +162,7 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
         };
         let TestFailure { name, message, .. } = &run.failures[failure];
         return Verdict::Unknown(format!(
-            "{name} failed at {}, although {traffic}: {message}. {advice}",
+            "{name} failed at {}, {traffic}: {message}. {advice}",
             moment(*ended_ns)
         ));
     }
