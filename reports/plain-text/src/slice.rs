@@ -224,12 +224,11 @@ impl Words<'_> {
                 ),
                 "decides without a majority",
             ),
-            Finding::Forgot { node, asker, change, has_restarted } => worded(
+            Finding::Forgot { node, asker, change } => worded(
                 format!(
-                    "{} had confirmed {}, but {}left that change out of its reply to {}",
+                    "{} had confirmed {}, but restarted and then left that change out of its reply to {}",
                     name(node),
                     what(change),
-                    if *has_restarted { "restarted and then " } else { "" },
                     name(asker)
                 ),
                 &format!("replies without {}", what(change)),

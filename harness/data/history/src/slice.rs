@@ -16,7 +16,7 @@ pub struct Slice {
     pub events: Vec<Event>,
     /// The indices of the faults that affected any step or message of the slice.
     pub faults: Vec<usize>,
-    /// Those of the faults that affected only parts of an architecture through which the wrong data does not pass.
+    /// The faults among these that hit only parts of an architecture that never handle the wrong data.
     pub side_faults: Vec<usize>,
 }
 
@@ -143,8 +143,8 @@ pub enum Finding {
     LogsDiffer { node: NodeIndex, leader: NodeIndex, index: u64 },
     /// It decided on the operation with the support of too few of its peers.
     NoQuorum { node: NodeIndex, operation: u64, supporters: u32, members: u32 },
-    /// It had confirmed the change, and left it out of its reply to the `asker`.
-    Forgot { node: NodeIndex, asker: NodeIndex, change: u64, has_restarted: bool },
+    /// It had confirmed the change, restarted, and left the change out of its reply to the `asker`.
+    Forgot { node: NodeIndex, asker: NodeIndex, change: u64 },
     /// It had just heard of the change from the `informant`, and went on with the operation as if it had not.
     Disregarded { node: NodeIndex, informant: NodeIndex, change: u64, operation: u64 },
     /// It returned a change that had not reached the nodes behind a later read.

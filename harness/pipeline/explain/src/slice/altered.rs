@@ -77,8 +77,7 @@ pub(super) fn follow_answer(
 /// A store that had applied a change reported that it began again from an older state, because a background job told it to.
 pub(super) fn follow_loss(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
-    let (effect, _) =
-        flow.noting(change.id).find(|(_, fact)| matches!(fact, Fact::Effect { .. }))?;
+    let effect = flow.first_effect(change.id)?;
     let store = flow[effect].node;
     let (reset, fact) = flow
         .facts_of(store, effect..)

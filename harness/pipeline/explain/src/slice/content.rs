@@ -83,25 +83,18 @@ pub(super) fn assigns(term: &Term, key: &str, value: &Value) -> bool {
     term.fields().iter().any(|field| assigns(&field.value, key, value))
 }
 
-/// The first number in a message whose label contains one of these words.
-pub(super) fn number(term: &Term, words: &[&str]) -> Option<i128> {
-    term.fields().iter().find_map(|field| match field.value {
-        Term::Integer(found) => {
-            words.iter().any(|word| field.label.contains(word)).then_some(found)
-        }
-        _ => number(&field.value, words),
-    })
+/// The numbers in a message whose labels contain one of these words.
+pub(super) fn numbers(term: &Term, words: &[&str]) -> Vec<i128> {
+    let within = |field: &Field| match field.value {
+        Term::Integer(found) if words.iter().any(|word| field.label.contains(word)) => vec![found],
+        _ => numbers(&field.value, words),
+    };
+    term.fields().iter().flat_map(within).collect()
 }
 
-/// The greatest of those numbers.
-pub(super) fn highest_number(term: &Term, words: &[&str]) -> Option<i128> {
-    let numbers = term.fields().iter().filter_map(|field| match field.value {
-        Term::Integer(found) => {
-            words.iter().any(|word| field.label.contains(word)).then_some(found)
-        }
-        _ => highest_number(&field.value, words),
-    });
-    numbers.max()
+/// The first of those numbers.
+pub(super) fn number(term: &Term, words: &[&str]) -> Option<i128> {
+    numbers(term, words).first().copied()
 }
 
 /// Whether a message has a field with this number whose name suggests a fencing token.

@@ -218,6 +218,12 @@ impl<'a> Flow<'a> {
         facts.filter(|(step, _)| self.is_related(self[*step].node))
     }
 
+    /// The step in which an operation first took effect, at any node.
+    pub fn first_effect(&self, operation: u64) -> Option<StepId> {
+        let mut facts = self.noting(operation);
+        facts.find(|(_, fact)| matches!(fact, Fact::Effect { .. })).map(|(step, _)| step)
+    }
+
     /// The step that reported a fact.
     pub fn step_of(&self, record: &FactRecord) -> Option<StepId> {
         let mut facts = self.facts_of(record.node, self.between(record.ns, record.ns));

@@ -36,7 +36,8 @@ pub(super) fn follow(
     let rival = earlier.map(|it| flow[it].from).filter(|rival| *rival != node);
     tracer.show_sending(request, Some(operation.id));
     let finding = Finding::Admitted { node, operation: operation.id, rival };
-    // The node may count as available what it has released for an operation that its client did not see succeed.
+    // The node may count as available what it has released for an operation that its client did not see succeed. The mistake
+    // would then be that release.
     let mut operations = flow.timeline.run.history.operations.iter();
     let may_have_released = operations.any(|it| {
         it.key == operation.key
@@ -44,11 +45,7 @@ pub(super) fn follow(
             && (!it.is_ok() || is_refused(it))
             && first_request(flow, it, effect).is_some()
     });
-    Some(if may_have_released {
-        finding.without_step()
-    } else {
-        finding.blaming(flow[request].sent)
-    })
+    Some(if may_have_released { finding.unverified() } else { finding.blaming(flow[request].sent) })
 }
 
 /// The first message with which another node asked the node of a step to execute an operation.

@@ -196,8 +196,7 @@ impl<'a> Miss<'a> {
     pub fn follow_lost_update(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let update = self.read.filter(|read| !tracer.only_reads(read))?;
-        let (stored, _) =
-            flow.noting(update.id).find(|(_, fact)| matches!(fact, Fact::Effect { .. }))?;
+        let stored = flow.first_effect(update.id)?;
         let store = flow[stored].node;
         let write = flow.carrying(update.id).rfind(|it| {
             flow[*it].to == store && flow[*it].arrival().is_some_and(|step| step <= stored)

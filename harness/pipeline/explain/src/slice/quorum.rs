@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::slice::Finding;
-use wrack_history::{Fact, NodeIndex, Operation};
+use wrack_history::{NodeIndex, Operation};
 
 use super::content::names_key;
 use super::flow::{Flow, MessageId, StepId, Trigger};
@@ -25,7 +25,7 @@ pub(super) fn follow_disagreement(
     if let Some(conclusion) = [later, earlier].into_iter().find_map(|it| no_quorum(tracer, it)) {
         return Some(conclusion);
     }
-    let decided = first_effect(flow, later)?;
+    let decided = flow.first_effect(later.id)?;
     let node = flow[decided].node;
     let is_proposal = |it: &MessageId| {
         flow[*it].from == node && flow[*it].sent <= decided && is_to_peer(flow, *it)
@@ -38,15 +38,10 @@ pub(super) fn is_to_peer(flow: &Flow<'_>, message: MessageId) -> bool {
     flow[message].call.is_none() && flow.are_alike(flow[message].from, flow[message].to)
 }
 
-fn first_effect(flow: &Flow<'_>, operation: &Operation) -> Option<StepId> {
-    let mut facts = flow.noting(operation.id);
-    facts.find(|(_, fact)| matches!(fact, Fact::Effect { .. })).map(|(step, _)| step)
-}
-
 /// The first node that decided on an operation had heard from too few of its peers in the last round.
 fn no_quorum(tracer: &mut Tracer<'_>, operation: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
-    let decided = first_effect(flow, operation)?;
+    let decided = flow.first_effect(operation.id)?;
     let node = flow[decided].node;
     let is_about_it = |message: MessageId| {
         let mut messages = flow[message].call.into_iter().chain([message]);
@@ -133,17 +128,18 @@ fn forgot(
             Finding::NotDurable { node, change: change.id, was_written }.blaming(confirmed),
         );
     }
-    Some(Finding::Forgot { node, asker, change: change.id, has_restarted: true }.unverified())
+    Some(Finding::Forgot { node, asker, change: change.id }.unverified())
 }
 
 impl<'a> Miss<'a> {
     /// Explains a read whose `source` combined the replies of its peers.
     pub fn missed_by_quorum(&self, tracer: &mut Tracer<'a>, source: &Visit) -> Option<Conclusion> {
         let read = self.read.filter(|_| !self.is_unacknowledged());
-        let forgotten =
-            read.and_then(|read| follow_inquiry(tracer, &self.spread, read, source.answered));
-        forgotten
-            .filter(Conclusion::is_broken_promise)
+        let broken_promise = tracer.attempt(|tracer| {
+            follow_inquiry(tracer, &self.spread, read?, source.answered)
+                .filter(Conclusion::is_broken_promise)
+        });
+        broken_promise
             .or_else(|| self.informant_went_back(tracer, source))
             .or_else(|| self.written_to_too_few(tracer, source))
     }

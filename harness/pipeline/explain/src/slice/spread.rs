@@ -188,8 +188,7 @@ impl<'a> Spread<'a> {
 
     /// The step in which the change first took effect, at any node.
     pub fn effect(&self) -> Option<StepId> {
-        let mut facts = self.flow.noting(self.change.id);
-        facts.find(|(_, fact)| matches!(fact, Fact::Effect { .. })).map(|(step, _)| step)
+        self.flow.first_effect(self.change.id)
     }
 
     /// Whether a node reported the effect of the change.

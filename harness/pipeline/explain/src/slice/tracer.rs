@@ -86,6 +86,7 @@ impl Conclusion {
 }
 
 /// A slice in the making.
+#[derive(Clone)]
 pub(super) struct Tracer<'a> {
     pub flow: &'a Flow<'a>,
     pub anomaly: &'a Anomaly,
@@ -112,6 +113,17 @@ impl<'a> Tracer<'a> {
 
     pub fn operation(&self, id: u64) -> Option<&'a Operation> {
         self.flow.timeline.run.history.operation(id)
+    }
+
+    /// Tries an explanation, and keeps the events that it shows only if it comes to a conclusion.
+    pub fn attempt(
+        &mut self,
+        explain: impl FnOnce(&mut Self) -> Option<Conclusion>,
+    ) -> Option<Conclusion> {
+        let mut copy = self.clone();
+        let conclusion = explain(&mut copy)?;
+        *self = copy;
+        Some(conclusion)
     }
 
     pub fn only_reads(&self, operation: &Operation) -> bool {

@@ -7,7 +7,7 @@ use wrack_history::slice::Finding;
 use wrack_history::{Fact, FactRecord, Operation, Outcome};
 
 use super::behind::healthy;
-use super::content::{has_value, highest_number, number};
+use super::content::{has_value, number, numbers};
 use super::flow::{Flow, MessageId, StepId, Trigger};
 use super::missed::Miss;
 use super::queues::{dead_letter, discarded, has_expired, not_resumed, still_queued};
@@ -345,7 +345,7 @@ fn asks_too_far(flow: &Flow<'_>, fetch: MessageId) -> bool {
         .inbox(flow[fetch].from, ..=flow[fetch].sent)
         .filter(|(_, it)| flow[*it].call.is_some_and(|call| flow[call].kind == flow[fetch].kind));
     let highest = replies
-        .filter_map(|(_, it)| highest_number(flow[it].term(), &["version", "offset", "position"]))
+        .flat_map(|(_, it)| numbers(flow[it].term(), &["version", "offset", "position"]))
         .max();
     let asked = number(flow[fetch].term(), &CURSORS);
     highest.zip(asked).is_some_and(|(highest, asked)| asked > highest)
