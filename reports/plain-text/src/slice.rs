@@ -588,7 +588,7 @@ impl Words<'_> {
             ),
             Finding::Discarded { node, fact } => worded(
                 format!(
-                    "{} {} before that change had been processed",
+                    "{} {}, and that change never took full effect",
                     name(node),
                     self.fact(*node, fact, Tense::Past)
                 ),

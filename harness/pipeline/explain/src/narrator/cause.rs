@@ -51,6 +51,8 @@ use crate::rerun::{Limit, Traced};
 use crate::tcp::TcpReruns;
 
 const PARTLY_TRACED: &str = "This run is too large to trace whole. With shorter phases or a lower rate, Wrack may find the cause.";
+/// Causes are tuned on the built-in designs, and are wrong far more often on other bugs.
+const INFERRED: &str = "The steps did happen, but the summary is Wrack's best guess. The bug may be in an earlier step, or at another node.";
 
 /// The causes of a run of this case, whose scenario contains what its swarm drew. No rerun with fewer faults begins once the
 /// time `is_over`.
@@ -80,7 +82,8 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
     let recording = &traced.recording;
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
-    let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, limit));
+    let is_built_in = !case.design.is_service && case.design.own.is_empty();
+    let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, limit), is_built_in);
     if let Some(mut reruns) = TcpReruns::new(case, run, limit) {
         causes.iter_mut().for_each(|cause| reruns.add_finding(cause));
     }
@@ -158,11 +161,11 @@ impl Reruns for NoReruns<'_> {
 
 /// The causes that the run's own trace shows.
 fn causes(timeline: &Timeline<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
-    causes_in(&mut Flow::new(timeline, &[], &[]), reruns)
+    causes_in(&mut Flow::new(timeline, &[], &[]), reruns, false)
 }
 
 /// Anomalies of one guarantee share a cause if they have the same kind of finding, the same faults, and no trails of their own.
-fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
+fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, is_built_in: bool) -> Vec<Cause> {
     let timeline = flow.timeline;
     let run = timeline.run;
     let is_observed = timeline.is_observed();
@@ -208,6 +211,9 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
         cause.account.remarks.extend(blame::side_remark(&context, &aside));
         if touched.is_some() && finding.is_none() && !flow.covers(0, u64::MAX) {
             cause.account.remarks.push(PARTLY_TRACED.into());
+        }
+        if !is_built_in && slice.as_ref().is_some_and(|slice| slice.is_cause) {
+            cause.account.remarks.push(INFERRED.into());
         }
         cause.anomalies.push(place);
         cause.diagram = super::diagram::draw(flow, listed, &cause);

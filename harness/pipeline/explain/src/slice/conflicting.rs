@@ -103,7 +103,7 @@ pub(super) fn follow<'a>(
         Fact::Voted { .. } => finding.blaming(step),
         Fact::Delivered { .. } if own.is_some() && !has_restarted => finding.blaming(step),
         // Two nodes may differ because of an earlier mistake by either.
-        Fact::Custom { .. }
+        Fact::Custom { .. } | Fact::Installed { .. }
             if earlier
                 .is_some_and(|it| it.node != node && it.fact.kind() == record.fact.kind()) =>
         {

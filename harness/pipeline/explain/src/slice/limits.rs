@@ -90,6 +90,11 @@ pub(super) fn refused_too_late(
         receiver: flow[effect].node,
         operation: refused.id,
     };
+    // A node that waited for the result may have passed on a refusal that was right.
+    let mut replies = flow[request].replies.iter().filter_map(|reply| flow[*reply].arrival());
+    if replies.any(|arrival| arrival <= flow[refusal].sent) {
+        return Some(finding.unverified());
+    }
     // A node may repeat a refusal that it has decided on earlier, without a reply.
     let refusal = flow[refusal].sent;
     let is_decision = matches!(flow[refusal].trigger, Trigger::Synced(_) | Trigger::Timer(_));

@@ -68,8 +68,11 @@ pub(super) fn still_queued(tracer: &mut Tracer<'_>, change: &Operation) -> Optio
 /// A node took the change out of a queue, although it had not got to its end. Another node may have told it to.
 pub(super) fn discarded(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
-    let (step, fact) =
-        flow.noting(change.id).rfind(|(_, fact)| matches!(fact, Fact::Taken { .. }))?;
+    let (_, fact) = flow.noting(change.id).rfind(|(_, fact)| matches!(fact, Fact::Taken { .. }))?;
+    // A restart reports again what the node has recovered from its disk.
+    let removals = flow.noting(change.id).filter(|(_, other)| *other == fact);
+    let is_replayed = |step: StepId| flow[step].trigger == Trigger::Boot;
+    let (step, _) = removals.max_by_key(|(step, _)| (!is_replayed(*step), *step))?;
     tracer.show_fact(step, fact);
     let finding = Finding::Discarded { node: flow[step].node, fact: fact.clone() };
     if let Some(conclusion) = released_early(tracer, change, step) {
@@ -91,7 +94,8 @@ pub(super) fn discarded(tracer: &mut Tracer<'_>, change: &Operation) -> Option<C
         tracer.show_arrival(begun, None);
         return Some(finding.blaming(step));
     }
-    Some(finding.without_step())
+    // Unless the queue decided by itself, the mistake may be in the message that told it to.
+    Some(if has_expired(flow, change) { finding.without_step() } else { finding.unverified() })
 }
 
 /// Whether a queue removed the change on a timer, and not because another node had confirmed it.

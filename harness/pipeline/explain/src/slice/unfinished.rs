@@ -237,7 +237,11 @@ fn follow_missing_hop<'a>(
     };
     let got = miss.spread.arrivals(sender, got).find(is_cut_short).unwrap_or(got);
     let next = flow.steps_of(sender, got..).find(|step| flow[*step].ns > flow[got].ns + SOON_NS);
-    if let Some(crash) = flow.first(Trigger::Crash, sender, got..next.unwrap_or(end)) {
+    // A node with a disk that neither stored the change nor reported it was not working on it when it crashed.
+    let has_begun = miss.spread.arrivals(sender, got).any(|step| flow.stored_in(step).is_some())
+        || flow.noting(change.id).any(|(step, _)| flow[step].node == sender)
+        || flow.steps_of(sender, ..).all(|step| !flow[step].has_written);
+    if has_begun && let Some(crash) = flow.first(Trigger::Crash, sender, got..next.unwrap_or(end)) {
         tracer.show_life(crash);
         let last = flow.steps_of(sender, got..crash).next_back()?;
         let is_own = last == got || flow[last].ns == flow[crash].ns;
@@ -391,9 +395,13 @@ fn follow_last_holder<'a>(
     let is_yes =
         |it: &MessageId| !flow[*it].is_error() && !has_value(flow[*it].term(), &false.into());
     let is_confirmed = flow[last].replies.iter().any(is_yes);
+    // A node that applies nothing further for the key may be waiting for an earlier change.
+    let has_moved_on = flow.facts_of(node, got..).any(|(_, fact)| {
+        matches!(fact, Fact::Effect { key, .. } | Fact::Derived { key, .. } if *key == change.key)
+    });
     Some(
         if miss.writes.last().is_some_and(|visit| visit.node == node)
-            || is_confirmed && !has_restarted
+            || is_confirmed && has_moved_on && !has_restarted
         {
             finding.blaming(got)
         } else {
