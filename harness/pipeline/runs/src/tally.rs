@@ -49,6 +49,7 @@ pub use traffic::{Durations, Traffic};
 
 /// With fewer seeds, a swarm can miss a required situation or fault by chance.
 const COVERAGE_SEEDS_MIN: u64 = 100;
+const NO_OUTAGE_TESTED: &str = "the search ended before it had tested any of its planned outages: give it more time, or continue with --resume";
 const NO_FAULT_TESTED: &str = "no fault had an effect in any seed, so the search did not test how the system handles faults: \
     run more seeds, or allow more kinds of faults in `[system.search]`";
 
@@ -182,6 +183,8 @@ pub struct Tally {
     command: Option<String>,
     /// Names the shards of its sweep that are missing. They make the result at best unknown.
     pub missing_shards: Option<String>,
+    /// Whether only a budget decides how many seeds run. A pass then needs at least one of the planned outages.
+    pub is_open_ended: bool,
 }
 
 impl Tally {
@@ -216,6 +219,7 @@ impl Tally {
             verdicts: Verdicts::default(),
             command: None,
             missing_shards: None,
+            is_open_ended: false,
         }
     }
 
@@ -357,6 +361,7 @@ impl Tally {
             lines.push(format!("{absent} of {} seeds did not run", seeds + absent));
         }
         lines.extend(self.missing_shards.clone());
+        lines.extend(self.has_ended_before_outages().then(|| NO_OUTAGE_TESTED.to_owned()));
         if seeds >= self.coverage_seeds_min {
             lines.extend(self.unreached());
         }
@@ -381,6 +386,15 @@ impl Tally {
         let ineffective = ineffective.map(|kind| format!("{kind} had no effect in any seed"));
         let untested = self.has_tested_no_fault().then(|| NO_FAULT_TESTED.to_owned());
         unreached.chain(ineffective).chain(untested).collect()
+    }
+
+    fn has_ended_before_outages(&self) -> bool {
+        self.is_open_ended
+            && self.group.expected == "valid"
+            && self.failures.is_empty()
+            && self.exits.is_empty()
+            && !self.outages.is_empty()
+            && self.outages.iter().all(|outage| outage.seeds == 0)
     }
 
     /// A failpoint counts only as its action, because it may merely have stalled a thread or aimed a disk fault.

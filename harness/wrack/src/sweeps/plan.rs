@@ -223,6 +223,8 @@ impl Plan {
     /// Tells the tally of a group which seeds and shards are missing, and returns the number of these seeds.
     pub fn compare(&self, tally: &mut Tally, group: &PlannedGroup) -> u64 {
         let is_unlimited = self.seeds.end == SEED_END;
+        // The outages may all fall to other shards.
+        tally.is_open_ended = is_unlimited && group.seed.is_none() && self.shard.is_none();
         let absent = if is_unlimited { 0 } else { tally.compare_with(self.runs_of(group)) };
         // Every shard runs the seed that a scenario file specifies.
         if absent > 0 || is_unlimited && group.seed.is_none() {
