@@ -78,7 +78,8 @@ pub fn verbose(run: &Run) -> Document {
     report.section("successful requests", running::answers(run));
     report.section("actions", sections::actions(run));
     report.section("faults", sections::faults(run));
-    report.section("guarantees", run.judgements.iter().map(|judgement| guarantee(run, judgement)));
+    let judgements = run.judgements.iter().filter(|it| !crate::test_suite::undermines(run, it));
+    report.section("guarantees", judgements.map(|judgement| guarantee(run, judgement)));
     report.section("SLOs", sections::slos(run, objective::worst_first(run)));
     if !screen::fits(&report) {
         report.section("verdict", [verdict(run)]);

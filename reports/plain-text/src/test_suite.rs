@@ -1,7 +1,7 @@
 //! The runs of a system's own test suite.
 
 use wrack_history::event::{Event, TestFailure, TestOutcome, TestRun};
-use wrack_history::{Run, SmolStr, Verdict};
+use wrack_history::{Judgement, Run, SmolStr, Verdict};
 
 use crate::members::Summary;
 use crate::{errors, fault, text};
@@ -11,19 +11,31 @@ pub fn events(run: &Run) -> Vec<Summary> {
     let all =
         Vec::from_iter(run.events.iter().filter_map(|event| Some((event.ns, event.test_run()?))));
     let Some(((ended_ns, last), earlier)) = all.split_last() else { return Vec::new() };
-    let failed = |TestFailure { name, message, lines }: &TestFailure, ns: u64| {
-        let circumstances = errors::circumstances(run, ns, fault::in_time);
-        let words = format!("{name} failed at {} {circumstances}: {message}", text::moment(ns));
+    let failed = |TestFailure { name, message, lines }: &TestFailure, suite: &TestRun, ns: u64| {
+        let words = format!("{name} failed {}: {message}", when(run, suite.began_ns, ns));
         Summary { words, lines: lines.clone() }
     };
-    let mut events = Vec::from_iter(last.failures.iter().map(|failure| failed(failure, *ended_ns)));
+    let mut events =
+        Vec::from_iter(last.failures.iter().map(|failure| failed(failure, last, *ended_ns)));
     events.push(Summary { words: counts(&all), lines: Vec::new() });
-    let first = earlier.iter().find_map(|(ns, one)| Some(failed(one.failures.first()?, *ns)));
+    let first = earlier.iter().find_map(|(ns, one)| Some(failed(one.failures.first()?, one, *ns)));
     events.extend(first.map(|Summary { words, lines }| Summary {
         words: format!("first failure: {words}"),
         lines,
     }));
     events
+}
+
+/// Wrack learns of a failure only when the suite ends, so the test may have failed during a fault that was over by then.
+fn when(run: &Run, began_ns: u64, ended_ns: u64) -> String {
+    let ends_ns = run.faults.iter().filter_map(|fault| fault.healed_ns);
+    let Some(healed_ns) = ends_ns.filter(|ns| (began_ns + 1..=ended_ns).contains(ns)).max() else {
+        let circumstances = errors::circumstances(run, ended_ns, fault::in_time);
+        return format!("at {} {circumstances}", text::moment(ended_ns));
+    };
+    let circumstances = errors::circumstances(run, healed_ns - 1, fault::in_time);
+    let [from, to] = [began_ns, ended_ns].map(text::moment);
+    format!("between {from} and {to}, possibly {circumstances}")
 }
 
 /// Whether this is the name of a test that failed in the last run.
@@ -77,4 +89,9 @@ fn counts(all: &[(u64, &TestRun)]) -> String {
 pub(crate) fn is_in_doubt(run: &Run) -> bool {
     let mut runs = run.events.iter().filter_map(Event::test_run);
     run.verdict == Verdict::Unknown && runs.any(|one| one.outcome == TestOutcome::Failed)
+}
+
+/// Whether a judgement says that the assertions have passed, although a failed test is in doubt.
+pub(crate) fn undermines(run: &Run, judgement: &Judgement) -> bool {
+    judgement.code == "ASSERT" && judgement.verdict == Verdict::Valid && is_in_doubt(run)
 }

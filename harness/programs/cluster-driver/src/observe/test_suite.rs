@@ -223,8 +223,12 @@ impl Runner<'_> {
             }
             .excuse(&self.baseline, &faults)
         };
-        let excuse = (outcome == TestOutcome::Failed)
-            .then(|| command.traffic.as_ref().map_or(Excuse::Assumed(0), excuse));
+        let excuse = (outcome == TestOutcome::Failed).then(|| {
+            command
+                .traffic
+                .as_ref()
+                .map_or(Excuse::Assumed(0, "Wrack cannot see the traffic of these tests"), excuse)
+        });
         let CommandRun { passed, failures, traffic, .. } = command;
         runs.push(Ended {
             ended_ns,

@@ -27,9 +27,9 @@ type Span = (u64, u64);
 pub(super) enum Excuse {
     /// Each failed test ended on a request that got no answer or a server error.
     Outage,
-    /// The run met an outage, but Wrack cannot tell whether the failure with this index is due to it. A test that retries
-    /// until it gets a wrong answer has the same traffic as a test that fails in an outage and then cleans up.
-    Assumed(usize),
+    /// This may explain the failure with this index, but Wrack cannot prove it. For example, a test that retries until it
+    /// gets a wrong answer has the same traffic as a test that fails in an outage and then cleans up.
+    Assumed(usize, &'static str),
     /// The only outages were delays, and every request was answered without an error.
     OnlyDelayed,
     /// No outage explains the failure with this index, but the system may be correct for this reason.
@@ -138,15 +138,27 @@ impl FailedRun<'_> {
     /// The run met an outage, but only the errors of its tests can tell whether they failed because of it.
     fn by_errors(&self, outages: &[Outage], baseline: &Baseline, faults: &FaultTimes) -> Excuse {
         let Some((first, _)) = self.without_outage_error().next() else { return Excuse::Outage };
+        // A changed time and a stopped worker fail assertions without failing a request.
+        if outages.iter().any(|outage| outage.wait_ns_min > 0) {
+            return Excuse::Assumed(
+                first,
+                "It waited for background work while a fault was active",
+            );
+        }
+        if faults.change_time_in(self.span_ns) {
+            let why = "A fault changed the time, so tokens or cached values may have expired";
+            if self.may_have_lost_data(first, baseline, faults) {
+                return Excuse::MayHaveLostData(first, why);
+            }
+            return Excuse::Assumed(first, why);
+        }
         let objects_to_answer = |(failure, test): &(usize, &ReportedTest)| {
             !test.is_command && is_assertion(&self.failures[*failure].message)
         };
-        let objection = self.without_outage_error().find(objects_to_answer);
-        // A changed time and a stopped worker fail assertions without failing a request.
-        let is_expected = faults.change_time_in(self.span_ns)
-            || outages.iter().any(|outage| outage.wait_ns_min > 0);
-        let Some((failure, _)) = objection.filter(|_| !is_expected) else {
-            return Excuse::Assumed(first);
+        let Some((failure, _)) = self.without_outage_error().find(objects_to_answer) else {
+            let why =
+                "Its run met an outage, but Wrack cannot show that the test failed because of that";
+            return Excuse::Assumed(first, why);
         };
         let why = "Its run met an outage, but its error does not mention one, so it may have got a wrong answer";
         self.unclear(failure, why, baseline, faults)

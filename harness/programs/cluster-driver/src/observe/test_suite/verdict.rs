@@ -98,7 +98,7 @@ pub(crate) fn record(
 }
 
 fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
-    let Some(Ended { run: last, excuse, .. }) = runs.last() else {
+    let Some(Ended { ended_ns, run: last, excuse, .. }) = runs.last() else {
         return Verdict::Unknown("the tests did not run".into());
     };
     let is_before_faults =
@@ -124,8 +124,13 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
             Verdict::Failed(last.failures.clone(), String::new())
         }
         TestOutcome::Failed if *excuse == Some(Excuse::WrongAnswer) => {
-            let remark = "; no request of the tests was refused, reset or delayed, and none got a server error";
-            Verdict::Failed(last.failures.clone(), remark.into())
+            let remark = format!(
+                "; in that run of the suite, from {} to {}, no request of the tests was refused, reset or delayed, and none got a \
+                 server error",
+                moment(last.began_ns),
+                moment(*ended_ns)
+            );
+            Verdict::Failed(last.failures.clone(), remark)
         }
         TestOutcome::Failed if circumstances.cannot_recover => {
             let TestFailure { name, message, .. } = &last.failures[0];
@@ -172,12 +177,8 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
 /// The warning about a failure that was excused without proof.
 fn unproven_excuse(Ended { ended_ns, run, excuse, .. }: &Ended) -> Option<Note> {
     let (failure, doubt) = match (*excuse)? {
-        Excuse::Assumed(failure) => (
-            failure,
-            "Its run met an outage, but Wrack cannot show that the test failed because of that",
-        ),
         Excuse::OnlyDelayed => (0, "Its answers were late, but none reported an error"),
-        Excuse::Unclear(failure, why) => (failure, why),
+        Excuse::Assumed(failure, why) | Excuse::Unclear(failure, why) => (failure, why),
         _ => return None,
     };
     let TestFailure { name, message, .. } = run.failures[failure].clone();

@@ -37,7 +37,14 @@ fn tier_ci_lost_data_is_never_valid_even_if_tests_may_fail() {
     // The 404 arrives while a second fault is active.
     let slow = "[[fault]]\nkind = 'slow-disk'\ntarget = 'web'\nat = '100ms'\nfor = '1400ms'\nmin_effect = 0\n";
     shop.edit(CRASH, &format!("{slow}{CRASH}"));
-    shop.expect(RUN, 1, &["the value is gone"]);
+    shop.expect(
+        "run ./case.toml -v",
+        1,
+        &["the value is gone", "failed between ", ", possibly during"],
+    );
+    let step = slow.replace("'slow-disk'", "'clock-step'\noffset = '1ms'");
+    shop.edit(slow, &step).expect(RUN, 2, &["changed the time", "data may have been lost"]);
+    shop.edit(&step, slow);
     // With a member that may be a worker, the value may only be late.
     let idle = "[system.kinds.idle]\nnodes = 1\ncommand = 'sleep 1000'\n";
     shop.edit("[system.tests]", &format!("{idle}[system.tests]"));
@@ -73,6 +80,8 @@ fn tier_ci_a_test_that_fails_after_an_answer_is_never_excused_silently() {
         "although every request was answered without an error",
         "not run again until the faults change",
     ];
+    let verbose = shop.expect("run ./case.toml -v", 2, &[]);
+    assert!(!verbose.contains("assertions: checked"), "{verbose}");
     let out = shop.expect(RUN, 2, &parts);
     assert!(!out.contains("guarantees passed"), "{out}");
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
@@ -206,6 +215,17 @@ fn tier_ci_a_rehearsal_describes_the_search_and_a_touched_file_does_not_end_it()
         &["disk-full, disk-loss: list them in a service's `tolerates`", "on one core buy roughly"],
     );
     shop.expect("sweep --system system.toml --seeds 1..2", 0, &["valid in 1 of 1"]);
+}
+
+#[test]
+fn tier_ci_a_search_whose_budget_ends_before_any_outage_is_unknown() {
+    let Some(shop) = shop("write", "") else { return };
+    let idle = "[system.kinds.idle]\nnodes = 1\ncommand = 'sleep 1000'\n";
+    let tests = "[system.tests]\ncommand = 'python3 -S traffic.py write'\n";
+    shop.write("system.toml", &format!("{SERVER}{idle}{tests}"));
+    // A sweep runs its first seed whatever the limit.
+    let sweep = "sweep --system system.toml --jobs 1 --cpu-limit 1ms";
+    shop.expect(sweep, 2, &["before it had tested any of its planned outages"]);
 }
 
 /// The second run never ends by itself, and the budget is CPU time, so the load of the machine decides nothing.
