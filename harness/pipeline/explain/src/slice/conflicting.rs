@@ -103,10 +103,7 @@ pub(super) fn follow<'a>(
         Fact::Voted { .. } => finding.blaming(step),
         Fact::Delivered { .. } if own.is_some() && !has_restarted => finding.blaming(step),
         // Two nodes may differ because of an earlier mistake by either.
-        Fact::Custom { .. } | Fact::Installed { .. }
-            if earlier
-                .is_some_and(|it| it.node != node && it.fact.kind() == record.fact.kind()) =>
-        {
+        fact if earlier.is_some_and(|it| it.node != node && are_rivals(&it.fact, fact)) => {
             finding.unverified()
         }
         // A node answers for what it does to its own state. An effect or a role may be the result of what others told it.
@@ -122,6 +119,13 @@ pub(super) fn follow<'a>(
         }
         _ => finding.unverified(),
     })
+}
+
+/// Whether two facts are reports of the same kind of state, so that neither one is the standard for the other.
+fn are_rivals(one: &Fact, other: &Fact) -> bool {
+    let is_snapshot = |fact| matches!(fact, &Fact::Installed { .. } | &Fact::Compacted { .. });
+    is_snapshot(one) && is_snapshot(other)
+        || matches!(one, Fact::Custom { .. }) && one.kind() == other.kind()
 }
 
 /// A copy went past a change in this step, without ever having received it.

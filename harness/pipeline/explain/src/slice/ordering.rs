@@ -26,11 +26,13 @@ pub(super) fn follow(
     // The node can restore only the order in which one sender sent them. Otherwise a node before it may be at fault.
     let (ahead, behind) = (flow[arrivals[0]].message()?, flow[arrivals[1]].message()?);
     let is_one_link = (flow[ahead].from, flow[ahead].to) == (flow[behind].from, flow[behind].to);
-    let was_sent_first =
-        |it: MessageId| it < ahead && flow[it].from == flow[ahead].from && flow[it].to == node;
-    let place = |change: &Operation| flow[ahead].operations.iter().position(|it| *it == change.id);
-    let was_listed_first = ahead == behind && place(late) < place(early);
-    Some(if was_listed_first || is_one_link && flow.carrying(late.id).any(was_sent_first) {
+    let first_sending = |change: &Operation| {
+        let mut messages = flow.carrying(change.id);
+        let message =
+            messages.find(|it| flow[*it].from == flow[ahead].from && flow[*it].to == node)?;
+        Some((message, flow[message].operations.iter().position(|it| *it == change.id)))
+    };
+    Some(if is_one_link && first_sending(late) < first_sending(early) {
         finding.blaming(first)
     } else {
         parted(tracer, node, [early, late]).unwrap_or(finding.unverified())

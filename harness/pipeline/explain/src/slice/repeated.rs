@@ -21,6 +21,9 @@ pub(super) fn follow_excess<'a>(
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
     let is_shown = other.is_some_and(|other| super::unexpected::shows(tracer, answer, other));
+    if has_fallen_behind(tracer, answer, other) {
+        return None;
+    }
     let operations = flow.timeline.run.history.operations.iter();
     let on_key =
         operations.filter(|change| change.key == answer.key && change.invoke < answer.complete);
@@ -44,6 +47,18 @@ pub(super) fn follow_excess<'a>(
     tracer.show_fact(first.0, first.1);
     tracer.show_fact(second.0, second.1);
     follow(tracer, [first.0, second.0], Some(change))
+}
+
+/// Whether a counter that only grows is lower than in an earlier answer. No repeated increment can explain that.
+fn has_fallen_behind(tracer: &Tracer<'_>, answer: &Operation, other: Option<&Operation>) -> bool {
+    let Some(earlier) = other.filter(|other| other.precedes(answer)) else { return false };
+    let Some((before, after)) = earlier.result.as_integer().zip(answer.result.as_integer()) else {
+        return false;
+    };
+    let operations = tracer.flow.timeline.run.history.operations.iter();
+    let mut changes = operations.filter(|it| it.key == answer.key && !tracer.only_reads(it));
+    let adds = |it: &Operation| it.function == "increment" && it.argument.as_integer() > Some(0);
+    after < before && !is_excess(tracer.anomaly) && changes.all(adds)
 }
 
 /// A node that reports no effects shows too much after a restart, when it had been fed a change for the second time.
@@ -265,6 +280,10 @@ pub(super) fn follow(
         }
     {
         return Some(conclusion);
+    }
+    // Replicas apply every change, so an effect at a second one is no mistake unless that node was asked to repeat it.
+    if is_handed_over && repeat.is_none() {
+        return Some(finding.unverified());
     }
     let may_have_forgotten = has_restarted || has_relay_restarted;
     let has_gaps = !flow.covers(0, u64::MAX);

@@ -294,6 +294,15 @@ fn passed_over<'a>(
             && flow[*it].arrival().is_some()
             && flow[*it].operations.iter().any(came_later)
     })?;
+    let is_queued = |operation: &u64| {
+        let mut facts = flow.noting(*operation);
+        facts.any(|(step, fact)| flow[step].node == sender && matches!(fact, Fact::Queued { .. }))
+    };
+    // A feed cannot pass over a change that never entered its queue.
+    if !is_queued(&change) && flow[skipping].operations.iter().any(is_queued) {
+        let kind = flow[skipping].name().clone();
+        return Some(Finding::NotPassedOn { node: sender, change, kind }.unverified());
+    }
     let receiver = flow[skipping].to;
     let arrival = flow[skipping].arrival()?;
     tracer.show_sending(skipping, None);

@@ -1,8 +1,10 @@
 //! Findings that the broken variants of the reference designs show.
 
 use std::fs;
+use std::ops::Range;
 
 use wrack::Catalogue;
+use wrack_history::Fact;
 use wrack_history::slice::Finding;
 
 use super::findings::{Failure, finds};
@@ -48,5 +50,34 @@ fn each_variant_has_its_finding_and_blames_the_node_with_the_bug() {
         let is_numbering = |it: char| it == '-' || it.is_ascii_digit();
         let group = failure.blamed.as_ref().map(|node| node.trim_end_matches(is_numbering));
         assert_eq!(group, faulty, "{}", failure.description);
+    }
+}
+
+/// The failures of a variant in some seeds of the general search.
+fn failures(design: &str, variant: &str, seeds: Range<u64>) -> Vec<Failure> {
+    let catalogue = Catalogue::builtin();
+    let names = catalogue.names();
+    let text = wrack_scenario::search(names.design(design).unwrap(), &names).unwrap();
+    let scenario = wrack_scenario::read(design, &text, &names).unwrap();
+    let failures =
+        Vec::from_iter(seeds.filter_map(|seed| Failure::of(&catalogue, &scenario, variant, seed)));
+    assert!(!failures.is_empty(), "{design}/{variant} does not fail in these seeds");
+    failures
+}
+
+#[test]
+fn a_counter_that_is_too_low_is_not_blamed_on_a_duplicate() {
+    for failure in failures("event-sourcing", "early_serve", 53_000..53_010) {
+        assert!(!finds!(Finding::Duplicated { .. })(&failure), "{}", failure.description);
+    }
+}
+
+#[test]
+fn neither_node_is_blamed_for_two_snapshots_that_differ() {
+    let mut failures = failures("raft", "snapshot_without_sessions", 53_015..53_025);
+    failures.retain(finds!(Finding::Contradicted { fact: Fact::Compacted { .. }, .. }));
+    assert!(!failures.is_empty());
+    for failure in failures {
+        assert!(!failure.slice.is_cause, "{}", failure.description);
     }
 }

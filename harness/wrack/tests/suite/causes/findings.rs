@@ -64,6 +64,13 @@ pub fn mistake(slice: &Slice) -> Option<&Event> {
     slice.events.iter().find(|event| event.is_mistake)
 }
 
+/// The scenario with these sections.
+pub fn read(catalogue: &Catalogue, sections: &str) -> Scenario {
+    let text = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}");
+    let scenario = wrack_scenario::read("law.toml", &text, &catalogue.names());
+    scenario.unwrap_or_else(|diagnostics| panic!("{diagnostics}"))
+}
+
 /// Checks the law of a planted bug, and returns all failures.
 ///
 /// Whenever the variant fails, the slice blames either no step or the `faulty` node, and at least one failure is of the
@@ -76,9 +83,7 @@ pub fn check<D: wrack::Design>(
     expected: fn(&Failure) -> bool,
 ) -> Vec<Failure> {
     let catalogue = Catalogue::builtin().design::<D>();
-    let text = format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}");
-    let scenario = wrack_scenario::read("law.toml", &text, &catalogue.names());
-    let scenario = scenario.unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
+    let scenario = read(&catalogue, sections);
     let mut failures = Vec::new();
     for seed in 0..SEEDS {
         let Some(failure) = Failure::of(&catalogue, &scenario, variant, seed) else { continue };

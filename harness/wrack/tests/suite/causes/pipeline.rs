@@ -9,10 +9,14 @@ use std::sync::Arc;
 use wrack::kit::{
     DONE, GroupCommit, MILLISECOND, Node, State, calls, crash_recovery, design, join,
 };
-use wrack::{NodeId, Reply, Request, SmolStr, Tag, Value};
+use wrack::{Catalogue, NodeId, Reply, Request, SmolStr, Tag, Value};
+use wrack_explain::picture;
 use wrack_history::slice::{Act, Finding};
+use wrack_plain_text::cause;
+use wrack_runner::Case;
+use wrack_scenario::Expectation;
 
-use super::findings::{check, finds, mistake};
+use super::findings::{check, finds, mistake, read};
 
 design! {
     /// Orders go from a source through a relay to a sink, where each takes effect once.
@@ -207,4 +211,18 @@ fn a_request_whose_numbers_are_computed_again_has_no_new_token() {
     for failure in check::<Pipeline>(&scenario(LOSS), "no_dedupe", "sink", expected) {
         assert!(expected(&failure), "{}", failure.description);
     }
+}
+
+#[test]
+fn the_cause_in_a_design_of_a_user_is_called_a_guess() {
+    let catalogue = Catalogue::builtin().design::<Pipeline>();
+    let scenario = read(&catalogue, &scenario(CRASH));
+    let variant = Expectation { variant: "no_sync".into(), ..scenario.variants[0].clone() };
+    let case = Case { scenario: &scenario, design: catalogue.of(&scenario), variant: &variant };
+    let run = (0..20)
+        .map(|seed| case.run(seed))
+        .find(|run| run.anomalies().next().is_some())
+        .expect("a seed shows it");
+    let account = cause::in_lines(&picture::draw(case, &run).why[0].account);
+    assert!(account.contains("Wrack's best guess"), "{account}");
 }
