@@ -33,6 +33,9 @@ pub const FINAL_READER: &str = "final-reader";
 /// The name of the host that runs the test suite of a system.
 #[doc(hidden)]
 pub const TEST_RUNNER: &str = "test-runner";
+/// The name of an empty file in each folder that Wrack has created for its results.
+#[doc(hidden)]
+pub const OUTPUT_MARKER: &str = ".wrack-output";
 /// The version of `result.json`.
 pub const RESULT_FORMAT: u32 = 1;
 /// The engine of results of running systems in real time.

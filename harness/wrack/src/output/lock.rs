@@ -12,6 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use wrack_history::run::OUTPUT_MARKER;
 use wrack_plain_text::text;
 use wrack_runner::Case;
 
@@ -135,8 +136,12 @@ fn read_active(path: &Path) -> Vec<ClaimedSeeds> {
     serde_json::from_reader(BufReader::new(file)).unwrap_or_default()
 }
 
+/// Marks a new folder, so that programs in virtual time do not see the results and run differently because of them.
 fn open(folder: &Path) -> io::Result<File> {
-    fs::create_dir_all(folder)?;
+    if !folder.exists() {
+        fs::create_dir_all(folder)?;
+        File::create(folder.join(OUTPUT_MARKER))?;
+    }
     platform::open_folder_lock(folder)
 }
 

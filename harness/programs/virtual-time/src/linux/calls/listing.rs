@@ -4,12 +4,17 @@
 //! The offset of the descriptor is the hash at which the listing goes on. So no entry is missed
 //! when others are removed meanwhile.
 
-use std::ffi::CStr;
+use std::ffi::{CStr, OsStr};
+use std::os::fd::AsFd;
+use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use rustix::fs::{Dir, DirEntry, FileType, PROC_SUPER_MAGIC, SeekFrom, fstat, fstatfs, seek};
+use rustix::fs::{
+    AtFlags, Dir, DirEntry, FileType, PROC_SUPER_MAGIC, SeekFrom, fstat, fstatfs, seek, statat,
+};
 use rustix::io::{Errno, Result};
 use wrack_history::event::FileAccess;
+use wrack_history::run::OUTPUT_MARKER;
 use wrack_sim::chance::Digest;
 
 use super::stat::kind;
@@ -51,9 +56,7 @@ pub fn list(caller: &mut Caller<'_>, call: List) -> Outcome {
     }
     let files = &mut caller.machine.file_status;
     let is_new = files.is_of_this_run(&stat);
-    entries.retain(|(offset, entry)| {
-        *offset >= start && (is_new || !LEFTOVERS.contains(&entry.file_name()))
-    });
+    entries.retain(|(offset, entry)| *offset >= start && (is_new || !is_leftover(&folder, entry)));
     entries.sort_by(|a, b| (a.0, a.1.file_name()).cmp(&(b.0, b.1.file_name())));
     let (mut bytes, mut next) = (Vec::new(), END);
     // Entries with the same hash must be in one answer.
@@ -78,6 +81,20 @@ pub fn list(caller: &mut Caller<'_>, call: List) -> Outcome {
     call.entries.put(&bytes)?;
     seek(&folder, SeekFrom::Start(next))?;
     Ok(Step::Return(bytes.len() as i64))
+}
+
+/// Whether an entry has a usual name for the results of earlier runs, or is a folder that Wrack has created for `--out`.
+fn is_leftover(folder: impl AsFd, entry: &DirEntry) -> bool {
+    let name = entry.file_name();
+    if LEFTOVERS.contains(&name) {
+        return true;
+    }
+    let may_be_folder = matches!(entry.file_type(), FileType::Directory | FileType::Unknown);
+    if !may_be_folder || matches!(name.to_bytes(), b"." | b"..") {
+        return false;
+    }
+    let marker = Path::new(OsStr::from_bytes(name.to_bytes())).join(OUTPUT_MARKER);
+    statat(folder, marker, AtFlags::empty()).is_ok()
 }
 
 /// The order of a folder of `/proc` repeats, and programs rely on it.
