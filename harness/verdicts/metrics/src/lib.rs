@@ -24,6 +24,7 @@ pub use self::profile::{BadRequest, Flow, LateChange, Profile};
 pub use self::recovery::recovery_ns;
 pub use self::samples::{Fold, Plotted, Samples};
 pub use self::spans::Spans;
+pub use self::visibility::is_derived_from_reads;
 
 use self::budget::Spending;
 use self::caches::Caches;

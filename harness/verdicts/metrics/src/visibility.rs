@@ -16,14 +16,18 @@ pub(super) const RARE_READS: &str = "reads were too rare to show when the change
 const LOWER: &str = "reads were too rare for an exact value";
 const UPPER: &str = "an upper bound: reads were too rare for an exact value";
 
+/// Whether the run is that of a real system, which shows this metric only through its reads.
+pub fn is_derived_from_reads(metric: &str, run: &Run) -> bool {
+    [EXTERNAL, VIRTUAL].contains(&run.engine.as_str()) && METRICS.contains(&metric)
+}
+
 /// `None` unless the history of a real system shows this metric. `measure` computes it from delays.
 pub(super) fn observe(
     objective: &Objective,
     run: &Run,
     measure: impl Fn(&[Delay]) -> Observed,
 ) -> Option<Observed> {
-    let is_real = [EXTERNAL, VIRTUAL].contains(&run.engine.as_str());
-    if !is_real || !METRICS.contains(&objective.metric.as_str()) {
+    if !is_derived_from_reads(&objective.metric, run) {
         return None;
     }
     let (shortest, longest): (Vec<_>, Vec<_>) = bounds(&run.history).into_iter().unzip();

@@ -1,10 +1,12 @@
-//! What makes the figures of a run look better than the system is.
+//! What makes the metrics of a run look better or worse than the system is.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::Run;
 use wrack_history::served::{Demand, Pacing, due};
+use wrack_metrics::is_derived_from_reads;
+use wrack_scenario::metric_of;
 
 /// A reason to read the figures of a run with care.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -18,6 +20,8 @@ pub enum Caveat {
     SlowStart,
     /// More than a tenth of the requests ended in an error.
     ManyErrors,
+    /// The event lag or the backlog of a real system was derived from its reads.
+    DerivedFromReads,
 }
 
 impl Caveat {
@@ -32,7 +36,11 @@ impl Caveat {
         let is_many = |count: u64| count * 10 > run.counts.total();
         let errors = || due(run).filter(|one| one.is_counted && one.is_error()).count() as u64;
         let has_errors = is_many(run.counts.fail + run.counts.info) && is_many(errors());
-        of_load.into_iter().chain(of_start).chain(has_errors.then_some(Self::ManyErrors)).collect()
+        let is_derived =
+            run.slos.iter().any(|slo| is_derived_from_reads(metric_of(&slo.name), run));
+        let of_metrics =
+            [has_errors.then_some(Self::ManyErrors), is_derived.then_some(Self::DerivedFromReads)];
+        [of_load, of_start].into_iter().chain(of_metrics).flatten().collect()
     }
 
     /// Whether the system got fewer operations while it was slow.
@@ -50,6 +58,9 @@ impl Caveat {
             }
             Self::ManyErrors => {
                 "in some seeds, more than 10% of the requests ended in an error, so a low latency does not mean good service"
+            }
+            Self::DerivedFromReads => {
+                "event lag and backlog are upper bounds unless marked with ≥, because an event counts until a read shows it"
             }
             Self::SlowStart => {
                 "in some seeds, more than 1% of the operations failed before the system first served, and are not counted"

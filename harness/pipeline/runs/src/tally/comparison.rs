@@ -194,7 +194,15 @@ fn point(planned: &GridPoint, tally: &Tally, earlier: &[Tally]) -> Point {
     let failing = broken.or(missed.map(|metric| &metric.worst_seed));
     let is_failing = failing.is_some();
     let unknown = tally.verdicts.first_unknown.as_ref().map(|(seed, _)| seed);
-    let shown = failing.or(unknown).or(metrics.first().map(|metric| &metric.worst_seed));
+    let undecided = |metric: &&MetricSummary| {
+        metric.objective.as_ref().is_some_and(|objective| objective.unknown > 0)
+    };
+    let unmeasured = metrics.iter().filter(undecided).find_map(|metric| {
+        let mut seeds = tally.figures.by_seed(&metric.name);
+        seeds.find(|(_, amount)| amount.is_none_or(|it| it.at_least)).map(|(seed, _)| seed)
+    });
+    let shown =
+        failing.or(unknown).or(unmeasured).or(metrics.first().map(|metric| &metric.worst_seed));
     let command = shown.and_then(|seed| tally.command(seed));
     let doubts = doubts(tally, &metrics);
     Point {
