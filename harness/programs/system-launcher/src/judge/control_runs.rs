@@ -24,7 +24,12 @@ static WITHOUT_FAULTS: Mutex<Vec<(System, Environment, Vec<TestRun>)>> = Mutex::
 
 /// Turns the failures of tests into a doubt, unless control runs confirm them.
 pub(super) fn rule_out(request: &RunRequest<'_>, record: &mut Record) {
-    if request.is_trial || first_failure(record).is_none() {
+    if request.is_trial {
+        return;
+    }
+    if first_failure(record).is_none() {
+        let flaky = flaky_test_behind_doubt(request, record);
+        record.doubts.splice(..0, flaky.map(Doubt::Untested));
         return;
     }
     let doubt = remove_flaky_tests(request, record).or_else(|| remove_leftovers(request, record));
@@ -35,20 +40,37 @@ pub(super) fn rule_out(request: &RunRequest<'_>, record: &mut Record) {
 fn remove_flaky_tests(request: &RunRequest<'_>, record: &mut Record) -> Option<String> {
     let (name, message) = first_failure(record)?;
     let runs = runs_without_faults(request);
-    let failures = |name: &str| {
-        runs.iter().filter(|run| run.failures.iter().any(|failure| failure.name == name)).count()
-    };
     let names = &record.names;
     let is_flaky =
-        |fact: &FactRecord| failed_test(fact, names).is_some_and(|it| failures(&it.0) > 0);
+        |fact: &FactRecord| failed_test(fact, names).is_some_and(|it| failures(&runs, &it.0) > 0);
     record.recording.facts.retain(|fact| !is_flaky(fact));
-    first_failure(record).is_none().then(|| {
-        format!(
-            "{name} is flaky: it also failed in {} of {} runs without any fault: {message}",
-            failures(&name),
-            runs.len()
-        )
-    })
+    first_failure(record).is_none().then(|| flaky(&runs, &name, &message))
+}
+
+/// A run is in doubt after tests have failed. If a test also fails without faults, that is the first thing to fix.
+fn flaky_test_behind_doubt(request: &RunRequest<'_>, record: &Record) -> Option<String> {
+    let mut own_runs = record.events.iter().filter_map(Event::test_run);
+    let has_failed = own_runs.any(|run| run.outcome == TestOutcome::Failed);
+    let is_in_doubt = record.doubts.iter().any(|doubt| matches!(doubt, Doubt::Untested(_)));
+    if !has_failed || !is_in_doubt {
+        return None;
+    }
+    let runs = runs_without_faults(request);
+    let failure = runs.iter().find_map(|run| run.failures.first())?;
+    Some(flaky(&runs, &failure.name, &failure.message))
+}
+
+/// The number of runs in which the test of this name failed.
+fn failures(runs: &[TestRun], name: &str) -> usize {
+    runs.iter().filter(|run| run.failures.iter().any(|failure| failure.name == name)).count()
+}
+
+fn flaky(runs: &[TestRun], name: &str, message: &str) -> String {
+    format!(
+        "{name} is flaky: it also failed in {} of {} runs without any fault: {message}",
+        failures(runs, name),
+        runs.len()
+    )
 }
 
 /// Repeats the suite without faults. All seeds use the same control seed, so they agree on which tests are flaky, and

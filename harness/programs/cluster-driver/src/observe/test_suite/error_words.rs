@@ -3,11 +3,12 @@
 use wrack_isolated_hosts::{IncidentKind, Traffic};
 
 /// In lower case and without spaces, so that `ConnectionRefusedError` and `Connection refused` are the same.
-const BROKEN_CONNECTION: [&str; 17] = [
+const BROKEN_CONNECTION: [&str; 22] = [
     "brokenpipe",
     "closedtheconnection",
     "connectexception",
     "connectionaborted",
+    "connectionbroken",
     "connectionclosed",
     "connectionerror",
     "connectionisclosed",
@@ -18,8 +19,12 @@ const BROKEN_CONNECTION: [&str; 17] = [
     "disconnect",
     "econnrefused",
     "econnreset",
+    "incompleteread",
     "lostconnection",
+    "othersideclosed",
+    "prematureclose",
     "sockethangup",
+    "unexpectedeof",
     "writeepipe",
 ];
 const TIMEOUT: [&str; 2] = ["timedout", "timeout"];
@@ -69,6 +74,12 @@ mod tests {
         for (message, kind, has_given_up, expected) in [
             ("ConnectionRefusedError: [Errno 111]", Refused, false, true),
             ("read ECONNRESET", Reset, false, true),
+            (
+                "Connection broken: IncompleteRead(0 bytes read, 5 more expected)",
+                Reset,
+                false,
+                true,
+            ),
             ("read ECONNRESET", unavailable(), false, false),
             ("assert connection.get('k') == 'milk'", Refused, false, false),
             ("assert 503 == 200", unavailable(), false, true),
