@@ -1,5 +1,6 @@
 //! The commands, one per file, and what several of them share.
 
+mod causes;
 mod certificate;
 mod check;
 mod determinism;

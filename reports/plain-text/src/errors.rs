@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use wrack_history::event::{ErrorClass, Errors};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::sort::OrderBy;
-use wrack_history::{NodeIndex, Run};
+use wrack_history::{FaultKind, NodeIndex, Run};
 
 use crate::members::Summary;
 use crate::{cause, fault, text};
@@ -109,6 +109,8 @@ pub(crate) fn circumstances(run: &Run, ns: u64, name: fn(&ResolvedFault) -> Stri
     }
 }
 
+/// A failpoint that was never reached has done nothing.
 fn begun(run: &Run, ns: u64) -> impl Iterator<Item = &ResolvedFault> {
-    run.faults.iter().filter(move |one| one.injected_ns.is_some_and(|from| from <= ns))
+    let faults = run.faults.iter().filter(|one| one.kind != FaultKind::Failpoint || one.effect > 0);
+    faults.filter(move |one| one.injected_ns.is_some_and(|from| from <= ns))
 }

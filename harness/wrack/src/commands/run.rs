@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use wrack_history::gameday::Standing;
 use wrack_history::served::{Demand, Pacing};
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::document::{Document, Line};
+use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::headline::Headline;
 use wrack_plain_text::{human, running, traffic};
 use wrack_reports::Links;
@@ -248,11 +248,20 @@ impl<'a> ResultStore<'a> {
         let report = is_stored.then(|| report.display().to_string());
         let links = Links { report: report.as_deref(), replay: Some(&run.replay) };
         self.ending = human::ending(&links);
-        self.text = Some(match (self.is_single, self.options.verbose) {
+        let mut text = match (self.is_single, self.options.verbose) {
             (false, _) => human::of_group(run, &links),
             (true, true) => human::verbose(run),
             (true, false) => human::standard(run),
-        });
+        };
+        if self.is_single
+            && self.options.format == Format::Human
+            && let Some(cause) = work::explain_exit(self.case, run)
+        {
+            text.blank();
+            text.push(Line::styled(Tone::Strong, "first exit"));
+            text.append(cause.indented());
+        }
+        self.text = Some(text);
     }
 
     /// Writes the example, and adds the folders of all stored runs to the summary.

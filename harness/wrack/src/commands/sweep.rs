@@ -21,6 +21,7 @@ use wrack_runner::{Case, Catalogue, engines, parallel};
 use wrack_runs::pipeline::Executed;
 use wrack_runs::tally::{GroupReport, Tally};
 
+use super::causes::with_logs_in;
 use super::system::{Placement, smoke_test_for_sweep, snapshots};
 use super::work::{self, Queue, Results, SharedCase, TIME_LIMIT_IF_COSTLY, Terms, Work, signal};
 use super::{files, gate, limit_jobs, run, with_engine};
@@ -30,7 +31,7 @@ use crate::output::{lock_folder, print};
 use crate::sweeps::{self, Log, Plan, View};
 use budget::CauseBudget;
 use examples::Examples;
-pub use examples::{store, with_logs_in};
+pub use examples::store;
 use grid::{Placed, Settings};
 use schedule::{Schedule, Swept};
 

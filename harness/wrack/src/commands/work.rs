@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
+use wrack_explain::narrator::cause::budget::Budget;
 use wrack_explain::picture;
 use wrack_history::Run;
 use wrack_plain_text::document::Document;
@@ -19,6 +20,7 @@ use wrack_runs::pipeline::{self, Executed, Interruption, Plan};
 pub use wrack_runs::pipeline::{SharedCase, Task};
 use wrack_runs::tally::Tally;
 
+use super::causes::{cause_of_exit, has_only_exits};
 use super::now;
 use crate::exit::{Exit, Failure};
 use progress::Progress;
@@ -288,6 +290,21 @@ fn wait_and<Done: Send + 'static>(
         }
         meanwhile();
     }
+}
+
+/// Why a member exited in a run without an anomaly, if the run repeats. That takes further runs, until a signal arrives.
+pub fn explain_exit(case: Case<'_>, run: &Run) -> Option<Document> {
+    if !has_only_exits(run) || !case.design.abilities.repeats {
+        return None;
+    }
+    let seed = run.seed;
+    let task = SharedCase::of(case).task(move |case| {
+        cause_of_exit(case, seed, &Budget { wanted: &[], grant_rerun: &|| true, command: "" })
+    });
+    let mut progress = Progress::new(Terms::default());
+    let cause = wait_and(task, || progress.show_explanation(&run.whole_seed()));
+    progress.clear();
+    cause.ok()?
 }
 
 /// Adds its picture to a run, which takes further runs. After a signal, the run gets only what its own trace tells.

@@ -1,5 +1,6 @@
 //! What a terminal shows of a sweep: details first, so that verdicts and the next command stay on the screen.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use wrack_history::shell;
@@ -72,7 +73,14 @@ impl View<'_> {
 
     fn verdict(&self, group: &GroupReport) -> Document {
         let summary = &group.summary;
-        let mut document = Document::from(headline(summary, group.standing));
+        let mut headline = headline(summary, group.standing);
+        let exits = BTreeSet::from_iter(group.exits.0.iter().flat_map(|exit| &exit.seeds));
+        if !exits.is_empty() {
+            let seeds = counted(exits.len() as u64, "seeds");
+            headline = headline
+                .toned(Tone::Doubt, format!("; a member exited in {seeds}, which fails no check"));
+        }
+        let mut document = Document::from(headline);
         if let Some(at_most) = group.at_most {
             let rate = share_rounded_up((at_most * 1e6).ceil() as u128);
             document.push(format!("  the failure rate is at most {rate}, with 95% confidence"));

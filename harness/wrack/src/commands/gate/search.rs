@@ -14,7 +14,8 @@ use wrack_scenario::Policy;
 
 use super::names::{self, Named};
 use super::{DIFFERENT, Job};
-use crate::commands::sweep::{store, with_logs_in};
+use crate::commands::causes::with_logs_in;
+use crate::commands::sweep::store;
 use crate::commands::system::{smoke_test_for_sweep, snapshots};
 use crate::commands::work::{self, SharedCase, Terms, Work};
 use crate::exit::Failure;

@@ -9,7 +9,7 @@ use wrack_runner::{Case, Purpose};
 use wrack_runs::pipeline::Plan;
 use wrack_scenario::System;
 
-use crate::commands::sweep::with_logs_in;
+use crate::commands::causes::with_logs_in;
 use crate::commands::system::smoke_test;
 use crate::commands::work::{self, SharedCase, TIME_LIMIT_IF_COSTLY, Terms, Work};
 use crate::exit::Failure;

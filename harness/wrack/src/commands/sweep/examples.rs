@@ -3,27 +3,25 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use wrack_checkers::EXIT;
 use wrack_explain::narrator::cause::budget::Budget;
 use wrack_explain::picture;
-use wrack_history::event::{Event, EventKind, ExitPolicy};
+use wrack_history::event::{Event, EventKind};
 use wrack_history::{Anomaly, Run, Seed};
 use wrack_plain_text::document::{Document, Line};
-use wrack_plain_text::{cause, human, members, text};
-use wrack_runner::{Case, Purpose, parallel};
-use wrack_runs::pipeline::{Executed, NOT_REPEATED, Plan};
+use wrack_plain_text::text;
+use wrack_runner::{Case, parallel};
+use wrack_runs::pipeline::{Executed, NOT_REPEATED};
 use wrack_runs::tally::exits::ExitTally;
 use wrack_runs::tally::{KnownFinding, KnownFindings, Sighting, Sightings, Tally};
 use wrack_scenario::Abilities;
-use wrack_sim::TraceLevel;
 
 use super::budget::CauseBudget;
 use super::findings::Finding;
 use crate::cli;
+use crate::commands::causes::{cause_of, cause_of_exit, has_only_exits, whole_run};
 use crate::commands::work::{Queue, SharedCase, Spent, Task, Work, unless_interrupted};
 use crate::exit::Failure;
 use crate::output::{self, Kind};
@@ -81,8 +79,6 @@ struct Analysis {
 
 impl Analysis {
     fn explain(self, case: Case<'_>, mut example: Executed) -> Explained {
-        let has_only_exits = example.run.anomalies().next().is_none()
-            && !members::reported_exits(&example.run).is_empty();
         let is_wanted = |(_, sighting)| self.wanted.has(&sighting) && !self.skipped.has(&sighting);
         let wanted = Vec::from_iter(Sighting::all(&example.run).into_iter().map(is_wanted));
         let meter = RefCell::new(self.budget.meter());
@@ -92,26 +88,12 @@ impl Analysis {
             command: &case.command(&example.run.whole_seed()),
         };
         example.run.picture = picture::draw_within(case, &example.run, &budget);
-        match has_only_exits.then(|| cause_of_exit(case, example.run.seed, &budget)).flatten() {
+        let seed = example.run.seed;
+        match has_only_exits(&example.run).then(|| cause_of_exit(case, seed, &budget)).flatten() {
             Some(cause) => Explained::WithExit(example, cause),
             None => Explained::Whole(example),
         }
     }
-}
-
-/// Only anomalies get causes, so this repeats the seed with exits forbidden.
-fn cause_of_exit(case: Case<'_>, seed: u64, budget: &Budget<'_>) -> Option<Document> {
-    let mut scenario = with_logs_in(Path::new(""), case.scenario);
-    let kinds = Arc::make_mut(scenario.subject.as_mut()?).system.kinds.iter_mut();
-    for kind in kinds.filter(|kind| kind.exits == ExitPolicy::Reported) {
-        kind.exits = ExitPolicy::Forbidden;
-    }
-    let case = Case { scenario: &scenario, ..case };
-    let mut run = whole_run(case, seed).run;
-    let exit = run.anomalies().find(|anomaly| anomaly.code == EXIT)?.clone();
-    let wanted = Vec::from_iter(Sighting::all(&run).into_iter().map(|(one, _)| *one == exit));
-    run.picture = picture::draw_within(case, &run, &Budget { wanted: &wanted, ..*budget });
-    cause_of(&run, &exit)
 }
 
 impl<'a> Examples<'a> {
@@ -335,21 +317,6 @@ fn new_anomalies<'a>(run: &'a Run, known: &Sightings) -> Vec<(&'a Anomaly, Sight
     all
 }
 
-/// A run that was stopped early can have other anomalies than the whole one.
-fn cause_of(run: &Run, announced: &Anomaly) -> Option<Document> {
-    let alike = run.anomalies().filter(|anomaly| anomaly.code == announced.code);
-    let anomaly = alike.min_by_key(|anomaly| *anomaly != announced)?;
-    Some(human::cause(&cause::of(run, anomaly)?.account))
-}
-
-fn whole_run(case: Case<'_>, seed: u64) -> Executed {
-    let mut plan = Plan::new(case, seed..seed + 1);
-    if case.design.abilities.is_costly {
-        plan.purpose = Purpose::Trace(TraceLevel::Texts);
-    }
-    plan.run(&seed.into())
-}
-
 /// Writes a run and its members' logs below the output folder, and returns the folder of the run.
 pub fn store(example: &mut Executed, out: &Path) -> Result<PathBuf, Failure> {
     let folder = out.join(results::folder_of(&example.run));
@@ -357,13 +324,4 @@ pub fn store(example: &mut Executed, out: &Path) -> Result<PathBuf, Failure> {
         output::write(&folder.join("members").join(name), Kind::Log, text)?;
     }
     results::write(&mut example.run, &folder).map(|()| folder)
-}
-
-/// The scenario with a folder for the logs of its members.
-pub fn with_logs_in(out: &Path, scenario: &wrack_scenario::Scenario) -> wrack_scenario::Scenario {
-    let mut scenario = scenario.clone();
-    if let Some(subject) = &mut scenario.subject {
-        Arc::make_mut(subject).folder = out.into();
-    }
-    scenario
 }

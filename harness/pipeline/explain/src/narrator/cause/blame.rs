@@ -163,7 +163,9 @@ fn necessity_remarks(
         Some(Seen::Elsewhere | Seen::Like) => {}
         Some(Seen::Unknown) => remarks.push(format!("A rerun without {them} was inconclusive")),
         None => {
-            remarks.push(format!("Wrack did not test whether the guarantee holds without {them}"))
+            let outcome =
+                if context.is_exit() { "all members stay up" } else { "the guarantee holds" };
+            remarks.push(format!("Wrack did not test whether {outcome} without {them}"));
         }
     }
     remarks

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use wrack_checkers::EXIT;
 use wrack_history::event::{LogEntry, LogLine};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{Anchor, AnchorKind};
@@ -116,6 +117,11 @@ impl<'a> AnomalyContext<'a> {
             changes,
             read,
         }
+    }
+
+    /// Whether the anomaly is the exit of a member. Such an exit may also be a finding that breaks no guarantee.
+    pub fn is_exit(&self) -> bool {
+        self.anomaly.code == EXIT
     }
 
     /// The faults that the anomaly needs, with their places.

@@ -48,7 +48,7 @@ impl Explanation {
     pub fn and(mut self, other: Self) -> Self {
         self.sentences.extend(other.sentences);
         self.remarks.extend(other.remarks);
-        Self { summary: self.summary.or(other.summary), ..self }
+        Self { summary: self.summary.or(other.summary), known: self.known.or(other.known), ..self }
     }
 }
 

@@ -31,7 +31,9 @@ pub(super) fn sentence(
             let verb = if shown.doubt.is_some() { "Possibly triggered" } else { "Triggered" };
             format!("{verb} by {faults}{}", other_triggers(context, shown.breaks_anyway))
         }
-        Blame::Several { enough: Some(_) } => format!("Triggered by {faults}. {OTHER_FAULTS}"),
+        Blame::Several { enough: Some(_) } => {
+            format!("Triggered by {faults}. {}", other_faults(context))
+        }
         Blame::Several { enough: None } => "Several faults in this run trigger it".into(),
         Blame::Remote | Blame::Suspected(_) | Blame::Untested | Blame::NotRepeated { .. } => {
             return None;
@@ -40,7 +42,13 @@ pub(super) fn sentence(
 }
 
 const WITHOUT_FAULTS: &str = "The guarantee is also violated without faults";
-const OTHER_FAULTS: &str = "Without it, other faults still break the guarantee";
+
+fn other_faults(context: &AnomalyContext<'_>) -> &'static str {
+    if context.is_exit() {
+        return "Without it, other faults still make a member exit";
+    }
+    "Without it, other faults still break the guarantee"
+}
 
 fn other_triggers(context: &AnomalyContext<'_>, breaks_anyway: bool) -> String {
     if breaks_anyway {
@@ -51,7 +59,7 @@ fn other_triggers(context: &AnomalyContext<'_>, breaks_anyway: bool) -> String {
     }
     // Otherwise the rerun still had some of the named faults, or the same fault on other nodes.
     if context.needed().count() == 1 && context.confirmed.spared.is_empty() {
-        return format!(". {OTHER_FAULTS}");
+        return format!(". {}", other_faults(context));
     }
     ". That is not the only way to trigger it".into()
 }

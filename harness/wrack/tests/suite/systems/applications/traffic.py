@@ -53,6 +53,13 @@ if role == "work":
     link.sendall(b"WAIT")
     while link.recv(9):
         link.sendall(b"done")
+elif role == "follow":
+    link = socket.create_connection(("web", 8000))
+    link.sendall(b"WAIT")
+    assert link.recv(9), "the store has gone"
+elif role == "list":
+    assert not any(name.endswith("results") for name in os.listdir())
+    assert ask(f"PUT {key}") == 200
 elif role == "job":
     assert ask(f"JOB {key}") == 200
     time.sleep(0.02)

@@ -152,6 +152,27 @@ fn tier_ci_a_test_that_also_fails_without_faults_is_flaky() {
     let Some(shop) = shop("flaky", "RUNS = '{data}/runs'") else { return };
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'skip'");
     shop.expect(RUN, 2, &["is flaky: it also failed in 20 of 20 runs"]);
+    // It now fails before the first fault, so there is no anomaly to confirm.
+    shop.edit("during_faults = 'skip'", "");
+    shop.expect(RUN, 2, &["is flaky: it also failed in 20 of 20 runs"]);
+}
+
+#[test]
+fn tier_ci_an_exit_is_not_blamed_on_an_earlier_crash_from_which_the_member_recovered() {
+    let Some(shop) = shop("write", "") else { return };
+    let worker = "[system.kinds.worker]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py follow'\n";
+    shop.edit("[system.tests]", &format!("{worker}[system.tests]\nduring_faults = 'skip'"));
+    let earlier = CRASH.replace("'web'", "'worker'").replace("500ms", "100ms");
+    shop.edit(CRASH, &format!("{earlier}{CRASH}"));
+    let output = shop.expect(RUN, 0, &["cause: worker exited ", " after web crashed."]);
+    assert!(!output.contains("failed to recover"), "{output}");
+}
+
+#[test]
+fn tier_ci_programs_do_not_see_the_output_folder() {
+    let Some(shop) = shop("list", "") else { return };
+    shop.expect("run ./case.toml --out results", 0, &[]);
+    shop.expect("sweep ./case.toml --seeds 0..1 --out more-results", 0, &[]);
 }
 
 #[test]

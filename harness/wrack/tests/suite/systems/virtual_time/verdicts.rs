@@ -92,7 +92,8 @@ fn tier_ci_a_function_that_never_works_again_on_a_key_is_an_anomaly() {
 fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() {
     let Some(case) = Case::crashed("stumbles") else { return };
     let finding = "finding";
-    case.run(0, &format!("{finding}: n1 exited with code 1"));
+    case.run(0, &format!("{finding}: n1 exited with code 1"))
+        .prints("cause: n1 failed to recover after it crashed");
     // The sweep stops before its second seed, so it is inconclusive.
     case.sweep(2, &format!("{finding} 1: a member exits with code 1, KeyError"))
         .prints("| KeyError: 'half an entry'")
@@ -101,6 +102,7 @@ fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_f
     let unlimited = [&["sweep"], &RUN[1..], &["--jobs", "1", "--until-found"]].concat();
     let ran = check(case.0.path(), &unlimited, 0, "stopped at an exit that breaks no guarantee");
     assert!(!ran.out.contains("stopped at a finding"), "{}", ran.out);
+    ran.prints("valid in 1 of 1 seed; a member exited in 1 seed");
     assert!(
         !case.with("exits = 'accepted'").sweep(0, "valid in 2 of 2 seeds").out.contains(finding)
     );

@@ -1,16 +1,21 @@
 //! The rule for a member of a running system that exited.
 
-use wrack_checkers::EXIT;
-use wrack_history::{Fact, FactRecord, FaultKind};
+use wrack_history::duration::SECOND;
+use wrack_history::event::{Event, MemberEvent};
+use wrack_history::{Fact, FactRecord, FaultKind, NodeIndex};
 use wrack_plain_text::fault;
-use wrack_plain_text::text::moment;
+use wrack_plain_text::text::{moment, short_duration};
 
 use super::{Explanation, members, timed};
 use crate::narrator::cause::context::AnomalyContext;
+use crate::narrator::cause::stop::Stop;
+
+/// A member may not accept connections for this long after its restart.
+const STARTING_NS: u64 = SECOND;
 
 /// A member of a running system exited: it tells the stops that this needs, and since when that process had run.
 pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let node = *context.anomaly.nodes.first().filter(|_| context.anomaly.code == EXIT)?;
+    let node = *context.anomaly.nodes.first().filter(|_| context.is_exit())?;
     let is_restart = |one: &&FactRecord| {
         one.node == node && one.ns <= context.at_ns && matches!(one.fact, Fact::Booted { .. })
     };
@@ -24,9 +29,12 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
     };
     let hits = members::hits(context);
     let summary = hits.last().map(|hit| {
-        let who = if hit.stop.node == node { "it".into() } else { context.name(hit.stop.node) };
+        let verb = hit.stop.verb();
+        if hit.stop.node != node {
+            return format!("{name} exited after {} {verb}", context.name(hit.stop.node));
+        }
         let place = hit.stop.place().map(|place| format!(" {place}")).unwrap_or_default();
-        format!("{name} failed to recover after {who} {}{place}", hit.stop.verb())
+        format!("{name} failed to recover after it {verb}{place}")
     });
     let mut exit = Explanation { summary, ..Explanation::from_steps(timed(context.at_ns, words)) };
     if let Some(index) = restart.and_then(|restart| outage_around(context, restart)) {
@@ -38,8 +46,53 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
         } else {
             exit.remarks.push(words);
         }
+    } else if let Some((crash, words)) = missing_member(context, node, restart) {
+        if context.stop(crash.node, crash.ns..=crash.ns).is_some() {
+            exit.summary = Some(words);
+        } else if context.confirmed.without.is_none() {
+            // No rerun has shown that the suspected fault matters more than this crash.
+            exit.summary = None;
+            exit.known = Some(words);
+            exit.sentences.push(context.stopped(crash));
+        }
     }
     Some(members::harm(context, &hits).and(exit))
+}
+
+/// The crash of another member that was down at the exit, and a sentence that relates the two.
+fn missing_member<'a>(
+    context: &AnomalyContext<'a>,
+    node: NodeIndex,
+    restart: Option<&FactRecord>,
+) -> Option<(Stop<'a>, String)> {
+    let timeline = context.timeline;
+    let is_back = |crash: &Stop<'_>| {
+        timeline.facts.iter().any(|one| {
+            one.node == crash.node
+                && matches!(one.fact, Fact::Booted { .. })
+                && (crash.ns..context.at_ns.saturating_sub(STARTING_NS)).contains(&one.ns)
+        })
+    };
+    let stops = Stop::all(timeline, &Vec::from_iter(0..timeline.run.faults.len()));
+    let crash = stops.into_iter().rfind(|stop| {
+        stop.is_crash() && stop.node != node && stop.ns <= context.at_ns && !is_back(stop)
+    })?;
+    let name = context.name(node);
+    let other = context.name(crash.node);
+    if restart.is_none_or(|restart| restart.ns < crash.ns) {
+        let delay = short_duration(context.at_ns - crash.ns);
+        return Some((crash, format!("{name} exited {delay} after {other} {}", crash.verb())));
+    }
+    // Members of a cluster often restart together, and a member that never comes up was not waiting for another one.
+    let stays_down = |event: &Event| {
+        event.node == node && event.member_event().is_some_and(MemberEvent::is_final)
+    };
+    if timeline.group(node) == timeline.group(crash.node)
+        || timeline.run.events.iter().any(stays_down)
+    {
+        return None;
+    }
+    Some((crash, format!("{name} restarted while {other} was down or still starting, and exited")))
 }
 
 /// The fault that kept another member out of service from this restart until the anomaly.
