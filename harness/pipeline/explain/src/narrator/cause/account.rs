@@ -21,6 +21,10 @@ pub(super) fn tell(context: &AnomalyContext<'_>, mut rule: Explanation, blame: &
     let failed_call = is_open.then(|| last_failed_call(context)).flatten();
     let failed_ns = failed_call.as_ref().and_then(|call| call.ns);
     if rule.sentences.iter().all(|sentence| sentence.ns != failed_ns) {
+        // No rerun has shown that the suspected fault matters more to an exit than the failed call.
+        if context.is_exit() && failed_call.is_some() && rule.summary.take().is_some() {
+            rule.known = Some("a write or sync had failed before the exit".into());
+        }
         rule.sentences.extend(failed_call);
     }
     let (remarks, faults) = blame::remarks(context, blame, &context.mentioned(&rule.sentences));

@@ -49,7 +49,9 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
     } else if let Some((crash, words)) = missing_member(context, node, restart) {
         if context.stop(crash.node, crash.ns..=crash.ns).is_some() {
             exit.summary = Some(words);
-        } else if context.confirmed.without.is_none() {
+        } else if context.confirmed.without.is_none()
+            && hits.iter().all(|hit| hit.stop.node != crash.node)
+        {
             // No rerun has shown that the suspected fault matters more than this crash.
             exit.summary = None;
             exit.known = Some(words);
