@@ -50,6 +50,7 @@ pub use traffic::{Durations, Traffic};
 /// With fewer seeds, a swarm can miss a required situation or fault by chance.
 const COVERAGE_SEEDS_MIN: u64 = 100;
 const NO_OUTAGE_TESTED: &str = "the search ended before it had tested any of its planned outages: give it more time, or continue with --resume";
+const STOPPED_AT_EXIT: &str = "the search stopped at an exit before it had used its budget";
 const NO_FAULT_TESTED: &str = "no fault had an effect in any seed, so the search did not test how the system handles faults: \
     run more seeds, or allow more kinds of faults in `[system.search]`";
 
@@ -185,6 +186,8 @@ pub struct Tally {
     pub missing_shards: Option<String>,
     /// Whether only a budget decides how many seeds run. A pass then needs at least one of the planned outages.
     pub is_open_ended: bool,
+    /// Whether `--until-found` has ended a search that only a budget limits.
+    pub is_stopped_by_finding: bool,
 }
 
 impl Tally {
@@ -220,6 +223,7 @@ impl Tally {
             command: None,
             missing_shards: None,
             is_open_ended: false,
+            is_stopped_by_finding: false,
         }
     }
 
@@ -361,7 +365,11 @@ impl Tally {
             lines.push(format!("{absent} of {} seeds did not run", seeds + absent));
         }
         lines.extend(self.missing_shards.clone());
-        lines.extend(self.has_ended_before_outages().then(|| NO_OUTAGE_TESTED.to_owned()));
+        if self.is_stopped_by_finding && self.failures.is_empty() && !self.exits.is_empty() {
+            lines.push(STOPPED_AT_EXIT.into());
+        } else if self.has_ended_before_outages() {
+            lines.push(NO_OUTAGE_TESTED.into());
+        }
         if seeds >= self.coverage_seeds_min {
             lines.extend(self.unreached());
         }
@@ -392,7 +400,6 @@ impl Tally {
         self.is_open_ended
             && self.group.expected == "valid"
             && self.failures.is_empty()
-            && self.exits.is_empty()
             && !self.outages.is_empty()
             && self.outages.iter().all(|outage| outage.seeds == 0)
     }

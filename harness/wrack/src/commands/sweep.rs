@@ -111,8 +111,11 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     };
     let json = options.format == Format::Json;
     let is_interrupted = signal::has_arrived();
-    let is_cut =
-        plan.absent(&mut tallies) > 0 || is_interrupted || is_found && plan.runs().is_none();
+    let is_stopped_by_finding = is_found && plan.runs().is_none();
+    for tally in &mut tallies {
+        tally.is_stopped_by_finding = is_stopped_by_finding;
+    }
+    let is_cut = plan.absent(&mut tallies) > 0 || is_interrupted || is_stopped_by_finding;
     let advice = |group: &GroupReport| {
         let mut general = cases.iter().filter(|case| case.scenario.kind == ScenarioKind::Search);
         let case = general.find(|case| case.scenario.name == group.summary.scenario)?;
@@ -141,9 +144,6 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     if is_cut {
         let why = match () {
             () if is_interrupted => "interrupted",
-            () if is_found && exit == Exit::AsExpected => {
-                "stopped at an exit that breaks no guarantee"
-            }
             () if is_found => "stopped at a finding",
             () if time_limit.is_none() && is_limited => "CPU limit reached",
             () => "time limit reached",

@@ -100,8 +100,9 @@ fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_f
         .prints(&format!("stopped at a {finding}"))
         .eprints("cause: n1 failed to recover after it crashed");
     let unlimited = [&["sweep"], &RUN[1..], &["--jobs", "1", "--until-found"]].concat();
-    let ran = check(case.0.path(), &unlimited, 0, "stopped at an exit that breaks no guarantee");
-    assert!(!ran.out.contains("stopped at a finding"), "{}", ran.out);
+    let ran =
+        check(case.0.path(), &unlimited, 2, "stopped at an exit before it had used its budget");
+    assert!(!ran.out.contains("PASS"), "{}", ran.out);
     ran.prints("valid in 1 of 1 seed; a member exited in 1 seed");
     assert!(
         !case.with("exits = 'accepted'").sweep(0, "valid in 2 of 2 seeds").out.contains(finding)
