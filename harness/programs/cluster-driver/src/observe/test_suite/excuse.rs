@@ -152,8 +152,11 @@ impl FailedRun<'_> {
             }
             return Excuse::Assumed(first, why);
         }
+        // Lost data can also fail a test without an assertion, for example with a `KeyError` or in `raise_for_status`.
         let objects_to_answer = |(failure, test): &(usize, &ReportedTest)| {
-            !test.is_command && is_assertion(&self.failures[*failure].message)
+            !test.is_command
+                && (is_assertion(&self.failures[*failure].message)
+                    || self.may_have_lost_data(*failure, baseline, faults))
         };
         let Some((failure, _)) = self.without_outage_error().find(objects_to_answer) else {
             let why =
