@@ -36,6 +36,8 @@ pub fn title(note: &Note) -> String {
         Note::TcpKeepsWrites => "message framing was not tested".into(),
         Note::StaticsNotChecked => "data in a `static` was not looked for".into(),
         Note::TestFailureNotChecked { .. } => "a failed test may hide a wrong answer".into(),
+        Note::TestsSkipped { .. } => "some tests never ran".into(),
+        Note::StallsAffectMetrics => "latencies and backlogs may be too high".into(),
         Note::FailedWritesNotCounted => "the full disk may not have failed any write".into(),
         Note::OneMemberServesReads => "convergence was not checked".into(),
     }
@@ -79,6 +81,10 @@ pub fn details(note: &Note) -> Option<String> {
         Note::TestFailureNotChecked { test, ns, message, doubt } => {
             format!("Wrack excused {test}, which failed at {} with: {message}. {doubt}", seconds(*ns))
         }
+        Note::TestsSkipped { count } => {
+            format!("the suite skips {} even without faults", crate::text::counted(*count, "tests"))
+        }
+        Note::StallsAffectMetrics => "Wrack stalled threads in this seed to look for races".into(),
         Note::FailedWritesNotCounted => "Wrack counts failed writes only with --time virtual".into(),
         Note::OneMemberServesReads => "only one member serves reads".into(),
     })

@@ -61,6 +61,8 @@ impl Rewrite for Note {
             | Self::TasksTakeTurns
             | Self::TcpKeepsWrites
             | Self::StaticsNotChecked
+            | Self::TestsSkipped { count: _ }
+            | Self::StallsAffectMetrics
             | Self::FailedWritesNotCounted
             | Self::CasNotMeasured
             | Self::OneMemberServesReads

@@ -279,6 +279,11 @@ impl<'a> Scope<'a> {
             _ if wanted == SLOW_WORKER => {
                 "give the nodes workers, with a `[[capacity]]` section".into()
             }
+            _ if wanted == "relay" && self.system.is_some() => {
+                "use `kind = \"crash\"` with the relays as its `target`. Wrack does that for you only if the \
+                 whole scenario also runs on the design `outbox`"
+                    .into()
+            }
             [] => format!("`{}` has none of this type", design.name),
             _ => format!("`{}` has {}", design.name, known.join(", ")),
         };

@@ -116,9 +116,9 @@ impl RunningSystem {
         let scale = context.workload.padding.and_then(crate::Padding::scale);
         for note in notes
             .into_iter()
-            .chain(scale.map(|bytes| format!("values have up to about {bytes} bytes")))
+            .chain(scale.map(|bytes| format!("values have up to about {bytes} bytes").into()))
         {
-            shared.observe_at(0, 0, EventKind::Note(note.into()));
+            shared.observe_at(0, 0, EventKind::Note(note));
         }
         for note in context.standbys().notes(&context) {
             shared.observe_at(0, 0, EventKind::Note(note));

@@ -112,6 +112,9 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
     inputs::collect(&report, system);
     record.note(system.date.map(|date| EventKind::Note(format!("virtual date: {date}").into())));
     record.note(report.caveats.iter().cloned().map(EventKind::Note));
+    if request.scenario.has_objectives() && !report.stalls.is_empty() {
+        record.note([EventKind::Note(Note::StallsAffectMetrics)]);
+    }
     record.redactor.merge(system.secrets.redactor());
     if report.segments.iter().any(|segment| !segment.is_before_run) {
         record.recording.trace = trace::from_report(&report, record.names.len(), &record.redactor);
@@ -281,7 +284,9 @@ fn input(
     let job = Job { scenario: for_director(request, &layout), seed, is_traced, task: task.clone() };
     let inside = &RunRequest { scenario: &job.scenario, ..*request };
     let prepared = setup_of(inside);
-    let stalls_until_ns = subject(request).stalls_until_ns;
+    // Stalls would make a program look slower than the alternatives that it is compared with.
+    let is_compared = !scenario.alternatives.is_empty();
+    let stalls_until_ns = if is_compared { Some(0) } else { subject(request).stalls_until_ns };
     let script = prepared.as_ref().filter(|_| has_budget && request.is_one_of_many);
     let script =
         script.map(|prepared| Script::new(&job, prepared, &scenario.branches, stalls_until_ns));

@@ -77,6 +77,13 @@ pub enum Note {
         /// Why it may or may not have got a wrong answer.
         doubt: SmolStr,
     },
+    /// The test suite skips tests even without faults, so the run says nothing about what they check.
+    TestsSkipped {
+        /// Their number in the smoke test.
+        count: u64,
+    },
+    /// Wrack stalled threads in a run with SLOs.
+    StallsAffectMetrics,
     /// A disk was full in real time, where Wrack cannot see whether that made a call fail.
     FailedWritesNotCounted,
 }
@@ -117,6 +124,8 @@ impl Note {
             | Self::StaticsNotChecked
             | Self::FailedWritesNotCounted
             | Self::TestFailureNotChecked { .. }
+            | Self::TestsSkipped { .. }
+            | Self::StallsAffectMetrics
             | Self::UnevenLoad { .. }
             | Self::DefaultTimeout { .. }
             | Self::PromisesNotChecked { .. }
@@ -142,6 +151,8 @@ impl Note {
             Self::TcpKeepsWrites => "tcp keeps writes",
             Self::StaticsNotChecked => "statics not checked",
             Self::TestFailureNotChecked { .. } => "test failures not checked",
+            Self::TestsSkipped { .. } => "tests skipped",
+            Self::StallsAffectMetrics => "stalls affect metrics",
             Self::FailedWritesNotCounted => "failed writes not counted",
             Self::CasNotMeasured => "cas not measured",
             Self::OneMemberServesReads => "one member serves reads",

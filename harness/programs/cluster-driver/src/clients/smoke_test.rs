@@ -16,6 +16,7 @@ use std::fmt::Write;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use wrack_history::event::Note;
 use wrack_history::{Outcome, SmolStr, Value};
 use wrack_scenario::System;
 use wrack_scenario::system::watch::STORING;
@@ -92,7 +93,7 @@ pub(crate) struct Progress {
     pub told: String,
     pub recorded: Vec<SmokeOperation>,
     /// What the result of a run must say about it.
-    pub notes: Vec<String>,
+    pub notes: Vec<Note>,
     /// The functions and results of all operations that succeeded.
     pub results: Vec<(SmolStr, Value)>,
     pub tests: Baseline,

@@ -56,6 +56,15 @@ fn a_sweep_compares_the_settings_of_a_system_and_a_result_keeps_them() {
         points[point]["metrics"][0]["distribution"]["median"]["number"].as_u64().unwrap()
     });
     assert!((slow - base).abs_diff(50_000_000) < 2_000_000, "{base} and {slow}");
+    for seed in 0..4 {
+        let ran = run(&format!("run case.toml --system store.toml --seed {seed} -v"));
+        assert!(!ran.out.contains("stalled threads"), "{}", ran.out);
+    }
+    let alone = SCENARIO.replace("alternatives.", "# ");
+    write_scenario(&folder, "alone.toml", &alone);
+    let mut runs =
+        (0..8).map(|seed| run(&format!("run alone.toml --system store.toml --seed {seed} -v")));
+    assert!(runs.any(|ran| ran.out.contains("Wrack stalled threads in this seed")));
     for file in ["sweep.json", "summary.json", "figures.csv", "report.html"] {
         let text = fs::read_to_string(folder.path().join("wrack-sweep").join(file)).unwrap();
         assert!(!text.contains("hunter2") && !sweep.out.contains("hunter2"), "{file}");

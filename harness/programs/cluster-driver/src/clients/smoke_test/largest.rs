@@ -63,7 +63,9 @@ impl SmokeTest<'_> {
         let Some((function, argument)) = &self.context.workload.read else { return };
         let (answer, exchanges) = self.send_to_server((function, argument));
         if let Answer::Unexplained(gap) = &answer {
-            self.progress.notes.push(format!("in the smoke test of `largest_value`, {}", gap.why));
+            self.progress
+                .notes
+                .push(format!("in the smoke test of `largest_value`, {}", gap.why).into());
         }
         let meaning = answer
             .result()

@@ -7,8 +7,9 @@ use std::time::{Duration, Instant};
 
 use wrack_driver::Refusal;
 use wrack_history::SmolStr;
-use wrack_history::event::{Errors, TestFailure};
+use wrack_history::event::{Errors, Note, TestFailure};
 use wrack_isolated_hosts::{Incident, IncidentKind};
+use wrack_plain_text::note::sentence;
 use wrack_plain_text::text::{clip, counted, list, short_duration};
 use wrack_scenario::system::TestSuite;
 
@@ -64,6 +65,7 @@ impl SmokeTest<'_> {
         }
         let what =
             second.passed.map_or("the command".into(), |count| counted(count.into(), "tests"));
+        let skipped = second.passed.map_or(0, |count| second.tests.len() as u64 - u64::from(count));
         self.progress.tests = Baseline {
             duration: first.duration.max(second.duration),
             passed: first.passed.min(second.passed),
@@ -79,7 +81,12 @@ impl SmokeTest<'_> {
             "{heading}  {:<10}{what} passed in {duration}\n  {:<10}{reach}\n  {:<10}{IN_PROCESS}",
             "means", "reached", "note",
         );
-        self.progress.notes.push(format!("the tests reached {reach}; {IN_PROCESS}"));
+        self.progress.notes.push(format!("the tests reached {reach}; {IN_PROCESS}").into());
+        if skipped > 0 {
+            let note = Note::TestsSkipped { count: skipped };
+            let _ = writeln!(self.progress.told, "  {:<10}{}", "note", sentence(&note));
+            self.progress.notes.push(note);
+        }
         Ok(())
     }
 

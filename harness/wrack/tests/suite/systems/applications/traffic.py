@@ -103,7 +103,11 @@ elif role == "skip":
 elif role == "report":
     os.makedirs(f"{sys.argv[2]}/module")
     failure = "" if ask(f"PUT {key}") == 200 else "<failure/>"
-    for path, name, body in [("TEST-a.xml", "adds", ""), ("module/TEST-b.xml", "pays", failure)]:
+    for path, name, body in [
+        ("TEST-a.xml", "adds", ""),
+        ("module/TEST-b.xml", "pays", failure),
+        ("module/TEST-c.xml", "ships", "<skipped/>"),
+    ]:
         with open(f"{sys.argv[2]}/{path}", "w") as report:
             report.write(
                 f'<testsuite><testcase classname="Shop" name="{name}">{body}</testcase></testsuite>'

@@ -73,7 +73,8 @@ fn tier_ci_a_refused_request_excuses_only_its_own_test() {
 #[test]
 fn tier_ci_a_test_that_fails_after_an_answer_is_never_excused_silently() {
     let Some(retries) = shop("retry {junit}", "") else { return };
-    retries.expect(RUN, 0, &[WARNING, "Wrack excused retry, which failed at "]);
+    // The store has lost the value, and the report has no assertion that would say so.
+    retries.expect(RUN, 2, &["retry failed at ", "data may have been lost"]);
     let Some(shop) = shop("prompt {junit}", "") else { return };
     shop.edit("'crash'", "'pause'").edit("for = '200ms'", "for = '700ms'");
     let parts = [
@@ -206,7 +207,7 @@ fn tier_ci_a_partition_cuts_the_tests_off_from_a_single_member() {
 #[test]
 fn tier_ci_a_folder_of_reports_names_the_failed_test() {
     let Some(shop) = shop("report {junit}", "FAILS_EVERY = '1'") else { return };
-    shop.expect(RUN, 1, &["Test failed: Shop::pays"]);
+    shop.expect(RUN, 1, &["Test failed: Shop::pays", "the suite skips 1 test even without faults"]);
 }
 
 #[test]
