@@ -28,6 +28,7 @@ def report_one(has_passed):
 if role == "serve":
     fails_every = int(os.environ.get("FAILS_EVERY", "0")) * os.path.exists("started")
     open("started", "w").close()
+    started = time.time()
     server, keys = socket.create_server(("", 8000)), set()
     for count in range(1, 10**6):
         connection = server.accept()[0]
@@ -44,6 +45,8 @@ if role == "serve":
         if fails_every and count % fails_every == 0:
             status = 503
             print(os.environ.get("LOGS", ""), flush=True)
+            if time.time() < started + float(os.environ.get("WARMS_UP", "0")):
+                print("ERROR the store is starting up\n" * 50, flush=True)
         with connection:
             connection.sendall(b"HTTP/1.0 %d -\r\n\r\n" % status)
 

@@ -198,6 +198,16 @@ fn tier_ci_the_cause_quotes_an_error_that_an_earlier_fault_began_and_blames_no_l
 }
 
 #[test]
+fn tier_ci_the_cause_quotes_no_error_that_stopped_while_the_test_kept_failing() {
+    let variables = "FAILS_EVERY = '1', WARMS_UP = '3', LOGS = 'ERROR connection already closed'";
+    let Some(shop) = shop("write", variables) else { return };
+    shop.expect(RUN, 1, &["while the test failed: ERROR connection already closed"]);
+    shop.edit("ERROR connection already closed", "");
+    let output = shop.expect(RUN, 1, &["it still failed"]);
+    assert!(!output.contains("logged this error"), "{output}");
+}
+
+#[test]
 fn tier_ci_a_partition_cuts_the_tests_off_from_a_single_member() {
     let Some(shop) = shop("write", "") else { return };
     shop.edit("'crash'", "'partition'").edit("for = '200ms'\nmin_effect = 0", "for = '2s'");

@@ -1,6 +1,8 @@
 //! A test of the system's own suite has failed. What a member logged during that run of the suite often says why.
 
-use wrack_history::event::{Errors, Event, TestRun};
+use std::ops::RangeInclusive;
+
+use wrack_history::event::{Errors, Event, TestOutcome, TestRun};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::run::TEST_RUNNER;
 use wrack_plain_text::text::{clip, moment};
@@ -24,11 +26,14 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
             || context.needed().any(|(_, needed)| is_alike(needed))
     };
     let fault_ns = run.faults.iter().filter(is_suspect).filter_map(|it| it.injected_ns).min()?;
+    // An error that stopped while the test kept failing, such as "the database is starting up", is not its cause.
+    let last_failure = last_failure(context).filter(|_| failed.is_after_faults);
+    let last_failure = last_failure.unwrap_or(failed.began_ns..=context.at_ns);
     let errors = run.events.iter().filter_map(|event| Some((event, event.errors()?)));
     let fitting = errors.filter(|(event, errors)| {
         errors.class.is_logged()
-            && (fault_ns..=context.at_ns).contains(&event.ns)
-            && errors.last_ns >= failed.began_ns
+            && (fault_ns..=*last_failure.end()).contains(&event.ns)
+            && errors.last_ns >= *last_failure.start()
             && !failed.usual_errors.iter().any(|usual| is_like(errors, usual))
     });
     let (first, errors) = fitting.max_by_key(|(_, errors)| errors.count)?;
@@ -68,6 +73,14 @@ fn failed_run<'a>(context: &AnomalyContext<'a>) -> Option<&'a TestRun> {
         return None;
     }
     run.events.iter().filter(|event| event.ns <= context.at_ns).rev().find_map(Event::test_run)
+}
+
+/// When the last failed run of the suite began and ended.
+fn last_failure(context: &AnomalyContext<'_>) -> Option<RangeInclusive<u64>> {
+    context.timeline.run.events.iter().rev().find_map(|event| {
+        let failed = event.test_run().filter(|it| it.outcome == TestOutcome::Failed)?;
+        Some(failed.began_ns..=event.ns)
+    })
 }
 
 fn after(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> String {
