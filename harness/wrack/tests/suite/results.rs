@@ -66,7 +66,7 @@ fn one_seed_gives_the_same_bytes_in_two_processes() {
         files(&out)
     };
     let first = outcome("first");
-    assert_eq!(first.len(), 11, "{:?}", first.keys());
+    assert_eq!(first.len(), 12, "{:?}", first.keys());
     assert_eq!(first, outcome("second"));
 }
 

@@ -7,6 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
+use wrack_history::run::OUTPUT_MARKER;
 
 use crate::program::{BLIND, Ran, TWO_SERVICES, ran, short_scenario, wrack};
 
@@ -85,7 +86,8 @@ fn interrupted_commands_give_no_verdict() {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(interrupt(folder.path(), words, ".", signal).out, "", "{words}");
         let written = fs::read_dir(folder.path().join("out")).into_iter().flatten();
-        assert_eq!(written.count(), 0, "{words}");
+        let results = written.filter(|entry| entry.as_ref().unwrap().file_name() != OUTPUT_MARKER);
+        assert_eq!(results.count(), 0, "{words}");
     }
 }
 
