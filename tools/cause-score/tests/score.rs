@@ -38,9 +38,33 @@ fn tier_ci_gaps_in_the_trace_make_no_cause_wrong() {
     check(is_quick, Search { runs: 4, traced_one_in: Some(2), ..Search::default() }, 50.0, 0.0);
 }
 
+/// In each of these runs, a correct step is close to the faulty one and easy to mistake for it.
+#[test]
+fn tier_ci_causes_blame_no_correct_step_beside_the_faulty_one() {
+    let runs = [
+        ("audit/early_rotation", 61_002),
+        ("crdt/place_not_name", 61_005),
+        ("crdt/tombstones_expire_early", 61_008),
+        ("failover/falls_back_to_async", 61_002),
+        ("inventory/crdt_counter", 62_002),
+        ("inventory/crdt_counter", 62_005),
+        ("partitioned-log/short_retention", 61_008),
+        ("paxos/ignore_highest", 62_004),
+        ("payments/short_key_ttl", 61_002),
+        ("raft-tikv/lease_reads", 61_013),
+        ("reconciler/non_idempotent_repair", 61_001),
+        ("serverless/warm_global", 61_000),
+        ("sharding/retries_left_behind", 61_000),
+    ];
+    for (name, first_seed) in runs {
+        let search = Search { first_seed, seeds_max: 1, runs: 1, ..Search::default() };
+        check(|variant| variant.matches(name), search, 0.0, 0.0);
+    }
+}
+
 #[test]
 fn tier_all_causes_of_all_variants_blame_the_faulty_step() {
-    check(|_| true, Search::default(), 60.0, 5.0);
+    check(|_| true, Search::default(), 65.0, 3.0);
 }
 
 #[test]

@@ -71,6 +71,19 @@ pub(super) fn follow_answer(
     let (arrival, write) =
         background_writes(flow, store, since..asked).rfind(|(_, it)| can_explain(&flow[*it]))?;
     flow.covers(flow[arrival].ns, flow[asked].ns).then_some(())?;
+    // If the store gave another answer after that write, the wrong value is from a later one.
+    let has_other_answer = |other: &Operation| {
+        other.key == read.key
+            && other.is_ok()
+            && tracer.only_reads(other)
+            && other.result != read.result
+            && other.invoke.ns > flow[arrival].ns
+            && other.precedes(read)
+            && flow.visits(other).last().is_some_and(|visit| store_of(flow, visit).0 == store)
+    };
+    if flow.timeline.run.history.operations.iter().any(has_other_answer) {
+        return None;
+    }
     Some(blame_sender(tracer, write, change))
 }
 

@@ -76,6 +76,7 @@ impl<'a> Miss<'a> {
         let is_authority = self.spread.effect().is_some_and(|step| flow[step].node == node);
         if source.answered != until
             || is_authority
+            || !source.replies.is_empty()
             || was_updater_on_way
             || self.has_two_owners(tracer, node)
         {
@@ -185,7 +186,14 @@ impl<'a> Miss<'a> {
         let waits = |operation: &Operation| {
             flow.all_visits(operation).iter().any(|visit| visit.node == copy)
         };
+        // Requests may usually pass through the copy, while this one passed through one of its peers.
+        let is_bypassed = !flow.are_alike(copy, decider.node)
+            && self
+                .writes
+                .iter()
+                .any(|visit| visit.node != copy && flow.are_alike(visit.node, copy));
         let is_gateway = self.reads.first().is_some_and(|visit| visit.node == copy)
+            || is_bypassed
             || flow.are_alike(copy, decider.node) && decider.calls.is_empty();
         if !is_gateway && is_usual(&healthy, waits) {
             let outermost = self

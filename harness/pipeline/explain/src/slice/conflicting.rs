@@ -112,7 +112,12 @@ pub(super) fn follow<'a>(
         | Fact::Compacted { .. }
         | Fact::Durable { .. }
         | Fact::Custom { .. } => {
-            finding.blaming(if flow[begun].message().is_some() { begun } else { step })
+            // The message that began a row of syncs may have nothing to do with the last one. Nor was it a mistake to accept
+            // that message before the contradicted event.
+            let is_prompted = flow[begun].message().is_some()
+                && flow[step].continues() == Some(begun)
+                && earlier.is_none_or(|it| it.ns <= flow[begun].ns);
+            finding.blaming(if is_prompted { begun } else { step })
         }
         Fact::Derived { key, .. } if tracer.anomaly.key.as_ref() == Some(key) || own.is_some() => {
             finding.blaming(begun)

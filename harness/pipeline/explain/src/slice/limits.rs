@@ -45,7 +45,16 @@ pub(super) fn follow(
             && (!it.is_ok() || is_refused(it))
             && first_request(flow, it, effect).is_some()
     });
-    Some(if may_have_released { finding.unverified() } else { finding.blaming(flow[request].sent) })
+    if may_have_released {
+        return Some(finding.unverified());
+    }
+    // If several nodes admit operations on one key, the last one may be the only one that is allowed to.
+    let is_from_rival = |it: &Operation| {
+        it.key == operation.key
+            && first_request(flow, it, effect).is_some_and(|other| flow[other].from != node)
+    };
+    let has_rival = flow.timeline.run.history.operations.iter().any(is_from_rival);
+    Some(if has_rival { finding.without_step() } else { finding.blaming(flow[request].sent) })
 }
 
 /// The first message with which another node asked the node of a step to execute an operation.

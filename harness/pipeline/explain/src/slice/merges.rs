@@ -6,6 +6,7 @@ use wrack_history::fact::UpdateName;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation, SmolStr, Value};
 
+use super::flow::{Flow, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
 use crate::narrator::{Timeline, named, time_of};
 use wrack_history::slice::Finding;
@@ -46,7 +47,7 @@ pub(super) fn follow(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
         .iter()
         .all(|update| update.origin == node && object.arrival_ns(node, *update) == Some(merge.ns));
     let is_in_doubt =
-        is_own || object.has_lost_updates() || object.may_be_senders_fault(merge, &flaw);
+        is_own || object.has_lost_updates() || object.may_be_senders_fault(flow, merge, &flaw);
     let finding = match flaw {
         Flaw::Revived(remove) => {
             object.show_update(tracer, remove.origin, remove);
@@ -66,7 +67,7 @@ pub(super) fn follow(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
 }
 
 /// Shows a merge with the message that brought its updates, and returns the step in which the replica made it.
-fn show_merge(tracer: &mut Tracer<'_>, merge: &FactRecord) -> Option<super::flow::StepId> {
+fn show_merge(tracer: &mut Tracer<'_>, merge: &FactRecord) -> Option<StepId> {
     let step = tracer.show_record(merge)?;
     let begun = tracer.flow.begun_by(step);
     tracer.show_arrival(begun, None);
@@ -176,8 +177,8 @@ impl<'a> Object<'a> {
         })
     }
 
-    /// Whether the merge brought an old remove that had worked at a third replica, so that this message may have lacked something.
-    fn may_be_senders_fault(&self, merge: &FactRecord, flaw: &Flaw) -> bool {
+    /// Whether the merge brought an old or relayed remove that had worked at a third replica. The message may then have lacked something.
+    fn may_be_senders_fault(&self, flow: &Flow<'_>, merge: &FactRecord, flaw: &Flaw) -> bool {
         let Flaw::Revived(remove) = flaw else { return false };
         let has_worked = |other: &&FactRecord| {
             ![merge.node, remove.origin].contains(&other.node)
@@ -187,7 +188,11 @@ impl<'a> Object<'a> {
         };
         let origin = self.first_merge(remove.origin, *remove);
         let is_late = origin.is_some_and(|origin| merge.ns > origin.ns + RESENT_NS);
-        is_late && updates(merge).contains(remove) && self.merges.iter().any(has_worked)
+        let sender = flow.step_of(merge).and_then(|step| flow[flow.begun_by(step)].sender);
+        let is_relayed = sender.is_some_and(|sender| sender != remove.origin);
+        (is_late || is_relayed)
+            && updates(merge).contains(remove)
+            && self.merges.iter().any(has_worked)
     }
 
     /// The merge after which a replica's value was wrong, if it still was at one of its last two.

@@ -298,7 +298,8 @@ impl<'a> Miss<'a> {
         // If the node had applied the change, something that the trace does not show may have replaced it since.
         let is_applied = |(_, fact): (_, &Fact)| match fact {
             Fact::Effect { operation, .. } => *operation == self.change.id,
-            Fact::Derived { .. } | Fact::Delivered { .. } => {
+            Fact::Delivered { .. } => self.spread.is_shown_by(node, fact),
+            Fact::Derived { .. } => {
                 self.spread.is_shown_by(node, fact) && self.older_change(tracer).is_some()
             }
             _ => false,

@@ -93,9 +93,17 @@ impl<'a> Miss<'a> {
             .is_some_and(|old| old.is_request(message) && flow[step].ns <= old.change.complete.ns);
         // A node that confirms a message only after a sync applies it then.
         let confirmed = flow[message].replies.iter().map(|reply| flow[*reply].sent);
-        let is_sync = |it: &StepId| *it > step && matches!(flow[*it].trigger, Trigger::Synced(_));
+        let is_sync = |it: &StepId| {
+            *it > step && *it <= until && matches!(flow[*it].trigger, Trigger::Synced(_))
+        };
         let applied = confirmed.filter(is_sync).min().unwrap_or(step);
-        Some(if is_request { finding.unverified() } else { finding.blaming(applied) })
+        // A sender that already had the change should not have sent the old value, and its receiver may have to obey.
+        let has_sender_known = self.spread.arrival(sender, sent).is_some();
+        Some(if is_request || has_sender_known {
+            finding.unverified()
+        } else {
+            finding.blaming(applied)
+        })
     }
 
     /// The sender of a `fill` had just read the old value from a copy that was behind the node which decided the change.

@@ -106,6 +106,26 @@ pub(super) fn has_expired(flow: &Flow<'_>, change: &Operation) -> bool {
     })
 }
 
+/// Whether the node of the step `since` sent a queue anything but a fetch, before that queue removed the change.
+pub(super) fn may_have_confirmed(flow: &Flow<'_>, change: &Operation, since: StepId) -> bool {
+    let node = flow[since].node;
+    let may_confirm = |it: MessageId| flow[it].from == node && !is_fetch(flow, change, it);
+    let mut removals =
+        flow.noting(change.id).filter(|(_, fact)| matches!(fact, Fact::Taken { .. }));
+    removals.any(|(removed, _)| {
+        let queue = flow[removed].node;
+        queue == node || flow.inbox(queue, since..=removed).any(|(_, it)| may_confirm(it))
+    })
+}
+
+/// Whether a call is of the kind with which its sender has fetched the change.
+pub(super) fn is_fetch(flow: &Flow<'_>, change: &Operation, call: MessageId) -> bool {
+    flow.carrying(change.id).any(|it| {
+        flow[it].to == flow[call].from
+            && flow[it].call.is_some_and(|fetch| flow[fetch].kind == flow[call].kind)
+    })
+}
+
 /// A node had fetched the change from a queue, and its confirmation made the queue remove the change in the step `removed`.
 fn released_early(
     tracer: &mut Tracer<'_>,

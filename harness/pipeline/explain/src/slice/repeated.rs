@@ -224,7 +224,8 @@ pub(super) fn follow(
             let attempt =
                 attempts.find(|it| has_new_token(tracer, [original, *it], id)).unwrap_or(later);
             let is_on_its_own = matches!(flow[flow[attempt].sent].trigger, Trigger::Timer(_));
-            let retry = upstream.map(|[_, retry]| retry).filter(|(arrival, message)| {
+            let prompts = inputs(tracer, [original, attempt].map(|it| flow[it].sent), id);
+            let retry = prompts.map(|[_, retry]| retry).filter(|(arrival, message)| {
                 !flow.is_server(flow[*message].from)
                     && *arrival > flow[original].sent
                     && !is_on_its_own
@@ -285,11 +286,20 @@ pub(super) fn follow(
     if is_handed_over && repeat.is_none() {
         return Some(finding.unverified());
     }
+    // A client took its retry to another node, and neither node heard of the other's work. Only one of them may have been in charge.
+    let is_between_both = |it: MessageId| {
+        let ends = [flow[it].from, flow[it].to];
+        ends.contains(&node) && ends.contains(&flow[first].node)
+    };
+    let is_shared_job = flow[first].node != node
+        && repeated.is_some_and(|it| !flow.is_server(flow[it].from))
+        && id.is_some_and(|id| !flow.carrying(id).any(is_between_both));
     let may_have_forgotten = has_restarted || has_relay_restarted;
     let has_gaps = !flow.covers(0, u64::MAX);
     if installed.is_some()
         || is_handed_over
         || is_reloaded
+        || is_shared_job
         || has_gaps && (may_have_forgotten || repeated.is_none())
         || may_have_forgotten && repeated.is_some_and(|it| recognises_duplicates(tracer, it))
     {
@@ -322,7 +332,19 @@ fn left_behind(
     tracer.show_sending(handover, None);
     tracer.show_arrival(arrival, None);
     let finding = Finding::LeftBehind { node, successor, operation: operation.id };
-    Some(finding.blaming(flow[handover].sent))
+    // In a handover of several phases, any later phase could have carried the record of the change.
+    let has_later_phase = flow.inbox(successor, arrival..second).any(|(_, it)| {
+        let message = &flow[it];
+        message.from == node
+            && message.kind != flow[handover].kind
+            && message.operations.is_empty()
+            && message.call_number().is_some_and(|(_, is_answer)| !is_answer)
+    });
+    Some(if has_later_phase {
+        finding.without_step()
+    } else {
+        finding.blaming(flow[handover].sent)
+    })
 }
 
 /// The node that asked for the second effect had restarted, and had loaded the first one before the retry came.

@@ -10,7 +10,9 @@ use super::behind::healthy;
 use super::content::{has_value, number, numbers};
 use super::flow::{Flow, MessageId, StepId, Trigger};
 use super::missed::Miss;
-use super::queues::{dead_letter, discarded, has_expired, not_resumed, still_queued};
+use super::queues::{
+    dead_letter, discarded, has_expired, is_fetch, may_have_confirmed, not_resumed, still_queued,
+};
 use super::tracer::{Conclude, Conclusion, Tracer};
 
 /// A crash within this time of a step may have cut its work short.
@@ -150,15 +152,10 @@ fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusio
     if let Some(conclusion) = discarded(tracer, miss.change) {
         // Unless the sender crashed, ran out of time or fetched its work again, it had moved on and let the queue remove the change.
         let soon = flow.first_step_from(flow[gave_up].ns + SOON_NS);
-        let is_fetch = |call: &MessageId| {
-            flow.carrying(change).any(|it| {
-                flow[it].to == node
-                    && flow[it].call.is_some_and(|fetch| flow[fetch].kind == flow[*call].kind)
-            })
-        };
         let has_moved_on = flow.first(Trigger::Crash, node, sent..soon).is_none()
             && !has_expired(flow, miss.change)
-            && !flow[gave_up].sent.iter().any(is_fetch);
+            && may_have_confirmed(flow, miss.change, sent)
+            && !flow[gave_up].sent.iter().any(|it| is_fetch(flow, miss.change, *it));
         return Some(if conclusion.has_step() || !has_moved_on {
             conclusion
         } else {
