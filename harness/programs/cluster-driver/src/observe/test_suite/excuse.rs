@@ -152,6 +152,14 @@ impl FailedRun<'_> {
             }
             return Excuse::Assumed(first, why);
         }
+        // Without a report, one error that mentions an outage says nothing about the other tests.
+        let never_reports =
+            baseline.passed.is_none() && self.timeline.tests.iter().any(|test| test.is_command);
+        if never_reports && self.was_answered_after_restart(baseline, faults) {
+            let why = "Its run met an outage, but later requests were answered. Without a JUnit report, Wrack cannot tell \
+                       whether one of those answers failed a test";
+            return self.unclear(first, why, baseline, faults);
+        }
         // Lost data can also fail a test without an assertion, for example with a `KeyError` or in `raise_for_status`.
         let objects_to_answer = |(failure, test): &(usize, &ReportedTest)| {
             !test.is_command
@@ -190,6 +198,12 @@ impl FailedRun<'_> {
 
     /// Whether a member that holds data has restarted, and a test then failed on an answer.
     fn may_have_lost_data(&self, failure: usize, baseline: &Baseline, faults: &FaultTimes) -> bool {
+        self.was_answered_after_restart(baseline, faults)
+            && !reports_outage(&self.failures[failure].message, self.traffic)
+    }
+
+    /// Whether a member that holds data restarted during the run, and the tests then got an answer.
+    fn was_answered_after_restart(&self, baseline: &Baseline, faults: &FaultTimes) -> bool {
         let (began_ns, ended_ns) = self.span_ns;
         let Some(answered_ns) = self.traffic.last_answer_ns else { return false };
         let has_restarted = |(member, (_, up_ns)): &(NodeId, Span)| {
@@ -197,7 +211,6 @@ impl FailedRun<'_> {
                 && (began_ns..ended_ns.min(began_ns + answered_ns)).contains(up_ns)
         };
         faults.downtimes.iter().any(has_restarted)
-            && !reports_outage(&self.failures[failure].message, self.traffic)
     }
 
     fn outages(&self, baseline: &Baseline, faults: &FaultTimes) -> Vec<Outage> {

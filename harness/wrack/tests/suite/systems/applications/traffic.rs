@@ -96,6 +96,14 @@ fn tier_ci_without_a_report_an_outage_excuses_silently_only_if_no_request_was_an
         let Some(shop) = shop("unreported", "") else { return };
         let first = CRASH.replace("500ms", "300ms").replace("200ms", "10ms");
         shop.edit(CRASH, &(first + &CRASH.replace("500ms", second_crash)));
+        shop.expect(RUN, 2, &["Without a JUnit report", "data may have been lost"]);
+        // The output mentions the refused request, but not the wrong answer.
+        let logs =
+            "except OSError as error:\n            print(repr(error))\n            failures += 1";
+        let quiet = "except OSError:\n            failures += 1";
+        shop.write("traffic.py", &include_str!("traffic.py").replace(quiet, logs));
+        shop.expect(RUN, 2, &["ConnectionRefusedError", "Without a JUnit report"]);
+        shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
         shop.expect(RUN, 0, &[WARNING]);
     }
     let Some(shop) = shop("write", "") else { return };
