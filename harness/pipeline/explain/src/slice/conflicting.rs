@@ -112,8 +112,7 @@ pub(super) fn follow<'a>(
         | Fact::Compacted { .. }
         | Fact::Durable { .. }
         | Fact::Custom { .. } => {
-            // The message that began a row of syncs may have nothing to do with the last one. Nor was it a mistake to accept
-            // that message before the contradicted event.
+            // The message is to blame only if it led directly to this step, and arrived after the contradicted event.
             let is_prompted = flow[begun].message().is_some()
                 && flow[step].continues() == Some(begun)
                 && earlier.is_none_or(|it| it.ns <= flow[begun].ns);

@@ -98,8 +98,8 @@ impl<'a> Miss<'a> {
         };
         let applied = confirmed.filter(is_sync).min().unwrap_or(step);
         // A sender that already had the change should not have sent the old value, and its receiver may have to obey.
-        let has_sender_known = self.spread.arrival(sender, sent).is_some();
-        Some(if is_request || has_sender_known {
+        let sender_had_change = self.spread.arrival(sender, sent).is_some();
+        Some(if is_request || sender_had_change {
             finding.unverified()
         } else {
             finding.blaming(applied)

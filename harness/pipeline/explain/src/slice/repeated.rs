@@ -286,7 +286,8 @@ pub(super) fn follow(
     if is_handed_over && repeat.is_none() {
         return Some(finding.unverified());
     }
-    // A client took its retry to another node, and neither node heard of the other's work. Only one of them may have been in charge.
+    // A client retried at another node, and the two nodes never discussed the operation. The trace does not show which of
+    // them was responsible for it.
     let is_between_both = |it: MessageId| {
         let ends = [flow[it].from, flow[it].to];
         ends.contains(&node) && ends.contains(&flow[first].node)

@@ -14,11 +14,12 @@ use crate::program::root;
 type Row = (&'static str, &'static str, Option<&'static str>, fn(&Failure) -> bool);
 
 #[rustfmt::skip]
-const ROWS: [Row; 16] = [
+const ROWS: [Row; 17] = [
     ("backup", "no_log_replay", Some("pod"), finds!(Finding::Altered { .. })),
     ("backup", "no_dedupe_restore", Some("pod"), finds!(Finding::Unrecognised { .. })),
     ("event-sourcing", "early_serve", Some("view"), finds!(Finding::Reloading { .. })),
     ("inventory", "crdt_counter", None, finds!(Finding::Admitted { .. })),
+    ("inventory", "replica_check", Some("east"), finds!(Finding::Admitted { .. })),
     ("locks", "no_ttl", None, finds!(Finding::Waiting { .. })),
     ("outbox/sale-out-of-order.toml", "apply_as_it_comes", None, finds!(Finding::Overtook { .. })),
     ("partitioned-log", "random_partition", Some("service"), finds!(Finding::Partitioned { .. })),
