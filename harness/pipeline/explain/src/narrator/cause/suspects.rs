@@ -7,8 +7,9 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use wrack_history::duration::SECOND;
-use wrack_history::event::{LogEntry, LogLine};
+use wrack_history::event::{Event, LogEntry, LogLine, TestOutcome, TestRun};
 use wrack_history::fault::ResolvedFault;
+use wrack_history::run::TEST_RUNNER;
 use wrack_history::sort::OrderBy;
 use wrack_history::stack::Hit;
 use wrack_history::{Anomaly, FaultKind, NodeIndex, Operation, Run};
@@ -94,6 +95,32 @@ pub(super) fn separate<'a>(timeline: &Timeline<'a>, anomaly: &Anomaly) -> Vec<&'
     let is_apart = |ns: u64| losses.iter().any(|loss| (ns <= loss.ns) != (own_ns <= loss.ns));
     let others = run.anomalies().filter(|other| other.code == anomaly.code);
     others.filter(|other| change_ns(other).is_some_and(is_apart)).collect()
+}
+
+/// When the system last worked, if the anomaly is that it never recovered from the faults.
+pub(super) fn last_worked_ns(run: &Run, anomaly: &Anomaly) -> Option<u64> {
+    if wrack_checkers::profile(&anomaly.code).is_liveness {
+        let served = run.history.operations.iter().filter(|one| one.is_ok());
+        return Some(served.map(|one| one.invoke.ns).max().unwrap_or(0));
+    }
+    let failed = failed_test_run(run, anomaly).filter(|failed| failed.is_after_faults)?;
+    Some(last_passed_run(run, failed.began_ns).map_or(0, |passed| passed.began_ns))
+}
+
+/// The run of the suite with which the anomaly begins, if it is a failed test.
+pub(super) fn failed_test_run<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a TestRun> {
+    let host = *anomaly.nodes.first()?;
+    if run.nodes.get(usize::from(host))? != TEST_RUNNER {
+        return None;
+    }
+    let at_ns = time_of(run, anomaly);
+    run.events.iter().filter(|event| event.ns <= at_ns).rev().find_map(Event::test_run)
+}
+
+/// The last run of the suite that began before this time, and passed.
+pub(super) fn last_passed_run(run: &Run, ns: u64) -> Option<&TestRun> {
+    let mut runs = run.events.iter().filter_map(Event::test_run);
+    runs.rfind(|one| one.outcome == TestOutcome::Passed && one.began_ns < ns)
 }
 
 /// The index of the most likely one.

@@ -51,7 +51,7 @@ impl Reruns for Trials<'_> {
         let run = self.timeline.run;
         let mut suspects = suspects::find_all(self.timeline, anomaly);
         suspects.retain(|suspect| !only_assists(run, &run.faults[suspect.fault]));
-        search::blame(&suspects, &mut |trial| {
+        search::blame(&suspects, suspects::last_worked_ns(run, anomaly), &mut |trial| {
             Some(
                 self.judged(&with_aiming_pauses(run, trial), SEARCH_RUNS_MAX)?
                     .seen_beside(&this, &separate),

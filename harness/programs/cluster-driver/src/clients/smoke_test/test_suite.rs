@@ -143,8 +143,13 @@ impl SmokeTest<'_> {
         if !traffic.reached.is_empty() || !traffic.incidents.is_empty() {
             return format!("{CORRECT}; {localhost}");
         }
+        let first_step = if run.failures.is_empty() {
+            "check `command`, and"
+        } else {
+            "check that `command` and its packages are installed. If the output shows a failed connection,"
+        };
         format!(
-            "the tests sent nothing to a member: check `command`, and point them at {} through `environment` in \
+            "the tests sent nothing to a member: {first_step} point them at {} through `environment` in \
              `[system.tests]`; {localhost}",
             self.names(|_| true)
         )

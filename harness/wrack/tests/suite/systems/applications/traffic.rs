@@ -201,7 +201,9 @@ fn tier_ci_the_cause_quotes_an_error_that_an_earlier_fault_began_and_blames_no_l
     };
     let later = "[[fault]]\nkind = 'power-failure'\ntarget = 'web'\nat = '1300ms'\nfor = '10ms'\nmin_effect = 0\n";
     shop.edit(CRASH, &format!("{later}{CRASH}"));
-    let output = shop.expect(RUN, 1, &["logged this error while the test failed"]);
+    // Either fault is enough, but the crash came first.
+    let parts = ["After web crashed, web logged this error", "Triggered by the crash of web (F"];
+    let output = shop.expect(RUN, 1, &parts);
     assert!(!output.contains("After web lost power"), "{output}");
 }
 

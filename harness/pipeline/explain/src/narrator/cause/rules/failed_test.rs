@@ -2,21 +2,21 @@
 
 use std::ops::RangeInclusive;
 
-use wrack_history::event::{Errors, Event, TestOutcome, TestRun};
+use wrack_history::event::{Errors, TestOutcome};
 use wrack_history::fault::ResolvedFault;
-use wrack_history::run::TEST_RUNNER;
 use wrack_plain_text::text::{clip, moment};
 
 use super::Explanation;
 use super::members::{self, FaultHit};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
+use crate::narrator::cause::suspects::{failed_test_run, last_passed_run};
 
 const TITLE_CHARS_MAX: usize = 160;
 
 /// An error that began after the needed faults did, and that went on while the test failed.
 pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let run = context.timeline.run;
-    let failed = failed_run(context)?;
+    let failed = failed_test_run(run, context.anomaly)?;
     // In real time, no rerun says which faults are needed. Any earlier fault may already have done the same lasting harm.
     let is_suspect = |fault: &&ResolvedFault| {
         let is_alike =
@@ -40,18 +40,32 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let name = context.name(first.node);
     let title = clip(errors.title.trim_end_matches('.'), TITLE_CHARS_MAX);
     let mut hits = members::hits(context);
-    hits.retain(|hit| hit.stop.ns <= first.ns);
+    // If the tests have passed since the error first appeared, a later fault has brought the error back.
+    let passed = last_passed_run(run, failed.began_ns).filter(|passed| first.ns < passed.began_ns);
+    hits.retain(|hit| hit.stop.ns <= first.ns || passed.is_some());
     let after = after(context, &hits);
     let summary = format!("{after}, {name} logged this error while the test failed: {title}");
-    let sentence =
-        Sentence::at(first.ns, format!("{name} first logged it at {}", moment(first.ns)))
-            .mistake(first.node, format!("logs {title}"));
+    let began = format!("{name} first logged it at {}", moment(first.ns));
+    let (ns, words) = match passed {
+        Some(passed) => {
+            let passed = moment(passed.began_ns);
+            let last = moment(errors.last_ns);
+            (
+                errors.last_ns,
+                format!(
+                    "{began}, but the tests passed again at {passed}. It last logged the error at {last}"
+                ),
+            )
+        }
+        None => (first.ns, began),
+    };
+    let sentence = Sentence::at(ns, words).mistake(first.node, format!("logs {title}"));
     Some(Explanation::new(summary, [sentence]).and(members::harm(context, &hits)))
 }
 
 /// A background worker that was active in the smoke test, and has sent nothing since the faults ended.
 pub fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let silent = &failed_run(context)?.silent_members;
+    let silent = &failed_test_run(context.timeline.run, context.anomaly)?.silent_members;
     if silent.is_empty() {
         return None;
     }
@@ -63,16 +77,6 @@ pub fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation> {
         context.name(silent[0])
     );
     Some(Explanation::new(summary, []).and(members::harm(context, &hits)))
-}
-
-/// The run of the suite with which the anomaly begins, if it is a failed test.
-fn failed_run<'a>(context: &AnomalyContext<'a>) -> Option<&'a TestRun> {
-    let run = context.timeline.run;
-    let host = *context.anomaly.nodes.first()?;
-    if run.nodes.get(usize::from(host))? != TEST_RUNNER {
-        return None;
-    }
-    run.events.iter().filter(|event| event.ns <= context.at_ns).rev().find_map(Event::test_run)
 }
 
 /// When the last failed run of the suite began and ended.

@@ -7,11 +7,12 @@
 //! | step | runs | with |
 //! |---|---|---|
 //! | 1 | 1 | no faults |
-//! | 2 | up to 3 | only the likeliest one, only those that failed a call, and both; if that is enough, the bisection is skipped |
-//! | 3 | 1 or 2, and a bisection if the guess is wrong | the first few faults, to find the last one that is needed |
-//! | 4 | up to 3 | that one, and fewer of the earlier ones |
-//! | 5 | up to 1 | other random draws after it, unless the timing has already changed |
-//! | 6 | the rest | without single earlier ones |
+//! | 2 | up to 1 | for lasting damage, only the faults before the likeliest one; if that is enough, step 3 is skipped |
+//! | 3 | up to 3 | only the likeliest one, only those that failed a call, and both; if that is enough, the bisection is skipped |
+//! | 4 | 1 or 2, and a bisection if the guess is wrong | the first few faults, to find the last one that is needed |
+//! | 5 | up to 3 | that one, and fewer of the earlier ones |
+//! | 6 | up to 1 | other random draws after it, unless the timing has already changed |
+//! | 7 | the rest | without single earlier ones |
 
 use wrack_history::sort::OrderBy;
 
@@ -45,18 +46,25 @@ pub(in super::super) enum Doubt {
     Untested,
 }
 
-pub(super) fn blame(suspects: &[Suspect], run: Runner<'_>) -> Blame {
+/// If the anomaly is that the system never recovered, `worked_ns` is when the system last worked.
+pub(super) fn blame(suspects: &[Suspect], worked_ns: Option<u64>, run: Runner<'_>) -> Blame {
     let Some(guess) = suspects::likeliest(suspects) else { return Blame::EarlierStart };
+    let may_have_broken = |suspect: &Suspect| {
+        suspect.likelihood.has_effect && worked_ns.is_some_and(|ns| ns <= suspect.harm_ns)
+    };
+    let rival = suspects[..guess].iter().position(may_have_broken);
     let Suspect { fault, likelihood, .. } = suspects[guess];
-    let is_likely = likelihood.has_effect && likelihood.is_near;
+    let is_likely = likelihood.has_effect && likelihood.is_near && rival.is_none();
     let untested = if is_likely { Blame::Suspected(fault) } else { Blame::Untested };
-    Search { suspects, run, least: Seen::Like }.blame(guess).unwrap_or(untested)
+    Search { suspects, run, rival, least: Seen::Like }.blame(guess).unwrap_or(untested)
 }
 
 /// Its faults are indices of `suspects`.
 struct Search<'a> {
     suspects: &'a [Suspect],
     run: Runner<'a>,
+    /// The first fault since the system last worked, if it came before the likeliest one.
+    rival: Option<usize>,
     /// What a trial must show to count as the anomaly.
     least: Seen,
 }
@@ -92,6 +100,12 @@ impl Search<'_> {
 
     /// Some faults that are enough: the likeliest ones, or else all up to the last one that is needed.
     fn enough(&mut self, guess: usize, breaks_anyway: bool) -> Option<Vec<usize>> {
+        // A fault that would be enough by itself is not the trigger if the system was already broken.
+        if let Some(rival) = self.rival
+            && self.are_first_enough(guess, breaks_anyway)?
+        {
+            return Some(Vec::from_iter(0..=self.last(rival, guess, breaks_anyway)?));
+        }
         let all = 0..self.suspects.len();
         let failing = Vec::from_iter(all.clone().filter(|at| self.has_failed_call(*at)));
         let both = all.clone().filter(|at| *at == guess || failing.contains(at)).collect();
@@ -100,28 +114,37 @@ impl Search<'_> {
                 return Some(likely);
             }
         }
-        Some(Vec::from_iter(0..=self.last(guess, breaks_anyway)?))
+        Some(Vec::from_iter(0..=self.last(guess, all.len(), breaks_anyway)?))
     }
 
     fn has_failed_call(&self, fault: usize) -> bool {
         self.suspects[fault].likelihood.has_failed_call
     }
 
-    /// The fault with which the first ones are enough, while they are not without it. If a fault near the anomaly breaks
-    /// the guarantee without the later ones, these have only moved the violation.
-    fn last(&mut self, guess: usize, breaks_anyway: bool) -> Option<usize> {
-        let (mut too_few, mut enough) = (0, self.suspects.len());
+    /// The fault with which the first ones are enough, while they are not without it. It is among the first `enough`.
+    fn last(&mut self, guess: usize, mut enough: usize, breaks_anyway: bool) -> Option<usize> {
+        let mut too_few = 0;
         while too_few + 1 < enough {
             let likely = [guess, guess + 1].into_iter().find(|it| too_few < *it && *it < enough);
             let count = likely.unwrap_or(too_few.midpoint(enough));
-            let may_move = !breaks_anyway && self.suspects[count - 1].likelihood.is_near;
-            match self.seen(&Vec::from_iter(0..count), None)? {
-                Seen::Like | Seen::Same => enough = count,
-                Seen::Elsewhere if may_move => (enough, self.least) = (count, Seen::Elsewhere),
-                _ => too_few = count,
+            if self.are_first_enough(count, breaks_anyway)? {
+                enough = count;
+            } else {
+                too_few = count;
             }
         }
         Some(too_few)
+    }
+
+    /// If a fault near the anomaly breaks the guarantee without the later ones, these have only moved the violation.
+    fn are_first_enough(&mut self, count: usize, breaks_anyway: bool) -> Option<bool> {
+        let may_move = !breaks_anyway && self.suspects[count - 1].likelihood.is_near;
+        let seen = self.seen(&Vec::from_iter(0..count), None)?;
+        if seen == Seen::Elsewhere && may_move {
+            self.least = Seen::Elsewhere;
+            return Some(true);
+        }
+        Some(seen >= Seen::Like)
     }
 
     /// A part of these faults that is enough, too. It has the last one.
@@ -215,7 +238,7 @@ mod tests {
             },
         };
         let mut tried = BTreeSet::new();
-        let blame = blame(&Vec::from_iter((0..count).map(suspect)), &mut |trial| {
+        let blame = blame(&Vec::from_iter((0..count).map(suspect)), None, &mut |trial| {
             tried.insert(trial.clone());
             Some(if shows(trial) { Seen::Same } else { Seen::Nothing })
         });
@@ -240,7 +263,9 @@ mod tests {
         let blame = |likelihood: Likelihood, retimed: Option<Seen>| {
             let likelihood = Likelihood { has_effect: true, is_near: true, ..likelihood };
             let only = [Suspect { fault: 0, harm_ns: 0, likelihood }];
-            blame(&only, &mut |trial| trial.retimed_ns.map_or(Some(Seen::Nothing), |_| retimed))
+            blame(&only, None, &mut |trial| {
+                trial.retimed_ns.map_or(Some(Seen::Nothing), |_| retimed)
+            })
         };
         let doubt = |likelihood, retimed| shown(blame(likelihood, retimed)).doubt;
         let (mild, elsewhere) = (Likelihood::default(), Some(Seen::Elsewhere));
@@ -254,7 +279,7 @@ mod tests {
     fn a_fault_that_only_moves_the_violation_is_not_needed() {
         let likelihood = Likelihood { has_effect: true, is_near: true, ..Likelihood::default() };
         let suspects = [0, 1].map(|fault| Suspect { fault, harm_ns: fault as u64, likelihood });
-        let blame = blame(&suspects, &mut |trial| {
+        let blame = blame(&suspects, None, &mut |trial| {
             Some(if trial.faults.contains(&0) { Seen::Elsewhere } else { Seen::Nothing })
         });
         assert_eq!(shown(blame).needed, [0]);
@@ -274,7 +299,7 @@ mod tests {
             Suspect { fault, harm_ns: fault as u64, likelihood }
         }));
         for real in [vec![4], vec![4, 9]] {
-            let blame = blame(&suspects, &mut |trial| {
+            let blame = blame(&suspects, None, &mut |trial| {
                 let has_all = real.iter().all(|fault| trial.faults.contains(fault));
                 Some(if has_all && trial.retimed_ns.is_none() { Seen::Same } else { Seen::Nothing })
             });
@@ -284,6 +309,30 @@ mod tests {
     }
 
     proptest! {
+        /// Each fault breaks the system, repairs it, or only interrupts it. The likeliest fault is the last one.
+        #[test]
+        fn lasting_damage_is_blamed_on_the_fault_that_began_it(
+            is_broken_by in prop::collection::vec(prop::option::of(any::<bool>()), 1..12),
+            interruptions in 0usize..4,
+        ) {
+            let is_broken = |faults: &[usize]| {
+                faults.iter().rev().find_map(|at| is_broken_by[*at]).unwrap_or(false)
+            };
+            let all = Vec::from_iter(0..is_broken_by.len());
+            let Some(culprit) = (0..all.len()).rfind(|at| !is_broken(&all[..*at])).filter(|_| is_broken(&all)) else {
+                return Ok(());
+            };
+            // The system may have had no chance to work during the harmless faults before the culprit.
+            let harmless = is_broken_by[..culprit].iter().rev().take_while(|it| it.is_none());
+            let worked_ns = 10 * (culprit - harmless.count().min(interruptions)) as u64;
+            let likelihood = Likelihood { has_effect: true, is_near: true, ..Likelihood::default() };
+            let suspect = |fault: &usize| Suspect { fault: *fault, harm_ns: 10 * *fault as u64, likelihood };
+            let blame = blame(&Vec::from_iter(all.iter().map(suspect)), Some(worked_ns), &mut |trial| {
+                Some(if is_broken(&Vec::from_iter(trial.faults.iter().copied())) { Seen::Same } else { Seen::Nothing })
+            });
+            prop_assert_eq!(shown(blame).needed, [culprit]);
+        }
+
         /// The program has a race that shows only if nothing changes up to some time, and needs some faults or none.
         #[test]
         fn a_fault_that_only_sets_the_timing_is_never_called_needed(
