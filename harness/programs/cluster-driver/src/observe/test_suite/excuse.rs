@@ -116,6 +116,10 @@ impl FailedRun<'_> {
         match self.timeline.attribute(&outages) {
             Attribution::Certain => Excuse::Outage,
             Attribution::Plausible if self.was_only_delayed(baseline, faults) => {
+                if self.may_have_lost_data(0, baseline, faults) {
+                    let why = "An answer was late, but every request was answered without an error";
+                    return Excuse::MayHaveLostData(0, why);
+                }
                 Excuse::OnlyDelayed
             }
             Attribution::Plausible => self.by_errors(&outages, baseline, faults),

@@ -35,16 +35,20 @@ fn excuse_of(tests: &[(u64, bool)], seen: &Traffic, usual: Traffic) -> Excuse {
 }
 
 fn excuse_with(message: &str, tests: &[(u64, bool)], seen: &Traffic, usual: Traffic) -> Excuse {
-    let failure = TestFailure { name: "".into(), message: message.into(), lines: vec![] };
-    let failures = &vec![failure; tests.len()];
     let tests = Vec::from_iter(tests.iter().map(|(ms, has_failed)| ReportedTest {
         name: String::new(),
         duration_ns: Some(ms * MILLISECOND),
         message: has_failed.then(String::new),
         is_command: false,
     }));
+    excuse_for(message, &tests, seen, usual)
+}
+
+fn excuse_for(message: &str, tests: &[ReportedTest], seen: &Traffic, usual: Traffic) -> Excuse {
+    let failure = TestFailure { name: "".into(), message: message.into(), lines: vec![] };
+    let failures = &vec![failure; tests.len()];
     let end_ns = Some(1_000 * MILLISECOND);
-    let timeline = &Timeline { tests: &tests, end_ns, last_answer_ns: end_ns };
+    let timeline = &Timeline { tests, end_ns, last_answer_ns: end_ns };
     let faults =
         FaultTimes { faults: vec![(OUTAGE_NS, false)], downtimes: vec![(STORE, OUTAGE_NS)] };
     let duration = Duration::from_secs(1);
@@ -123,6 +127,35 @@ fn an_answer_after_a_restart_is_never_acceptable() {
         let usual = Traffic { has_background_work: is_chosen(incidents.len() + 1), ..traffic(&[]) };
         let found = excuse(&seen, usual);
         assert!(matches!(found, Excuse::MayHaveLostData(..) | Excuse::WrongAnswer), "{seen:?}");
+    }
+}
+
+/// The law: whatever outages a suite met, no setting accepts a failure that mentions none of them and follows an answer from a
+/// restarted member. That holds with and without a report.
+#[test]
+fn an_outage_never_excuses_a_silent_failure_after_a_restart() {
+    let kinds = [Refused, Reset, Delayed, Closed, ClientError, ServerError("503".into())];
+    for choice in 0..1 << (kinds.len() + 2) {
+        let is_chosen = |bit: usize| choice >> bit & 1 == 1;
+        let chosen = kinds.iter().enumerate().filter(|(bit, _)| is_chosen(*bit));
+        let mut seen = Traffic {
+            has_given_up: is_chosen(kinds.len()),
+            wait_ns_max: 300 * MILLISECOND,
+            last_answer_ns: Some(900 * MILLISECOND),
+            ..traffic(&Vec::from_iter(chosen.map(|(_, kind)| (kind.clone(), 500))))
+        };
+        for incident in &mut seen.incidents {
+            incident.served_ns = Some(900 * MILLISECOND);
+        }
+        let test = ReportedTest {
+            name: String::new(),
+            duration_ns: Some(1_000 * MILLISECOND),
+            message: Some(String::new()),
+            is_command: is_chosen(kinds.len() + 1),
+        };
+        let found = excuse_for("the value is gone", &[test], &seen, traffic(&[]));
+        let is_refused = matches!(found, Excuse::MayHaveLostData(..) | Excuse::WrongAnswer);
+        assert!(is_refused, "{found:?} for {seen:?}");
     }
 }
 
