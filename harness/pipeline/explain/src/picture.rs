@@ -221,8 +221,8 @@ fn stories_and_messages(
             .flat_map(|shown| syncs::within(&shown.windows, timeline.trace))
             .collect(),
         space_time: messages,
+        stories: explained.iter().map(|one| story::of_anomaly(timeline, one, &why)).collect(),
         why,
-        stories: explained.iter().map(|anomaly| story::of_anomaly(timeline, anomaly)).collect(),
         ..Picture::default()
     }
 }

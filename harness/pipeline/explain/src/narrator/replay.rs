@@ -92,7 +92,8 @@ pub fn steps(run: &Run, view: &View) -> Vec<String> {
         What::Observed(_) => view.keys.is_empty(),
         What::Sent { .. } => false,
     };
-    let led_to_it = view.of_nodes.iter().flat_map(|anomaly| story::leading_to(&timeline, anomaly));
+    let led_to_it =
+        view.of_nodes.iter().flat_map(|anomaly| story::leading_to(&timeline, anomaly, None));
     let mut steps = Vec::from_iter(led_to_it.filter(|step| step.ns <= *view.window.end()));
     steps.extend(timeline.steps(|step| view.window.contains(&step.ns) && is_shown(step.what)));
     steps.order_by(|step| step.ns);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use wrack_history::duration::{SECOND, seconds};
-use wrack_history::picture::Story;
+use wrack_history::picture::{Cause, Story};
 use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr};
 use wrack_plain_text::fact::is_change;
 use wrack_plain_text::operation::sentence;
@@ -48,8 +48,10 @@ pub fn whole(run: &Run, anomaly: &Anomaly) -> String {
 }
 
 /// The story of an anomaly of the run.
-pub(crate) fn of_anomaly(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Story {
-    let mut steps = leading_to(timeline, anomaly);
+pub(crate) fn of_anomaly(timeline: &Timeline<'_>, anomaly: &Anomaly, causes: &[Cause]) -> Story {
+    let place = cause::place(timeline.run, anomaly).expect("it is an anomaly of the run");
+    let cause = causes.iter().find(|cause| cause.anomalies.contains(&place));
+    let mut steps = leading_to(timeline, anomaly, cause);
     if steps.len() > ANOMALY_STEPS_MAX {
         steps.retain(|step| !matches!(step.what, What::Fault { fault, .. } if fault.effect == 0));
     }
@@ -58,14 +60,19 @@ pub(crate) fn of_anomaly(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Story {
         steps.drain(half..half + left_out);
     }
     Story {
-        anomaly: cause::place(timeline.run, anomaly).expect("it is an anomaly of the run"),
+        anomaly: place,
         steps: steps.into_iter().map(|step| timeline.tell(step)).collect(),
         left_out: left_out as u32,
     }
 }
 
-/// The faults and changes of nodes before an anomaly, its operations, and what nodes did with them.
-pub(super) fn leading_to<'a>(timeline: &Timeline<'a>, anomaly: &'a Anomaly) -> Vec<Step<'a>> {
+/// The faults and changes of nodes before an anomaly, its operations, and what nodes did with them. The faults that
+/// its cause names are included however long ago they ended.
+pub(super) fn leading_to<'a>(
+    timeline: &Timeline<'a>,
+    anomaly: &'a Anomaly,
+    cause: Option<&Cause>,
+) -> Vec<Step<'a>> {
     let named = Vec::from_iter(named(timeline.run, anomaly).take(SHOWN_MAX));
     let last_ns = time_of(timeline.run, anomaly);
     let invoked_ns = named.iter().map(|one| one.invoke.ns).min();
@@ -86,7 +93,12 @@ pub(super) fn leading_to<'a>(timeline: &Timeline<'a>, anomaly: &'a Anomaly) -> V
         effects: BTreeSet::new(),
         writers: BTreeMap::new(),
     };
-    timeline.steps(|step| step.ns <= last_ns && selection.takes(step.what))
+    let is_trigger = |what: What<'_>| match (what, cause) {
+        (What::Fault { number, .. }, Some(cause)) => cause.faults.contains(&number),
+        _ => false,
+    };
+    timeline
+        .steps(|step| step.ns <= last_ns && (is_trigger(step.what) || selection.takes(step.what)))
 }
 
 /// Decides which steps belong to the story of an anomaly.
