@@ -161,8 +161,8 @@ impl FailedRun<'_> {
             baseline.passed.is_none() && self.timeline.tests.iter().any(|test| test.is_command);
         if never_reports && self.was_answered_after_restart(baseline, faults) {
             let why = "Its run met an outage, but later requests were answered. Without a JUnit report, Wrack cannot tell \
-                       whether one of those answers failed a test";
-            return self.unclear(first, why, baseline, faults);
+                       whether one of those answers failed a test, so let the command write one to `{junit}`";
+            return Excuse::MayHaveLostData(first, why);
         }
         // Lost data can also fail a test without an assertion, for example with a `KeyError` or in `raise_for_status`.
         let objects_to_answer = |(failure, test): &(usize, &ReportedTest)| {
@@ -203,7 +203,7 @@ impl FailedRun<'_> {
     /// Whether a member that holds data has restarted, and a test then failed on an answer.
     fn may_have_lost_data(&self, failure: usize, baseline: &Baseline, faults: &FaultTimes) -> bool {
         self.was_answered_after_restart(baseline, faults)
-            && !reports_outage(&self.failures[failure].message, self.traffic)
+            && self.without_outage_error().any(|(silent, _)| silent == failure)
     }
 
     /// Whether a member that holds data restarted during the run, and the tests then got an answer.

@@ -159,10 +159,10 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
             ),
             Some(Excuse::MayHaveLostData(failure, why)) => (
                 failure,
-                NO_OUTAGE,
+                "and Wrack cannot rule out a wrong answer",
                 format!(
-                    "{why}. A member restarted during that run, so data may have been lost. If this error is only how the \
-                     tests report an outage, set `during_faults = \"skip\"` in `[system.tests]` to check only the recovery"
+                    "{why}. A member restarted during that run, so data may have been lost: read the test's output. If it \
+                     shows only an outage, you can set `during_faults = \"skip\"` in `[system.tests]` to check only the recovery"
                 ),
             ),
             Some(Excuse::Suspect(failure, why)) => (failure, NO_OUTAGE, why.into()),

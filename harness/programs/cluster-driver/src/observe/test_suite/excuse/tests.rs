@@ -147,15 +147,19 @@ fn an_outage_never_excuses_a_silent_failure_after_a_restart() {
         for incident in &mut seen.incidents {
             incident.served_ns = Some(900 * MILLISECOND);
         }
-        let test = ReportedTest {
+        let test = [ReportedTest {
             name: String::new(),
             duration_ns: Some(1_000 * MILLISECOND),
             message: Some(String::new()),
             is_command: is_chosen(kinds.len() + 1),
-        };
-        let found = excuse_for("the value is gone", &[test], &seen, traffic(&[]));
+        }];
+        let found = excuse_for("the value is gone", &test, &seen, traffic(&[]));
         let is_refused = matches!(found, Excuse::MayHaveLostData(..) | Excuse::WrongAnswer);
         assert!(is_refused, "{found:?} for {seen:?}");
+        // Without a report, the last line may mention an outage while an earlier line shows the wrong answer.
+        if test[0].is_command {
+            assert_eq!(excuse_for("connection refused: 503", &test, &seen, traffic(&[])), found);
+        }
     }
 }
 
