@@ -96,12 +96,12 @@ fn counted(count: u64, class: ErrorClass) -> String {
     text::counted(count, plural)
 }
 
-/// The faults that were active at a time, or else the last one before it.
+/// The faults that were active at a time, or else the last one before it that had an effect.
 pub(crate) fn circumstances(run: &Run, ns: u64, name: fn(&ResolvedFault) -> String) -> String {
     let active = begun(run, ns).filter(|one| one.healed_ns.is_some_and(|to| ns <= to));
     let active = text::first_few(active.map(name), cause::NAMED_MAX);
-    let ended = |one: &&ResolvedFault| one.healed_ns.or(one.injected_ns);
-    match begun(run, ns).max_by_key(ended) {
+    let rank = |one: &&ResolvedFault| (one.effect > 0, one.healed_ns.or(one.injected_ns));
+    match begun(run, ns).max_by_key(rank) {
         _ if !active.is_empty() => format!("during {}", text::list(&active)),
         Some(last) => format!("after {}", name(last)),
         None if run.faults.is_empty() => "without any fault".into(),

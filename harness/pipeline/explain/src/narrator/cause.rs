@@ -25,6 +25,7 @@ mod stalled;
 pub(crate) mod stop;
 pub mod suspects;
 pub(crate) mod targets;
+mod test_runs;
 mod trials;
 mod trigger;
 

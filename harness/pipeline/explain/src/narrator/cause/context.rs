@@ -31,6 +31,8 @@ pub(super) struct AnomalyContext<'a> {
     needed: &'a [usize],
     /// Whether it is known which they are.
     pub is_tested: bool,
+    /// Whether a rerun without faults has shown the same anomaly.
+    pub happens_without_faults: bool,
     /// Whether a client program is known to execute the operations.
     pub has_client_program: bool,
     pub confirmed: &'a Confirmed,
@@ -108,6 +110,7 @@ impl<'a> AnomalyContext<'a> {
             at_ns,
             needed,
             is_tested,
+            happens_without_faults: *blame == Blame::None { is_same: true },
             confirmed,
             has_client_program: false,
             stall: None,

@@ -5,6 +5,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Anomaly, Run, SmolStr};
 
+use super::test_runs;
 use crate::narrator::named;
 
 /// Anomalies without operations are the same if they are so close in time.
@@ -41,6 +42,8 @@ pub(super) struct Identity<'a> {
     /// When its first operation was invoked, unless that is a final read.
     begin_ns: Option<u64>,
     origin_ns: Option<u64>,
+    /// The name of the failed test, if it is one.
+    pub test: Option<SmolStr>,
 }
 
 impl<'a> Identity<'a> {
@@ -56,7 +59,8 @@ impl<'a> Identity<'a> {
             .map(|one| one.invoke.ns)
             .min()
             .filter(|ns| *ns < run.phases.quiet_end_ns);
-        Self { anomaly, marks, added, begin_ns, origin_ns: origin_ns(anomaly, run) }
+        let test = test_runs::test_name(run, anomaly);
+        Self { anomaly, marks, added, begin_ns, origin_ns: origin_ns(anomaly, run), test }
     }
 
     pub fn code(&self) -> &SmolStr {

@@ -5,6 +5,7 @@ use wrack_history::{Anomaly, Run, SmolStr, Verdict};
 use super::context::AnomalyContext;
 use super::identity::{Identity, Trail};
 use super::needed::Blame;
+use super::test_runs;
 pub(super) use crate::rerun::Trial;
 
 /// What a trial shows of an anomaly.
@@ -46,6 +47,8 @@ pub(super) struct Judged {
     pub anomalies: Vec<Trail>,
     /// The codes of the guarantees that are unknown; `None` if the run was not judged.
     unknown: Option<Vec<SmolStr>>,
+    /// The tests that failed before any fault began.
+    failed_tests: Vec<SmolStr>,
 }
 
 impl Judged {
@@ -55,12 +58,16 @@ impl Judged {
         Self {
             anomalies: Trail::all(run),
             unknown: (!run.judgements.is_empty()).then_some(unknown),
+            failed_tests: test_runs::failed_without_faults(run),
         }
     }
 
     pub fn seen(&self, this: &Identity<'_>) -> Seen {
         match &self.anomalies {
             shown if this.is_among(shown) => Seen::Same,
+            _ if this.test.as_ref().is_some_and(|test| self.failed_tests.contains(test)) => {
+                Seen::Same
+            }
             shown if this.has_like_among(shown) => Seen::Like,
             shown if this.has_code_among(shown) => Seen::Elsewhere,
             _ if self.unknown.as_ref().is_none_or(|all| all.contains(this.code())) => Seen::Unknown,
@@ -72,6 +79,7 @@ impl Judged {
     pub fn seen_beside(&self, this: &Identity<'_>, others: &[Identity<'_>]) -> Seen {
         let counts = |one: &&Trail| this.is(one) || !others.iter().any(|other| other.is(one));
         let anomalies = self.anomalies.iter().filter(counts).cloned().collect();
-        Self { anomalies, unknown: self.unknown.clone() }.seen(this)
+        Self { anomalies, unknown: self.unknown.clone(), failed_tests: self.failed_tests.clone() }
+            .seen(this)
     }
 }

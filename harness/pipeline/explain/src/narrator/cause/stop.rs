@@ -29,6 +29,8 @@ pub(crate) struct Stop<'a> {
     pub stack: Option<&'a FaultBacktrace>,
     /// The place of its fault.
     pub fault: usize,
+    /// Whether a member was asked to stop, as in a graceful stop or a deploy, instead of being killed at once.
+    is_orderly: bool,
 }
 
 impl<'a> Stop<'a> {
@@ -76,15 +78,13 @@ impl<'a> Stop<'a> {
                 fault.settings.choice("point").as_deref() == failpoint && is_active(fault, ns)
             }
             None => {
-                let time = FaultProfile::of_kind(&fault.kind).stop_time();
-                let stops_later = matches!(time, Some(StopTime::Rolling | StopTime::WithinGrace));
-                (fault.injected_ns == Some(ns) || stops_later && is_active(fault, ns))
+                (fault.injected_ns == Some(ns) || stops_later(fault) && is_active(fault, ns))
                     && fault.nodes.contains(&timeline.run.nodes[usize::from(node)])
             }
         };
         let fault = *faults.iter().find(|at| is_its(&timeline.run.faults[**at]))?;
         let hit = if record.fact == Fact::Crashed { Hit::Crash } else { Hit::Pause };
-        Some(Self { node, ns, hit, failpoint, stack: None, fault })
+        Some(Self { node, ns, hit, failpoint, stack: None, fault, is_orderly: false })
     }
 
     /// The stop that a fact of a member of a running system tells of. An exit is none.
@@ -120,8 +120,9 @@ impl<'a> Stop<'a> {
             Some((distance_ns(fault, ns).filter(|_| is_aimed)?, is_unlike, at, hit))
         });
         let (.., fault, hit) = fitting.min()?;
+        let is_orderly = stops_later(&timeline.run.faults[fault]);
         // A member has stood still since it reached its failpoint.
-        Some(Self { node, ns: hit_ns.min(ns), hit, failpoint: None, stack, fault })
+        Some(Self { node, ns: hit_ns.min(ns), hit, failpoint: None, stack, fault, is_orderly })
     }
 
     pub fn is_crash(self) -> bool {
@@ -131,6 +132,7 @@ impl<'a> Stop<'a> {
     /// A sentence that tells of it.
     pub(super) fn within(self, words: String) -> Sentence {
         let label = match self.hit {
+            Hit::Crash if self.is_orderly => "is stopped",
             Hit::Crash => "crashes",
             Hit::PowerFailure => "loses power",
             Hit::Pause => "is paused",
@@ -147,6 +149,7 @@ impl<'a> Stop<'a> {
 
     pub fn verb(self) -> &'static str {
         match self.hit {
+            Hit::Crash if self.is_orderly => "was stopped",
             Hit::Crash => "crashed",
             Hit::PowerFailure => "lost power",
             Hit::Pause => "was paused",
@@ -192,6 +195,12 @@ fn point(stood: &FaultBacktrace) -> Option<SmolStr> {
 /// How a fault stops its targets, if it does.
 pub(super) fn hit_of(fault: &ResolvedFault) -> Option<Hit> {
     FaultProfile::of(&fault.kind, &fault.settings).hit()
+}
+
+/// Whether a fault gives its targets time to stop.
+fn stops_later(fault: &ResolvedFault) -> bool {
+    let time = FaultProfile::of_kind(&fault.kind).stop_time();
+    matches!(time, Some(StopTime::Rolling | StopTime::WithinGrace))
 }
 
 /// How far a stop is from the time at which a fault is known to have acted; `None` if it cannot have caused the stop.

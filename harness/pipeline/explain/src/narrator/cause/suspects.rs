@@ -7,9 +7,8 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use wrack_history::duration::SECOND;
-use wrack_history::event::{Event, LogEntry, LogLine, TestOutcome, TestRun};
+use wrack_history::event::{LogEntry, LogLine};
 use wrack_history::fault::ResolvedFault;
-use wrack_history::run::TEST_RUNNER;
 use wrack_history::sort::OrderBy;
 use wrack_history::stack::Hit;
 use wrack_history::{Anomaly, FaultKind, NodeIndex, Operation, Run};
@@ -19,6 +18,7 @@ use wrack_scenario::system::ROLLBACK;
 
 use super::identity::first_harm;
 use super::stop::Stop;
+use super::test_runs;
 use crate::narrator::{Timeline, named, time_of};
 
 /// A fault that acted before an anomaly showed.
@@ -103,24 +103,8 @@ pub(super) fn last_worked_ns(run: &Run, anomaly: &Anomaly) -> Option<u64> {
         let served = run.history.operations.iter().filter(|one| one.is_ok());
         return Some(served.map(|one| one.invoke.ns).max().unwrap_or(0));
     }
-    let failed = failed_test_run(run, anomaly).filter(|failed| failed.is_after_faults)?;
-    Some(last_passed_run(run, failed.began_ns).map_or(0, |passed| passed.began_ns))
-}
-
-/// The run of the suite with which the anomaly begins, if it is a failed test.
-pub(super) fn failed_test_run<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a TestRun> {
-    let host = *anomaly.nodes.first()?;
-    if run.nodes.get(usize::from(host))? != TEST_RUNNER {
-        return None;
-    }
-    let at_ns = time_of(run, anomaly);
-    run.events.iter().filter(|event| event.ns <= at_ns).rev().find_map(Event::test_run)
-}
-
-/// The last run of the suite that began before this time, and passed.
-pub(super) fn last_passed_run(run: &Run, ns: u64) -> Option<&TestRun> {
-    let mut runs = run.events.iter().filter_map(Event::test_run);
-    runs.rfind(|one| one.outcome == TestOutcome::Passed && one.began_ns < ns)
+    let failed = test_runs::of_anomaly(run, anomaly).filter(|failed| failed.is_after_faults)?;
+    Some(test_runs::last_pass_before(run, failed).map_or(0, |passed_ns| *passed_ns.start()))
 }
 
 /// The index of the most likely one.
@@ -132,6 +116,8 @@ pub fn likeliest(suspects: &[Suspect]) -> Option<usize> {
 pub(super) struct Reach {
     /// When its first change began, or the first message with its value was sent.
     from_ns: Option<u64>,
+    /// When the tests last passed, if one of them failed during the faults. An earlier fault may only have moved the test runs.
+    passed_ns: Option<u64>,
     /// No later fault can have led to it.
     pub until_ns: u64,
     nodes: BTreeSet<NodeIndex>,
@@ -158,8 +144,11 @@ impl Reach {
         let until_ns = hung.map_or(until_ns, |one| one.complete.ns.min(until_ns));
         let serving = named.filter_map(|one| Some(timeline.served(one)?.node));
         let ends = trail.iter().flat_map(|(sent, one)| one.to.into_iter().chain([sent.node]));
+        let failed = test_runs::of_anomaly(run, anomaly).filter(|failed| !failed.is_after_faults);
+        let passed = failed.and_then(|failed| test_runs::last_pass_before(run, failed));
         Self {
             from_ns: begins.min(),
+            passed_ns: passed.map(|passed_ns| *passed_ns.end()),
             until_ns: if is_undone { run.phases.end_ns } else { until_ns },
             nodes: serving.chain(ends).chain(anomaly.nodes.iter().copied()).collect(),
             changes_ns,
@@ -252,7 +241,7 @@ impl Reach {
     }
 
     fn overlaps(&self, time: RangeInclusive<u64>) -> bool {
-        self.from_ns.is_none_or(|ns| ns <= time.end().saturating_add(SECOND / 2))
+        self.from_ns.or(self.passed_ns).is_none_or(|ns| ns <= time.end().saturating_add(SECOND / 2))
     }
 
     fn distance_ns(&self, ns: u64) -> Reverse<u64> {

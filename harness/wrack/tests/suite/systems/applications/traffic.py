@@ -2,7 +2,8 @@
 
 usage: traffic.py serve | traffic.py work | traffic.py TEST [JUNIT [VERB]]
 
-After a restart, the store fails one request in FAILS_EVERY.
+After a restart, the store fails one request in FAILS_EVERY. It fails all requests once
+it has run for EXPIRES seconds.
 """
 
 import os
@@ -42,7 +43,8 @@ if role == "serve":
         if verb == "JOB":
             print("ERROR no such order", key, flush=True)
             status = 200 if "waiting" in globals() and waiting.send(b"!") else 409
-        if fails_every and count % fails_every == 0:
+        has_expired = time.time() > started + float(os.environ.get("EXPIRES", "inf"))
+        if has_expired or (fails_every and count % fails_every == 0):
             status = 503
             print(os.environ.get("LOGS", ""), flush=True)
             if time.time() < started + float(os.environ.get("WARMS_UP", "0")):

@@ -104,7 +104,7 @@ fn tier_ci_without_a_report_an_outage_excuses_silently_only_if_no_request_was_an
         shop.write("traffic.py", &include_str!("traffic.py").replace(quiet, logs));
         shop.expect(RUN, 2, &["ConnectionRefusedError", "Without a JUnit report"]);
         shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
-        shop.expect(RUN, 0, &[WARNING]);
+        shop.expect(RUN, 2, &["data may have been lost"]);
     }
     let Some(shop) = shop("write", "") else { return };
     shop.edit("1500ms", "4s").edit("for = '200ms'", "for = '2s'");
@@ -205,6 +205,38 @@ fn tier_ci_the_cause_quotes_an_error_that_an_earlier_fault_began_and_blames_no_l
     let parts = ["After web crashed, web logged this error", "Triggered by the crash of web (F"];
     let output = shop.expect(RUN, 1, &parts);
     assert!(!output.contains("After web lost power"), "{output}");
+}
+
+#[test]
+fn tier_ci_the_cause_does_not_call_a_graceful_stop_a_crash() {
+    let Some(shop) = shop("write", "FAILS_EVERY = '1', LOGS = 'ERROR stale lock'") else { return };
+    shop.edit("'crash'", "'graceful-stop'");
+    shop.expect(RUN, 1, &["After web was stopped, web logged this error"]);
+}
+
+#[test]
+fn tier_ci_no_fault_is_blamed_for_a_test_that_fails_in_time_anyway() {
+    let Some(shop) = shop("write", "EXPIRES = '30', LOGS = 'ERROR token expired'") else { return };
+    shop.edit("1500ms", "40s").edit("'crash'", "'pause'");
+    shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
+    let output =
+        shop.expect(RUN, 1, &["cause: web logged this error", "also happens without faults"]);
+    assert!(!output.contains("Triggered by"), "{output}");
+}
+
+#[test]
+fn tier_ci_a_fault_that_only_moved_the_test_runs_is_no_trigger() {
+    let mut found = 0;
+    for crash_ms in (7_000..8_500).step_by(300) {
+        let Some(shop) = shop("reread", "STORE = 'web'") else { return };
+        let first = CRASH.replace("500ms", "1100ms").replace("200ms", "2300ms");
+        let second = CRASH.replace("500ms", &format!("{crash_ms}ms")).replace("200ms", "10ms");
+        shop.edit("1500ms", "16s").edit(CRASH, &(first + &second));
+        let output = run(program(shop.0.path(), true), &Vec::from_iter(RUN.split(' '))).out;
+        assert!(!output.contains("(F1) and the crash"), "{output}");
+        found += usize::from(output.contains("by the crash of web (F2)"));
+    }
+    assert!(found > 0);
 }
 
 #[test]

@@ -1,22 +1,20 @@
 //! A test of the system's own suite has failed. What a member logged during that run of the suite often says why.
 
-use std::ops::RangeInclusive;
-
-use wrack_history::event::{Errors, TestOutcome};
+use wrack_history::event::Errors;
 use wrack_history::fault::ResolvedFault;
 use wrack_plain_text::text::{clip, moment};
 
 use super::Explanation;
 use super::members::{self, FaultHit};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
-use crate::narrator::cause::suspects::{failed_test_run, last_passed_run};
+use crate::narrator::cause::test_runs;
 
 const TITLE_CHARS_MAX: usize = 160;
 
-/// An error that began after the needed faults did, and that went on while the test failed.
+/// An error that began after the needed faults did, if there are any, and that went on while the test failed.
 pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let run = context.timeline.run;
-    let failed = failed_test_run(run, context.anomaly)?;
+    let failed = test_runs::of_anomaly(run, context.anomaly)?;
     // In real time, no rerun says which faults are needed. Any earlier fault may already have done the same lasting harm.
     let is_suspect = |fault: &&ResolvedFault| {
         let is_alike =
@@ -25,14 +23,16 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
             || failed.is_after_faults && context.needed().next().is_some()
             || context.needed().any(|(_, needed)| is_alike(needed))
     };
-    let fault_ns = run.faults.iter().filter(is_suspect).filter_map(|it| it.injected_ns).min()?;
+    let fault_ns = run.faults.iter().filter(is_suspect).filter_map(|it| it.injected_ns).min();
+    let needs_faults = !context.happens_without_faults;
+    let since_ns = if needs_faults { fault_ns? } else { 0 };
     // An error that stopped while the test kept failing, such as "the database is starting up", is not its cause.
-    let last_failure = last_failure(context).filter(|_| failed.is_after_faults);
+    let last_failure = test_runs::last_failure(run).filter(|_| failed.is_after_faults);
     let last_failure = last_failure.unwrap_or(failed.began_ns..=context.at_ns);
     let errors = run.events.iter().filter_map(|event| Some((event, event.errors()?)));
     let fitting = errors.filter(|(event, errors)| {
         errors.class.is_logged()
-            && (fault_ns..=*last_failure.end()).contains(&event.ns)
+            && (since_ns..=*last_failure.end()).contains(&event.ns)
             && errors.last_ns >= *last_failure.start()
             && !failed.usual_errors.iter().any(|usual| is_like(errors, usual))
     });
@@ -41,23 +41,22 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let title = clip(errors.title.trim_end_matches('.'), TITLE_CHARS_MAX);
     let mut hits = members::hits(context);
     // If the tests have passed since the error first appeared, a later fault has brought the error back.
-    let passed = last_passed_run(run, failed.began_ns).filter(|passed| first.ns < passed.began_ns);
-    hits.retain(|hit| hit.stop.ns <= first.ns || passed.is_some());
-    let after = after(context, &hits);
-    let summary = format!("{after}, {name} logged this error while the test failed: {title}");
-    let began = format!("{name} first logged it at {}", moment(first.ns));
-    let (ns, words) = match passed {
+    let passed = test_runs::last_pass_before(run, failed);
+    let passed_ns = passed.map(|passed| *passed.start()).filter(|ns| first.ns < *ns);
+    hits.retain(|hit| hit.stop.ns <= first.ns || passed_ns.is_some());
+    let logged = format!("{name} logged this error while the test failed: {title}");
+    let summary =
+        if needs_faults { format!("{}, {logged}", after(context, &hits)) } else { logged };
+    let (ns, words) = match passed_ns.map(moment) {
         Some(passed) => {
-            let passed = moment(passed.began_ns);
-            let last = moment(errors.last_ns);
-            (
-                errors.last_ns,
-                format!(
-                    "{began}, but the tests passed again at {passed}. It last logged the error at {last}"
-                ),
-            )
+            let words = format!(
+                "{name} logged the error again until {}. It had first done so at {}, but the tests passed after that, at {passed}",
+                moment(errors.last_ns),
+                moment(first.ns)
+            );
+            (context.at_ns.min(errors.last_ns), words)
         }
-        None => (first.ns, began),
+        None => (first.ns, format!("{name} first logged the error at {}", moment(first.ns))),
     };
     let sentence = Sentence::at(ns, words).mistake(first.node, format!("logs {title}"));
     Some(Explanation::new(summary, [sentence]).and(members::harm(context, &hits)))
@@ -65,7 +64,7 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
 
 /// A background worker that was active in the smoke test, and has sent nothing since the faults ended.
 pub fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let silent = &failed_test_run(context.timeline.run, context.anomaly)?.silent_members;
+    let silent = &test_runs::of_anomaly(context.timeline.run, context.anomaly)?.silent_members;
     if silent.is_empty() {
         return None;
     }
@@ -77,14 +76,6 @@ pub fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation> {
         context.name(silent[0])
     );
     Some(Explanation::new(summary, []).and(members::harm(context, &hits)))
-}
-
-/// When the last failed run of the suite began and ended.
-fn last_failure(context: &AnomalyContext<'_>) -> Option<RangeInclusive<u64>> {
-    context.timeline.run.events.iter().rev().find_map(|event| {
-        let failed = event.test_run().filter(|it| it.outcome == TestOutcome::Failed)?;
-        Some(failed.began_ns..=event.ns)
-    })
 }
 
 fn after(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> String {
