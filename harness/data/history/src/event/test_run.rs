@@ -16,7 +16,7 @@ pub struct TestRun {
     pub passed: Option<u32>,
     /// The tests that failed. A result keeps only the first few, and only for some runs.
     pub failures: Vec<TestFailure>,
-    /// In the run with which an anomaly begins: the errors that members also logged while the smoke test passed.
+    /// In the run with which an anomaly begins: the errors that members also logged while the tests passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub usual_errors: Vec<SmolStr>,
     /// In that run: the background workers that sent nothing in this run or in any later one.

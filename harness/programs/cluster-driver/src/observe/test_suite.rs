@@ -11,6 +11,7 @@ mod command;
 mod error_words;
 mod excuse;
 mod junit;
+mod usual_errors;
 mod verdict;
 
 use std::thread;
@@ -26,6 +27,7 @@ use wrack_sim::NodeId;
 pub(crate) use self::baseline::Baseline;
 pub(crate) use self::command::{CommandRun, run_once};
 use self::excuse::{Excuse, FailedRun, FaultTimes};
+pub(crate) use self::usual_errors::distinct_titles;
 pub(crate) use self::verdict::record;
 use crate::Patience;
 use crate::cluster::net::Net;

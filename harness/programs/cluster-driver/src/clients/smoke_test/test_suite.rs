@@ -1,27 +1,24 @@
 //! The smoke test of a test suite: it must reach a member, and pass twice in a row, because a run repeats it on the same data.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use wrack_driver::Refusal;
 use wrack_history::SmolStr;
-use wrack_history::event::{Errors, Note, TestFailure};
+use wrack_history::event::{Note, TestFailure};
 use wrack_isolated_hosts::{Incident, IncidentKind};
 use wrack_plain_text::note::sentence;
-use wrack_plain_text::text::{clip, counted, list, short_duration};
+use wrack_plain_text::text::{counted, list, short_duration};
 use wrack_scenario::system::TestSuite;
 
 use super::{PATIENCE, SHORT_PATIENCE, SmokeTest};
 use crate::log_errors;
-use crate::observe::test_suite::{Baseline, CommandRun, run_once};
+use crate::observe::test_suite::{Baseline, CommandRun, distinct_titles, run_once};
 
 /// The time limit if the system file has none.
 const TIMEOUT: Duration = Duration::from_secs(600);
-/// The number of distinct errors of the smoke test that a result keeps, and their length.
-const ERRORS_MAX: usize = 50;
-const TITLE_CHARS_MAX: usize = 300;
 const IN_PROCESS: &str = "code inside the test process is never crashed or paused; only its connections to members can fail";
 
 impl SmokeTest<'_> {
@@ -186,15 +183,11 @@ impl SmokeTest<'_> {
 
     /// The distinct errors that members have logged since their logs had these lengths.
     fn errors_after(&self, lengths: &[usize]) -> Vec<SmolStr> {
-        let mut by_shape = BTreeMap::new();
-        for (name, length) in self.context.names.iter().zip(lengths) {
-            for error in log_errors::find(&self.context.logs.lines_after(name, *length)) {
-                let title = self.context.mask(&error.title);
-                let title = SmolStr::from(clip(&title, TITLE_CHARS_MAX));
-                by_shape.entry(Errors::shape(error.class, &title)).or_insert(title);
-            }
-        }
-        by_shape.into_values().take(ERRORS_MAX).collect()
+        let members = self.context.names.iter().zip(lengths);
+        let errors = members.flat_map(|(name, length)| {
+            log_errors::find(&self.context.logs.lines_after(name, *length))
+        });
+        distinct_titles(self.context, errors)
     }
 }
 

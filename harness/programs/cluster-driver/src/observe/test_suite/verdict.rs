@@ -8,6 +8,7 @@ use wrack_plain_text::text::{moment, short_duration};
 use wrack_scenario::system::DuringFaults;
 
 use super::excuse::Excuse;
+use super::usual_errors::while_passing;
 use super::{Ended, has_recovered};
 use crate::testbed::Testbed;
 
@@ -72,7 +73,8 @@ pub(crate) fn record(
                     && runs[first..].iter().all(|later| later.silent_workers.contains(member))
             });
             runs[first].run.silent_members = silent.into_iter().map(|member| member.0).collect();
-            runs[first].run.usual_errors = usual_errors;
+            runs[first].run.usual_errors =
+                [usual_errors, while_passing(&testbed.context, &runs)].concat();
             // An anomaly finds its test by its time.
             for (ns, TestFailure { name, message, .. }) in
                 (runs[first].ended_ns..).zip(failures.iter().take(FAILURES_MAX))
@@ -162,7 +164,8 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
                 "and Wrack cannot rule out a wrong answer",
                 format!(
                     "{why}. A member restarted during that run, so data may have been lost: read the test's output. If it \
-                     shows only an outage, you can set `during_faults = \"skip\"` in `[system.tests]` to check only the recovery"
+                     shows only an outage, you can set `during_faults = \"skip\"` in `[system.tests]` to check only the recovery. \
+                     If the tests retry through outages, set `\"must-pass\"`, and this becomes an anomaly"
                 ),
             ),
             Some(Excuse::Suspect(failure, why)) => (failure, NO_OUTAGE, why.into()),

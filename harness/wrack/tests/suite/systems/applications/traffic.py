@@ -27,7 +27,8 @@ def report_one(has_passed):
 
 
 if role == "serve":
-    fails_every = int(os.environ.get("FAILS_EVERY", "0")) * os.path.exists("started")
+    has_restarted = os.path.exists("started")
+    fails_every = int(os.environ.get("FAILS_EVERY", "0")) * has_restarted
     open("started", "w").close()
     started = time.time()
     server, keys = socket.create_server(("", 8000)), set()
@@ -43,6 +44,8 @@ if role == "serve":
         if verb == "JOB":
             print("ERROR no such order", key, flush=True)
             status = 200 if "waiting" in globals() and waiting.send(b"!") else 409
+        if has_restarted and "NAGS" in os.environ:
+            print(os.environ["NAGS"], flush=True)
         has_expired = time.time() > started + float(os.environ.get("EXPIRES", "inf"))
         if has_expired or (fails_every and count % fails_every == 0):
             status = 503

@@ -208,6 +208,15 @@ fn tier_ci_the_cause_quotes_an_error_that_an_earlier_fault_began_and_blames_no_l
 }
 
 #[test]
+fn tier_ci_the_cause_quotes_no_error_that_was_also_logged_while_the_tests_passed() {
+    let variables = "EXPIRES = '30', NAGS = 'ERROR cannot send metrics'";
+    let Some(shop) = shop("write", variables) else { return };
+    shop.edit("1500ms", "40s").edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
+    let output = shop.expect(RUN, 1, &["it still failed"]);
+    assert!(!output.contains("logged this error"), "{output}");
+}
+
+#[test]
 fn tier_ci_the_cause_does_not_call_a_graceful_stop_a_crash() {
     let Some(shop) = shop("write", "FAILS_EVERY = '1', LOGS = 'ERROR stale lock'") else { return };
     shop.edit("'crash'", "'graceful-stop'");

@@ -7,7 +7,7 @@ use wrack_plain_text::text::{clip, moment};
 use super::Explanation;
 use super::members::{self, FaultHit};
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
-use crate::narrator::cause::test_runs;
+use crate::narrator::cause::{test_runs, trigger};
 
 const TITLE_CHARS_MAX: usize = 160;
 
@@ -42,11 +42,15 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let mut hits = members::hits(context);
     // If the tests have passed since the error first appeared, a later fault has brought the error back.
     let passed = test_runs::last_pass_before(run, failed);
-    let passed_ns = passed.map(|passed| *passed.start()).filter(|ns| first.ns < *ns);
-    hits.retain(|hit| hit.stop.ns <= first.ns || passed_ns.is_some());
+    let passed_ns = passed.filter(|passed| first.ns < *passed.start()).map(|passed| *passed.end());
+    let error_ns = if passed_ns.is_some() { context.at_ns } else { first.ns };
+    hits.retain(|hit| hit.stop.ns <= error_ns);
     let logged = format!("{name} logged this error while the test failed: {title}");
-    let summary =
-        if needs_faults { format!("{}, {logged}", after(context, &hits)) } else { logged };
+    let summary = if needs_faults {
+        format!("{}, {logged}", after(context, &hits, error_ns))
+    } else {
+        logged
+    };
     let (ns, words) = match passed_ns.map(moment) {
         Some(passed) => {
             let words = format!(
@@ -72,17 +76,24 @@ pub fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let summary = format!(
         "{}, {} went silent. In the smoke test it called other members, but it sent nothing in any test run after the \
          faults, so it may be waiting on a dead connection",
-        after(context, &hits),
+        after(context, &hits, context.at_ns),
         context.name(silent[0])
     );
     Some(Explanation::new(summary, []).and(members::harm(context, &hits)))
 }
 
-fn after(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> String {
-    match hits.last() {
-        Some(hit) => format!("After {} {}", context.name(hit.stop.node), hit.stop.verb()),
-        None => "After the faults began".into(),
+/// `After db crashed`, or `After partition F4` if the needed faults before this time stopped no member.
+fn after(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>], ns: u64) -> String {
+    if let Some(hit) = hits.last() {
+        return format!("After {} {}", context.name(hit.stop.node), hit.stop.verb());
     }
+    let earlier =
+        context.needed().filter(|(_, fault)| fault.injected_ns.is_some_and(|it| it <= ns));
+    let faults = Vec::from_iter(earlier.map(|(at, _)| at));
+    if faults.is_empty() {
+        return "After the faults began".into();
+    }
+    format!("After {}", trigger::names(context, &faults, &[]))
 }
 
 /// Whether two titles differ only in their numbers, and in at most one word of four, such as a name that a test has generated.
