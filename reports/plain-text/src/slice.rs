@@ -306,6 +306,24 @@ impl Words<'_> {
                     "accepts more than is left",
                 )
             }
+            Finding::FailedTooSoon { node, operation, applier } => worded(
+                format!(
+                    "{} told the client that {} had failed, but {} applied it afterwards",
+                    name(node),
+                    what(operation),
+                    name(applier)
+                ),
+                "reports a failure",
+            ),
+            Finding::LoadedWithout { node, store, change } => worded(
+                format!(
+                    "{} took over and loaded a copy from {} that lacked {}, although {1} had confirmed that change",
+                    name(node),
+                    name(store),
+                    what(change)
+                ),
+                &format!("loads a copy without {}", what(change)),
+            ),
             Finding::RefusedTooLate { node, receiver, operation } => worded(
                 format!(
                     "{} refused {} after it had sent it to {}, where it took effect regardless",

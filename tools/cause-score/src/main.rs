@@ -5,13 +5,13 @@ use std::process::ExitCode;
 
 use wrack_cause_score::{Library, Search, SeedCache, Totals, Variant, score};
 
-const USAGE: &str = "usage: wrack-cause-score [OPTIONS] [DESIGN | VARIANT | DESIGN/VARIANT]...
+const USAGE: &str = "usage: wrack-cause-score [OPTIONS] [DESIGN | VARIANT | DESIGN/VARIANT | PREFIX*]...
 
   --runs N        failing runs for each variant (default 3)
   --first-seed N  the first seed (default 5000)
   --seeds N       the maximum number of seeds for a variant in one scenario (default 30)
   --one-in N      trace only one part in N of each run, as if it were a large one
-  --held-out      score the variants that are held out, instead of those in view
+  --held-out      score the variants that are held out, instead of those in view; a filter selects from both
   --totals        print only the totals";
 
 #[derive(Default)]
@@ -41,9 +41,10 @@ impl Options {
     }
 
     fn selects(&self, variant: Variant) -> bool {
-        let is_named =
-            self.filters.is_empty() || self.filters.iter().any(|filter| variant.matches(filter));
-        variant.is_broken && variant.is_held_out() == self.is_held_out && is_named
+        if self.filters.is_empty() {
+            return variant.is_broken && variant.is_held_out() == self.is_held_out;
+        }
+        variant.is_broken && self.filters.iter().any(|filter| variant.matches(filter))
     }
 }
 

@@ -24,8 +24,11 @@ impl Variant {
         self.to_string().bytes().fold(0xcbf2_9ce4_8422_2325, mix).is_multiple_of(3)
     }
 
-    /// Whether a filter selects it: the name of its design, its own name, or `design/variant`.
+    /// Whether a filter selects it: the name of its design, its own name, `design/variant`, or the start of its name and `*`.
     pub fn matches(self, filter: &str) -> bool {
+        if let Some(start) = filter.strip_suffix('*') {
+            return self.name.starts_with(start);
+        }
         filter == self.design || filter == self.name || filter == self.to_string()
     }
 }

@@ -203,6 +203,10 @@ pub enum Finding {
     Admitted { node: NodeIndex, operation: u64, rival: Option<NodeIndex> },
     /// It refused the operation after it had asked the `receiver` to execute it, and the receiver did so.
     RefusedTooLate { node: NodeIndex, receiver: NodeIndex, operation: u64 },
+    /// It told the client that an operation had failed, and `applier` applied the operation afterwards.
+    FailedTooSoon { node: NodeIndex, operation: u64, applier: NodeIndex },
+    /// It took over, and loaded a copy from `store` that lacked a change which `store` had confirmed.
+    LoadedWithout { node: NodeIndex, store: NodeIndex, change: u64 },
     /// It received a message of this kind that undoes the operation before that had taken effect, and stored nothing.
     Unrecorded { node: NodeIndex, operation: u64, kind: SmolStr },
     /// It gave up on the operation, and never told the node `done`, where a part of the operation had taken effect.

@@ -8,7 +8,7 @@
 //!
 //! | the checker found | module |
 //! |---|---|
-//! | a read that misses a change | `missed`, `overwritten`, `behind`, `routing`, `lineage` |
+//! | a read that misses a change | `missed`, `overwritten`, `behind`, `routing`, `lineage`, `handover` |
 //! | a change that a node had, and lost | `storage` |
 //! | a read that shows what it must not | `unexpected` |
 //! | data that a background job changed | `altered` |
@@ -30,6 +30,7 @@ mod conflicting;
 mod consensus;
 mod content;
 pub(crate) mod flow;
+mod handover;
 mod leaders;
 mod limits;
 mod lineage;

@@ -3,6 +3,7 @@
 mod architectures;
 mod built_in;
 mod findings;
+mod handover;
 mod pipeline;
 mod register;
 

@@ -32,7 +32,7 @@ mod trigger;
 use std::mem::discriminant;
 
 use wrack_checkers::explanation::is_excess;
-use wrack_history::picture::Cause;
+use wrack_history::picture::{AnchorKind, Cause, CauseAccount};
 use wrack_history::slice::Slice;
 use wrack_history::{Anomaly, Run, SmolStr};
 use wrack_plain_text::{cause, summary, text, trail};
@@ -165,6 +165,15 @@ fn causes(timeline: &Timeline<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
     causes_in(&mut Flow::new(timeline, &[], &[]), reruns, false)
 }
 
+/// For a bug that Wrack was not tuned on, the blamed step is wrong more often than right, so the diagram does not highlight it.
+fn mark_as_guess(account: &mut CauseAccount) {
+    account.remarks.push(INFERRED.into());
+    let anchors = account.steps.iter_mut().flat_map(|step| &mut step.anchors);
+    for anchor in anchors.filter(|anchor| anchor.kind == AnchorKind::Mistake) {
+        anchor.kind = AnchorKind::State;
+    }
+}
+
 /// Anomalies of one guarantee share a cause if they have the same kind of finding, the same faults, and no trails of their own.
 fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, is_built_in: bool) -> Vec<Cause> {
     let timeline = flow.timeline;
@@ -214,7 +223,7 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, is_built_in: bool) ->
             cause.account.remarks.push(PARTLY_TRACED.into());
         }
         if !is_built_in && slice.as_ref().is_some_and(|slice| slice.is_cause) {
-            cause.account.remarks.push(INFERRED.into());
+            mark_as_guess(&mut cause.account);
         }
         cause.anomalies.push(place);
         cause.diagram = super::diagram::draw(flow, listed, &cause);

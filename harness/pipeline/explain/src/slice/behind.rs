@@ -59,6 +59,8 @@ impl<'a> Miss<'a> {
             return Some(finding.blaming(flow[lost].sent));
         }
         late.iter().for_each(|late| tracer.show_arrival(*late, Some(change)));
+        // A node that received the change in time, and failed to store it, was not behind.
+        late.is_none_or(|step| step > until).then_some(())?;
         let read = self.read?;
         let source = self.reads.last()?;
         let is_cached = source.node == node && tracer.is_cached(read, source);
@@ -104,7 +106,8 @@ impl<'a> Miss<'a> {
             return Some(behind.without_step());
         }
         // After such a long time, the mistake is that nothing sent the change again, which may have been the job of any node.
-        if late.is_none() && !is_cached && allows_lag_or_repair(tracer) {
+        let is_final_read = read.invoke.ns >= flow.timeline.run.phases.quiet_end_ns;
+        if late.is_none() && !is_cached && (is_final_read || allows_lag_or_repair(tracer)) {
             let wait_ns = lost.map(|lost| flow[until].ns - flow.sent_ns(lost));
             let finding =
                 wait_ns.map_or(behind, |wait_ns| Finding::NotRepaired { node, change, wait_ns });

@@ -68,6 +68,7 @@ pub(super) fn follow<'a>(
         }
         (Fact::Effect { .. }, None) if operation.is_some() && operation == other => {
             half_done(tracer, step, operation?)
+                .or_else(|| undone::failed_too_soon(tracer, step, operation?))
         }
         (Fact::Effect { .. }, _) if tracer.anomaly.code == "OVER" => {
             limits::follow(tracer, step, operation?, other)

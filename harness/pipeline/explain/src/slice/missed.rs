@@ -65,9 +65,11 @@ pub(super) fn follow<'a>(
     let has_copy = !miss.has_no_copy(tracer, &source);
     let conclusion = has_copy.then(|| miss.why_absent(tracer, source.node, source.answered, 0));
     Conclusion::best(conclusion.flatten(), || {
-        super::altered::follow_answer(tracer, read, Some(change)).or_else(|| {
-            super::storage::follow(tracer, change).filter(Conclusion::is_broken_promise)
-        })
+        super::altered::follow_answer(tracer, read, Some(change))
+            .or_else(|| {
+                super::storage::follow(tracer, change).filter(Conclusion::is_broken_promise)
+            })
+            .or_else(|| miss.loaded_without(tracer, source.node, source.answered))
     })
 }
 

@@ -250,8 +250,11 @@ pub(super) fn blind_write(
     tracer.show_sending(read, operation);
     tracer.show_sending(write, operation);
     tracer.show_arrival(changed, change);
-    Some(
-        Finding::BlindWrite { node, source: flow[read].from, store, operation, change }
-            .blaming(sent),
-    )
+    let finding = Finding::BlindWrite { node, source: flow[read].from, store, operation, change };
+    // A store that refuses other outdated writes should have refused this one, unless the writer left out its condition.
+    let is_refusal = |fact: &Fact| matches!(fact, Fact::Compared { accepted: false, .. });
+    if flow.facts_of(store, ..).any(|(_, fact)| is_refusal(fact)) {
+        return Some(finding.without_step());
+    }
+    Some(finding.blaming(sent))
 }

@@ -117,6 +117,11 @@ impl<'a> Spread<'a> {
         })
     }
 
+    /// Whether the change's value identifies it in a message without its tag. An increment's value does not.
+    pub fn is_recognisable(&self) -> bool {
+        self.value.is_some() && matches!(self.change.function.as_str(), "write" | "cas" | "add")
+    }
+
     /// Whether a message has the change's tag, announces it, or contains its value.
     pub fn is_in(&self, message: MessageId) -> bool {
         self.messages.contains(&message) || self.has_value_in(message)

@@ -1,7 +1,7 @@
 //! An operation failed or was refused, and yet a part of it stayed in effect: it follows the message that should have undone it.
 
-use wrack_history::Operation;
 use wrack_history::slice::Finding;
+use wrack_history::{Operation, Outcome};
 
 use super::flow::{MessageId, StepId, Trigger};
 use super::tracer::{Conclude, Conclusion, Tracer};
@@ -86,4 +86,23 @@ fn never_told(
         Some(boot) => finding.blaming(boot),
         None => finding.without_step(),
     })
+}
+
+/// A node told the client that an operation had failed, and the operation took effect in a later step.
+pub(super) fn failed_too_soon(
+    tracer: &mut Tracer<'_>,
+    effect: StepId,
+    failed: &Operation,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let decider = flow.visits(failed).pop().filter(|_| failed.outcome == Outcome::Fail)?;
+    (decider.answered < effect).then_some(())?;
+    tracer.show_answer(failed, &decider);
+    let finding = Finding::FailedTooSoon {
+        node: decider.node,
+        operation: failed.id,
+        applier: flow[effect].node,
+    };
+    // Either the node could not know the outcome yet, or another node ignored its decision.
+    Some(finding.without_step())
 }

@@ -249,11 +249,9 @@ fn follow_missing_hop<'a>(
         return Some(Finding::NotResumed { node: sender, change: change.id, kind }.blaming(boot));
     }
     // Which peer passes a request on depends on the roles at the time.
-    if !flow.are_alike(sender, flow[example].to)
-        && let Some(visit) = flow
-            .all_visits(change)
-            .iter()
-            .find(|visit| visit.node == sender && visit.calls.is_empty())
+    (!flow.are_alike(sender, flow[example].to)).then_some(())?;
+    if let Some(visit) =
+        flow.all_visits(change).iter().find(|visit| visit.node == sender && visit.calls.is_empty())
     {
         tracer.show_answer(change, visit);
         return Some(

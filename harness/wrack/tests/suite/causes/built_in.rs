@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use wrack::Catalogue;
 use wrack_history::Fact;
-use wrack_history::slice::Finding;
+use wrack_history::slice::{Act, Finding};
 
 use super::findings::{Failure, finds};
 use crate::program::root;
@@ -80,5 +80,36 @@ fn neither_node_is_blamed_for_two_snapshots_that_differ() {
     assert!(!failures.is_empty());
     for failure in failures {
         assert!(!failure.slice.is_cause, "{}", failure.description);
+    }
+}
+
+/// The law: a copy is said to be behind only if the change reached it after its answer.
+#[test]
+fn a_copy_that_received_the_change_in_time_is_not_behind() {
+    let variants = [("quorum", "r1w1"), ("regions", "two_homes")];
+    let all = variants
+        .into_iter()
+        .flat_map(|(design, variant)| failures(design, variant, 70_000..70_010));
+    let mut checked = 0;
+    for Failure { slice, description, .. } in all {
+        let Some(Finding::Behind { node, arrived_ns: Some(arrived_ns), .. }) = slice.finding else {
+            continue;
+        };
+        let mut answers =
+            slice.events.iter().filter(|event| matches!(event.act, Act::Answered { .. }));
+        let answer = answers.rfind(|event| event.node == node);
+        assert!(answer.is_none_or(|answer| answer.ns <= arrived_ns), "{description}");
+        checked += 1;
+    }
+    assert!(checked > 0);
+}
+
+#[test]
+fn a_writer_is_not_blamed_for_a_race_if_its_store_refuses_other_outdated_writes() {
+    let mut failures = failures("optimistic-lock", "check_then_write", 70_000..70_003);
+    failures.retain(finds!(Finding::BlindWrite { .. }));
+    assert!(!failures.is_empty());
+    for failure in failures {
+        assert_eq!(failure.blamed, None, "{}", failure.description);
     }
 }

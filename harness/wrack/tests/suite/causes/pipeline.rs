@@ -11,6 +11,7 @@ use wrack::kit::{
 };
 use wrack::{Catalogue, NodeId, Reply, Request, SmolStr, Tag, Value};
 use wrack_explain::picture;
+use wrack_history::diagram::Tone;
 use wrack_history::slice::{Act, Finding};
 use wrack_plain_text::cause;
 use wrack_runner::Case;
@@ -40,6 +41,8 @@ design! {
         NewKey = "new_key",
         /// The sink ignores idempotency keys.
         NoDedupe = "no_dedupe",
+        /// The source reports a failure if its disk is slow, although it keeps the order.
+        FailsIfSlow = "fails_if_slow",
     }
     nodes { SOURCE = "source" => source, RELAY = "relay" => relay, SINK = "sink" => sink }
     clients = SOURCE;
@@ -106,9 +109,18 @@ async fn pass(node: &Node, to: NodeId, order: Arc<Request>) -> bool {
     node.call(to, Pass { order }).await.is_some()
 }
 
-async fn source(node: &Node, _: Rules) {
+async fn source(node: &Node, Rules { variant, .. }: Rules) {
     let queue = Queue::recover(node, Orders::default());
     let send = async |order| pass(node, node.all(RELAY)[0], order).await;
+    if variant == Variant::FailsIfSlow {
+        let serve = node.serve(async |request| {
+            let due = node.now() + 20 * MILLISECOND;
+            queue.write(request).await?;
+            Some(if node.now() <= due { DONE } else { Reply::Fail("too slow".into()) })
+        });
+        join!(serve, forward(node, &queue, BTreeSet::new(), send));
+        return;
+    }
     join!(serve(node, &queue), forward(node, &queue, BTreeSet::new(), send));
 }
 
@@ -201,6 +213,12 @@ fn a_relay_that_ignores_its_queue_after_a_restart_has_not_resumed() {
 }
 
 #[test]
+fn a_source_that_reports_a_failure_and_keeps_the_order_has_failed_too_soon() {
+    let scenario = scenario("kind = 'slow-disk', target = 'source'");
+    check::<Pipeline>(&scenario, "fails_if_slow", "source", finds!(Finding::FailedTooSoon { .. }));
+}
+
+#[test]
 fn a_request_with_a_new_idempotency_key_has_a_new_token() {
     check::<Pipeline>(&scenario(LOSS), "new_key", "relay", finds!(Finding::NewToken { .. }));
 }
@@ -214,7 +232,7 @@ fn a_request_whose_numbers_are_computed_again_has_no_new_token() {
 }
 
 #[test]
-fn the_cause_in_a_design_of_a_user_is_called_a_guess() {
+fn the_cause_in_a_design_of_a_user_is_called_a_guess_and_highlights_no_step() {
     let catalogue = Catalogue::builtin().design::<Pipeline>();
     let scenario = read(&catalogue, &scenario(CRASH));
     let variant = Expectation { variant: "no_sync".into(), ..scenario.variants[0].clone() };
@@ -223,6 +241,8 @@ fn the_cause_in_a_design_of_a_user_is_called_a_guess() {
         .map(|seed| case.run(seed))
         .find(|run| run.anomalies().next().is_some())
         .expect("a seed shows it");
-    let account = cause::in_lines(&picture::draw(case, &run).why[0].account);
+    let found = &picture::draw(case, &run).why[0];
+    assert!(found.diagram.rows.iter().all(|row| row.tone != Tone::Mistake), "{:?}", found.diagram);
+    let account = cause::in_lines(&found.account);
     assert!(account.contains("Wrack's best guess"), "{account}");
 }

@@ -1,0 +1,43 @@
+//! A node that took over from another one lacks a change, because the copy that it loaded from their store did.
+
+use wrack_history::slice::Finding;
+use wrack_history::{NodeIndex, Operation};
+
+use super::content::has_entry;
+use super::flow::{MessageId, StepId};
+use super::missed::Miss;
+use super::spread::stored_value;
+use super::tracer::{Conclude, Conclusion, Tracer};
+
+impl<'a> Miss<'a> {
+    /// A node took over after a store had confirmed the change, and nothing that the store sent to it contained the change.
+    pub fn loaded_without(
+        &self,
+        tracer: &mut Tracer<'a>,
+        node: NodeIndex,
+        until: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let decider = self.writes.iter().find(|visit| flow.are_alike(visit.node, node))?;
+        let role = flow.timeline.exclusive_role(node, flow[until].ns)?;
+        let mut senders = decider.replies.iter().map(|reply| flow[*reply].from);
+        let store = senders.rfind(|it| !flow.are_alike(*it, node))?;
+        self.spread.arrival(store, decider.answered)?;
+        // Only a reply that contains data shows that the node has loaded its copy.
+        let writes = || flow.timeline.run.history.operations.iter().filter(|it| it.is_ok());
+        let is_load = |(_, reply): &(StepId, MessageId)| {
+            let has_data =
+                |it: &Operation| has_entry(flow[*reply].term(), &it.key, stored_value(it));
+            flow[*reply].from == store
+                && flow[*reply].call.is_some_and(|call| flow[call].operations.is_empty())
+                && writes().any(has_data)
+        };
+        let (loaded, reply) = flow.inbox(node, decider.answered..until).find(is_load)?;
+        let is_known = self.spread.is_recognisable() && self.spread.arrival(node, until).is_none();
+        (is_known && role.since_ns > flow[decider.answered].ns).then_some(())?;
+        tracer.show_takeover(role, decider.node);
+        tracer.show_sending(reply, None);
+        tracer.show_arrival(loaded, None);
+        Some(Finding::LoadedWithout { node, store, change: self.change.id }.without_step())
+    }
+}
