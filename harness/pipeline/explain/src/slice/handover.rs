@@ -1,5 +1,6 @@
 //! A node that took over from another one lacks a change, because the copy that it loaded from their store did.
 
+use wrack_history::duration::SECOND;
 use wrack_history::slice::Finding;
 use wrack_history::{NodeIndex, Operation};
 
@@ -8,6 +9,9 @@ use super::flow::{MessageId, StepId};
 use super::missed::Miss;
 use super::spread::stored_value;
 use super::tracer::{Conclude, Conclusion, Tracer};
+
+/// How many of the store's replies around a takeover are searched for the copy.
+const REPLIES_MAX: usize = 50;
 
 impl<'a> Miss<'a> {
     /// A node took over after a store had confirmed the change, and nothing that the store sent to it contained the change.
@@ -28,13 +32,15 @@ impl<'a> Miss<'a> {
         let is_load = |(_, reply): &(StepId, MessageId)| {
             let has_data =
                 |it: &Operation| has_entry(flow[*reply].term(), &it.key, stored_value(it));
-            flow[*reply].from == store
-                && flow[*reply].call.is_some_and(|call| flow[call].operations.is_empty())
+            flow[*reply].call.is_some_and(|call| flow[call].operations.is_empty())
                 && writes().any(has_data)
         };
-        let (loaded, reply) = flow.inbox(node, decider.answered..until).find(is_load)?;
         let is_known = self.spread.is_recognisable() && self.spread.arrival(node, until).is_none();
         (is_known && role.since_ns > flow[decider.answered].ns).then_some(())?;
+        let since =
+            flow.first_step_from(role.since_ns.saturating_sub(SECOND)).max(decider.answered);
+        let replies = flow.inbox(node, since..until).filter(|(_, it)| flow[*it].from == store);
+        let (loaded, reply) = replies.take(REPLIES_MAX).find(is_load)?;
         tracer.show_takeover(role, decider.node);
         tracer.show_sending(reply, None);
         tracer.show_arrival(loaded, None);
