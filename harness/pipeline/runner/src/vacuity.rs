@@ -8,7 +8,9 @@ use wrack_history::action::{ActionKind, RollingPace};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, NodeEffect, Obstacle};
-use wrack_history::{History, Judgement, ScenarioKind, ScheduledFault, SmolStr, Verdict};
+use wrack_history::{
+    FaultKind, History, Judgement, ScenarioKind, ScheduledFault, SmolStr, Verdict,
+};
 use wrack_plain_text::fault::detail;
 use wrack_scenario::system::CONNECTED;
 use wrack_scenario::{Minimum, Scenario, System};
@@ -274,8 +276,13 @@ fn too_weak(
     let name = format!("{} {} ({})", fault.kind, fault.occurrence + 1, detail(fault));
     if fault.effect < entry.min_effect {
         let (effect, unit, least) = (fault.effect, &fault.unit, entry.min_effect);
+        let traffic = if fault.kind == FaultKind::ConnectionReset {
+            "traffic between members"
+        } else {
+            "traffic"
+        };
         return Some(format!(
-            "fault {name} had too little effect: {effect} {unit}, and its `min_effect` is {least}: check that it hits traffic, raise the load, or set `min_effect = 0` if the fault matters without that"
+            "fault {name} had too little effect: {effect} {unit}, and its `min_effect` is {least}: check that it hits {traffic}, raise the load, or set `min_effect = 0` if the fault matters without that"
         ));
     }
     let lasted = injected..fault.healed_ns.filter(|healed| *healed > injected)?;

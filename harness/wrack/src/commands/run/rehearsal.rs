@@ -65,6 +65,10 @@ fn left_out(system: &System) -> Vec<String> {
             system.has_only_tests(),
             "concurrent requests and consistency checks: add `[system.client]`",
         ),
+        (
+            system.has_only_tests(),
+            "responses to the tests that a connection reset discards: run the code that retries as a service",
+        ),
     ];
     lines.into_iter().filter(|(applies, _)| *applies).map(|(_, line)| line.into()).collect()
 }

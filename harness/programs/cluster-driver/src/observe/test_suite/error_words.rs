@@ -27,6 +27,16 @@ const BROKEN_CONNECTION: [&str; 22] = [
     "unexpectedeof",
     "writeepipe",
 ];
+/// How PostgreSQL and Redis say that they are starting or stopping. Their drivers often leave out the error's code.
+const NOT_SERVING: [&str; 7] = [
+    "databasesystemisinrecoverymode",
+    "databasesystemisnotyetaccepting",
+    "databasesystemisshuttingdown",
+    "databasesystemisstartingup",
+    "isloadingthedataset",
+    "terminatingconnectionbecauseof",
+    "terminatingconnectiondueto",
+];
 const TIMEOUT: [&str; 2] = ["timedout", "timeout"];
 
 /// Whether the message of a failed test reports something that its traffic confirms. For example, "timed out" counts
@@ -40,7 +50,8 @@ pub(super) fn reports_outage(message: &str, traffic: &Traffic) -> bool {
         }
         IncidentKind::Delayed => traffic.has_given_up && has_any(&TIMEOUT),
         IncidentKind::ServerError(code) => {
-            message.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == code)
+            let mut words = message.split(|letter: char| !letter.is_alphanumeric());
+            words.any(|word| word == code) || has_any(&NOT_SERVING)
         }
         IncidentKind::ClientError | IncidentKind::Unreadable => false,
     })
@@ -85,6 +96,14 @@ mod tests {
             ("assert 503 == 200", unavailable(), false, true),
             ("order 15030 is missing", unavailable(), false, false),
             ("assert 404 == 200", unavailable(), false, false),
+            (
+                "FATAL:  the database system is starting up",
+                ServerError("57P03".into()),
+                false,
+                true,
+            ),
+            ("Redis is loading the dataset in memory", ServerError("LOADING".into()), false, true),
+            ("FATAL:  the database system is starting up", Delayed, true, false),
             ("Read timed out", Delayed, true, true),
             ("timed out waiting for the order", Delayed, false, false),
             ("timed out waiting for the order", Refused, true, false),

@@ -4,7 +4,7 @@
 use wrack_driver::Doubt;
 use wrack_history::event::{EventKind, Note, TestFailure, TestOutcome};
 use wrack_history::{Fact, FactRecord, SmolStr};
-use wrack_plain_text::text::{moment, short_duration};
+use wrack_plain_text::text::{counted, moment, short_duration};
 use wrack_scenario::system::DuringFaults;
 
 use super::excuse::Excuse;
@@ -211,7 +211,10 @@ fn lasting_failures(runs: &[Ended], heal_ns: u64) -> Verdict {
     let waited = short_duration(ended_ns.saturating_sub(heal_ns));
     let lasting = failing(after.len());
     if !lasting.is_empty() {
-        let remark = format!("; it still failed {waited} after the fault phase had ended");
+        let remark = format!(
+            "; it still failed {waited} after the fault phase had ended, in {} in a row",
+            counted(after.len() as u64, "runs")
+        );
         return Verdict::Failed(lasting, remark);
     }
     let recurring = failing(RELAPSES_MIN);
