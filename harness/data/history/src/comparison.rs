@@ -55,6 +55,9 @@ pub struct Point {
     pub values: Vec<String>,
     /// The title of its alternative.
     pub title: Option<String>,
+    /// Whether it runs a real system instead of a design.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_real: bool,
     /// The number of seeds that ran.
     pub seeds: u64,
     /// Whether all seeds keep all guarantees and meet all objectives; `None` if that is unknown.
@@ -78,6 +81,12 @@ impl Point {
     pub fn metric(&self, name: &str) -> Option<&MetricSummary> {
         self.metrics.iter().find(|metric| metric.name == name)
     }
+}
+
+/// Whether a point passes. A design that is compared with a real system is only its model, and does not count.
+pub fn has_solution(points: &[Point]) -> bool {
+    let has_real = points.iter().any(|point| point.is_real);
+    points.iter().any(|point| point.is_real == has_real && point.meets_everything == Some(true))
 }
 
 /// The verdicts on one guarantee, in numbers of seeds.

@@ -1,6 +1,6 @@
 //! The conclusion of a comparison: which configurations pass, and why the others fail.
 
-use wrack_history::comparison::{Comparison, Point, Ranking};
+use wrack_history::comparison::{Comparison, Point, Ranking, has_solution};
 use wrack_history::gameday::Standing;
 
 use super::selection::{Selection, Thresholds};
@@ -90,7 +90,12 @@ pub(crate) fn reasons(comparison: &Comparison) -> Vec<String> {
     let mut reasons = Vec::new();
     let any_passes = comparison.points.iter().any(|point| point.meets_everything == Some(true));
     if any_passes && comparison.standing == Standing::NotAsExpected {
-        reasons.push("The sweep fails because it found an unexpected violation.".into());
+        let why = if has_solution(&comparison.points) {
+            "it found an unexpected violation"
+        } else {
+            "only the model passes, and the real system does not"
+        };
+        reasons.push(format!("The sweep fails because {why}."));
     }
     for code in guarantees(comparison) {
         let violating = Selection::new(comparison, |point| {

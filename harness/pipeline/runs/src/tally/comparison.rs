@@ -6,7 +6,9 @@ mod sign_test;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use wrack_history::comparison::{Boundary, ComparedKey, Comparison, GuaranteeCounts, Point};
+use wrack_history::comparison::{
+    Boundary, ComparedKey, Comparison, GuaranteeCounts, Point, has_solution,
+};
 use wrack_history::figure::{Attainment, MetricSummary};
 use wrack_history::gameday::Standing;
 use wrack_history::slo_terms::LOST;
@@ -44,6 +46,9 @@ pub struct GridPoint {
     /// Whether the faults exceed the design's failure model.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub beyond_model: bool,
+    /// Whether it runs a real system instead of a design.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_real: bool,
 }
 
 impl GridPoint {
@@ -127,12 +132,12 @@ impl Grid {
         };
         let is_incomplete =
             |tally: &Tally| tally.group.absent > 0 || tally.missing_shards.is_some();
-        let any = |result| points.iter().any(|point| point.meets_everything == result);
+        let is_inconclusive = points.iter().any(|point| point.meets_everything.is_none());
         if self.points.iter().zip(tallies).any(has_bug) {
             Standing::NotAsExpected
-        } else if any(None) || tallies.iter().any(is_incomplete) {
+        } else if is_inconclusive || tallies.iter().any(is_incomplete) {
             Standing::Unknown
-        } else if any(Some(true)) {
+        } else if has_solution(points) {
             Standing::AsExpected
         } else {
             Standing::NotAsExpected
@@ -209,6 +214,7 @@ fn point(planned: &GridPoint, tally: &Tally, earlier: &[Tally]) -> Point {
         scenario: tally.group.scenario.clone(),
         values: planned.values.clone(),
         title: planned.title.clone(),
+        is_real: planned.is_real,
         seeds: tally.seeds(),
         meets_everything: if is_failing { Some(false) } else { doubts.is_empty().then_some(true) },
         doubts,

@@ -152,6 +152,7 @@ impl Settings {
             title: chosen.map(|one| one.title.clone()),
             may_break: is_broken,
             beyond_model: scenario.beyond_model,
+            is_real: scenario.system().is_some(),
         }
     }
 

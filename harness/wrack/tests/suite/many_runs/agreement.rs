@@ -94,7 +94,13 @@ fn while_seeds_are_missing_only_a_failing_run_decides() {
 
 #[test]
 fn beyond_its_model_a_design_may_stall_but_may_not_break_safety() {
-    let point = GridPoint { values: Vec::new(), title: None, may_break: false, beyond_model: true };
+    let point = GridPoint {
+        values: Vec::new(),
+        title: None,
+        may_break: false,
+        beyond_model: true,
+        is_real: false,
+    };
     assert!(point.permits("LIVE") && !point.permits("LIN") && !point.permits("LOST"));
 }
 

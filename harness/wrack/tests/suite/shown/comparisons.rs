@@ -61,6 +61,7 @@ fn point(values: Vec<String>, result: char) -> Point {
         scenario: values.join(","),
         values,
         title: None,
+        is_real: false,
         seeds: 1,
         meets_everything: (result != '?').then_some(result == '+'),
         doubts: Vec::new(),

@@ -109,9 +109,11 @@ fn tier_ci_an_alternative_names_a_system_whose_event_lag_comes_from_its_history(
     let run = |command: &str| run_in(&folder, &Vec::from_iter(command.split(' ')));
     run("run case.toml").exits(0);
     run("sweep case.toml --seeds 0..1")
-        .exits(0)
-        .prints("Only base meets every SLO.")
+        .exits(1)
+        .prints("FAIL Only base meets every SLO.")
+        .prints("only the model passes, and the real system does not")
         .prints("event lag and backlog are upper bounds");
+    run("sweep case.toml --seeds 0..1 --set slo.0.at_most=800ms,2s --out both").exits(0);
     let real = "run case.toml --set alternative=real";
     run(real).exits(1).prints("event-lag was 1.0");
     run("replay wrack-out/case/reference/0").exits(0);
