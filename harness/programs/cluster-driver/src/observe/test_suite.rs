@@ -39,6 +39,10 @@ use crate::shared::Shared;
 const RUNS_PER_FAULT_PHASE: u64 = 8;
 /// After the faults, each pause is this many times as long as the wait so far.
 const PAUSE_GROWTH: u64 = 3;
+/// A pool may only notice a broken connection when a request uses it. So before the last pause, the suite repeats until it
+/// has failed this often after the faults, and has sent this many requests in those runs.
+const FAILED_RUNS_MIN: usize = 12;
+const FAILED_REQUESTS_MIN: u64 = 32;
 /// The number of runs that must pass in a row after the faults, and that number if any run has failed.
 const PASSES_IN_A_ROW: usize = 3;
 const PASSES_AFTER_FAILURE: usize = 5;
@@ -70,6 +74,8 @@ pub(crate) struct Ended {
     overlaps_fault: bool,
     /// The background workers that sent nothing.
     silent_workers: Vec<NodeId>,
+    /// The number of its requests; 0 if Wrack cannot see them.
+    requests: u64,
 }
 
 impl Ended {
@@ -102,6 +108,14 @@ fn has_recovered(runs: &[Ended]) -> bool {
     }
     let last = runs.iter().rev().take_while(|it| it.has_passed() && it.run.is_after_faults);
     last.count() >= needed
+}
+
+/// Whether the failed runs after the faults may have been too few to use up the broken connections of a pool.
+fn may_recover_by_use(runs: &[Ended]) -> bool {
+    let failed =
+        Vec::from_iter(runs.iter().filter(|it| it.run.is_after_faults && !it.has_passed()));
+    let requests: u64 = failed.iter().map(|ended| ended.requests.max(1)).sum();
+    failed.len() < FAILED_RUNS_MIN || requests < FAILED_REQUESTS_MIN
 }
 
 impl Runner<'_> {
@@ -179,6 +193,9 @@ impl Runner<'_> {
             }
             let pause_ns = SECOND.max(PAUSE_GROWTH * (failed.ended_ns - since_ns));
             let due_ns = (failed.ended_ns + pause_ns).min(last_ns);
+            if due_ns == last_ns && may_recover_by_use(runs) {
+                continue;
+            }
             shared.activity.sleep_until(|_| if shared.is_read() { 0 } else { due_ns });
         }
         Ok(())
@@ -245,6 +262,7 @@ impl Runner<'_> {
             },
             excuse,
             overlaps_fault: faults.overlap((began_ns, ended_ns)),
+            requests: traffic.as_ref().map_or(0, |traffic| traffic.requests),
             silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),
         });
         Ok(())

@@ -40,7 +40,7 @@ enum Verdict {
 }
 
 /// Records the runs on the host of the tests, and the anomalies or the doubt that follow from them. `usual_errors` are
-/// those that members also logged in the smoke test.
+/// those that members logged in the smoke test. An anomaly also lists the errors that they logged during later passes.
 pub(crate) fn record(
     mut runs: Vec<Ended>,
     usual_errors: Vec<SmolStr>,
@@ -268,7 +268,14 @@ mod tests {
                 silent_members: Vec::new(),
             };
             let overlaps_fault = !is_after_faults;
-            Ended { ended_ns: began_ns + 1, run, excuse, overlaps_fault, silent_workers: vec![] }
+            Ended {
+                ended_ns: began_ns + 1,
+                run,
+                excuse,
+                overlaps_fault,
+                silent_workers: vec![],
+                requests: 1,
+            }
         }));
         match decide(
             &runs,
