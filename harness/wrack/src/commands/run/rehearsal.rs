@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use wrack_history::{FaultKind, ScenarioKind};
+use wrack_history::{FaultKind, ScenarioKind, Verdict};
 use wrack_plain_text::text::counted;
 use wrack_runner::{Case, Purpose};
 use wrack_runs::pipeline::Plan;
@@ -66,8 +66,8 @@ fn left_out(system: &System) -> Vec<String> {
             "concurrent requests and consistency checks: add `[system.client]`",
         ),
         (
-            system.has_only_tests(),
-            "responses to the tests that a connection reset discards: run the code that retries as a service",
+            system.has_only_tests() && !system.has_tests_as_only_peer(),
+            "resets of the tests' own connections: to test a client's retries, run that client as a service",
         ),
     ];
     lines.into_iter().filter(|(applies, _)| *applies).map(|(_, line)| line.into()).collect()
@@ -85,8 +85,11 @@ fn cost(case: Case<'_>, round: u64) -> Result<String, Failure> {
         ..Terms::default()
     });
     let mut findings = 0;
+    let mut unknown = 0;
     for executed in work.execute(&plan) {
-        findings += u64::from(executed?.run.anomalies().next().is_some());
+        let run = executed?.run;
+        findings += u64::from(run.anomalies().next().is_some());
+        unknown += u64::from(run.verdict == Verdict::Unknown);
     }
     let spent = work.spent();
     let seconds_per_seed = spent.cpu_seconds / spent.runs as f64;
@@ -94,12 +97,14 @@ fn cost(case: Case<'_>, round: u64) -> Result<String, Failure> {
     // Only the first digit means anything.
     let unit = 10_u64.pow(seeds.max(1).ilog10());
     let mut text = format!(
-        "{spent}, so {} on one core buy roughly {}, or fewer if later seeds are longer; {round} seeds try every theme",
+        "{spent}, so {} on one core buy roughly {}, or fewer if later seeds are longer; {round} seeds try every kind of incident",
         counted(TIME_LIMIT_IF_COSTLY.as_secs() / 60, "minutes"),
         counted(seeds / unit * unit, "seeds"),
     );
     if findings > 0 {
         text += &format!("; {} already had an anomaly: run the sweep", counted(findings, "runs"));
+    } else if unknown > 0 {
+        text += &format!("; {} had no verdict: the sweep says why", counted(unknown, "runs"));
     }
     Ok(text)
 }
