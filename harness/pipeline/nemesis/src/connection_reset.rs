@@ -1,4 +1,4 @@
-//! Connections between members that are reset while a response is in flight.
+//! Connections that are reset while a response is in flight.
 
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo};
 use wrack_history::fault_detail::NodeEffect;
@@ -22,7 +22,8 @@ A response is any data from the side that accepted the connection, so the fault 
 protocol, including TLS. After a reset, Wrack leaves that caller's other connections to the same \
 port alone until the caller has connected again. New connections always succeed.
 
-The fault needs a running system in virtual time. It does not affect the connections of clients.",
+The fault needs a running system in virtual time. It does not affect the connections of clients. \
+It resets the connections of a test suite only if the system has a single member.",
     parameters: &[
         ParameterInfo::share(
             "share",

@@ -276,7 +276,8 @@ fn too_weak(
     let name = format!("{} {} ({})", fault.kind, fault.occurrence + 1, detail(fault));
     if fault.effect < entry.min_effect {
         let (effect, unit, least) = (fault.effect, &fault.unit, entry.min_effect);
-        let traffic = if fault.kind == FaultKind::ConnectionReset {
+        let reaches_tests = scenario.system().is_some_and(|system| system.has_tests_as_only_peer());
+        let traffic = if fault.kind == FaultKind::ConnectionReset && !reaches_tests {
             "traffic between members"
         } else {
             "traffic"

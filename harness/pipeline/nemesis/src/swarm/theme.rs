@@ -56,7 +56,7 @@ pub enum Theme {
     Burst,
     /// A service is down, briefly and then for most of a long run, while many clients keep asking.
     Outage,
-    /// Connections between members are reset while a response is in flight.
+    /// Connections are reset while a response is in flight.
     LostResponses,
     /// The disk or one thread stalls, the other threads go on, and then the member fails.
     DuringStall,
@@ -105,7 +105,7 @@ impl Theme {
         let has_disk_errors = has(DISK_FULL) || has(DISK_ERROR);
         let can_act = |theme: &Self| match *theme {
             Self::Races | Self::Chance | Self::Operators | Self::Outage => true,
-            Self::LostResponses => members > 1 && has(CONNECTION_RESET),
+            Self::LostResponses => has(CONNECTION_RESET),
             Self::DiskErrors => has_disk_errors && has(CRASH),
             Self::DiskErrorsAtPlaces => has_disk_errors && has(FAILPOINT),
             Self::DuringStall => can_fail && has(FAILPOINT),

@@ -91,7 +91,9 @@ impl System {
         match fault {
             _ if can_be_redefined(fault) && self.faults.contains_key(fault) => false,
             EXTERNAL_API | HTTP_FAILURE => !self.called_by_http().is_empty(),
-            CONNECTION_RESET => self.nodes.len() > 1 && self.programs.is_none(),
+            CONNECTION_RESET => {
+                (self.nodes.len() > 1 || self.has_tests_as_only_peer()) && self.programs.is_none()
+            }
             DNS_FAILURE => self.kinds.len() > 1,
             _ if self.has_only_tests() => {
                 let needs_link = OF_LINKS.iter().any(|kind| kind.name() == fault);

@@ -3,11 +3,14 @@
 use wrack_isolated_hosts::{IncidentKind, Traffic};
 
 /// In lower case and without spaces, so that `ConnectionRefusedError` and `Connection refused` are the same.
-const BROKEN_CONNECTION: [&str; 22] = [
+const BROKEN_CONNECTION: [&str; 29] = [
+    "badconnection",
     "brokenpipe",
     "closedtheconnection",
+    "communicationslinkfailure",
     "connectexception",
     "connectionaborted",
+    "connectionalreadyclosed",
     "connectionbroken",
     "connectionclosed",
     "connectionerror",
@@ -16,6 +19,7 @@ const BROKEN_CONNECTION: [&str; 22] = [
     "connectionrefused",
     "connectionreset",
     "connectionterminated",
+    "connectionwasclosed",
     "disconnect",
     "econnrefused",
     "econnreset",
@@ -23,8 +27,11 @@ const BROKEN_CONNECTION: [&str; 22] = [
     "lostconnection",
     "othersideclosed",
     "prematureclose",
+    "serverhasgoneaway",
+    "socketclosed",
     "sockethangup",
     "unexpectedeof",
+    "whilesendingtothebackend",
     "writeepipe",
 ];
 /// How PostgreSQL and Redis say that they are starting or stopping. Their drivers often leave out the error's code.

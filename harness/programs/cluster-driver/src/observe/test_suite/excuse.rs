@@ -170,13 +170,27 @@ impl FailedRun<'_> {
                 && (is_assertion(&self.failures[*failure].message)
                     || self.may_have_lost_data(*failure, baseline, faults))
         };
-        let Some((failure, _)) = self.without_outage_error().find(objects_to_answer) else {
-            let why =
-                "Its run met an outage, but Wrack cannot show that the test failed because of that";
-            return Excuse::Assumed(first, why);
-        };
-        let why = "Its run met an outage, but its error does not mention one, so it may have got a wrong answer";
-        self.unclear(failure, why, baseline, faults)
+        if let Some((failure, _)) = self.without_outage_error().find(objects_to_answer) {
+            let why = "Its run met an outage, but its error does not mention one, so it may have got a wrong answer";
+            return self.unclear(failure, why, baseline, faults);
+        }
+        if self.was_answered_after_reset()
+            && !reports_outage(&self.failures[first].message, self.traffic)
+        {
+            let why = "A connection was reset, but the error does not mention that, and later requests were answered. A \
+                       retry may have taken effect twice";
+            return Excuse::Unclear(first, why);
+        }
+        let why =
+            "Its run met an outage, but Wrack cannot show that the test failed because of that";
+        Excuse::Assumed(first, why)
+    }
+
+    /// A request whose connection is reset may have been executed, unlike a request that is refused.
+    fn was_answered_after_reset(&self) -> bool {
+        let mut incidents = self.traffic.incidents.iter();
+        incidents
+            .any(|incident| incident.kind == IncidentKind::Reset && incident.served_ns.is_some())
     }
 
     /// The failures that do not report an outage themselves. The output of a whole command may hide further failures.

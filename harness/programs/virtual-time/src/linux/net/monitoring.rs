@@ -32,6 +32,10 @@ impl Net {
         std::mem::replace(&mut self.monitor, next).map(|monitor| monitor.finish(now))
     }
 
+    pub(super) fn runs_tests(&self, host: usize) -> bool {
+        self.monitor.as_ref().is_some_and(|monitor| host_of(monitor.host()) == host)
+    }
+
     pub(super) fn monitor_sent(&mut self, packet: &Packet, now: u64) {
         if let Some(monitor) = &mut self.monitor
             && let Some(packet) = packet.monitored()
@@ -61,8 +65,7 @@ impl Net {
     /// leads to the first member with that port, unless several services have it.
     pub(super) fn destination(&mut self, id: SocketId, to: SocketAddr) -> SocketAddr {
         let host = self[id].host;
-        let is_monitored = self.monitor.as_ref().is_some_and(|it| host_of(it.host()) == host);
-        if !is_monitored || !to.is_ipv4() || !to.ip().is_loopback() {
+        if !self.runs_tests(host) || !to.is_ipv4() || !to.ip().is_loopback() {
             return to;
         }
         let port = Port { host, is_datagram: false, is_of_relay: false, number: to.port() };

@@ -41,7 +41,8 @@ impl Net {
     pub(super) fn reset_response(&mut self, packet: &Packet) -> Option<DeliveryOutcome> {
         let Payload::Segment(segment) = &packet.payload else { return None };
         let Link { from, to } = packet.link;
-        if !self.is_member(from) || !self.is_member(to) {
+        let can_reset = |host| self.is_member(host) || self.servers == 1 && self.runs_tests(host);
+        if !can_reset(from) || !can_reset(to) {
             return None;
         }
         let is_response = segment.data().is_some() && packet.addresses.from.port() == packet.port;

@@ -3,7 +3,8 @@
 usage: traffic.py serve | traffic.py work | traffic.py TEST [JUNIT [VERB]]
 
 After a restart, the store fails one request in FAILS_EVERY. It fails all requests once
-it has run for EXPIRES seconds.
+it has run for EXPIRES seconds. STALE is the number of requests that fail after a restart, like
+those that use up the broken connections of a pool.
 """
 
 import os
@@ -32,6 +33,7 @@ if role == "serve":
     open("started", "w").close()
     started = time.time()
     server, keys = socket.create_server(("", 8000)), set()
+    served = 0
     for count in range(1, 10**6):
         connection = server.accept()[0]
         verb, _, key = connection.recv(99).decode().partition(" ")
@@ -39,15 +41,18 @@ if role == "serve":
             waiting = connection
         if verb in ("", "WAIT"):
             continue
-        keys.update([key] * (verb == "PUT"))
-        status = 200 if key in keys else 404
+        is_duplicate = verb == "CREATE" and key in keys
+        keys.update([key] * (verb in ("PUT", "CREATE")))
+        status = 409 if is_duplicate else 200 if key in keys else 404
         if verb == "JOB":
             print("ERROR no such order", key, flush=True)
             status = 200 if "waiting" in globals() and waiting.send(b"!") else 409
         if has_restarted and "NAGS" in os.environ:
             print(os.environ["NAGS"], flush=True)
         has_expired = time.time() > started + float(os.environ.get("EXPIRES", "inf"))
-        if has_expired or (fails_every and count % fails_every == 0):
+        served += 1
+        is_stale = has_restarted and served <= int(os.environ.get("STALE", "0"))
+        if has_expired or is_stale or (fails_every and count % fails_every == 0):
             status = 503
             print(os.environ.get("LOGS", ""), flush=True)
             if time.time() < started + float(os.environ.get("WARMS_UP", "0")):
@@ -88,6 +93,17 @@ elif role == "retry":
         except OSError:
             time.sleep(0.05)
     report_one(status == 200)
+elif role == "resend":
+    # It retries each request whose response was lost. The last argument is their verb.
+    statuses = []
+    for number in range(10):
+        for _ in range(50):
+            try:
+                statuses.append(ask(f"{sys.argv[3]} {key}{number}"))
+                break
+            except OSError:
+                pass
+    report_one(statuses == [200] * 10)
 elif role == "prompt":
     began = time.time()
     report_one(ask(f"PUT {key}") == 200 and time.time() < began + 0.2)

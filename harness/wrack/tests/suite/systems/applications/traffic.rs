@@ -122,6 +122,30 @@ fn tier_ci_a_service_that_keeps_failing_some_requests_has_not_recovered() {
 }
 
 #[test]
+fn tier_ci_a_pool_that_recovers_by_use_has_recovered_whatever_the_time_for_that() {
+    for (connections, time) in [(5, "6s"), (13, "5m"), (30, "1m")] {
+        let Some(shop) = shop("write", &format!("STALE = '{connections}'")) else { return };
+        shop.edit("'6s'", &format!("'{time}'")).expect(RUN, 0, &["valid"]);
+    }
+    let Some(shop) = shop("write", "STALE = '1000'") else { return };
+    shop.expect(RUN, 1, &["it still failed"]);
+}
+
+#[test]
+fn tier_ci_resets_reach_the_tests_of_a_single_member_and_expose_an_unsafe_retry() {
+    let Some(shop) = shop("resend {junit} PUT", "") else { return };
+    let resets = "[[fault]]\nkind = 'connection-reset'\nshare = '30%'\nat = '100ms'\nfor = '1s'\n";
+    shop.edit(CRASH, resets).expect(RUN, 0, &["1 of 1 fault had an effect"]);
+    shop.edit("PUT", "CREATE").expect(
+        RUN,
+        2,
+        &["resend failed at ", "A retry may have taken effect twice"],
+    );
+    shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'must-pass'");
+    shop.expect(RUN, 1, &["Test failed: resend", "connection reset"]);
+}
+
+#[test]
 fn tests_that_skip_themselves_without_a_report_are_unknown() {
     let Some(shop) = shop("skip", "FAILS_EVERY = '1'") else { return };
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'skip'");
@@ -298,6 +322,11 @@ fn tier_ci_a_rehearsal_describes_the_search_and_a_touched_file_does_not_end_it()
         &["disk-full, disk-loss: list them in a service's `tolerates`", "on one core buy roughly"],
     );
     shop.expect("sweep --system system.toml --seeds 1..2", 0, &["valid in 1 of 1"]);
+    shop.expect(
+        "sweep --system system.toml --seeds 2..3 --out resets",
+        0,
+        &["the faults connection-reset"],
+    );
 }
 
 #[test]

@@ -163,6 +163,33 @@ fn an_outage_never_excuses_a_silent_failure_after_a_restart() {
     }
 }
 
+/// The law: a failure that follows a reset and an answer is excused only if its error mentions an outage that the tests met.
+#[test]
+fn a_reset_does_not_excuse_the_error_of_a_retry() {
+    let kinds = [Refused, Delayed, Closed, ClientError, ServerError("503".into())];
+    for choice in 0..1 << (kinds.len() + 1) {
+        let is_chosen = |bit: usize| choice >> bit & 1 == 1;
+        let chosen = kinds.iter().enumerate().filter(|(bit, _)| is_chosen(*bit));
+        let incidents = chosen.map(|(_, kind)| kind.clone()).chain([Reset]);
+        let mut seen = traffic(&Vec::from_iter(incidents.map(|kind| (kind, 450))));
+        // The store has not restarted by then, so no data can be lost.
+        seen.last_answer_ns = Some(500 * MILLISECOND);
+        for incident in &mut seen.incidents {
+            incident.served_ns = seen.last_answer_ns;
+        }
+        let test = [ReportedTest {
+            name: String::new(),
+            duration_ns: Some(1_000 * MILLISECOND),
+            message: Some(String::new()),
+            is_command: is_chosen(kinds.len()),
+        }];
+        let found = excuse_for("the row already exists", &test, &seen, traffic(&[]));
+        assert!(matches!(found, Excuse::Unclear(..)), "{found:?} for {seen:?}");
+        let found = excuse_for("connection reset by peer", &test, &seen, traffic(&[]));
+        assert!(matches!(found, Excuse::Outage | Excuse::Assumed(..)), "{found:?} for {seen:?}");
+    }
+}
+
 #[test]
 fn a_test_that_reports_its_outage_may_be_served_afterwards() {
     let excuse = |kind| {
