@@ -74,6 +74,10 @@ pub struct SweepGroup {
     pub unreached: Vec<String>,
     /// The kinds of faults that had an effect in no seed.
     pub ineffective: Vec<String>,
+    /// The kinds of faults that the search of a system can inject, but injected in no seed.
+    pub never_injected: Vec<String>,
+    /// Why the search of a system is incomplete, such as too few seeds.
+    pub search_gaps: Vec<String>,
     /// The cells of the other kinds that no seed reached.
     pub unreached_cells: Vec<String>,
     /// What falls short of the expected result, apart from anomalies.

@@ -101,7 +101,7 @@ fn report_data(folder: &Path, plan: &Plan, report: &Report) -> Sweep {
     Sweep {
         seeds: plan.seeds.clone(),
         functions: report.functions.tables(),
-        groups: report.groups.iter().map(group_data).collect(),
+        groups: report.groups.iter().map(|group| group_data(group, plan)).collect(),
         findings: findings::all(folder, report, plan),
         comparison: report.comparison.clone(),
         changes: None,
@@ -109,9 +109,13 @@ fn report_data(folder: &Path, plan: &Plan, report: &Report) -> Sweep {
     }
 }
 
-fn group_data(group: &GroupReport) -> SweepGroup {
+fn group_data(group: &GroupReport, plan: &Plan) -> SweepGroup {
     let GroupReport { summary, sometimes, cells, ineffective, .. } = group;
     let had_effect = |cell: &String| ineffective.iter().all(|kind| kind != kind_of(cell));
+    let system = plan.systems.get(&summary.scenario);
+    let kinds = system.iter().flat_map(|system| &system.faults);
+    let never_injected =
+        kinds.filter(|kind| !group.effective.contains(kind) && !ineffective.contains(kind));
     SweepGroup {
         scenario: summary.scenario.clone(),
         variant: summary.variant.clone(),
@@ -127,6 +131,8 @@ fn group_data(group: &GroupReport) -> SweepGroup {
         outages: group.outages.clone(),
         unreached: never(sometimes).collect(),
         ineffective: ineffective.iter().map(SmolStr::to_string).collect(),
+        never_injected: never_injected.map(SmolStr::to_string).collect(),
+        search_gaps: system.map(|system| system.gaps(summary.seeds)).unwrap_or_default(),
         unreached_cells: never(cells).filter(had_effect).collect(),
         reasons: [&summary.reasons[..], &group.missing, &summary.notes].concat(),
         objectives: summary.objectives.iter().map(objective_data).collect(),

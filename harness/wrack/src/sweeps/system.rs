@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use wrack_history::{ScenarioKind, duration};
+use wrack_history::{ScenarioKind, SmolStr, duration};
 use wrack_runner::swarm::themes;
 use wrack_scenario::system::SearchLimits;
 use wrack_scenario::{Scenario, System};
@@ -24,6 +24,9 @@ pub struct SweptSystem {
     pub round: u64,
     /// What `[system.search]` has kept from a general search.
     pub limits: Option<String>,
+    /// The kinds of faults that the search can inject.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<SmolStr>,
 }
 
 impl SweptSystem {
@@ -35,6 +38,7 @@ impl SweptSystem {
             file: file(scenario),
             round: themes(scenario).len() as u64,
             limits: limits(&system.search).filter(|_| scenario.kind == ScenarioKind::Search),
+            faults: scenario.swarm.iter().flat_map(|swarm| swarm.faults.clone()).collect(),
         })
     }
 
@@ -45,10 +49,14 @@ impl SweptSystem {
 
     /// What a search of this many seeds has left out, indented for a terminal.
     pub fn caveats(&self, seeds: u64) -> Option<String> {
-        let mut text = String::new();
-        text.extend(self.too_few_seeds(seeds).map(|warning| format!("  {warning}\n")));
-        text.extend(self.limits.iter().map(|limits| format!("  narrowed: {limits}\n")));
+        let text = String::from_iter(self.gaps(seeds).iter().map(|gap| format!("  {gap}\n")));
         Some(text).filter(|text| !text.is_empty())
+    }
+
+    /// What a search of this many seeds has left out, one line each.
+    pub fn gaps(&self, seeds: u64) -> Vec<String> {
+        let narrowed = self.limits.iter().map(|limits| format!("narrowed: {limits}"));
+        self.too_few_seeds(seeds).into_iter().chain(narrowed).collect()
     }
 }
 

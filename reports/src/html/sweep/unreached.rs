@@ -46,6 +46,8 @@ pub(super) fn panel(sweep: &Sweep) -> Panel {
 
 fn gaps(group: &SweepGroup) -> Vec<Gap> {
     let gaps = [
+        gap("Search", group.search_gaps.iter().cloned()),
+        gap("Faults never injected", group.never_injected.iter().cloned()),
         gap("Situations", group.unreached.iter().cloned()),
         gap("Outages", outages::untested(&group.outages)),
         gap("Faults without effect", group.ineffective.iter().cloned()),
