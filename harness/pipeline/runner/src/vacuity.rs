@@ -12,7 +12,7 @@ use wrack_history::{
     FaultKind, History, Judgement, ScenarioKind, ScheduledFault, SmolStr, Verdict,
 };
 use wrack_plain_text::fault::detail;
-use wrack_scenario::system::CONNECTED;
+use wrack_scenario::system::{CONNECTED, DuringFaults};
 use wrack_scenario::{Minimum, Scenario, System};
 use wrack_sequential::{is_acknowledged_change, observes, only_observes};
 
@@ -276,6 +276,13 @@ fn too_weak(
     let name = format!("{} {} ({})", fault.kind, fault.occurrence + 1, detail(fault));
     if fault.effect < entry.min_effect {
         let (effect, unit, least) = (fault.effect, &fault.unit, entry.min_effect);
+        let suite =
+            scenario.system().filter(|it| it.has_only_tests()).and_then(|it| it.tests.as_ref());
+        if suite.is_some_and(|suite| suite.during_faults == DuringFaults::Skip) && effect == 0 {
+            return Some(format!(
+                "fault {name} had no effect, and with `during_faults = \"skip\"` the tests send no traffic while it lasts: change that setting, or set `min_effect = 0` if the fault matters without traffic"
+            ));
+        }
         let reaches_tests = scenario.system().is_some_and(|system| system.has_tests_as_only_peer());
         let traffic = if fault.kind == FaultKind::ConnectionReset && !reaches_tests {
             "traffic between members"

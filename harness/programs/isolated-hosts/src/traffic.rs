@@ -108,6 +108,9 @@ pub struct Traffic {
     pub senders: BTreeSet<NodeId>,
     /// Whether a member sent data to another member while no request was waiting, or called the monitored host.
     pub has_background_work: bool,
+    /// Whether an older connection between members was reset, or a new one stayed open. A pool does that while it replaces
+    /// its broken connections.
+    pub has_replaced_connections: bool,
 }
 
 /// A connection that the monitored host has opened.
@@ -136,14 +139,22 @@ pub struct TrafficMonitor {
     members: usize,
     began_ns: u64,
     connections: BTreeMap<ConnectionId, Connection>,
+    /// The connections that members have opened to each other, by their sorted ends, and whether each is still open.
+    between_members: BTreeMap<[(NodeId, u16); 2], bool>,
     traffic: Traffic,
 }
 
 impl TrafficMonitor {
     /// The first `members` hosts are the members.
     pub fn new(host: NodeId, members: usize, now_ns: u64) -> Self {
-        let connections = BTreeMap::new();
-        Self { host, members, began_ns: now_ns, connections, traffic: Traffic::default() }
+        Self {
+            host,
+            members,
+            began_ns: now_ns,
+            connections: BTreeMap::new(),
+            between_members: BTreeMap::new(),
+            traffic: Traffic::default(),
+        }
     }
 
     /// The monitored host.
@@ -160,12 +171,31 @@ impl TrafficMonitor {
         if from.0 == self.host {
             return self.note_request((from.1, to), content, ns);
         }
-        if is_member(from) && matches!(content, PacketContent::Data(_) | PacketContent::Datagram) {
-            self.traffic.senders.insert(from.0);
-            // The kernel gives the end that connects a higher port than servers usually have.
-            self.traffic.servers.extend((to.1 < from.1).then_some(to.0));
-            self.traffic.has_background_work = self.traffic.has_background_work
-                || self.connections.values().all(|connection| connection.asked_ns.is_none());
+        if is_member(from) {
+            self.note_between_members(MonitoredPacket { from, to, content });
+        }
+    }
+
+    fn note_between_members(&mut self, MonitoredPacket { from, to, content }: MonitoredPacket) {
+        let ends = [from.min(to), from.max(to)];
+        match content {
+            PacketContent::Open => _ = self.between_members.insert(ends, true),
+            PacketContent::Close | PacketContent::Reset => {
+                match self.between_members.get_mut(&ends) {
+                    Some(is_open) => *is_open = false,
+                    None => {
+                        self.traffic.has_replaced_connections |=
+                            matches!(content, PacketContent::Reset)
+                    }
+                }
+            }
+            PacketContent::Data(_) | PacketContent::Datagram => {
+                self.traffic.senders.insert(from.0);
+                // The kernel gives the end that connects a higher port than servers usually have.
+                self.traffic.servers.extend((to.1 < from.1).then_some(to.0));
+                self.traffic.has_background_work = self.traffic.has_background_work
+                    || self.connections.values().all(|connection| connection.asked_ns.is_none());
+            }
         }
     }
 
@@ -205,6 +235,8 @@ impl TrafficMonitor {
                 self.add(member, IncidentKind::Closed, (connection.last_ns, now_ns));
             }
         }
+        self.traffic.has_replaced_connections |=
+            self.between_members.values().any(|is_open| *is_open);
         self.traffic
     }
 

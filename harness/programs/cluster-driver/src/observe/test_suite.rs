@@ -11,6 +11,7 @@ mod command;
 mod error_words;
 mod excuse;
 mod junit;
+mod recovery;
 mod usual_errors;
 mod verdict;
 
@@ -27,6 +28,7 @@ use wrack_sim::NodeId;
 pub(crate) use self::baseline::Baseline;
 pub(crate) use self::command::{CommandRun, run_once};
 use self::excuse::{Excuse, FailedRun, FaultTimes};
+use self::recovery::{has_recovered, may_recover_by_use};
 pub(crate) use self::usual_errors::distinct_titles;
 pub(crate) use self::verdict::record;
 use crate::Patience;
@@ -39,13 +41,6 @@ use crate::shared::Shared;
 const RUNS_PER_FAULT_PHASE: u64 = 8;
 /// After the faults, each pause is this many times as long as the wait so far.
 const PAUSE_GROWTH: u64 = 3;
-/// A pool may only notice a broken connection when a request uses it. So before the last pause, the suite repeats until it
-/// has failed this often after the faults, and has sent this many requests in those runs.
-const FAILED_RUNS_MIN: usize = 12;
-const FAILED_REQUESTS_MIN: u64 = 32;
-/// The number of runs that must pass in a row after the faults, and that number if any run has failed.
-const PASSES_IN_A_ROW: usize = 3;
-const PASSES_AFTER_FAILURE: usize = 5;
 /// A control run repeats the suite this often, or a quarter as often if that takes longer than the time limit.
 const CONTROL_RUNS: usize = 20;
 const CONTROL_TIME: Duration = Duration::from_secs(120);
@@ -76,6 +71,8 @@ pub(crate) struct Ended {
     silent_workers: Vec<NodeId>,
     /// The number of its requests; 0 if Wrack cannot see them.
     requests: u64,
+    /// See [`Traffic::has_replaced_connections`].
+    has_replaced_connections: bool,
 }
 
 impl Ended {
@@ -92,30 +89,6 @@ impl Ended {
         self.excuse == Some(Excuse::WrongAnswer)
             || self.has_failed() && during_faults == DuringFaults::MustPass
     }
-}
-
-/// Whether enough runs have passed in a row after the faults. If a suite has failed after some passes although no fault
-/// was active, it must pass twice as often as it did then.
-fn has_recovered(runs: &[Ended]) -> bool {
-    let mut needed = PASSES_IN_A_ROW;
-    let mut passes = 0;
-    for ended in runs {
-        if !ended.has_passed() {
-            let interrupted = if ended.overlaps_fault { 0 } else { passes };
-            needed = needed.max(PASSES_AFTER_FAILURE).max(2 * interrupted);
-        }
-        passes = if ended.has_passed() && !ended.overlaps_fault { passes + 1 } else { 0 };
-    }
-    let last = runs.iter().rev().take_while(|it| it.has_passed() && it.run.is_after_faults);
-    last.count() >= needed
-}
-
-/// Whether the failed runs after the faults may have been too few to use up the broken connections of a pool.
-fn may_recover_by_use(runs: &[Ended]) -> bool {
-    let failed =
-        Vec::from_iter(runs.iter().filter(|it| it.run.is_after_faults && !it.has_passed()));
-    let requests: u64 = failed.iter().map(|ended| ended.requests.max(1)).sum();
-    failed.len() < FAILED_RUNS_MIN || requests < FAILED_REQUESTS_MIN
 }
 
 impl Runner<'_> {
@@ -263,6 +236,9 @@ impl Runner<'_> {
             excuse,
             overlaps_fault: faults.overlap((began_ns, ended_ns)),
             requests: traffic.as_ref().map_or(0, |traffic| traffic.requests),
+            has_replaced_connections: traffic
+                .as_ref()
+                .is_some_and(|it| it.has_replaced_connections),
             silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),
         });
         Ok(())

@@ -7,9 +7,10 @@ use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_plain_text::text::{counted, moment, short_duration};
 use wrack_scenario::system::DuringFaults;
 
+use super::Ended;
 use super::excuse::Excuse;
+use super::recovery::has_recovered;
 use super::usual_errors::while_passing;
-use super::{Ended, has_recovered};
 use crate::testbed::Testbed;
 
 /// The number of failed tests of one run that a result keeps.
@@ -274,7 +275,8 @@ mod tests {
                 excuse,
                 overlaps_fault,
                 silent_workers: vec![],
-                requests: 1,
+                requests: 10,
+                has_replaced_connections: false,
             }
         }));
         match decide(

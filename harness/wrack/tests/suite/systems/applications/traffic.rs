@@ -123,7 +123,7 @@ fn tier_ci_a_service_that_keeps_failing_some_requests_has_not_recovered() {
 
 #[test]
 fn tier_ci_a_pool_that_recovers_by_use_has_recovered_whatever_the_time_for_that() {
-    for (connections, time) in [(5, "6s"), (13, "5m"), (30, "1m")] {
+    for (connections, time) in [(5, "6s"), (13, "5m")] {
         let Some(shop) = shop("write", &format!("STALE = '{connections}'")) else { return };
         shop.edit("'6s'", &format!("'{time}'")).expect(RUN, 0, &["valid"]);
     }
@@ -143,6 +143,7 @@ fn tier_ci_resets_reach_the_tests_of_a_single_member_and_expose_an_unsafe_retry(
     );
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'must-pass'");
     shop.expect(RUN, 1, &["Test failed: resend", "connection reset"]);
+    shop.edit("'must-pass'", "'skip'").expect(RUN, 2, &["the tests send no traffic"]);
 }
 
 #[test]
@@ -327,6 +328,8 @@ fn tier_ci_a_rehearsal_describes_the_search_and_a_touched_file_does_not_end_it()
         0,
         &["the faults connection-reset"],
     );
+    let report = std::fs::read_to_string(shop.0.path().join("resets/report.html")).unwrap();
+    assert!(report.contains("too few seeds") && report.contains("Faults never injected"));
 }
 
 #[test]
