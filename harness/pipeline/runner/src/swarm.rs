@@ -183,7 +183,9 @@ fn themed_system(scenario: &Scenario) -> Option<(&System, &Swarm)> {
 pub fn themes(scenario: &Scenario) -> Vec<&'static str> {
     let Some((system, swarm)) = themed_system(scenario) else { return Vec::new() };
     let order = ThemeOrder::new(scenario, system, swarm);
-    (0..order.first_round()).map(|seed| order.theme(seed).theme.name()).collect()
+    (0..order.first_round())
+        .map(|seed| order.theme(seed).theme.name(system.tells_leader()))
+        .collect()
 }
 
 /// Whether this seed of a system's search is meant to inject faults, rather than to look for races.

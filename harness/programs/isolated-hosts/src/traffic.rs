@@ -108,7 +108,7 @@ pub struct Traffic {
     pub senders: BTreeSet<NodeId>,
     /// Whether a member sent data to another member while no request was waiting, or called the monitored host.
     pub has_background_work: bool,
-    /// Whether an older connection between members was reset, or a new one stayed open. A pool does that while it replaces
+    /// Whether an older connection between members ended, or a new one stayed open. A pool does that while it replaces
     /// its broken connections.
     pub has_replaced_connections: bool,
 }
@@ -183,10 +183,7 @@ impl TrafficMonitor {
             PacketContent::Close | PacketContent::Reset => {
                 match self.between_members.get_mut(&ends) {
                     Some(is_open) => *is_open = false,
-                    None => {
-                        self.traffic.has_replaced_connections |=
-                            matches!(content, PacketContent::Reset)
-                    }
+                    None => self.traffic.has_replaced_connections = true,
                 }
             }
             PacketContent::Data(_) | PacketContent::Datagram => {

@@ -130,9 +130,12 @@ impl Theme {
         matches!(self, Self::Races | Self::AtPlaces(STALL))
     }
 
-    /// The name of the theme in summaries.
-    pub fn name(self) -> &'static str {
+    /// The name of the theme in summaries. If Wrack does not know the leader, a theme about leaders hits any member.
+    pub fn name(self, knows_leader: bool) -> &'static str {
         match self {
+            Self::LeaderCutOff if !knows_leader => "a member cut off",
+            Self::LeadersFail if !knows_leader => "failing members",
+            Self::LeaderPauses if !knows_leader => "a paused member",
             Self::AfterAnswer => "failures after an answer",
             Self::Races => "races",
             Self::AtPlaces(_) => "failures at each call site",

@@ -97,7 +97,11 @@ impl Baseline {
     }
 
     /// The members that only call other members, did so in each run of the smoke test, and sent nothing in this traffic.
+    /// There are none if a member refused the tests, because the workers may then have had nothing to do.
     pub(super) fn silent_workers(&self, traffic: &Traffic) -> Vec<NodeId> {
+        if count(traffic, &IncidentKind::Refused) > self.count(&IncidentKind::Refused) {
+            return Vec::new();
+        }
         let is_worker = |member: &NodeId| {
             let works = |it: &Traffic| it.senders.contains(member) && !it.servers.contains(member);
             self.traffic.iter().all(works)

@@ -177,8 +177,8 @@ impl FailedRun<'_> {
         if self.was_answered_after_reset()
             && !reports_outage(&self.failures[first].message, self.traffic)
         {
-            let why = "A connection was reset, but the error does not mention that, and later requests were answered. A \
-                       retry may have taken effect twice";
+            let why = "A connection was reset and later requests were answered, but the error mentions no outage. The client \
+                       may have mishandled the reset, for example with a retry that took effect twice";
             return Excuse::Unclear(first, why);
         }
         let why =

@@ -36,7 +36,8 @@ pub(super) fn has_recovered(runs: &[Ended]) -> bool {
 /// Whether more requests may still repair the system, after a run that has failed.
 pub(super) fn may_recover_by_use(runs: &[Ended]) -> bool {
     let after = Vec::from_iter(runs.iter().filter(|ended| ended.run.is_after_faults));
-    if runs.last().is_some_and(|last| last.has_replaced_connections) {
+    // A member may answer the tests first, and close its broken connection during the next run.
+    if runs.iter().rev().take(2).any(|ended| ended.has_replaced_connections) {
         return after.len() < REPLACING_RUNS || requests(&after) < REPLACING_REQUESTS;
     }
     requests(&after) < POOL_REQUESTS

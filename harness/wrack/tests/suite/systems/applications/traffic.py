@@ -1,13 +1,15 @@
 """A store in memory, its worker and its tests.
 
-usage: traffic.py serve | traffic.py work | traffic.py TEST [JUNIT [VERB]]
+usage: traffic.py serve | traffic.py work | traffic.py pool | traffic.py TEST [JUNIT [VERB]]
 
 After a restart, the store fails one request in FAILS_EVERY. It fails all requests once
 it has run for EXPIRES seconds. STALE is the number of requests that fail after a restart, like
 those that use up the broken connections of a pool.
 """
 
+import contextlib
 import os
+import select
 import socket
 import sys
 import time
@@ -34,12 +36,15 @@ if role == "serve":
     started = time.time()
     server, keys = socket.create_server(("", 8000)), set()
     served = 0
+    held = []
     for count in range(1, 10**6):
         connection = server.accept()[0]
         verb, _, key = connection.recv(99).decode().partition(" ")
         if verb == "WAIT":
             waiting = connection
-        if verb in ("", "WAIT"):
+        if verb == "HOLD":
+            held.append(connection)
+        if verb in ("", "WAIT", "HOLD"):
             continue
         is_duplicate = verb == "CREATE" and key in keys
         keys.update([key] * (verb in ("PUT", "CREATE")))
@@ -64,8 +69,26 @@ key = os.urandom(4).hex() + "0"
 if role == "work":
     link = socket.create_connection(("web", 8000))
     link.sendall(b"WAIT")
-    while link.recv(9):
-        link.sendall(b"done")
+    with contextlib.suppress(OSError):
+        while link.recv(9):
+            link.sendall(b"done")
+    print("ERROR lost the store", flush=True)
+    time.sleep(10**6)
+elif role == "pool":
+    # It checks one connection to the store for each request, and drops it if it is broken.
+    pool = []
+    for _ in range(50):
+        pool.append(socket.create_connection(("web", 8000)))
+        pool[-1].sendall(b"HOLD")
+    server = socket.create_server(("", 8000))
+    for _ in range(10**6):
+        with server.accept()[0] as connection:
+            if not connection.recv(99):
+                continue
+            is_broken = bool(pool) and bool(select.select([pool[0]], [], [], 0)[0])
+            if is_broken:
+                pool.pop(0).close()
+            connection.sendall(b"HTTP/1.0 %d -\r\n\r\n" % (503 if is_broken else 200))
 elif role == "follow":
     link = socket.create_connection(("web", 8000))
     link.sendall(b"WAIT")

@@ -127,6 +127,10 @@ fn tier_ci_a_pool_that_recovers_by_use_has_recovered_whatever_the_time_for_that(
         let Some(shop) = shop("write", &format!("STALE = '{connections}'")) else { return };
         shop.edit("'6s'", &format!("'{time}'")).expect(RUN, 0, &["valid"]);
     }
+    let Some(pooled) = shop("write", "STORE = 'pool'") else { return };
+    let pool = "[system.kinds.pool]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py pool'\nready = 'tcp://pool:8000'\n";
+    pooled.edit("[system.tests]", &format!("{pool}[system.tests]")).edit("'6s'", "'5m'");
+    pooled.expect(RUN, 0, &["valid"]);
     let Some(shop) = shop("write", "STALE = '1000'") else { return };
     shop.expect(RUN, 1, &["it still failed"]);
 }
@@ -139,7 +143,7 @@ fn tier_ci_resets_reach_the_tests_of_a_single_member_and_expose_an_unsafe_retry(
     shop.edit("PUT", "CREATE").expect(
         RUN,
         2,
-        &["resend failed at ", "A retry may have taken effect twice"],
+        &["resend failed at ", "a retry that took effect twice"],
     );
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'must-pass'");
     shop.expect(RUN, 1, &["Test failed: resend", "connection reset"]);
@@ -217,6 +221,10 @@ fn tier_ci_the_cause_names_a_silent_worker_and_no_error_of_the_smoke_test() {
     shop.edit("'crash'", "'power-failure'");
     let output = shop.expect(RUN, 1, &["After web lost power, worker went silent"]);
     assert!(!output.contains("logged this error"), "{output}");
+    assert!(output.contains("may be waiting on a dead connection"), "{output}");
+    // After a crash, the worker notices that its connection has ended, and gives up.
+    let output = shop.edit("'power-failure'", "'crash'").expect(RUN, 1, &["ERROR lost the store"]);
+    assert!(!output.contains("dead connection"), "{output}");
 }
 
 #[test]

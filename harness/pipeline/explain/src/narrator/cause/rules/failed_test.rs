@@ -68,18 +68,26 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
 
 /// A background worker that was active in the smoke test, and has sent nothing since the faults ended.
 pub fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let silent = &test_runs::of_anomaly(context.timeline.run, context.anomaly)?.silent_members;
-    if silent.is_empty() {
-        return None;
-    }
+    let failed = test_runs::of_anomaly(context.timeline.run, context.anomaly)?;
+    let silent = *failed.silent_members.first()?;
     let hits = members::hits(context);
+    let fault_ns = context.needed().filter_map(|(_, fault)| fault.injected_ns).min().unwrap_or(0);
+    let is_usual = |errors: &Errors| failed.usual_errors.iter().any(|usual| is_like(errors, usual));
+    let error = members::first_error(context, |event| {
+        event.node == silent && event.ns >= fault_ns && !event.errors().is_some_and(is_usual)
+    });
+    let guess = if error.is_some() {
+        ". Before that, it logged an error"
+    } else {
+        ", so a thread may have ended, or may be waiting on a dead connection"
+    };
     let summary = format!(
         "{}, {} went silent. In the smoke test it called other members, but it sent nothing in any test run after the \
-         faults, so it may be waiting on a dead connection",
+         faults{guess}",
         after(context, &hits, context.at_ns),
-        context.name(silent[0])
+        context.name(silent)
     );
-    Some(Explanation::new(summary, []).and(members::harm(context, &hits)))
+    Some(Explanation::new(summary, error).and(members::harm(context, &hits)))
 }
 
 /// `After db crashed`, or `After partition F4` if the needed faults before this time stopped no member.

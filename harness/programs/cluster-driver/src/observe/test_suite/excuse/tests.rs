@@ -258,3 +258,12 @@ fn a_test_that_was_served_after_its_last_outage_is_not_excused_with_certainty() 
         assert_eq!(discriminant(&excuse(&seen, traffic(&[]))), discriminant(&expected), "{seen:?}");
     }
 }
+
+#[test]
+fn a_worker_is_not_silent_if_the_tests_were_refused() {
+    let worker = NodeId(1);
+    let usual = Traffic { senders: [worker].into(), ..traffic(&[]) };
+    let baseline = Baseline { traffic: vec![usual], ..Baseline::default() };
+    assert_eq!(baseline.silent_workers(&traffic(&[])), [worker]);
+    assert_eq!(baseline.silent_workers(&traffic(&[(Refused, 100)])), []);
+}
