@@ -108,8 +108,8 @@ pub struct Traffic {
     pub senders: BTreeSet<NodeId>,
     /// Whether a member sent data to another member while no request was waiting, or called the monitored host.
     pub has_background_work: bool,
-    /// Whether an older connection between members ended, or a new one stayed open. A pool does that while it replaces
-    /// its broken connections.
+    /// Whether an older connection between members was reset or closed by its client, or a new one stayed open. A pool does
+    /// that while it replaces its broken connections.
     pub has_replaced_connections: bool,
 }
 
@@ -178,18 +178,20 @@ impl TrafficMonitor {
 
     fn note_between_members(&mut self, MonitoredPacket { from, to, content }: MonitoredPacket) {
         let ends = [from.min(to), from.max(to)];
+        // The kernel gives the end that connects a higher port than servers usually have.
+        let is_from_client = to.1 < from.1;
         match content {
             PacketContent::Open => _ = self.between_members.insert(ends, true),
             PacketContent::Close | PacketContent::Reset => {
-                match self.between_members.get_mut(&ends) {
-                    Some(is_open) => *is_open = false,
-                    None => self.traffic.has_replaced_connections = true,
+                if let Some(is_open) = self.between_members.get_mut(&ends) {
+                    *is_open = false;
+                } else if is_from_client || matches!(content, PacketContent::Reset) {
+                    self.traffic.has_replaced_connections = true;
                 }
             }
             PacketContent::Data(_) | PacketContent::Datagram => {
                 self.traffic.senders.insert(from.0);
-                // The kernel gives the end that connects a higher port than servers usually have.
-                self.traffic.servers.extend((to.1 < from.1).then_some(to.0));
+                self.traffic.servers.extend(is_from_client.then_some(to.0));
                 self.traffic.has_background_work = self.traffic.has_background_work
                     || self.connections.values().all(|connection| connection.asked_ns.is_none());
             }

@@ -151,6 +151,7 @@ fn a_refused_or_short_connection_between_members_replaces_no_other() {
     assert!(has_replaced(&[Close]));
     assert!(has_replaced(&[Open, Open, Data(b"ask"), Data(b"answer")]));
     assert!(!has_replaced(&[Open, PacketContent::Reset]));
+    assert!(!has_replaced(&[Data(b"quit"), Close]));
     assert!(!has_replaced(&[Open, Open, Close, Close]));
     assert!(!has_replaced(&[Data(b"ask"), Data(b"answer")]));
 }
