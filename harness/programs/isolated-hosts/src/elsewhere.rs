@@ -124,6 +124,10 @@ impl Hosts {
         match self.0 {}
     }
 
+    pub fn lost_connections(&self, _: u64) -> u64 {
+        match self.0 {}
+    }
+
     pub fn health(&self) -> Health {
         match self.0 {}
     }

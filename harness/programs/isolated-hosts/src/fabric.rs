@@ -17,7 +17,7 @@ use crate::health::Health;
 use crate::port::PREAMBLE;
 use crate::reset;
 use crate::tap::Tap;
-use crate::traffic::{MonitoredPacket, PacketContent, TrafficMonitor};
+use crate::traffic::{ConnectionPools, MonitoredPacket, PacketContent, TrafficMonitor};
 
 /// The offsets of the receiver's hardware address and of the receiver's IP address.
 const TO_HARDWARE: usize = PREAMBLE;
@@ -47,6 +47,7 @@ pub(crate) struct Fabric {
     pub hairpinned: Vec<(NodeId, Vec<u8>)>,
     pub tap: Option<Tap>,
     pub monitor: Option<TrafficMonitor>,
+    pub pools: ConnectionPools,
     plan: Plan,
     flights: BinaryHeap<Reverse<Flight>>,
     held: Vec<(RuleId, Flight)>,
@@ -71,6 +72,7 @@ impl Fabric {
             hairpinned: Vec::new(),
             tap: None,
             monitor: None,
+            pools: ConnectionPools::default(),
             plan,
             flights: BinaryHeap::new(),
             held: Vec::new(),
@@ -131,13 +133,14 @@ impl Fabric {
     }
 
     fn send(&mut self, (from, to): (NodeId, NodeId), frame: Frame, now_ns: u64) {
-        if let Some(monitor) = &mut self.monitor
-            && let Some(packet) = monitored((from, to), &frame)
-        {
-            monitor.note_sent(packet, now_ns);
+        if let Some(packet) = monitored((from, to), &frame) {
+            self.pools.note_sent(packet, now_ns);
+            if let Some(monitor) = &mut self.monitor {
+                monitor.note_sent(packet, now_ns);
+            }
         }
         let class = self.class(from, to);
-        if !self.refusing.is_empty() && self.refuses((from, to), class, &frame) {
+        if !self.refusing.is_empty() && self.refuses((from, to), class, &frame, now_ns) {
             return;
         }
         let Routed { deliveries, held_by, touched, .. } =
@@ -162,6 +165,7 @@ impl Fabric {
         (from, to): (NodeId, NodeId),
         class: MessageClass,
         frame: &Frame,
+        now_ns: u64,
     ) -> bool {
         let stopped = self.network.packet_stopped((from, to), || class, ports(frame));
         let Some(Stop { rule, fault, is_held: false }) = stopped else { return false };
@@ -171,6 +175,9 @@ impl Fabric {
         self.touch(fault);
         if let Some(mut answer) = reset::answer(frame) {
             answer[TO_HARDWARE..TO_HARDWARE + 6].copy_from_slice(&Plan::hardware(from));
+            if let Some(reset) = monitored((to, from), &answer) {
+                self.pools.note_sent(reset, now_ns);
+            }
             self.resets.push(((to, from), answer.into()));
         }
         true

@@ -183,6 +183,11 @@ impl Hosts {
         self.switch().monitor(host, self.plan.servers)
     }
 
+    /// The [lost](crate::ConnectionPools::lost) connections of members that are at least this old.
+    pub fn lost_connections(&self, age_ns: u64) -> u64 {
+        self.switch().lost_connections(self.plan.servers, age_ns)
+    }
+
     /// Frames, losses and delays of the switch so far.
     pub fn health(&self) -> Health {
         self.switch().health()

@@ -126,7 +126,8 @@ pub use self::program::{Program, inherited};
 pub use self::surroundings::Surroundings;
 pub use self::tap::Tapped;
 pub use self::traffic::{
-    Incident, IncidentKind, MonitoredPacket, PacketContent, Traffic, TrafficMonitor,
+    ConnectionPools, Incident, IncidentKind, MonitoredPacket, PacketContent, Traffic,
+    TrafficMonitor,
 };
 #[cfg(target_os = "linux")]
 pub use self::{

@@ -109,6 +109,11 @@ impl Switch {
         std::mem::replace(&mut fabric.monitor, next).map(|monitor| monitor.finish(now_ns))
     }
 
+    pub fn lost_connections(&self, members: usize, age_ns: u64) -> u64 {
+        let before_ns = self.shared.now_ns().saturating_sub(age_ns);
+        self.shared.fabric().pools.lost(members, before_ns)
+    }
+
     pub fn health(&self) -> Health {
         let mut fabric = self.shared.fabric();
         fabric.health.lost += self.shared.ports.iter().map(Port::overflowed).sum::<u64>();

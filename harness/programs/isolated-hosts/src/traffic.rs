@@ -3,6 +3,7 @@
 //! The switch and the supervisor of virtual time both pass their packets to a [`TrafficMonitor`].
 
 mod answer;
+mod pools;
 #[cfg(test)]
 mod tests;
 
@@ -14,6 +15,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_sim::NodeId;
 
 use answer::Body;
+pub use pools::ConnectionPools;
 
 /// A request is delayed if it waits this long for its answer.
 const DELAYED_NS: u64 = 50 * MILLISECOND;
@@ -108,9 +110,6 @@ pub struct Traffic {
     pub senders: BTreeSet<NodeId>,
     /// Whether a member sent data to another member while no request was waiting, or called the monitored host.
     pub has_background_work: bool,
-    /// Whether an older connection between members was reset or closed by its client, or a new one stayed open. A pool does
-    /// that while it replaces its broken connections.
-    pub has_replaced_connections: bool,
 }
 
 /// A connection that the monitored host has opened.
@@ -139,8 +138,6 @@ pub struct TrafficMonitor {
     members: usize,
     began_ns: u64,
     connections: BTreeMap<ConnectionId, Connection>,
-    /// The connections that members have opened to each other, by their sorted ends, and whether each is still open.
-    between_members: BTreeMap<[(NodeId, u16); 2], bool>,
     traffic: Traffic,
 }
 
@@ -152,7 +149,6 @@ impl TrafficMonitor {
             members,
             began_ns: now_ns,
             connections: BTreeMap::new(),
-            between_members: BTreeMap::new(),
             traffic: Traffic::default(),
         }
     }
@@ -171,30 +167,12 @@ impl TrafficMonitor {
         if from.0 == self.host {
             return self.note_request((from.1, to), content, ns);
         }
-        if is_member(from) {
-            self.note_between_members(MonitoredPacket { from, to, content });
-        }
-    }
-
-    fn note_between_members(&mut self, MonitoredPacket { from, to, content }: MonitoredPacket) {
-        let ends = [from.min(to), from.max(to)];
-        // The kernel gives the end that connects a higher port than servers usually have.
-        let is_from_client = to.1 < from.1;
-        match content {
-            PacketContent::Open => _ = self.between_members.insert(ends, true),
-            PacketContent::Close | PacketContent::Reset => {
-                if let Some(is_open) = self.between_members.get_mut(&ends) {
-                    *is_open = false;
-                } else if is_from_client || matches!(content, PacketContent::Reset) {
-                    self.traffic.has_replaced_connections = true;
-                }
-            }
-            PacketContent::Data(_) | PacketContent::Datagram => {
-                self.traffic.senders.insert(from.0);
-                self.traffic.servers.extend(is_from_client.then_some(to.0));
-                self.traffic.has_background_work = self.traffic.has_background_work
-                    || self.connections.values().all(|connection| connection.asked_ns.is_none());
-            }
+        if is_member(from) && matches!(content, PacketContent::Data(_) | PacketContent::Datagram) {
+            self.traffic.senders.insert(from.0);
+            // The kernel gives the end that connects a higher port than servers usually have.
+            self.traffic.servers.extend((to.1 < from.1).then_some(to.0));
+            self.traffic.has_background_work = self.traffic.has_background_work
+                || self.connections.values().all(|connection| connection.asked_ns.is_none());
         }
     }
 
@@ -234,8 +212,6 @@ impl TrafficMonitor {
                 self.add(member, IncidentKind::Closed, (connection.last_ns, now_ns));
             }
         }
-        self.traffic.has_replaced_connections |=
-            self.between_members.values().any(|is_open| *is_open);
         self.traffic
     }
 

@@ -240,6 +240,11 @@ pub enum Request {
     /// Monitors the traffic of this host from now on, or of no host. The monitored host also reaches members on `localhost`.
     /// The answer is the traffic that was monitored before, an `Option<Traffic>`.
     Monitor(Option<NodeId>),
+    /// The answer is the number of broken connections that the pools of members may still hold, a `u64`.
+    LostConnections {
+        /// Younger connections do not count.
+        age_ns: u64,
+    },
     /// Removes a rule.
     RemoveRule(u32),
     /// The answer is the number of effects that a fault has had, a `u64`.

@@ -147,6 +147,12 @@ pub(crate) trait Hosting: Send + Sync {
         None
     }
 
+    /// The number of broken connections of at least this age that the pools of members may still hold; 0 if connections
+    /// cannot be seen here.
+    fn lost_connections(&self, _age_ns: u64) -> u64 {
+        0
+    }
+
     fn health(&self) -> Health {
         Health::default()
     }

@@ -19,7 +19,6 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use wrack_history::Fact;
-use wrack_history::duration::SECOND;
 use wrack_history::event::{TestOutcome, TestRun};
 use wrack_isolated_hosts::Traffic;
 use wrack_scenario::system::{DuringFaults, TestSuite};
@@ -28,7 +27,7 @@ use wrack_sim::NodeId;
 pub(crate) use self::baseline::Baseline;
 pub(crate) use self::command::{CommandRun, run_once};
 use self::excuse::{Excuse, FailedRun, FaultTimes};
-use self::recovery::{has_recovered, may_recover_by_use};
+use self::recovery::{Recovery, has_recovered};
 pub(crate) use self::usual_errors::distinct_titles;
 pub(crate) use self::verdict::record;
 use crate::Patience;
@@ -39,8 +38,6 @@ use crate::shared::Shared;
 /// Each run starts a process, which is costly. So the fault phase has only this many runs, and further ones when faults
 /// begin or end.
 const RUNS_PER_FAULT_PHASE: u64 = 8;
-/// After the faults, each pause is this many times as long as the wait so far.
-const PAUSE_GROWTH: u64 = 3;
 /// A control run repeats the suite this often, or a quarter as often if that takes longer than the time limit.
 const CONTROL_RUNS: usize = 20;
 const CONTROL_TIME: Duration = Duration::from_secs(120);
@@ -71,8 +68,10 @@ pub(crate) struct Ended {
     silent_workers: Vec<NodeId>,
     /// The number of its requests; 0 if Wrack cannot see them.
     requests: u64,
-    /// See [`Traffic::has_replaced_connections`].
-    has_replaced_connections: bool,
+    /// The number of requests that got a server error, beyond those of the smoke test.
+    server_errors: u64,
+    /// If it failed after the time for a recovery, the number of lost connections that can explain that.
+    lost_connections: Option<u64>,
 }
 
 impl Ended {
@@ -150,26 +149,23 @@ impl Runner<'_> {
         Ok(())
     }
 
-    /// Repeats the suite until it keeps passing, or fails when the time for a recovery is over. A growing pause follows
-    /// each failure.
+    /// Repeats the suite until it keeps passing, or still fails when the time for a recovery is over.
     fn after_faults(&self, runs: &mut Vec<Ended>) -> Result<(), String> {
         let shared = self.shared;
         shared.activity.sleep_until(|_| if shared.quiet().is_some() { 0 } else { u64::MAX });
         let since_ns = shared.quieten().since_ns;
         let bound_ns = self.context.system.settles_within_ns.unwrap_or(self.patience.recovery_ns);
-        let last_ns = since_ns.saturating_add(bound_ns);
-        while !shared.is_read() && !has_recovered(runs) && !self.is_decided(runs) {
+        let recovery = Recovery { since_ns, deadline_ns: since_ns.saturating_add(bound_ns) };
+        let lost_before = |ns: u64| self.net.lost_connections(shared.now_ns() - ns);
+        while !shared.is_read() && !has_recovered(runs) {
             self.run_suite(runs, true)?;
-            let Some(failed) = runs.last().filter(|last| !last.has_passed()) else { continue };
-            if failed.run.began_ns >= last_ns || self.is_decided(runs) {
+            if self.is_decided(runs) {
                 break;
             }
-            let pause_ns = SECOND.max(PAUSE_GROWTH * (failed.ended_ns - since_ns));
-            let due_ns = (failed.ended_ns + pause_ns).min(last_ns);
-            if due_ns == last_ns && may_recover_by_use(runs) {
-                continue;
+            let Some(due_ns) = recovery.plan_next_run(runs, lost_before) else { break };
+            if due_ns > shared.now_ns() {
+                shared.activity.sleep_until(|_| if shared.is_read() { 0 } else { due_ns });
             }
-            shared.activity.sleep_until(|_| if shared.is_read() { 0 } else { due_ns });
         }
         Ok(())
     }
@@ -236,9 +232,8 @@ impl Runner<'_> {
             excuse,
             overlaps_fault: faults.overlap((began_ns, ended_ns)),
             requests: traffic.as_ref().map_or(0, |traffic| traffic.requests),
-            has_replaced_connections: traffic
-                .as_ref()
-                .is_some_and(|it| it.has_replaced_connections),
+            server_errors: traffic.as_ref().map_or(0, |it| self.baseline.new_server_errors(it)),
+            lost_connections: None,
             silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),
         });
         Ok(())

@@ -135,23 +135,3 @@ fn an_incident_records_the_next_answer_that_is_not_a_server_error() {
         [(Refused, served_ns), (Delayed, served_ns), (loading, None), (Delayed, None)]
     );
 }
-
-#[test]
-fn a_refused_or_short_connection_between_members_replaces_no_other() {
-    let has_replaced = |contents: &[PacketContent<'_>]| {
-        let mut monitor = TrafficMonitor::new(TESTS.0, 2, 0);
-        let mut ends = [(WEB.0, 50_000), (NodeId(1), 5432)];
-        for &content in contents {
-            monitor.note_sent(MonitoredPacket { from: ends[0], to: ends[1], content }, 0);
-            ends.reverse();
-        }
-        monitor.finish(0).has_replaced_connections
-    };
-    assert!(has_replaced(&[Data(b"ask"), PacketContent::Reset]));
-    assert!(has_replaced(&[Close]));
-    assert!(has_replaced(&[Open, Open, Data(b"ask"), Data(b"answer")]));
-    assert!(!has_replaced(&[Open, PacketContent::Reset]));
-    assert!(!has_replaced(&[Data(b"quit"), Close]));
-    assert!(!has_replaced(&[Open, Open, Close, Close]));
-    assert!(!has_replaced(&[Data(b"ask"), Data(b"answer")]));
-}

@@ -29,7 +29,7 @@ use rustix::event::epoll;
 use rustix::io::{Errno, Result};
 use wrack_history::SmolStr;
 use wrack_history::duration::MICROSECOND;
-use wrack_isolated_hosts::TrafficMonitor;
+use wrack_isolated_hosts::{ConnectionPools, TrafficMonitor};
 use wrack_sim::MessageClass;
 use wrack_sim::chance::{Digest, Noise};
 use wrack_sim::network::{FaultHandle, LinkRule, Network, RuleId, Stop};
@@ -190,6 +190,7 @@ pub struct Net {
     /// When the run began, and what was sent since the system started; only if that is traced.
     trace: Option<(Option<u64>, Vec<Segment>)>,
     monitor: Option<TrafficMonitor>,
+    pools: ConnectionPools,
 }
 
 impl Index<SocketId> for Net {
@@ -259,6 +260,7 @@ impl Net {
             knows_closes: false,
             trace: None,
             monitor: None,
+            pools: ConnectionPools::default(),
         })
     }
 
@@ -408,6 +410,7 @@ impl Net {
                 let Some(payload) = segment.refusal().map(Payload::Segment) else { return };
                 let (link, addresses) = (packet.link.reversed(), packet.addresses.reversed());
                 let reset = Packet { link, addresses, payload, ..packet };
+                self.note_refusal(&reset, now);
                 self.plan(now + REFUSAL_NS, Event::Refusal(reset));
             }
             (DeliveryOutcome::Reset, Payload::Segment(segment)) => {

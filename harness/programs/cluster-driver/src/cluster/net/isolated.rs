@@ -105,6 +105,10 @@ impl Hosting for Isolated {
         self.hosts.monitor(host)
     }
 
+    fn lost_connections(&self, age_ns: u64) -> u64 {
+        self.hosts.lost_connections(age_ns)
+    }
+
     fn health(&self) -> Health {
         self.hosts.health()
     }

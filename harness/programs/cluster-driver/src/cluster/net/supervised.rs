@@ -120,6 +120,10 @@ impl Hosting for Supervised {
         ask(&Request::Monitor(host))
     }
 
+    fn lost_connections(&self, age_ns: u64) -> u64 {
+        ask(&Request::LostConnections { age_ns })
+    }
+
     fn timers_ns(&self) -> Vec<u64> {
         ask(&Request::Timers)
     }

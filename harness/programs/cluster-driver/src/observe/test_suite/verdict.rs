@@ -112,6 +112,11 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
             "{name} failed without any fault, although it had passed in the smoke test. It is flaky, or has found a race: {message}"
         ));
     }
+    if !circumstances.cannot_recover
+        && let Some(why) = doubt_about_pools(runs, circumstances.heal_ns)
+    {
+        return Verdict::Unknown(why);
+    }
     match last.outcome {
         TestOutcome::Passed if has_recovered(runs) => unclear_failure(runs, circumstances),
         TestOutcome::Passed => Verdict::Unknown(DID_NOT_RUN.into()),
@@ -143,6 +148,27 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
         }
         TestOutcome::Failed => lasting_failures(runs, circumstances.heal_ns),
     }
+}
+
+/// Why there is no verdict, if the last failure came too late but broken connections in a pool can explain it.
+fn doubt_about_pools(runs: &[Ended], heal_ns: u64) -> Option<String> {
+    let failed = runs.iter().rfind(|ended| ended.has_failed())?;
+    let lost = counted(failed.lost_connections?, "connections");
+    let (outcome, advice) = match runs.last()?.run.outcome {
+        TestOutcome::Passed => {
+            ("and passed later", "To give the pools more time, raise `settles_within`")
+        }
+        TestOutcome::Failed => {
+            ("when Wrack stopped repeating the suite", "To get a verdict, make the pools smaller")
+        }
+        TestOutcome::Skipped => return None,
+    };
+    let TestFailure { name, message, .. } = &failed.run.failures[0];
+    Some(format!(
+        "{name} still failed {} after the fault phase had ended, {outcome}: {message}. Members had lost {lost}, and a pool may \
+         only replace a connection when a request fails on it, so the system may just have needed more requests. {advice}",
+        short_duration(failed.ended_ns.saturating_sub(heal_ns))
+    ))
 }
 
 /// The verdict on a suite that has recovered. By default, each of its failures needs an excuse.
@@ -236,7 +262,8 @@ mod tests {
     use super::*;
 
     /// Each word is a run that takes a second: `.` passes, `s` skips, and other letters are failed tests. Their failure is
-    /// a wrong answer if it is `w`, probably one if it is `p` or `l`, and unclear if it is `u`. The faults begin during the second run, and end at `|`.
+    /// a wrong answer if it is `w`, probably one if it is `p` or `l`, and unclear if it is `u`. Lost connections can
+    /// explain `c`. The faults begin during the second run, and end at `|`.
     fn verdict(words: &str, during_faults: DuringFaults, cannot_recover: bool) -> String {
         let (during, after) = words.split_once('|').unwrap_or((words, ""));
         let all = during
@@ -276,7 +303,8 @@ mod tests {
                 overlaps_fault,
                 silent_workers: vec![],
                 requests: 10,
-                has_replaced_connections: false,
+                server_errors: 0,
+                lost_connections: (word == "c").then_some(9),
             }
         }));
         match decide(
@@ -303,6 +331,9 @@ mod tests {
             (". w", "w"),
             (". . | ab ac ab", "a"),
             (". . | a . a . a", "a"),
+            (". . | c c c", "unknown"),
+            (". . | a c . . . . .", "unknown"),
+            (". . | a a c a", "a"),
             (". . | . a", "unknown"),
             (". . | a b", "unknown"),
             (". . | a s", "unknown"),

@@ -32,15 +32,28 @@ impl Net {
         std::mem::replace(&mut self.monitor, next).map(|monitor| monitor.finish(now))
     }
 
+    /// See [`Request::LostConnections`](crate::Request::LostConnections).
+    pub fn lost_connections(&mut self, age_ns: u64, now: u64) -> u64 {
+        self.notice_closes(now);
+        self.pools.lost(self.servers, now.saturating_sub(age_ns))
+    }
+
     pub(super) fn runs_tests(&self, host: usize) -> bool {
         self.monitor.as_ref().is_some_and(|monitor| host_of(monitor.host()) == host)
     }
 
     pub(super) fn monitor_sent(&mut self, packet: &Packet, now: u64) {
-        if let Some(monitor) = &mut self.monitor
-            && let Some(packet) = packet.monitored()
-        {
+        let Some(packet) = packet.monitored() else { return };
+        self.pools.note_sent(packet, now);
+        if let Some(monitor) = &mut self.monitor {
             monitor.note_sent(packet, now);
+        }
+    }
+
+    /// Takes a reset that comes from the link, and not from a host.
+    pub(super) fn note_refusal(&mut self, reset: &Packet, now: u64) {
+        if let Some(reset) = reset.monitored() {
+            self.pools.note_sent(reset, now);
         }
     }
 

@@ -9,6 +9,7 @@ those that use up the broken connections of a pool.
 
 import contextlib
 import os
+import random
 import select
 import socket
 import sys
@@ -75,19 +76,24 @@ if role == "work":
     print("ERROR lost the store", flush=True)
     time.sleep(10**6)
 elif role == "pool":
-    # It checks one connection to the store for each request, and drops it if it is broken.
-    pool = []
-    for _ in range(50):
-        pool.append(socket.create_connection(("web", 8000)))
-        pool[-1].sendall(b"HOLD")
+    # Each request uses one connection to the store, and fails if that connection is broken.
+    def connect():
+        link = socket.create_connection(("web", 8000))
+        link.sendall(b"HOLD")
+        return link
+
+    pool = [connect() for _ in range(int(os.environ["POOL"]))]
+    picker = random.Random(0)
     server = socket.create_server(("", 8000))
     for _ in range(10**6):
         with server.accept()[0] as connection:
             if not connection.recv(99):
                 continue
-            is_broken = bool(pool) and bool(select.select([pool[0]], [], [], 0)[0])
-            if is_broken:
-                pool.pop(0).close()
+            index = picker.randrange(len(pool))
+            is_broken = bool(select.select([pool[index]], [], [], 0)[0])
+            if is_broken and "KEEPS_BROKEN" not in os.environ:
+                with contextlib.suppress(OSError):
+                    pool[index] = connect()
             connection.sendall(b"HTTP/1.0 %d -\r\n\r\n" % (503 if is_broken else 200))
 elif role == "follow":
     link = socket.create_connection(("web", 8000))

@@ -127,12 +127,21 @@ fn tier_ci_a_pool_that_recovers_by_use_has_recovered_whatever_the_time_for_that(
         let Some(shop) = shop("write", &format!("STALE = '{connections}'")) else { return };
         shop.edit("'6s'", &format!("'{time}'")).expect(RUN, 0, &["valid"]);
     }
-    let Some(pooled) = shop("write", "STORE = 'pool'") else { return };
-    let pool = "[system.kinds.pool]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py pool'\nready = 'tcp://pool:8000'\n";
-    pooled.edit("[system.tests]", &format!("{pool}[system.tests]")).edit("'6s'", "'5m'");
-    pooled.expect(RUN, 0, &["valid"]);
     let Some(shop) = shop("write", "STALE = '1000'") else { return };
     shop.expect(RUN, 1, &["it still failed"]);
+}
+
+#[test]
+fn tier_ci_a_pool_is_broken_only_if_it_fails_more_often_than_its_lost_connections_explain() {
+    let Some(shop) = shop("write", "STORE = 'pool', POOL = '50'") else { return };
+    let pool = "[system.kinds.pool]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py pool'\nready = 'tcp://pool:8000'\n";
+    shop.edit("[system.tests]", &format!("{pool}[system.tests]")).edit("'6s'", "'5m'");
+    shop.expect(RUN, 0, &["valid"]);
+    shop.edit("'5m'", "'10ms'").edit("POOL = '50'", "POOL = '9'");
+    shop.expect(RUN, 2, &["and passed later", "Members had lost", "raise `settles_within`"]);
+    shop.edit("POOL = '9'", "POOL = '9', KEEPS_BROKEN = '1'").expect(RUN, 1, &["it still failed"]);
+    shop.edit("'virtual'", "'real'").expect(RUN, 1, &["it still failed"]);
+    shop.edit(", KEEPS_BROKEN = '1'", "").expect(RUN, 2, &["Members had lost"]);
 }
 
 #[test]
@@ -328,7 +337,11 @@ fn tier_ci_a_rehearsal_describes_the_search_and_a_touched_file_does_not_end_it()
     shop.expect(
         "run --system system.toml --time virtual --rehearse",
         0,
-        &["disk-full, disk-loss: list them in a service's `tolerates`", "on one core buy roughly"],
+        &[
+            "disk-full, disk-loss: list them in a service's `tolerates`",
+            "on one core buy roughly",
+            "seeds try every theme",
+        ],
     );
     shop.expect("sweep --system system.toml --seeds 1..2", 0, &["valid in 1 of 1"]);
     shop.expect(
