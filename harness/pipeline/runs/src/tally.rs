@@ -113,6 +113,13 @@ pub struct GroupReport {
     pub missing: Vec<String>,
 }
 
+impl GroupReport {
+    /// Whether some seed has injected a fault of this kind, with or without an effect.
+    pub fn has_injected(&self, kind: &SmolStr) -> bool {
+        self.effective.contains(kind) || self.ineffective.contains(kind)
+    }
+}
+
 /// A broken guarantee or assertion, with every seed that shows it.
 #[derive(Clone, Debug, Serialize)]
 pub struct SignatureReport {

@@ -39,7 +39,7 @@ pub struct Run {
     #[arg(long, value_name = "N", conflicts_with = "seeds", value_parser = clap::value_parser!(u64).range(1..))]
     #[arg(help_heading = "Seeds")]
     pub repeat: Option<u64>,
-    /// Run the smoke test: start the system, and show each request and how its answer is read. Without a scenario and in virtual time, also estimate the cost of a search from three seeds
+    /// Run the smoke test: start the system, and show each request and how its answer is read
     ///
     /// Without a scenario, also show what a search would leave out. In virtual time, run three seeds to estimate its cost.
     #[arg(long, conflicts_with_all = ["seeds", "repeat", "format"])]

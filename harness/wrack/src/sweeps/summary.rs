@@ -114,8 +114,7 @@ fn group_data(group: &GroupReport, plan: &Plan) -> SweepGroup {
     let had_effect = |cell: &String| ineffective.iter().all(|kind| kind != kind_of(cell));
     let system = plan.systems.get(&summary.scenario);
     let kinds = system.iter().flat_map(|system| &system.faults);
-    let never_injected =
-        kinds.filter(|kind| !group.effective.contains(kind) && !ineffective.contains(kind));
+    let never_injected = kinds.filter(|kind| !group.has_injected(kind));
     SweepGroup {
         scenario: summary.scenario.clone(),
         variant: summary.variant.clone(),

@@ -97,7 +97,7 @@ fn cost(case: Case<'_>, round: u64) -> Result<String, Failure> {
     // Only the first digit means anything.
     let unit = 10_u64.pow(seeds.max(1).ilog10());
     let mut text = format!(
-        "{spent}, so {} on one core buy roughly {}, or fewer if later seeds are longer; {round} seeds try every kind of incident",
+        "{spent}, so {} on one core buy roughly {}, or fewer if later seeds are longer; {round} seeds try every theme",
         counted(TIME_LIMIT_IF_COSTLY.as_secs() / 60, "minutes"),
         counted(seeds / unit * unit, "seeds"),
     );

@@ -53,11 +53,8 @@ pub fn advice(case: Case<'_>, group: &GroupReport) -> String {
     }
     let situations = group.sometimes.iter().filter(|(_, seeds)| **seeds == 0);
     let missed: Vec<String> = situations.map(|(name, _)| format!("\"{name}\"")).collect();
-    let undrawn = swarm
-        .faults
-        .iter()
-        .filter(|kind| !group.effective.contains(kind) && !group.ineffective.contains(kind));
-    let useless = group.ineffective.iter().chain(undrawn).map(|kind| kind.as_str());
+    let never_injected = swarm.faults.iter().filter(|kind| !group.has_injected(kind));
+    let useless = group.ineffective.iter().chain(never_injected).map(|kind| kind.as_str());
     let missed = missed.iter().map(String::as_str).chain(useless);
     let _ = writeln!(text, "  never reached or without effect: {}", named(missed));
     let hints = if case.design.is_service {
