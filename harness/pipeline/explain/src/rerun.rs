@@ -1,5 +1,7 @@
 //! Repeats a run with its trace, or with fewer faults. Causes of anomalies and of missed SLOs both test their claims this way.
 
+pub(crate) mod serial;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -112,6 +114,8 @@ pub(crate) struct Trial {
     pub retimed_ns: Option<u64>,
     /// From when on no thread stalls.
     pub stalls_until_ns: Option<u64>,
+    /// Whether its operations are delayed so that they run one at a time.
+    pub is_serial: bool,
     /// When it stops, if the rest of the run does not matter.
     pub until_ns: Option<u64>,
 }
@@ -146,6 +150,9 @@ pub(crate) fn scenario(case: Case<'_>, run: &Run, trial: &Trial) -> Scenario {
     if let Some(at_ns) = trial.retimed_ns {
         scenario.branches.retain(|branch| branch.at_ns < at_ns);
         scenario.branches.push(Branch { at_ns, seed: !run.seed });
+    }
+    if trial.is_serial {
+        serial::apply(&mut scenario, run);
     }
     if let Some(subject) = scenario.subject.as_mut().map(Arc::make_mut) {
         // Its logs would replace those of the run.

@@ -48,7 +48,7 @@ use rerun::{Reruns, Seen, Trial};
 use stop::Stop;
 use trials::Trials;
 
-use crate::rerun::{Limit, Traced};
+use crate::rerun::{Limit, Traced, serial};
 use crate::tcp::TcpReruns;
 
 const PARTLY_TRACED: &str = "This run is too large to trace whole. With shorter phases or a lower rate, Wrack may find the cause.";
@@ -204,6 +204,10 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, is_built_in: bool) ->
         let confirmed = confirm::confirm(timeline, anomaly, &blame, &mut seen);
         let mut context = AnomalyContext::new(timeline, anomaly, (&blame, &confirmed));
         (context.race, context.stall) = stalled::find(&context, &mut seen);
+        if is_observed && rules::has_untested_overlaps(&context) && serial::is_affordable(run) {
+            let faults = Trial::with(blame.needed().iter().copied());
+            context.when_serial = seen(&Trial { is_serial: true, ..faults });
+        }
         context.has_client_program = reruns.has_client_program();
         reruns.conclude(&context, &blame);
         let (rule, explanation) = rules::explain(&context, slice.as_ref());

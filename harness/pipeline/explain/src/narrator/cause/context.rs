@@ -16,6 +16,7 @@ use wrack_runner::fault_profile::FaultProfile;
 use super::bisection::NeededStall;
 use super::confirm::Confirmed;
 use super::needed::Blame;
+use super::rerun::Seen;
 use super::stalled::Race;
 use super::stop::Stop;
 use super::suspects::Reach;
@@ -40,6 +41,8 @@ pub(super) struct AnomalyContext<'a> {
     pub stall: Option<NeededStall<'a>>,
     /// The two operations around the stall of a thread that it needs.
     pub race: Option<Race<'a>>,
+    /// What remains of it if the operations run one at a time; `None` if that was not tested.
+    pub when_serial: Option<Seen>,
     /// The stops of the needed members by these faults, in order of time.
     stops: Vec<Stop<'a>>,
     /// Its operations, in order of invocation.
@@ -115,6 +118,7 @@ impl<'a> AnomalyContext<'a> {
             has_client_program: false,
             stall: None,
             race: None,
+            when_serial: None,
             stops,
             named,
             changes,

@@ -42,7 +42,8 @@ pub(super) trait Reruns {
     fn seen(&mut self, trial: &Trial, this: &Identity<'_>) -> Option<Seen>;
 }
 
-/// The judgements of a trial, without its run.
+/// The judgements of a trial, without its run. By default, nothing is known.
+#[derive(Default)]
 pub(super) struct Judged {
     pub anomalies: Vec<Trail>,
     /// The codes of the guarantees that are unknown; `None` if the run was not judged.

@@ -17,6 +17,7 @@ use wrack_history::Fact;
 use wrack_history::slice::{Act, Slice};
 use wrack_plain_text::slice::Words;
 
+pub(super) use self::served::has_untested_overlaps;
 use super::context::{AnomalyContext, Sentence};
 
 #[derive(Default)]

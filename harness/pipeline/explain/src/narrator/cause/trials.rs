@@ -16,7 +16,7 @@ use super::needed::Blame;
 use super::rerun::{Judged, Reruns, Seen, Trial};
 use super::suspects;
 use crate::narrator::Timeline;
-use crate::rerun::rerun;
+use crate::rerun::{rerun, serial};
 pub(super) use search::{Doubt, Shown};
 
 /// The number of runs that all anomalies of a run share to find their faults, and with those that test members and stalls.
@@ -81,10 +81,13 @@ impl<'a> Trials<'a> {
         let has_runs_left = self.may_run && self.shown.len() < self.earlier + runs_max;
         // A budget counts the reruns that it grants, so it is asked last.
         if has_runs_left && !self.shown.contains_key(trial) && !(self.is_over)() {
-            self.shown.insert(
-                trial.clone(),
-                Judged::from_run(&rerun(self.case, self.timeline.run, trial)),
-            );
+            let run = rerun(self.case, self.timeline.run, trial);
+            let judged = if trial.is_serial && serial::is_violated_with_overlaps(&run) {
+                Judged::default()
+            } else {
+                Judged::from_run(&run)
+            };
+            self.shown.insert(trial.clone(), judged);
         }
         self.shown.get(trial)
     }

@@ -219,6 +219,35 @@ fn tier_ci_a_lost_update_names_its_two_operations_and_the_line_of_the_stall() {
 }
 
 #[test]
+fn tier_ci_overlapping_changes_are_a_race_only_if_they_succeed_one_at_a_time() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    let counter = |lock: &str, sum: &str| {
+        let python = store_in_python()
+            .replace("import os", "import os, time")
+            .replace("with lock:", lock)
+            .replace(
+                "os.write(log,",
+                "old = int(values.get(key, 0)); time.sleep(0.03); os.write(log,",
+            )
+            .replace("values[key] = value", &format!("values[key] = str({sum})"))
+            .replace("\"null\"", "\"0\"");
+        let system = store("python3 {here}/store.py").replace("write =", "increment =");
+        let folder = project(&system.replace("{value}", "{amount}"), &python, "");
+        edit(&folder, "\"register\"", "\"counter\"");
+        edit(&folder, "keys = 8\nrate = \"40/s\"", "keys = 1\nrate = \"200/s\"\noperations = 30");
+        folder
+    };
+    let racing = counter("if lock:", "old + int(value)");
+    check_cause(&racing, &["Probably a race: ", "holds if the same operations run one at a time"]);
+    let overwriting = counter("with lock:", "value");
+    let cause =
+        check_cause(&overwriting, &["also breaks if the same operations run one at a time"]);
+    assert!(!cause.contains("race"), "{cause}");
+}
+
+#[test]
 fn a_hang_shows_the_stuck_threads_and_names_only_the_member_that_must_crash() {
     if lacks(&[Need::Namespaces]) {
         return;

@@ -4,14 +4,15 @@ mod chosen;
 mod crossed;
 mod missed;
 pub mod outcome;
+mod overlaps;
 mod split;
 
-use wrack_checkers::explanation::is_excess;
 use wrack_history::Operation;
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
 use self::missed::MissedChange;
+pub use self::overlaps::has_untested_overlaps;
 pub use self::split::unshared_add;
 use super::members::{self, FaultHit};
 use super::{Explanation, clients, disks, hang, trails};
@@ -50,14 +51,13 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let error = hits.last().and_then(|hit| hit.first_error(context)).or_else(|| outage(context));
     all.sentences
         .extend([error, takeover(context), trails::later_trace(context)].into_iter().flatten());
-    // Operations overlap all the time. That explains something only where nothing has failed.
-    let overlaps = overlaps(context, &told);
-    let is_race = overlaps.is_some() && (context.is_of_timing() || context.needed().count() == 0);
     let has_crash = hits.iter().any(|hit| hit.stop.is_crash());
-    match if is_race { overlaps } else { out_of_touch(context, &told) } {
-        Some(words) if all.summary.is_none() && !has_crash => all.summary = Some(words),
-        words => all.remarks.extend(words),
+    let mut found = overlaps::explain(context, &told).unwrap_or_default();
+    found.summary = found.summary.or_else(|| out_of_touch(context, &told));
+    if all.summary.is_some() || has_crash {
+        all.remarks.extend(found.summary.take());
     }
+    all = all.and(found);
     // If a stall is needed too, the crash may only have kept later writes from hiding a race.
     if all.summary.is_none() && context.stall.is_none() {
         all.summary = MissedChange::find(context).and_then(|missed| missed.summary(context, &hits));
@@ -121,31 +121,4 @@ fn out_of_touch(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<Str
     Some(format!(
         "{reader} answered {read} although it had not heard from {writer} since {last}, before {writer} accepted {change}"
     ))
-}
-
-/// The changes and transactions that succeeded and were open at the same time.
-fn overlaps(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<String> {
-    let counts =
-        |one: &&Operation| one.is_ok() && (one.function == "txn" || !context.only_reads(one));
-    let all = Vec::from_iter(told.iter().copied().filter(counts).filter(|_| !context.is_outage()));
-    let pairs = (0..all.len()).flat_map(|late| (0..late).map(move |early| [early, late]));
-    let overlap = |[one, other]: [&Operation; 2]| {
-        let from_ns = one.invoke.ns.max(other.invoke.ns);
-        let span = text::span(from_ns, one.complete.ns.min(other.complete.ns));
-        let words =
-            format!("{} and {} were both in flight from {span}", request(one), request(other));
-        // In either order, two writes leave the value of one of them.
-        let is_unseen = |it: &Operation| {
-            it.function == "write" && context.read.is_some_and(|read| read.result != it.argument)
-        };
-        // Racing increments can lose an update, but do not make a counter too high.
-        let only_adds = [one, other]
-            .iter()
-            .all(|change| change.function == "increment" && change.argument.as_integer() > Some(0));
-        let is_overcount = only_adds && is_excess(context.anomaly);
-        let can_explain = !(is_overcount || is_unseen(one) && is_unseen(other));
-        (can_explain && !one.precedes(other) && !other.precedes(one)).then_some(words)
-    };
-    let all = Vec::from_iter(pairs.filter_map(|pair| overlap(pair.map(|at| all[at]))));
-    (!all.is_empty()).then(|| format!("Probably a race: {}", all.join("; ")))
 }
