@@ -124,7 +124,7 @@ impl Hosts {
         match self.0 {}
     }
 
-    pub fn lost_connections(&self, _: u64) -> u64 {
+    pub fn broken_connections(&self) -> crate::BrokenConnections {
         match self.0 {}
     }
 

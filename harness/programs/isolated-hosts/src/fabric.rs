@@ -134,13 +134,13 @@ impl Fabric {
 
     fn send(&mut self, (from, to): (NodeId, NodeId), frame: Frame, now_ns: u64) {
         if let Some(packet) = monitored((from, to), &frame) {
-            self.pools.note_sent(packet, now_ns);
+            self.pools.note_sent(packet);
             if let Some(monitor) = &mut self.monitor {
                 monitor.note_sent(packet, now_ns);
             }
         }
         let class = self.class(from, to);
-        if !self.refusing.is_empty() && self.refuses((from, to), class, &frame, now_ns) {
+        if !self.refusing.is_empty() && self.refuses((from, to), class, &frame) {
             return;
         }
         let Routed { deliveries, held_by, touched, .. } =
@@ -165,7 +165,6 @@ impl Fabric {
         (from, to): (NodeId, NodeId),
         class: MessageClass,
         frame: &Frame,
-        now_ns: u64,
     ) -> bool {
         let stopped = self.network.packet_stopped((from, to), || class, ports(frame));
         let Some(Stop { rule, fault, is_held: false }) = stopped else { return false };
@@ -176,7 +175,7 @@ impl Fabric {
         if let Some(mut answer) = reset::answer(frame) {
             answer[TO_HARDWARE..TO_HARDWARE + 6].copy_from_slice(&Plan::hardware(from));
             if let Some(reset) = monitored((to, from), &answer) {
-                self.pools.note_sent(reset, now_ns);
+                self.pools.note_sent(reset);
             }
             self.resets.push(((to, from), answer.into()));
         }

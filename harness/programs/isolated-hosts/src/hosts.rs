@@ -183,9 +183,9 @@ impl Hosts {
         self.switch().monitor(host, self.plan.servers)
     }
 
-    /// The [lost](crate::ConnectionPools::lost) connections of members that are at least this old.
-    pub fn lost_connections(&self, age_ns: u64) -> u64 {
-        self.switch().lost_connections(self.plan.servers, age_ns)
+    /// The broken connections that members may still hold.
+    pub fn broken_connections(&self) -> crate::BrokenConnections {
+        self.switch().broken_connections(self.plan.servers)
     }
 
     /// Frames, losses and delays of the switch so far.

@@ -126,8 +126,8 @@ pub use self::program::{Program, inherited};
 pub use self::surroundings::Surroundings;
 pub use self::tap::Tapped;
 pub use self::traffic::{
-    ConnectionPools, Incident, IncidentKind, MonitoredPacket, PacketContent, Traffic,
-    TrafficMonitor,
+    BrokenConnections, ConnectionPools, Incident, IncidentKind, MonitoredPacket, PacketContent,
+    Traffic, TrafficMonitor,
 };
 #[cfg(target_os = "linux")]
 pub use self::{

@@ -18,7 +18,7 @@ use crate::fabric::Fabric;
 use crate::health::Health;
 use crate::port::{FRAME_MAX, Port};
 use crate::tap::{Tap, Tapped};
-use crate::traffic::{Traffic, TrafficMonitor};
+use crate::traffic::{BrokenConnections, Traffic, TrafficMonitor};
 
 /// The maximum number of frames that are read from a port before the next port is served.
 const BURST: usize = 64;
@@ -109,9 +109,8 @@ impl Switch {
         std::mem::replace(&mut fabric.monitor, next).map(|monitor| monitor.finish(now_ns))
     }
 
-    pub fn lost_connections(&self, members: usize, age_ns: u64) -> u64 {
-        let before_ns = self.shared.now_ns().saturating_sub(age_ns);
-        self.shared.fabric().pools.lost(members, before_ns)
+    pub fn broken_connections(&self, members: usize) -> BrokenConnections {
+        self.shared.fabric().pools.broken(members)
     }
 
     pub fn health(&self) -> Health {

@@ -15,7 +15,7 @@ use wrack_history::duration::MILLISECOND;
 use wrack_sim::NodeId;
 
 use answer::Body;
-pub use pools::ConnectionPools;
+pub use pools::{BrokenConnections, ConnectionPools};
 
 /// A request is delayed if it waits this long for its answer.
 const DELAYED_NS: u64 = 50 * MILLISECOND;

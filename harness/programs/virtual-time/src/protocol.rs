@@ -240,11 +240,8 @@ pub enum Request {
     /// Monitors the traffic of this host from now on, or of no host. The monitored host also reaches members on `localhost`.
     /// The answer is the traffic that was monitored before, an `Option<Traffic>`.
     Monitor(Option<NodeId>),
-    /// The answer is the number of broken connections that the pools of members may still hold, a `u64`.
-    LostConnections {
-        /// Younger connections do not count.
-        age_ns: u64,
-    },
+    /// The answer is the broken connections that members may still hold, a `BrokenConnections`.
+    BrokenConnections,
     /// Removes a rule.
     RemoveRule(u32),
     /// The answer is the number of effects that a fault has had, a `u64`.

@@ -15,7 +15,7 @@ use tokio::net::TcpSocket;
 use wrack_driver::Transfer;
 use wrack_history::SmolStr;
 use wrack_history::event::EventKind;
-use wrack_isolated_hosts::{Health, Traffic};
+use wrack_isolated_hosts::{BrokenConnections, Health, Traffic};
 use wrack_scenario::System;
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
@@ -147,10 +147,9 @@ pub(crate) trait Hosting: Send + Sync {
         None
     }
 
-    /// The number of broken connections of at least this age that the pools of members may still hold; 0 if connections
-    /// cannot be seen here.
-    fn lost_connections(&self, _age_ns: u64) -> u64 {
-        0
+    /// The broken connections that members may still hold, if they can be seen here.
+    fn broken_connections(&self) -> BrokenConnections {
+        BrokenConnections::default()
     }
 
     fn health(&self) -> Health {

@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 
 use wrack_history::Fact;
 use wrack_history::event::{TestOutcome, TestRun};
-use wrack_isolated_hosts::Traffic;
+use wrack_isolated_hosts::{BrokenConnections, Traffic};
 use wrack_scenario::system::{DuringFaults, TestSuite};
 use wrack_sim::NodeId;
 
@@ -68,10 +68,10 @@ pub(crate) struct Ended {
     silent_workers: Vec<NodeId>,
     /// The number of its requests; 0 if Wrack cannot see them.
     requests: u64,
-    /// The number of requests that got a server error, beyond those of the smoke test.
-    server_errors: u64,
-    /// If it failed after the time for a recovery, the number of lost connections that can explain that.
-    lost_connections: Option<u64>,
+    /// The broken connections that members held when it began.
+    broken: BrokenConnections,
+    /// Whether it failed after the time for a recovery, but the pools may only have needed more requests.
+    may_need_requests: bool,
 }
 
 impl Ended {
@@ -156,13 +156,12 @@ impl Runner<'_> {
         let since_ns = shared.quieten().since_ns;
         let bound_ns = self.context.system.settles_within_ns.unwrap_or(self.patience.recovery_ns);
         let recovery = Recovery { since_ns, deadline_ns: since_ns.saturating_add(bound_ns) };
-        let lost_before = |ns: u64| self.net.lost_connections(shared.now_ns() - ns);
         while !shared.is_read() && !has_recovered(runs) {
             self.run_suite(runs, true)?;
             if self.is_decided(runs) {
                 break;
             }
-            let Some(due_ns) = recovery.plan_next_run(runs, lost_before) else { break };
+            let Some(due_ns) = recovery.plan_next_run(runs) else { break };
             if due_ns > shared.now_ns() {
                 shared.activity.sleep_until(|_| if shared.is_read() { 0 } else { due_ns });
             }
@@ -185,6 +184,7 @@ impl Runner<'_> {
     /// Runs the suite once, and adds that run to the earlier ones.
     fn run_suite(&self, runs: &mut Vec<Ended>, is_after_faults: bool) -> Result<(), String> {
         let began_ns = self.shared.now_ns();
+        let broken = self.net.broken_connections();
         let usual = TIMEOUT_MIN.max(self.baseline.duration * SLOWDOWN_MAX);
         let timeout = self.suite.timeout_ns.map_or(usual, Duration::from_nanos);
         // A test may wait for a member that a fault holds up.
@@ -232,8 +232,8 @@ impl Runner<'_> {
             excuse,
             overlaps_fault: faults.overlap((began_ns, ended_ns)),
             requests: traffic.as_ref().map_or(0, |traffic| traffic.requests),
-            server_errors: traffic.as_ref().map_or(0, |it| self.baseline.new_server_errors(it)),
-            lost_connections: None,
+            broken,
+            may_need_requests: false,
             silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),
         });
         Ok(())

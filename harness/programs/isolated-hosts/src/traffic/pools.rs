@@ -1,10 +1,11 @@
 //! Counts the broken connections that the pools of members may still hold.
 //!
-//! Packets do not show what a pool holds: a program can close a broken socket and keep the object around it. But a pool holds
-//! at most as many connections as were ever open at the same time, and those that are still open are not broken.
+//! A connection is broken if its server has ended it. A client that closes its own end has noticed that. After a reset,
+//! closing sends no packet, so such a connection counts until a new one has taken its place.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
 use wrack_sim::NodeId;
 
 use super::{MonitoredPacket, PacketContent};
@@ -12,7 +13,16 @@ use super::{MonitoredPacket, PacketContent};
 /// A host and a port.
 type Endpoint = (NodeId, u16);
 
-/// Follows when the TCP connections between all hosts open and end.
+/// The broken connections that members may still hold.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BrokenConnections {
+    /// Their number.
+    pub count: u64,
+    /// How many of them have not been used since they broke. A write to such a connection still succeeds, and gets lost.
+    pub unused: u64,
+}
+
+/// Follows how the TCP connections between all hosts open and end.
 #[derive(Default)]
 pub struct ConnectionPools {
     /// By the client's host and the server.
@@ -23,69 +33,82 @@ pub struct ConnectionPools {
 #[derive(Default)]
 struct Pool {
     /// The connections that the server has not accepted yet.
-    requested: Vec<u16>,
-    opened_ns: BTreeMap<u16, u64>,
-    /// When one connection was open for the first time, when two were, and so on.
-    grew_ns: Vec<u64>,
+    requested: BTreeSet<u16>,
+    open: BTreeSet<u16>,
+    /// The server has closed or forgotten these, and the client has not used them since.
+    unused: BTreeSet<u16>,
+    reset: BTreeSet<u16>,
+    /// The largest number of connections that were open at the same time.
+    size: usize,
 }
 
 impl ConnectionPools {
     /// Takes a packet that leaves its host, whether or not it will arrive.
-    pub fn note_sent(&mut self, MonitoredPacket { from, to, content }: MonitoredPacket, ns: u64) {
-        match content {
-            PacketContent::Open => self.note_open(from, to, ns),
-            PacketContent::Close | PacketContent::Reset => {
-                self.remove(from, to);
-                self.remove(to, from);
-            }
-            PacketContent::Data(_) | PacketContent::Datagram => {}
+    pub fn note_sent(&mut self, MonitoredPacket { from, to, content }: MonitoredPacket) {
+        let is_reset = match content {
+            PacketContent::Open => return self.note_open(from, to),
+            PacketContent::Data(_) | PacketContent::Datagram => return,
+            PacketContent::Close => false,
+            PacketContent::Reset => true,
+        };
+        if let Some(pool) = self.pools.get_mut(&(from.0, to)) {
+            pool.forget(from.1);
+        }
+        if let Some(pool) = self.pools.get_mut(&(to.0, from)) {
+            pool.note_end_by_server(to.1, is_reset);
         }
     }
 
-    /// How many connections from before this time are gone, without a replacement from before this time. The first
-    /// `members` hosts are the members, and only connections that they opened count.
-    ///
-    /// After a power failure, a connection looks open until its first use. The number then grows with each failed request.
-    pub fn lost(&self, members: usize, before_ns: u64) -> u64 {
-        let of_members = self.pools.iter().filter(|((client, _), _)| client.index() < members);
-        let lost = of_members.map(|(_, pool)| {
-            let size = pool.grew_ns.partition_point(|ns| *ns < before_ns);
-            size - pool.opened_ns.values().filter(|ns| **ns < before_ns).count()
-        });
-        lost.sum::<usize>() as u64
+    /// A host without power forgets its connections, and sends no packet.
+    pub fn power_off(&mut self, host: NodeId) {
+        self.pools.retain(|(client, _), _| *client != host);
+        for (_, pool) in self.pools.iter_mut().filter(|((_, server), _)| server.0 == host) {
+            pool.unused.append(&mut pool.open);
+        }
     }
 
-    fn note_open(&mut self, from: Endpoint, to: Endpoint, ns: u64) {
+    /// The first `members` hosts are the members. Only the connections that they have opened count.
+    pub fn broken(&self, members: usize) -> BrokenConnections {
+        let mut broken = BrokenConnections::default();
+        for (_, pool) in self.pools.iter().filter(|((client, _), _)| client.index() < members) {
+            let count = (pool.unused.len() + pool.reset.len()).min(pool.size - pool.open.len());
+            broken.count += count as u64;
+            broken.unused += pool.unused.len().min(count) as u64;
+        }
+        broken
+    }
+
+    fn note_open(&mut self, from: Endpoint, to: Endpoint) {
         if let Some(pool) = self.pools.get_mut(&(to.0, from)) {
-            if pool.requested.contains(&to.1) {
-                return pool.accept(to.1, ns);
+            // The server answers, or repeats its answer.
+            if pool.requested.remove(&to.1) {
+                pool.open.insert(to.1);
+                pool.size = pool.size.max(pool.open.len());
             }
-            if pool.opened_ns.contains_key(&to.1) {
-                // The server has repeated its answer.
-                return;
-            }
+            return;
         }
         let pool = self.pools.entry((from.0, to)).or_default();
-        if !pool.requested.contains(&from.1) {
-            pool.requested.push(from.1);
-        }
-    }
-
-    fn remove(&mut self, client: Endpoint, server: Endpoint) {
-        if let Some(pool) = self.pools.get_mut(&(client.0, server)) {
-            pool.requested.retain(|port| *port != client.1);
-            pool.opened_ns.remove(&client.1);
+        if !pool.open.contains(&from.1) {
+            pool.forget(from.1);
+            pool.requested.insert(from.1);
         }
     }
 }
 
 impl Pool {
-    fn accept(&mut self, port: u16, ns: u64) {
-        self.requested.retain(|other| *other != port);
-        self.opened_ns.insert(port, ns);
-        if self.opened_ns.len() > self.grew_ns.len() {
-            self.grew_ns.push(ns);
+    fn forget(&mut self, port: u16) {
+        for ports in [&mut self.requested, &mut self.open, &mut self.unused, &mut self.reset] {
+            ports.remove(&port);
         }
+    }
+
+    fn note_end_by_server(&mut self, port: u16, is_reset: bool) {
+        self.requested.remove(&port);
+        if !self.open.remove(&port) && !self.unused.remove(&port) {
+            return;
+        }
+        let ports = if is_reset { &mut self.reset } else { &mut self.unused };
+        ports.insert(port);
     }
 }
 
@@ -95,42 +118,62 @@ mod tests {
 
     use super::*;
 
+    const WEB: NodeId = NodeId(0);
     const DB: Endpoint = (NodeId(1), 5432);
 
-    /// Each step takes a nanosecond. A step names the client's port, and whether the client sends the packet.
-    fn replay(client: u16, steps: &[(u16, bool, PacketContent<'_>)]) -> ConnectionPools {
-        let mut pools = ConnectionPools::default();
-        for (ns, &(port, is_from_client, content)) in (0..).zip(steps) {
-            let client = (NodeId(client), port);
-            let (from, to) = if is_from_client { (client, DB) } else { (DB, client) };
-            pools.note_sent(MonitoredPacket { from, to, content }, ns);
+    /// The client's port, whether the client sends the packet, and its content.
+    type Step = (u16, bool, PacketContent<'static>);
+
+    /// Returns the number of broken connections, and how many of them are unused.
+    fn replay(pools: &mut ConnectionPools, steps: &[Step]) -> (u64, u64) {
+        for &(port, is_from_client, content) in steps {
+            let (from, to) = if is_from_client { ((WEB, port), DB) } else { (DB, (WEB, port)) };
+            pools.note_sent(MonitoredPacket { from, to, content });
         }
-        pools
+        let broken = pools.broken(2);
+        (broken.count, broken.unused)
     }
 
-    fn open(port: u16) -> [(u16, bool, PacketContent<'static>); 2] {
+    fn open(port: u16) -> [Step; 2] {
         [(port, true, Open), (port, false, Open)]
     }
 
-    #[test]
-    fn a_connection_is_lost_until_an_earlier_one_has_replaced_it() {
-        let steps = [open(1), open(2), [(1, false, Close), (2, false, Reset)], open(3)].concat();
-        let pools = replay(0, &steps);
-        assert_eq!([0, 2, 6, 8].map(|before_ns| pools.lost(2, before_ns)), [0, 1, 2, 1]);
-        assert_eq!(replay(2, &steps).lost(2, 8), 0, "the client is not a member");
+    fn pool_of_three() -> ConnectionPools {
+        let mut pools = ConnectionPools::default();
+        assert_eq!(replay(&mut pools, &[open(1), open(2), open(3)].concat()), (0, 0));
+        pools
     }
 
     #[test]
-    fn connections_that_follow_each_other_count_as_one() {
-        let request = |port| [&open(port)[..], &[(port, true, Close)]].concat();
-        assert_eq!(replay(0, &Vec::from_iter((1..9).flat_map(request))).lost(2, 99), 1);
+    fn a_connection_is_broken_until_its_client_closes_or_replaces_it() {
+        let pools = &mut pool_of_three();
+        assert_eq!(replay(pools, &[1, 2, 3].map(|port| (port, false, Close))), (3, 3));
+        assert_eq!(pools.broken(0).count, 0, "the client is not a member");
+        assert_eq!(replay(pools, &[(1, false, Reset)]), (3, 2));
+        assert_eq!(replay(pools, &open(4)), (2, 2));
+        assert_eq!(replay(pools, &[(2, true, Close), (3, true, Reset)]), (1, 0));
+    }
+
+    #[test]
+    fn a_power_failure_breaks_the_connections_to_a_server_and_removes_those_of_a_client() {
+        let pools = &mut pool_of_three();
+        pools.power_off(DB.0);
+        assert_eq!(replay(pools, &[]), (3, 3));
+        pools.power_off(WEB);
+        assert_eq!(replay(pools, &[]), (0, 0));
+    }
+
+    #[test]
+    fn connections_that_are_reset_one_after_the_other_count_as_one() {
+        let request = |port| [&open(port)[..], &[(port, false, Reset)]].concat();
+        let steps = Vec::from_iter((1..9).flat_map(request));
+        assert_eq!(replay(&mut ConnectionPools::default(), &steps), (1, 0));
     }
 
     #[test]
     fn refused_and_repeated_packets_open_no_connection() {
-        let refused = [(1, true, Open), (1, true, Open), (1, false, Reset)];
-        assert_eq!(replay(0, &refused).lost(2, 99), 0);
-        let repeated = [(1, true, Open), (1, false, Open), (1, false, Open), (1, true, Open)];
-        assert_eq!(replay(0, &[&repeated[..], &[(1, true, Reset)]].concat()).lost(2, 99), 1);
+        let pools = &mut ConnectionPools::default();
+        assert_eq!(replay(pools, &[(1, true, Open), (1, true, Open), (1, false, Reset)]), (0, 0));
+        assert_eq!(replay(pools, &[&open(1)[..], &open(1), &[(1, false, Close)]].concat()), (1, 1));
     }
 }

@@ -410,7 +410,7 @@ impl Net {
                 let Some(payload) = segment.refusal().map(Payload::Segment) else { return };
                 let (link, addresses) = (packet.link.reversed(), packet.addresses.reversed());
                 let reset = Packet { link, addresses, payload, ..packet };
-                self.note_refusal(&reset, now);
+                self.note_refusal(&reset);
                 self.plan(now + REFUSAL_NS, Event::Refusal(reset));
             }
             (DeliveryOutcome::Reset, Payload::Segment(segment)) => {

@@ -74,8 +74,8 @@ pub fn answer(caller: &mut Caller<'_>, [question, length, answer, room]: [u64; 4
             postcard::to_stdvec(machine.net.touched.get(&fault).unwrap_or(&0))
         }
         Request::Monitor(host) => postcard::to_stdvec(&machine.net.monitor(host, machine.now)),
-        Request::LostConnections { age_ns } => {
-            postcard::to_stdvec(&machine.net.lost_connections(age_ns, machine.now))
+        Request::BrokenConnections => {
+            postcard::to_stdvec(&machine.net.broken_connections(machine.now))
         }
         Request::Trapped => postcard::to_stdvec(&std::mem::take(&mut machine.traps.triggered)),
         Request::KnownPlace(turn) => postcard::to_stdvec(&machine.traps.known_place(turn)),
@@ -154,7 +154,7 @@ impl Machine {
             | Request::AddRule(..)
             | Request::Touched(_)
             | Request::Monitor(_)
-            | Request::LostConnections { .. }
+            | Request::BrokenConnections
             | Request::Trapped
             | Request::Timers
             | Request::Awaited(_)

@@ -6,7 +6,9 @@ use std::path::PathBuf;
 
 use tokio::net::TcpSocket;
 use wrack_driver::Transfer;
-use wrack_isolated_hosts::{Health, Hosts, Process, Program, Shown, Tapped, Traffic, check_clocks};
+use wrack_isolated_hosts::{
+    BrokenConnections, Health, Hosts, Process, Program, Shown, Tapped, Traffic, check_clocks,
+};
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 use wrack_virtual_time::Request;
@@ -105,8 +107,8 @@ impl Hosting for Isolated {
         self.hosts.monitor(host)
     }
 
-    fn lost_connections(&self, age_ns: u64) -> u64 {
-        self.hosts.lost_connections(age_ns)
+    fn broken_connections(&self) -> BrokenConnections {
+        self.hosts.broken_connections()
     }
 
     fn health(&self) -> Health {

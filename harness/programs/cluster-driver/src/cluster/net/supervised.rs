@@ -6,7 +6,7 @@ use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use wrack_history::SmolStr;
-use wrack_isolated_hosts::{Hosts, Shown, Traffic};
+use wrack_isolated_hosts::{BrokenConnections, Hosts, Shown, Traffic};
 use wrack_scenario::System;
 use wrack_sim::NodeId;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
@@ -120,8 +120,8 @@ impl Hosting for Supervised {
         ask(&Request::Monitor(host))
     }
 
-    fn lost_connections(&self, age_ns: u64) -> u64 {
-        ask(&Request::LostConnections { age_ns })
+    fn broken_connections(&self) -> BrokenConnections {
+        ask(&Request::BrokenConnections)
     }
 
     fn timers_ns(&self) -> Vec<u64> {

@@ -73,14 +73,6 @@ impl Baseline {
         self.traffic.iter().map(|traffic| count(traffic, kind)).max().unwrap_or(0)
     }
 
-    /// The number of server errors with a code that the smoke test did not see.
-    pub(super) fn new_server_errors(&self, traffic: &Traffic) -> u64 {
-        let errors = traffic.incidents.iter().filter(|incident| {
-            matches!(incident.kind, IncidentKind::ServerError(_)) && self.count(&incident.kind) == 0
-        });
-        errors.map(|incident| u64::from(incident.count)).sum()
-    }
-
     pub(super) fn wait_ns_max(&self) -> u64 {
         self.traffic.iter().map(|traffic| traffic.wait_ns_max).max().unwrap_or(0)
     }

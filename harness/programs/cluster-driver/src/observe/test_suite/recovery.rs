@@ -1,8 +1,8 @@
 //! Decides when and how often a suite must run after the faults, before Wrack says that the system has recovered or not.
 //!
 //! A pool may only notice a broken connection when a request uses it. So a few failed runs do not show that the pool stays
-//! broken, and a few passes do not show that all of its connections work. A failure counts as lasting only when the tests
-//! have failed more often after the deadline than the lost connections of all members can explain.
+//! broken, and a few passes do not show that all of its connections work. A circuit breaker in front of the pool may also let
+//! only one request through at a time, so the runs must be spread out.
 
 use wrack_history::duration::SECOND;
 
@@ -15,10 +15,8 @@ const PASSES_AFTER_FAILURE: usize = 5;
 const PAUSE_GROWTH: u64 = 3;
 /// This many requests use each connection of most pools.
 const POOL_REQUESTS: u64 = 32;
-/// The first write to a broken connection can succeed and get lost, so that only the second one reports the error.
-const FAILURES_PER_CONNECTION: u64 = 2;
 /// Wrack stops repeating a suite for the sake of pools when its failed runs have reached both of these numbers.
-const FAILED_RUNS_MAX: usize = 64;
+const FAILED_RUNS_MAX: usize = 100;
 const FAILED_REQUESTS_MAX: u64 = 256;
 
 /// The time that a system has for its recovery.
@@ -28,46 +26,44 @@ pub(super) struct Recovery {
 }
 
 impl Recovery {
-    /// When the next run begins, or `None` if there is none. `lost_before` counts the lost connections from before a time.
-    /// Marks the last run if it has failed after the deadline, and lost connections can explain that.
-    pub fn plan_next_run(
-        &self,
-        runs: &mut [Ended],
-        lost_before: impl Fn(u64) -> u64,
-    ) -> Option<u64> {
+    /// When the next run begins, or `None` if there is none. Marks the last run if it has failed after the deadline, but the
+    /// pools may only need more requests.
+    pub fn plan_next_run(&self, runs: &mut [Ended]) -> Option<u64> {
         let last = runs.last()?;
-        if last.has_passed() {
-            return Some(last.ended_ns);
-        }
         let ended_ns = last.ended_ns;
-        if !self.is_late(last) {
-            // Before the last pause, pools get the requests that they need.
-            let is_last_pause = |ended: &Ended| self.pause_end_ns(ended) == self.deadline_ns;
-            let failed = failed_runs(runs, is_last_pause);
-            let after = Vec::from_iter(runs.iter().filter(|ended| ended.run.is_after_faults));
-            let needs_requests = requests(&after) < POOL_REQUESTS
-                || explaining_connections(&failed, lost_before).is_some() && !is_limit(&failed);
-            let is_repeated = is_last_pause(last) && needs_requests;
-            return Some(if is_repeated { ended_ns } else { self.pause_end_ns(last) });
+        if last.has_passed() {
+            return Some(ended_ns);
         }
-        if !last.has_failed() {
-            return None;
+        let after = Vec::from_iter(runs.iter().filter(|ended| ended.run.is_after_faults));
+        // Failures before the deadline may have had other reasons, which time has removed. So the count starts again.
+        let is_late = |ended: &Ended| ended.run.began_ns >= self.deadline_ns;
+        let is_alike = |ended: &&Ended| !ended.has_passed() && is_late(ended) == is_late(last);
+        let failed = Vec::from_iter(after.iter().copied().filter(is_alike));
+        // A system that recovers in time needs at most this long for each of its broken connections.
+        let broken = after.iter().map(|ended| ended.broken.count).max().unwrap_or(0);
+        let bound_ns = self.deadline_ns - self.since_ns;
+        let step_ns = bound_ns / broken.max(1);
+        // The failure that removed a broken connection may have opened a circuit breaker.
+        let has_just_repaired = after.iter().any(|earlier| {
+            let is_recent = last.run.began_ns.saturating_sub(earlier.ended_ns) < step_ns;
+            is_recent && earlier.has_failed() && last.broken.count < earlier.broken.count
+        });
+        let may_need_requests = has_just_repaired || can_pools_explain(&failed);
+        let is_repeated = may_need_requests && !is_limit(&failed);
+        if is_late(last) {
+            let has_failed = last.has_failed();
+            runs.last_mut()?.may_need_requests = may_need_requests && has_failed;
+            let due_ns = ended_ns.saturating_add(step_ns.min(bound_ns / 2));
+            return (is_repeated && has_failed).then_some(due_ns);
         }
-        // Earlier failures may have had other reasons, which time has removed. They show nothing about the pools.
-        let failed = failed_runs(runs, |ended| self.is_late(ended));
-        let lost = explaining_connections(&failed, lost_before);
-        let is_repeated = lost.is_some() && !is_limit(&failed);
-        runs.last_mut()?.lost_connections = lost;
-        is_repeated.then_some(ended_ns)
-    }
-
-    fn is_late(&self, ended: &Ended) -> bool {
-        ended.run.began_ns >= self.deadline_ns
-    }
-
-    fn pause_end_ns(&self, failed: &Ended) -> u64 {
-        let pause_ns = SECOND.max(PAUSE_GROWTH * failed.ended_ns.saturating_sub(self.since_ns));
-        (failed.ended_ns + pause_ns).min(self.deadline_ns)
+        let mut pause_ns = SECOND.max(PAUSE_GROWTH * ended_ns.saturating_sub(self.since_ns));
+        if is_repeated {
+            pause_ns = pause_ns.min(step_ns / 2);
+        }
+        if ended_ns + pause_ns < self.deadline_ns {
+            return Some(ended_ns + pause_ns);
+        }
+        Some(if requests(&after) < POOL_REQUESTS { ended_ns } else { self.deadline_ns })
     }
 }
 
@@ -90,20 +86,15 @@ pub(super) fn has_recovered(runs: &[Ended]) -> bool {
     last.len() >= needed && (late_failures == 0 || requests(&last) >= POOL_REQUESTS)
 }
 
-/// The runs after the faults that did not pass, and meet this condition.
-fn failed_runs(runs: &[Ended], counts: impl Fn(&Ended) -> bool) -> Vec<&Ended> {
-    let after = runs.iter().filter(|ended| ended.run.is_after_faults);
-    after.filter(|ended| !ended.has_passed() && counts(ended)).collect()
-}
-
-/// The number of connections that were lost before these runs, if it is large enough to explain all of their failures.
-fn explaining_connections(failed: &[&Ended], lost_before: impl Fn(u64) -> u64) -> Option<u64> {
-    let (_, earlier) = failed.split_last()?;
-    let lost = lost_before(failed[0].run.began_ns);
-    // One broken connection can fail many requests of a test, and one failed request can fail many tests.
-    let failures = |ended: &&Ended| ended.server_errors.min(ended.run.failures.len() as u64).max(1);
-    let used: u64 = earlier.iter().map(failures).sum();
-    (used < FAILURES_PER_CONNECTION * lost).then_some(lost)
+/// Whether broken connections can explain these failed runs. Each connection can fail one run, and an unused one can fail
+/// two. The count starts again whenever a run has used one up.
+fn can_pools_explain(failed: &[&Ended]) -> bool {
+    let possible = failed.iter().map(|ended| ended.broken.count + ended.broken.unused);
+    let Some((index, possible)) = possible.enumerate().min_by_key(|(_, possible)| *possible) else {
+        return false;
+    };
+    // The first of these runs may have come before a circuit breaker let another request through.
+    possible > 0 && (failed.len() - index) as u64 <= possible + 1
 }
 
 fn is_limit(failed: &[&Ended]) -> bool {

@@ -152,21 +152,20 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
 
 /// Why there is no verdict, if the last failure came too late but broken connections in a pool can explain it.
 fn doubt_about_pools(runs: &[Ended], heal_ns: u64) -> Option<String> {
-    let failed = runs.iter().rfind(|ended| ended.has_failed())?;
-    let lost = counted(failed.lost_connections?, "connections");
+    let failed = runs.iter().rfind(|ended| ended.has_failed()).filter(|it| it.may_need_requests)?;
     let (outcome, advice) = match runs.last()?.run.outcome {
-        TestOutcome::Passed => {
-            ("and passed later", "To give the pools more time, raise `settles_within`")
-        }
+        TestOutcome::Passed => ("and passed later", "To give it more time, raise `settles_within`"),
         TestOutcome::Failed => {
-            ("when Wrack stopped repeating the suite", "To get a verdict, make the pools smaller")
+            ("when Wrack reached its limit on runs", "To get a verdict, make the pools smaller")
         }
         TestOutcome::Skipped => return None,
     };
+    let after = runs.iter().filter(|ended| ended.run.is_after_faults);
+    let broken = counted(after.map(|ended| ended.broken.count).max()?, "broken connections");
     let TestFailure { name, message, .. } = &failed.run.failures[0];
     Some(format!(
-        "{name} still failed {} after the fault phase had ended, {outcome}: {message}. Members had lost {lost}, and a pool may \
-         only replace a connection when a request fails on it, so the system may just have needed more requests. {advice}",
+        "{name} still failed {} after the fault phase had ended, {outcome}: {message}. The faults had left members with {broken}. \
+         A pool may only replace a connection when a request fails on it, so more traffic might have repaired the system in time. {advice}",
         short_duration(failed.ended_ns.saturating_sub(heal_ns))
     ))
 }
@@ -262,7 +261,7 @@ mod tests {
     use super::*;
 
     /// Each word is a run that takes a second: `.` passes, `s` skips, and other letters are failed tests. Their failure is
-    /// a wrong answer if it is `w`, probably one if it is `p` or `l`, and unclear if it is `u`. Lost connections can
+    /// a wrong answer if it is `w`, probably one if it is `p` or `l`, and unclear if it is `u`. Broken connections can
     /// explain `c`. The faults begin during the second run, and end at `|`.
     fn verdict(words: &str, during_faults: DuringFaults, cannot_recover: bool) -> String {
         let (during, after) = words.split_once('|').unwrap_or((words, ""));
@@ -303,8 +302,8 @@ mod tests {
                 overlaps_fault,
                 silent_workers: vec![],
                 requests: 10,
-                server_errors: 0,
-                lost_connections: (word == "c").then_some(9),
+                broken: Default::default(),
+                may_need_requests: word == "c",
             }
         }));
         match decide(

@@ -2,7 +2,9 @@
 
 use std::net::SocketAddr;
 
-use wrack_isolated_hosts::{MonitoredPacket, PacketContent, Traffic, TrafficMonitor};
+use wrack_isolated_hosts::{
+    BrokenConnections, MonitoredPacket, PacketContent, Traffic, TrafficMonitor,
+};
 use wrack_sim::NodeId;
 
 use super::ports::{Addresses, Port};
@@ -32,10 +34,10 @@ impl Net {
         std::mem::replace(&mut self.monitor, next).map(|monitor| monitor.finish(now))
     }
 
-    /// See [`Request::LostConnections`](crate::Request::LostConnections).
-    pub fn lost_connections(&mut self, age_ns: u64, now: u64) -> u64 {
+    /// See [`Request::BrokenConnections`](crate::Request::BrokenConnections).
+    pub fn broken_connections(&mut self, now: u64) -> BrokenConnections {
         self.notice_closes(now);
-        self.pools.lost(self.servers, now.saturating_sub(age_ns))
+        self.pools.broken(self.servers)
     }
 
     pub(super) fn runs_tests(&self, host: usize) -> bool {
@@ -44,16 +46,16 @@ impl Net {
 
     pub(super) fn monitor_sent(&mut self, packet: &Packet, now: u64) {
         let Some(packet) = packet.monitored() else { return };
-        self.pools.note_sent(packet, now);
+        self.pools.note_sent(packet);
         if let Some(monitor) = &mut self.monitor {
             monitor.note_sent(packet, now);
         }
     }
 
     /// Takes a reset that comes from the link, and not from a host.
-    pub(super) fn note_refusal(&mut self, reset: &Packet, now: u64) {
+    pub(super) fn note_refusal(&mut self, reset: &Packet) {
         if let Some(reset) = reset.monitored() {
-            self.pools.note_sent(reset, now);
+            self.pools.note_sent(reset);
         }
     }
 

@@ -24,6 +24,7 @@ use super::ports::{Addresses, Port};
 use super::readiness_proxy::ReadinessProxy;
 use super::socket::{OWN_FLAGS, own_socket};
 use super::{Event, Handle, Link, Net, Packet, Payload, Socket, SocketId};
+use crate::linux::host::node_of;
 use crate::linux::thread::NEVER;
 use segment::{Content, NUMBERS};
 use settings::Settings;
@@ -397,6 +398,7 @@ impl Net {
     pub fn power_off(&mut self, host: usize, now: u64) {
         self.deliver(now);
         self.stations[host].is_dark = true;
+        self.pools.power_off(node_of(host));
         let all = self.ports.connected.values().copied();
         for id in all.filter(|id| self[*id].host == host).collect::<Vec<_>>() {
             self.change(id, now, |connection| connection.fail(Errno::CONNRESET));

@@ -138,10 +138,10 @@ fn tier_ci_a_pool_is_broken_only_if_it_fails_more_often_than_its_lost_connection
     shop.edit("[system.tests]", &format!("{pool}[system.tests]")).edit("'6s'", "'5m'");
     shop.expect(RUN, 0, &["valid"]);
     shop.edit("'5m'", "'10ms'").edit("POOL = '50'", "POOL = '9'");
-    shop.expect(RUN, 2, &["and passed later", "Members had lost", "raise `settles_within`"]);
+    shop.expect(RUN, 2, &["and passed later", "broken connections", "raise `settles_within`"]);
     shop.edit("POOL = '9'", "POOL = '9', KEEPS_BROKEN = '1'").expect(RUN, 1, &["it still failed"]);
     shop.edit("'virtual'", "'real'").expect(RUN, 1, &["it still failed"]);
-    shop.edit(", KEEPS_BROKEN = '1'", "").expect(RUN, 2, &["Members had lost"]);
+    shop.edit(", KEEPS_BROKEN = '1'", "").expect(RUN, 2, &["broken connections"]);
 }
 
 #[test]

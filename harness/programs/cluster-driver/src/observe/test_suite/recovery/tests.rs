@@ -1,28 +1,43 @@
 use proptest::prelude::*;
+use proptest::sample::select;
 use wrack_history::duration::MILLISECOND;
-use wrack_history::event::{TestFailure, TestOutcome, TestRun};
+use wrack_history::event::{TestOutcome, TestRun};
+use wrack_isolated_hosts::BrokenConnections;
 use wrack_sim::chance::{Purpose, Stream};
 
 use super::*;
 
-const RECOVERY: Recovery = Recovery { since_ns: 0, deadline_ns: 30 * SECOND };
+const RECOVERY: Recovery = Recovery { since_ns: 0, deadline_ns: 300 * SECOND };
 
-/// A service whose pool has lost all of its connections, and its suite. Each test sends one request.
+/// A service whose pool holds only broken connections, and its suite.
 #[derive(Clone, Debug)]
 struct Service {
     pool_size: usize,
     /// The pool picks connections at random with this seed, or else in turn.
     seed: Option<u64>,
-    /// The pool replaces a connection after this many failed requests.
-    failures_per_connection: u64,
+    /// Whether the connections were reset, so that their first use sends no packet.
+    is_reset: bool,
+    /// Whether the first request on a closed connection fails without the pool noticing.
+    needs_two_failures: bool,
+    /// Whether the pool opens a replacement only when it next picks that place.
+    is_lazy: bool,
     /// The number of connections that it never replaces.
     dead: usize,
-    /// Whether a connection looks open until its first use, as after a power failure.
-    is_loss_silent: bool,
+    /// After a failure, a circuit breaker rejects all requests for this long.
+    breaker_ns: u64,
     /// All requests fail until then, without reaching the pool.
     warm_ns: u64,
-    tests: u64,
+    /// The requests of one run, and its duration.
+    requests: u64,
     run_ns: u64,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Connection {
+    Unused,
+    Reset,
+    Evicted,
+    Open,
 }
 
 #[derive(Debug, PartialEq)]
@@ -32,115 +47,163 @@ enum Outcome {
     Broken,
 }
 
-fn ended(span_ns: (u64, u64), requests: u64, server_errors: u64) -> Ended {
-    let failure = TestFailure { name: "".into(), message: "".into(), lines: Vec::new() };
-    let run = TestRun {
-        began_ns: span_ns.0,
-        is_after_faults: true,
-        outcome: if server_errors == 0 { TestOutcome::Passed } else { TestOutcome::Failed },
-        passed: None,
-        failures: vec![failure; server_errors as usize],
-        usual_errors: Vec::new(),
-        silent_members: Vec::new(),
-    };
-    Ended {
-        ended_ns: span_ns.1,
-        run,
-        excuse: None,
-        overlaps_fault: false,
-        silent_workers: Vec::new(),
-        requests,
-        server_errors,
-        lost_connections: None,
+/// A running [`Service`].
+struct Pool<'a> {
+    service: &'a Service,
+    connections: Vec<Connection>,
+    random: Option<Stream>,
+    picks: usize,
+    rejects_until_ns: u64,
+}
+
+impl<'a> Pool<'a> {
+    fn new(service: &'a Service) -> Self {
+        let connection = if service.is_reset { Connection::Reset } else { Connection::Unused };
+        Self {
+            service,
+            connections: vec![connection; service.pool_size],
+            random: service.seed.map(|seed| Stream::new(seed, Purpose::Fault, 0, 0)),
+            picks: 0,
+            rejects_until_ns: service.warm_ns,
+        }
+    }
+
+    /// Returns whether the request succeeds.
+    fn serve(&mut self, ns: u64) -> bool {
+        if ns < self.rejects_until_ns {
+            return false;
+        }
+        let service = self.service;
+        let index = match &mut self.random {
+            Some(random) => random.below(service.pool_size as u64) as usize,
+            None => self.picks % service.pool_size,
+        };
+        self.picks += 1;
+        let connection = self.connections[index];
+        let succeeds = matches!(connection, Connection::Evicted | Connection::Open);
+        self.connections[index] = match connection {
+            _ if succeeds => Connection::Open,
+            _ if index < service.dead => Connection::Reset,
+            Connection::Unused if service.needs_two_failures => Connection::Reset,
+            _ if service.is_lazy => Connection::Evicted,
+            _ => Connection::Open,
+        };
+        if !succeeds {
+            self.rejects_until_ns = ns + service.breaker_ns;
+        }
+        succeeds
+    }
+
+    fn run_suite(&mut self, began_ns: u64) -> Ended {
+        let count = |state| self.connections.iter().filter(|it| **it == state).count() as u64;
+        let broken = BrokenConnections {
+            count: self.service.pool_size as u64 - count(Connection::Open),
+            unused: count(Connection::Unused),
+        };
+        let requests = self.service.requests;
+        let has_passed = (0..requests).filter(|_| !self.serve(began_ns)).count() == 0;
+        let run = TestRun {
+            began_ns,
+            is_after_faults: true,
+            outcome: if has_passed { TestOutcome::Passed } else { TestOutcome::Failed },
+            passed: None,
+            failures: Vec::new(),
+            usual_errors: Vec::new(),
+            silent_members: Vec::new(),
+        };
+        Ended {
+            ended_ns: began_ns + self.service.run_ns,
+            run,
+            excuse: None,
+            overlaps_fault: false,
+            silent_workers: Vec::new(),
+            requests,
+            broken,
+            may_need_requests: false,
+        }
     }
 }
 
-fn outcome(service: &Service) -> Outcome {
-    let mut random = service.seed.map(|seed| Stream::new(seed, Purpose::Fault, 0, 0));
-    let mut turns = (0..service.pool_size).cycle();
-    // For each connection, its failed requests and the time of its replacement.
-    let mut pool = vec![(0, u64::MAX); service.pool_size];
+/// Wrack's verdict, and its number of runs.
+fn judge(service: &Service) -> (Outcome, usize) {
+    let mut pool = Pool::new(service);
     let mut runs = Vec::new();
     let mut next_ns = Some(0);
     while let Some(began_ns) = next_ns.filter(|_| !has_recovered(&runs)) {
-        let mut fails = || {
-            let index = match &mut random {
-                Some(random) => random.below(service.pool_size as u64) as usize,
-                None => turns.next().unwrap(),
-            };
-            let (failures, replaced_ns) = &mut pool[index];
-            if *replaced_ns < u64::MAX {
-                return false;
-            }
-            *failures += 1;
-            if index >= service.dead && *failures == service.failures_per_connection {
-                *replaced_ns = began_ns;
-            }
-            true
-        };
-        let errors = (0..service.tests).filter(|_| began_ns < service.warm_ns || fails()).count();
-        runs.push(ended((began_ns, began_ns + service.run_ns), service.tests, errors as u64));
-        let lost_before = |ns: u64| {
-            let known =
-                pool.iter().filter(|(failures, _)| !service.is_loss_silent || *failures > 0);
-            known.filter(|(_, replaced_ns)| *replaced_ns >= ns).count() as u64
-        };
-        next_ns = RECOVERY.plan_next_run(&mut runs, lost_before);
-        next_ns = next_ns.map(|ns| ns.max(began_ns + service.run_ns));
-        assert!(runs.len() < 20_000, "the suite repeats for ever");
+        runs.push(pool.run_suite(began_ns));
+        next_ns = RECOVERY.plan_next_run(&mut runs).map(|ns| ns.max(began_ns + service.run_ns));
+        assert!(runs.len() < 50_000, "the suite repeats for ever");
     }
-    if runs.iter().rfind(|it| it.has_failed()).is_some_and(|it| it.lost_connections.is_some()) {
-        return Outcome::Unknown;
-    }
-    if has_recovered(&runs) { Outcome::Recovered } else { Outcome::Broken }
+    let outcome = match runs.iter().rfind(|ended| ended.has_failed()) {
+        Some(failed) if failed.may_need_requests => Outcome::Unknown,
+        _ if has_recovered(&runs) => Outcome::Recovered,
+        _ => Outcome::Broken,
+    };
+    (outcome, runs.len())
 }
 
-/// Services that recover, with pools of up to this size.
-fn services(pool_size: usize) -> impl Strategy<Value = Service> {
-    let pools = (1..=pool_size, any::<Option<u64>>(), 1..=2_u64, any::<bool>());
-    let suites = (
-        prop::sample::select(vec![0, 3, 20]),
-        prop::sample::select(vec![1, 2, 5, 23, 150]),
-        prop::sample::select(vec![20, 700, 9_000]),
-    );
-    (pools, suites).prop_map(|(pool, (warm_s, tests, run_ms))| {
-        let (pool_size, seed, failures_per_connection, is_loss_silent) = pool;
+/// The naive judge: whether the pool is whole at the deadline, if it gets a hundred requests each second.
+fn recovers_under_load(service: &Service) -> bool {
+    let mut pool = Pool::new(service);
+    for ns in (0..RECOVERY.deadline_ns).step_by(10 * MILLISECOND as usize) {
+        pool.serve(ns);
+    }
+    let is_whole = pool.connections.iter().all(|connection| *connection == Connection::Open);
+    is_whole && pool.serve(RECOVERY.deadline_ns)
+}
+
+prop_compose! {
+    /// Services that replace their connections, with pools of up to this size.
+    fn services(size_max: usize)(
+        pool_size in prop_oneof![1..=4_usize, 1..=size_max],
+        seed: Option<u64>,
+        [is_reset, needs_two_failures, is_lazy]: [bool; 3],
+        breaker_percent in prop_oneof![Just(0), 0..100_u64],
+        warm_s in prop_oneof![Just(0), 0..300_u64],
+        requests in select(vec![1, 2, 5, 23, 150]),
+        run_ms in select(vec![20, 700, 12_000]),
+    ) -> Service {
         Service {
             pool_size,
             seed,
-            failures_per_connection,
+            is_reset,
+            needs_two_failures,
+            is_lazy,
             dead: 0,
-            is_loss_silent,
+            breaker_ns: RECOVERY.deadline_ns / pool_size as u64 * breaker_percent / 100,
             warm_ns: warm_s * SECOND,
-            tests,
+            requests,
             run_ns: run_ms * MILLISECOND,
         }
-    })
+    }
 }
 
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_pool_that_replaces_its_connections_is_never_called_broken(service in services(300)) {
-        prop_assert_ne!(outcome(&service), Outcome::Broken);
+    fn a_service_that_recovers_in_time_under_load_is_never_called_broken(service in services(200)) {
+        prop_assume!(recovers_under_load(&service));
+        prop_assert_ne!(judge(&service).0, Outcome::Broken);
     }
 
     #[test]
-    fn a_pool_recovers_if_a_quick_suite_uses_it_in_time(service in services(30)) {
-        let service = Service { warm_ns: 0, run_ns: MILLISECOND, ..service };
-        prop_assert_eq!(outcome(&service), Outcome::Recovered);
+    fn a_pool_recovers_if_a_quick_suite_can_use_it(service in services(40)) {
+        let service = Service { warm_ns: 0, breaker_ns: 0, run_ns: MILLISECOND, needs_two_failures: false, ..service };
+        prop_assert_eq!(judge(&service).0, Outcome::Recovered);
     }
 
     #[test]
-    fn a_pool_of_the_usual_size_that_replaces_nothing_is_broken(service in services(30)) {
-        let service = Service { dead: service.pool_size, ..service };
-        prop_assert_eq!(outcome(&service), Outcome::Broken);
+    fn a_pool_that_replaces_nothing_is_broken_after_a_few_runs_for_each_connection(service in services(40)) {
+        let service = Service { dead: service.pool_size, seed: None, breaker_ns: 0, ..service };
+        let (outcome, runs) = judge(&service);
+        prop_assert_eq!(outcome, Outcome::Broken);
+        prop_assert!(runs <= 4 * service.pool_size + 40, "{runs} runs");
     }
 
     #[test]
     fn a_pool_that_uses_a_dead_connection_in_turn_has_not_recovered(service in services(120)) {
         let service = Service { dead: 1, seed: None, ..service };
-        prop_assert_ne!(outcome(&service), Outcome::Recovered);
+        prop_assert_ne!(judge(&service).0, Outcome::Recovered);
     }
 }
