@@ -68,7 +68,7 @@ pub(crate) struct Ended {
     silent_workers: Vec<NodeId>,
     /// The number of its requests; 0 if Wrack cannot see them.
     requests: u64,
-    /// The broken connections that members held when it began.
+    /// The broken connections that members held when it ended.
     broken: BrokenConnections,
     /// Whether it failed after the time for a recovery, but the pools may only have needed more requests.
     may_need_requests: bool,
@@ -184,7 +184,6 @@ impl Runner<'_> {
     /// Runs the suite once, and adds that run to the earlier ones.
     fn run_suite(&self, runs: &mut Vec<Ended>, is_after_faults: bool) -> Result<(), String> {
         let began_ns = self.shared.now_ns();
-        let broken = self.net.broken_connections();
         let usual = TIMEOUT_MIN.max(self.baseline.duration * SLOWDOWN_MAX);
         let timeout = self.suite.timeout_ns.map_or(usual, Duration::from_nanos);
         // A test may wait for a member that a fault holds up.
@@ -232,7 +231,7 @@ impl Runner<'_> {
             excuse,
             overlaps_fault: faults.overlap((began_ns, ended_ns)),
             requests: traffic.as_ref().map_or(0, |traffic| traffic.requests),
-            broken,
+            broken: self.net.broken_connections(),
             may_need_requests: false,
             silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),
         });

@@ -1,7 +1,8 @@
 //! Counts the broken connections that the pools of members may still hold.
 //!
 //! A connection is broken if its server has ended it. A client that closes its own end has noticed that. After a reset,
-//! closing sends no packet, so such a connection counts until a new one has taken its place.
+//! closing sends no packet. In virtual time, the connection then counts until a call has reported the error, and in real time
+//! until a new connection takes its place.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,11 +52,16 @@ impl ConnectionPools {
             PacketContent::Close => false,
             PacketContent::Reset => true,
         };
-        if let Some(pool) = self.pools.get_mut(&(from.0, to)) {
-            pool.forget(from.1);
-        }
+        self.forget(from, to);
         if let Some(pool) = self.pools.get_mut(&(to.0, from)) {
             pool.note_end_by_server(to.1, is_reset);
+        }
+    }
+
+    /// A program knows that this connection is over. That matters only if the program was its client.
+    pub fn forget(&mut self, own: Endpoint, peer: Endpoint) {
+        if let Some(pool) = self.pools.get_mut(&(own.0, peer)) {
+            pool.forget(own.1);
         }
     }
 

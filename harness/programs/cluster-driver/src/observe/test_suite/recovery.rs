@@ -5,6 +5,7 @@
 //! only one request through at a time, so the runs must be spread out.
 
 use wrack_history::duration::SECOND;
+use wrack_isolated_hosts::BrokenConnections;
 
 use super::Ended;
 
@@ -35,20 +36,14 @@ impl Recovery {
             return Some(ended_ns);
         }
         let after = Vec::from_iter(runs.iter().filter(|ended| ended.run.is_after_faults));
+        let bound_ns = self.deadline_ns - self.since_ns;
+        // A system that recovers in time needs at most this long for each of its broken connections.
+        let step_ns = bound_ns / most_broken(runs);
         // Failures before the deadline may have had other reasons, which time has removed. So the count starts again.
         let is_late = |ended: &Ended| ended.run.began_ns >= self.deadline_ns;
         let is_alike = |ended: &&Ended| !ended.has_passed() && is_late(ended) == is_late(last);
         let failed = Vec::from_iter(after.iter().copied().filter(is_alike));
-        // A system that recovers in time needs at most this long for each of its broken connections.
-        let broken = after.iter().map(|ended| ended.broken.count).max().unwrap_or(0);
-        let bound_ns = self.deadline_ns - self.since_ns;
-        let step_ns = bound_ns / broken.max(1);
-        // The failure that removed a broken connection may have opened a circuit breaker.
-        let has_just_repaired = after.iter().any(|earlier| {
-            let is_recent = last.run.began_ns.saturating_sub(earlier.ended_ns) < step_ns;
-            is_recent && earlier.has_failed() && last.broken.count < earlier.broken.count
-        });
-        let may_need_requests = has_just_repaired || can_pools_explain(&failed);
+        let may_need_requests = can_pools_explain(&failed, last_progress_ns(&after), step_ns);
         let is_repeated = may_need_requests && !is_limit(&failed);
         if is_late(last) {
             let has_failed = last.has_failed();
@@ -86,15 +81,31 @@ pub(super) fn has_recovered(runs: &[Ended]) -> bool {
     last.len() >= needed && (late_failures == 0 || requests(&last) >= POOL_REQUESTS)
 }
 
-/// Whether broken connections can explain these failed runs. Each connection can fail one run, and an unused one can fail
-/// two. The count starts again whenever a run has used one up.
-fn can_pools_explain(failed: &[&Ended]) -> bool {
-    let possible = failed.iter().map(|ended| ended.broken.count + ended.broken.unused);
-    let Some((index, possible)) = possible.enumerate().min_by_key(|(_, possible)| *possible) else {
-        return false;
-    };
-    // The first of these runs may have come before a circuit breaker let another request through.
-    possible > 0 && (failed.len() - index) as u64 <= possible + 1
+/// The largest number of broken connections after the faults. The first run may already have removed the only one.
+pub(super) fn most_broken(runs: &[Ended]) -> u64 {
+    let after = runs.iter().filter(|ended| ended.run.is_after_faults);
+    after.map(|ended| ended.broken.count).fold(1, u64::max)
+}
+
+/// When the last run ended that used or replaced a broken connection. Only a new low counts, because a server that closes
+/// idle connections breaks new ones in each pause.
+fn last_progress_ns(after: &[&Ended]) -> Option<u64> {
+    let lowest = after.iter().min_by_key(|ended| ended.broken.count + ended.broken.unused)?;
+    (lowest.ended_ns > after[0].ended_ns || lowest.broken.count > 0).then_some(lowest.ended_ns)
+}
+
+/// Whether broken connections can explain the last of these failed runs.
+fn can_pools_explain(failed: &[&Ended], progress_ns: Option<u64>, step_ns: u64) -> bool {
+    let Some((last, progress_ns)) = failed.last().zip(progress_ns) else { return false };
+    // The failure that made progress may have opened a circuit breaker.
+    if last.run.began_ns.saturating_sub(progress_ns) < step_ns {
+        return true;
+    }
+    // A connection that was reset fails without a packet, so each one can explain a run without progress. One more run
+    // may have met an open breaker.
+    let BrokenConnections { count, unused } = last.broken;
+    let without_progress = failed.iter().filter(|ended| ended.ended_ns > progress_ns).count();
+    count > 0 && without_progress as u64 <= count - unused + 1
 }
 
 fn is_limit(failed: &[&Ended]) -> bool {

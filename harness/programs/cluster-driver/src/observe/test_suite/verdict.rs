@@ -9,7 +9,7 @@ use wrack_scenario::system::DuringFaults;
 
 use super::Ended;
 use super::excuse::Excuse;
-use super::recovery::has_recovered;
+use super::recovery::{has_recovered, most_broken};
 use super::usual_errors::while_passing;
 use crate::testbed::Testbed;
 
@@ -160,11 +160,10 @@ fn doubt_about_pools(runs: &[Ended], heal_ns: u64) -> Option<String> {
         }
         TestOutcome::Skipped => return None,
     };
-    let after = runs.iter().filter(|ended| ended.run.is_after_faults);
-    let broken = counted(after.map(|ended| ended.broken.count).max()?, "broken connections");
+    let broken = counted(most_broken(runs), "broken connections");
     let TestFailure { name, message, .. } = &failed.run.failures[0];
     Some(format!(
-        "{name} still failed {} after the fault phase had ended, {outcome}: {message}. The faults had left members with {broken}. \
+        "{name} still failed {} after the fault phase had ended, {outcome}: {message}. The faults had left members with at least {broken}. \
          A pool may only replace a connection when a request fails on it, so more traffic might have repaired the system in time. {advice}",
         short_duration(failed.ended_ns.saturating_sub(heal_ns))
     ))

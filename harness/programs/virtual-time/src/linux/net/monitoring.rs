@@ -8,8 +8,8 @@ use wrack_isolated_hosts::{
 use wrack_sim::NodeId;
 
 use super::ports::{Addresses, Port};
-use super::{Net, Packet, Payload, SocketId};
-use crate::linux::host::{host_of, node_of};
+use super::{Net, Packet, Payload, Socket, SocketId};
+use crate::linux::host::{OUTSIDE, host_of, node_of};
 
 impl Packet {
     /// `None` for a packet within a host, and for a bare acknowledgement.
@@ -49,6 +49,15 @@ impl Net {
         self.pools.note_sent(packet);
         if let Some(monitor) = &mut self.monitor {
             monitor.note_sent(packet, now);
+        }
+    }
+
+    /// A call has told a program that this connection is broken. No packet shows that.
+    pub(super) fn note_noticed_end(&mut self, id: SocketId) {
+        let Socket { host, local: Some(local), peer: Some(peer), .. } = self[id] else { return };
+        let Ok(server) = self.host_at(host, peer.ip()) else { return };
+        if host != OUTSIDE && server != OUTSIDE {
+            self.pools.forget((node_of(host), local.port()), (node_of(server), peer.port()));
         }
     }
 

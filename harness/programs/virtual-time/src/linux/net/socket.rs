@@ -151,6 +151,7 @@ impl Net {
         if self[handle.id].kind.is_datagram {
             self.renew_fuse(handle);
         } else {
+            self.note_noticed_end(handle.id);
             let _ = sockopt::socket_error(&handle.file);
         }
         Err(error)

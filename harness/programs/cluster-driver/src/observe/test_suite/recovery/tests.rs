@@ -2,7 +2,6 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{TestOutcome, TestRun};
-use wrack_isolated_hosts::BrokenConnections;
 use wrack_sim::chance::{Purpose, Stream};
 
 use super::*;
@@ -21,6 +20,8 @@ struct Service {
     needs_two_failures: bool,
     /// Whether the pool opens a replacement only when it next picks that place.
     is_lazy: bool,
+    /// Whether Wrack sees when a program learns of a reset, as it does in virtual time.
+    sees_errors: bool,
     /// The number of connections that it never replaces.
     dead: usize,
     /// After a failure, a circuit breaker rejects all requests for this long.
@@ -36,6 +37,7 @@ struct Service {
 enum Connection {
     Unused,
     Reset,
+    Dead,
     Evicted,
     Open,
 }
@@ -83,7 +85,7 @@ impl<'a> Pool<'a> {
         let succeeds = matches!(connection, Connection::Evicted | Connection::Open);
         self.connections[index] = match connection {
             _ if succeeds => Connection::Open,
-            _ if index < service.dead => Connection::Reset,
+            _ if index < service.dead => Connection::Dead,
             Connection::Unused if service.needs_two_failures => Connection::Reset,
             _ if service.is_lazy => Connection::Evicted,
             _ => Connection::Open,
@@ -95,13 +97,16 @@ impl<'a> Pool<'a> {
     }
 
     fn run_suite(&mut self, began_ns: u64) -> Ended {
-        let count = |state| self.connections.iter().filter(|it| **it == state).count() as u64;
-        let broken = BrokenConnections {
-            count: self.service.pool_size as u64 - count(Connection::Open),
-            unused: count(Connection::Unused),
-        };
         let requests = self.service.requests;
         let has_passed = (0..requests).filter(|_| !self.serve(began_ns)).count() == 0;
+        let count = |state| self.connections.iter().filter(|it| **it == state).count() as u64;
+        let unused = count(Connection::Unused);
+        let reset = if self.service.sees_errors {
+            count(Connection::Reset)
+        } else {
+            count(Connection::Reset) + count(Connection::Dead) + count(Connection::Evicted)
+        };
+        let broken = BrokenConnections { count: unused + reset, unused };
         let run = TestRun {
             began_ns,
             is_after_faults: true,
@@ -157,7 +162,7 @@ prop_compose! {
     fn services(size_max: usize)(
         pool_size in prop_oneof![1..=4_usize, 1..=size_max],
         seed: Option<u64>,
-        [is_reset, needs_two_failures, is_lazy]: [bool; 3],
+        [is_reset, needs_two_failures, is_lazy, sees_errors]: [bool; 4],
         breaker_percent in prop_oneof![Just(0), 0..100_u64],
         warm_s in prop_oneof![Just(0), 0..300_u64],
         requests in select(vec![1, 2, 5, 23, 150]),
@@ -169,6 +174,7 @@ prop_compose! {
             is_reset,
             needs_two_failures,
             is_lazy,
+            sees_errors,
             dead: 0,
             breaker_ns: RECOVERY.deadline_ns / pool_size as u64 * breaker_percent / 100,
             warm_ns: warm_s * SECOND,
@@ -198,7 +204,14 @@ proptest! {
         let service = Service { dead: service.pool_size, seed: None, breaker_ns: 0, ..service };
         let (outcome, runs) = judge(&service);
         prop_assert_eq!(outcome, Outcome::Broken);
-        prop_assert!(runs <= 4 * service.pool_size + 40, "{runs} runs");
+        prop_assert!(runs <= 3 * service.pool_size + 40, "{runs} runs");
+    }
+
+    #[test]
+    fn connections_that_no_test_reaches_cost_few_runs(service in services(200)) {
+        let service = Service { warm_ns: u64::MAX, is_reset: false, requests: 23, ..service };
+        let (outcome, runs) = judge(&service);
+        prop_assert!(outcome == Outcome::Broken && runs <= 12, "{outcome:?} after {runs} runs");
     }
 
     #[test]
