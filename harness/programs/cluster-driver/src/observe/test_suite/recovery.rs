@@ -87,11 +87,12 @@ pub(super) fn most_broken(runs: &[Ended]) -> u64 {
     after.map(|ended| ended.broken.count).fold(1, u64::max)
 }
 
-/// When the last run ended that used or replaced a broken connection. Only a new low counts, because a server that closes
-/// idle connections breaks new ones in each pause.
+/// When the last run ended that used or replaced a broken connection. The first run may have done so, too.
 fn last_progress_ns(after: &[&Ended]) -> Option<u64> {
-    let lowest = after.iter().min_by_key(|ended| ended.broken.count + ended.broken.unused)?;
-    (lowest.ended_ns > after[0].ended_ns || lowest.broken.count > 0).then_some(lowest.ended_ns)
+    let remaining = |ended: &Ended| ended.broken.count + ended.broken.unused;
+    let progress = after.windows(2).rfind(|pair| remaining(pair[1]) < remaining(pair[0]));
+    let first = after.first().filter(|first| first.broken.count > 0);
+    progress.map(|pair| &pair[1]).or(first).map(|ended| ended.ended_ns)
 }
 
 /// Whether broken connections can explain the last of these failed runs.

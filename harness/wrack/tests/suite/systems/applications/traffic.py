@@ -8,6 +8,7 @@ those that use up the broken connections of a pool.
 """
 
 import contextlib
+import itertools
 import os
 import random
 import select
@@ -84,12 +85,13 @@ elif role == "pool":
 
     pool = [connect() for _ in range(int(os.environ["POOL"]))]
     picker = random.Random(0)
+    turns = itertools.cycle(range(len(pool)))
     server = socket.create_server(("", 8000))
     for _ in range(10**6):
         with server.accept()[0] as connection:
             if not connection.recv(99):
                 continue
-            index = picker.randrange(len(pool))
+            index = next(turns) if "IN_TURN" in os.environ else picker.randrange(len(pool))
             is_broken = bool(select.select([pool[index]], [], [], 0)[0])
             if is_broken and "KEEPS_BROKEN" not in os.environ:
                 with contextlib.suppress(OSError):

@@ -132,16 +132,16 @@ fn tier_ci_a_pool_that_recovers_by_use_has_recovered_whatever_the_time_for_that(
 }
 
 #[test]
-fn tier_ci_a_pool_is_broken_only_if_it_fails_more_often_than_its_lost_connections_explain() {
+fn tier_ci_a_pool_violates_nothing_while_its_broken_connections_explain_the_failures() {
     let Some(shop) = shop("write", "STORE = 'pool', POOL = '50'") else { return };
     let pool = "[system.kinds.pool]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py pool'\nready = 'tcp://pool:8000'\n";
     shop.edit("[system.tests]", &format!("{pool}[system.tests]")).edit("'6s'", "'5m'");
     shop.expect(RUN, 0, &["valid"]);
-    shop.edit("'5m'", "'10ms'").edit("POOL = '50'", "POOL = '9'");
+    shop.edit("'5m'", "'10ms'").edit("POOL = '50'", "POOL = '24', IN_TURN = '1'");
     shop.expect(RUN, 2, &["and passed later", "broken connections", "raise `settles_within`"]);
-    shop.edit("POOL = '9'", "POOL = '9', KEEPS_BROKEN = '1'").expect(RUN, 1, &["it still failed"]);
-    shop.edit("'virtual'", "'real'").expect(RUN, 1, &["it still failed"]);
-    shop.edit(", KEEPS_BROKEN = '1'", "").expect(RUN, 2, &["broken connections"]);
+    shop.edit("'virtual'", "'real'").expect(RUN, 2, &["broken connections"]);
+    shop.edit("'real'", "'virtual'").edit("POOL = '24'", "POOL = '4', KEEPS_BROKEN = '1'");
+    shop.expect(RUN, 1, &["it still failed"]);
 }
 
 #[test]

@@ -22,6 +22,8 @@ struct Service {
     is_lazy: bool,
     /// Whether Wrack sees when a program learns of a reset, as it does in virtual time.
     sees_errors: bool,
+    /// After the first run, another server closes this many idle connections, which no test uses.
+    idle: u64,
     /// The number of connections that it never replaces.
     dead: usize,
     /// After a failure, a circuit breaker rejects all requests for this long.
@@ -100,7 +102,8 @@ impl<'a> Pool<'a> {
         let requests = self.service.requests;
         let has_passed = (0..requests).filter(|_| !self.serve(began_ns)).count() == 0;
         let count = |state| self.connections.iter().filter(|it| **it == state).count() as u64;
-        let unused = count(Connection::Unused);
+        let idle = if began_ns > 0 { self.service.idle } else { 0 };
+        let unused = count(Connection::Unused) + idle;
         let reset = if self.service.sees_errors {
             count(Connection::Reset)
         } else {
@@ -175,6 +178,7 @@ prop_compose! {
             needs_two_failures,
             is_lazy,
             sees_errors,
+            idle: 0,
             dead: 0,
             breaker_ns: RECOVERY.deadline_ns / pool_size as u64 * breaker_percent / 100,
             warm_ns: warm_s * SECOND,
@@ -189,6 +193,13 @@ proptest! {
 
     #[test]
     fn a_service_that_recovers_in_time_under_load_is_never_called_broken(service in services(200)) {
+        prop_assume!(recovers_under_load(&service));
+        prop_assert_ne!(judge(&service).0, Outcome::Broken);
+    }
+
+    #[test]
+    fn idle_connections_of_another_pool_hide_no_progress(service in services(60), idle in 1..60_u64) {
+        let service = Service { idle, breaker_ns: 0, ..service };
         prop_assume!(recovers_under_load(&service));
         prop_assert_ne!(judge(&service).0, Outcome::Broken);
     }
