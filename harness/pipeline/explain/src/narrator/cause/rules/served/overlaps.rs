@@ -16,7 +16,7 @@ pub fn has_untested_overlaps(context: &AnomalyContext<'_>) -> bool {
     context.race.is_none() && context.stall.is_none() && overlaps(context, &told()).is_some()
 }
 
-/// What the overlaps of these operations mean; `None` if they cannot explain the anomaly.
+/// What the overlaps of these operations mean; `None` if they cannot explain the anomaly, or if that was not tested.
 pub fn explain(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<Explanation> {
     let overlaps = overlaps(context, told)?;
     let race = Some(format!("Probably a race: {overlaps}"));
@@ -27,7 +27,7 @@ pub fn explain(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<Expl
             let remark = "The guarantee holds if the same operations run one at a time".into();
             Explanation { summary: race, remarks: vec![remark], ..nothing }
         }
-        None | Some(Seen::Unknown) => Explanation { known: Some(overlaps), ..nothing },
+        None | Some(Seen::Unknown) => return None,
         Some(Seen::Elsewhere | Seen::Like | Seen::Same) => {
             let known = "the guarantee also breaks if the same operations run one at a time".into();
             Explanation { known: Some(known), ..nothing }
