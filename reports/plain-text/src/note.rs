@@ -4,7 +4,7 @@ use wrack_history::SmolStr;
 use wrack_history::duration::seconds;
 use wrack_history::event::{Leadership, Note};
 
-use crate::text::{counted, first_few, list};
+use crate::text::{counted, first_few, list, short_duration};
 
 /// The whole note: its title, followed by its details.
 pub fn sentence(note: &Note) -> String {
@@ -37,6 +37,7 @@ pub fn title(note: &Note) -> String {
         Note::StaticsNotChecked => "data in a `static` was not looked for".into(),
         Note::TestFailureNotChecked { .. } => "a failed test may hide a wrong answer".into(),
         Note::TestsSkipped { .. } => "some tests never ran".into(),
+        Note::RecoveredDuringPause { .. } => "recovery under load was not tested".into(),
         Note::StallsAffectMetrics => "latencies and backlogs may be too high".into(),
         Note::FailedWritesNotCounted => "the full disk may not have failed any write".into(),
         Note::OneMemberServesReads => "convergence was not checked".into(),
@@ -81,6 +82,11 @@ pub fn details(note: &Note) -> Option<String> {
         Note::TestFailureNotChecked { test, ns, message, doubt } => {
             format!("Wrack excused {test}, which failed at {} with: {message}. {doubt}", seconds(*ns))
         }
+        Note::RecoveredDuringPause { pause_ns } => format!(
+            "after the faults, the tests failed until they had sent no requests for {}. The system may only have needed time, \
+             but a circuit breaker or a cached error that each request renews would look the same",
+            short_duration(*pause_ns)
+        ),
         Note::TestsSkipped { count } => {
             format!("the suite skips {} even without faults", crate::text::counted(*count, "tests"))
         }

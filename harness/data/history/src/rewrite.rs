@@ -62,6 +62,7 @@ impl Rewrite for Note {
             | Self::TcpKeepsWrites
             | Self::StaticsNotChecked
             | Self::TestsSkipped { count: _ }
+            | Self::RecoveredDuringPause { pause_ns: _ }
             | Self::StallsAffectMetrics
             | Self::FailedWritesNotCounted
             | Self::CasNotMeasured

@@ -86,6 +86,11 @@ pub enum Note {
     StallsAffectMetrics,
     /// A disk was full in real time, where Wrack cannot see whether that made a call fail.
     FailedWritesNotCounted,
+    /// The tests failed after the faults, and passed again only after a long pause in which they sent no requests.
+    RecoveredDuringPause {
+        /// The length of that pause, in nanoseconds.
+        pause_ns: u64,
+    },
 }
 
 /// A member's claim to lead.
@@ -125,6 +130,7 @@ impl Note {
             | Self::FailedWritesNotCounted
             | Self::TestFailureNotChecked { .. }
             | Self::TestsSkipped { .. }
+            | Self::RecoveredDuringPause { .. }
             | Self::StallsAffectMetrics
             | Self::UnevenLoad { .. }
             | Self::DefaultTimeout { .. }
@@ -152,6 +158,7 @@ impl Note {
             Self::StaticsNotChecked => "statics not checked",
             Self::TestFailureNotChecked { .. } => "test failures not checked",
             Self::TestsSkipped { .. } => "tests skipped",
+            Self::RecoveredDuringPause { .. } => "recovered during a pause",
             Self::StallsAffectMetrics => "stalls affect metrics",
             Self::FailedWritesNotCounted => "failed writes not counted",
             Self::CasNotMeasured => "cas not measured",

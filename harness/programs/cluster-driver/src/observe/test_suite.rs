@@ -66,7 +66,7 @@ pub(crate) struct Ended {
     overlaps_fault: bool,
     /// The background workers that sent nothing.
     silent_workers: Vec<NodeId>,
-    /// The number of its requests; 0 if Wrack cannot see them.
+    /// The number of its requests, and at least 1; 0 if Wrack cannot see them.
     requests: u64,
     /// The broken connections that members held when it ended.
     broken: BrokenConnections,
@@ -230,7 +230,7 @@ impl Runner<'_> {
             },
             excuse,
             overlaps_fault: faults.overlap((began_ns, ended_ns)),
-            requests: traffic.as_ref().map_or(0, |traffic| traffic.requests),
+            requests: traffic.as_ref().map_or(0, |traffic| traffic.requests.max(1)),
             broken: self.net.broken_connections(),
             may_need_requests: false,
             silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),

@@ -14,7 +14,7 @@ const PASSES_IN_A_ROW: usize = 3;
 const PASSES_AFTER_FAILURE: usize = 5;
 /// After a failure, the pause is this many times as long as the wait so far.
 const PAUSE_GROWTH: u64 = 3;
-/// This many requests use each connection of most pools.
+/// This many requests use each connection of most pools, and each worker of most servers.
 const POOL_REQUESTS: u64 = 32;
 /// Wrack stops repeating a suite for the sake of pools when its failed runs have reached both of these numbers.
 const FAILED_RUNS_MAX: usize = 100;
@@ -78,7 +78,10 @@ pub(super) fn has_recovered(runs: &[Ended]) -> bool {
     }
     let last = runs.iter().rev().take_while(|it| it.has_passed() && it.run.is_after_faults);
     let last = Vec::from_iter(last);
-    last.len() >= needed && (late_failures == 0 || requests(&last) >= POOL_REQUESTS)
+    // One of several workers can be stuck although no test has failed yet. Without the number of requests, only a
+    // failure is worth that many runs.
+    let needs_requests = late_failures > 0 || last.iter().any(|ended| ended.requests > 0);
+    last.len() >= needed && (!needs_requests || requests(&last) >= POOL_REQUESTS)
 }
 
 /// The largest number of broken connections after the faults. The first run may already have removed the only one.

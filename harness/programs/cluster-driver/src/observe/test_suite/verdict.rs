@@ -2,6 +2,7 @@
 //! a failure counts only if the tests got a wrong answer, or if it outlasts the faults.
 
 use wrack_driver::Doubt;
+use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, Note, TestFailure, TestOutcome};
 use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_plain_text::text::{counted, moment, short_duration};
@@ -17,6 +18,8 @@ use crate::testbed::Testbed;
 const FAILURES_MAX: usize = 5;
 /// A test that also passes after the faults is an anomaly only if it fails this often.
 const RELAPSES_MIN: usize = 3;
+/// Ordinary traffic rarely leaves a system alone for this long.
+const LONG_PAUSE_NS: u64 = 2 * SECOND;
 const DID_NOT_RUN: &str = "the tests did not run often enough after the faults";
 const NO_OUTAGE: &str = "and Wrack cannot tie that to an outage";
 const ACCEPT: &str =
@@ -59,7 +62,12 @@ pub(crate) fn record(
     };
     match decide(&runs, &circumstances) {
         Verdict::Passed => {
-            if let Some(note) = runs.iter().find_map(unproven_excuse) {
+            for note in runs
+                .iter()
+                .find_map(unproven_excuse)
+                .into_iter()
+                .chain(recovery_during_pause(&runs))
+            {
                 shared.observe(host, EventKind::Note(note));
             }
         }
@@ -216,6 +224,14 @@ fn unproven_excuse(Ended { ended_ns, run, excuse, .. }: &Ended) -> Option<Note> 
     Some(Note::TestFailureNotChecked { test: name, ns: *ended_ns, message, doubt: doubt.into() })
 }
 
+/// The warning that the system recovered while it got no requests.
+fn recovery_during_pause(runs: &[Ended]) -> Option<Note> {
+    let last_failure = runs.windows(2).rfind(|pair| pair[0].has_failed())?;
+    let pause_ns = last_failure[1].run.began_ns.saturating_sub(last_failure[0].ended_ns);
+    (last_failure[0].run.is_after_faults && pause_ns >= LONG_PAUSE_NS)
+        .then_some(Note::RecoveredDuringPause { pause_ns })
+}
+
 /// The tests that failed in every run after the faults, or else those that kept failing between passes.
 fn lasting_failures(runs: &[Ended], heal_ns: u64) -> Verdict {
     let after = Vec::from_iter(runs.iter().filter(|ended| ended.run.is_after_faults));
@@ -320,7 +336,8 @@ mod tests {
     #[test]
     fn a_test_that_gets_a_wrong_answer_or_keeps_failing_after_the_faults_is_an_anomaly() {
         for (runs, expected) in [
-            (". . | . . .", "valid"),
+            (". . | . . . .", "valid"),
+            (". . | . . .", "unknown"),
             (". a ab | . . . . .", "valid"),
             (". a | a a . . . . .", "valid"),
             (". u | . . . . .", "valid"),

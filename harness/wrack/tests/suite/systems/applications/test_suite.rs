@@ -21,13 +21,15 @@ fn tests_may_fail_while_their_service_is_down_unless_they_must_pass() {
     shop.expect(
         "run ./case.toml -v",
         0,
-        &["first failure: shop::visits failed at", during_faults, "after the faults (5 passed)"],
+        &["first failure: shop::visits failed at", during_faults, "after the faults (32 passed)"],
     );
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'must-pass'");
     shop.expect(RUN, 1, &["Test failed: shop::visits at 0.", "Connection refused"]);
     shop.edit("must-pass", "skip");
     assert!(
-        !shop.expect("run ./case.toml -v", 0, &["3 runs after the faults"]).contains(during_faults)
+        !shop
+            .expect("run ./case.toml -v", 0, &["32 runs after the faults"])
+            .contains(during_faults)
     );
 }
 

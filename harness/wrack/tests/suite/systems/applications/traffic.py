@@ -4,7 +4,8 @@ usage: traffic.py serve | traffic.py work | traffic.py pool | traffic.py TEST [J
 
 After a restart, the store fails one request in FAILS_EVERY. It fails all requests once
 it has run for EXPIRES seconds. STALE is the number of requests that fail after a restart, like
-those that use up the broken connections of a pool.
+those that use up the broken connections of a pool. With CACHES, requests fail after a restart until
+none has arrived for that many seconds.
 """
 
 import contextlib
@@ -35,9 +36,10 @@ if role == "serve":
     has_restarted = os.path.exists("started")
     fails_every = int(os.environ.get("FAILS_EVERY", "0")) * has_restarted
     open("started", "w").close()
-    started = time.time()
+    started = asked = time.time()
     server, keys = socket.create_server(("", 8000)), set()
     served = 0
+    is_cached = has_restarted
     held = []
     for count in range(1, 10**6):
         connection = server.accept()[0]
@@ -59,7 +61,9 @@ if role == "serve":
         has_expired = time.time() > started + float(os.environ.get("EXPIRES", "inf"))
         served += 1
         is_stale = has_restarted and served <= int(os.environ.get("STALE", "0"))
-        if has_expired or is_stale or (fails_every and count % fails_every == 0):
+        is_cached = is_cached and time.time() < asked + float(os.environ.get("CACHES", "0"))
+        asked = time.time()
+        if has_expired or is_stale or is_cached or (fails_every and count % fails_every == 0):
             status = 503
             print(os.environ.get("LOGS", ""), flush=True)
             if time.time() < started + float(os.environ.get("WARMS_UP", "0")):
@@ -173,7 +177,8 @@ elif role == "hog":
         # Computing takes no virtual time, so no machine reaches the mark within the budget.
         sum(range(10**6))
     open(str(time.time_ns()), "w").close()
-    assert ask(f"PUT {key}") == 200
+    # With this many requests, three passes are enough.
+    assert all(ask(f"PUT {key}") == 200 for _ in range(11))
 elif role == "pair":
     # The last argument is the verb of the second test's request.
     def writes():

@@ -145,6 +145,14 @@ fn tier_ci_a_pool_violates_nothing_while_its_broken_connections_explain_the_fail
 }
 
 #[test]
+fn tier_ci_a_recovery_that_may_need_silence_gets_a_warning() {
+    let warning = "recovery under load was not tested";
+    let Some(shop) = shop("write", "CACHES = '5'") else { return };
+    shop.edit("'6s'", "'5m'").expect(RUN, 0, &[warning, "they had sent no requests for 12."]);
+    assert!(!shop.edit("CACHES = '5'", "").expect(RUN, 0, &["valid"]).contains(warning));
+}
+
+#[test]
 fn tier_ci_resets_reach_the_tests_of_a_single_member_and_expose_an_unsafe_retry() {
     let Some(shop) = shop("resend {junit} PUT", "") else { return };
     let resets = "[[fault]]\nkind = 'connection-reset'\nshare = '30%'\nat = '100ms'\nfor = '1s'\n";

@@ -226,6 +226,19 @@ proptest! {
     }
 
     #[test]
+    fn one_stuck_worker_in_32_is_found_although_no_run_has_failed_yet(service in services(32), first in 0..32_usize) {
+        let service = Service { dead: 1, seed: None, warm_ns: 0, ..service };
+        let mut pool = Pool::new(&service);
+        pool.connections[1..].fill(Connection::Open);
+        pool.picks = first;
+        let mut runs = vec![pool.run_suite(0)];
+        while runs.iter().all(Ended::has_passed) {
+            prop_assert!(!has_recovered(&runs));
+            runs.push(pool.run_suite(0));
+        }
+    }
+
+    #[test]
     fn a_pool_that_uses_a_dead_connection_in_turn_has_not_recovered(service in services(120)) {
         let service = Service { dead: 1, seed: None, ..service };
         prop_assert_ne!(judge(&service).0, Outcome::Recovered);
