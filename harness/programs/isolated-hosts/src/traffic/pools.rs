@@ -3,6 +3,8 @@
 //! A connection is broken if its server has ended it. A client that closes its own end has noticed that. After a reset,
 //! closing sends no packet. In virtual time, the connection then counts until a call has reported the error, and in real time
 //! until a new connection takes its place.
+//!
+//! A pool may keep a connection even after a request has failed on it. Only a new connection shows that the pool has let it go.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +23,9 @@ pub struct BrokenConnections {
     pub count: u64,
     /// How many of them have not been used since they broke. A write to such a connection still succeeds, and gets lost.
     pub unused: u64,
+    /// The number of connections that members have used after they broke, and have not tried to replace. Members may have
+    /// closed them, so `count` need not include them.
+    pub kept: u64,
 }
 
 /// Follows how the TCP connections between all hosts open and end.
@@ -39,6 +44,10 @@ struct Pool {
     /// The server has closed or forgotten these, and the client has not used them since.
     unused: BTreeSet<u16>,
     reset: BTreeSet<u16>,
+    /// The client has used these after they broke. Each new connection removes one.
+    used: BTreeSet<u16>,
+    /// Whether the client has asked for a new connection, and has not got one yet.
+    is_reconnecting: bool,
     /// The largest number of connections that were open at the same time.
     size: usize,
 }
@@ -48,7 +57,8 @@ impl ConnectionPools {
     pub fn note_sent(&mut self, MonitoredPacket { from, to, content }: MonitoredPacket) {
         let is_reset = match content {
             PacketContent::Open => return self.note_open(from, to),
-            PacketContent::Data(_) | PacketContent::Datagram => return,
+            PacketContent::Data(_) => return self.note_use(from, to),
+            PacketContent::Datagram => return,
             PacketContent::Close => false,
             PacketContent::Reset => true,
         };
@@ -58,8 +68,20 @@ impl ConnectionPools {
         }
     }
 
-    /// A program knows that this connection is over. That matters only if the program was its client.
-    pub fn forget(&mut self, own: Endpoint, peer: Endpoint) {
+    /// A call has reported an error of this connection. That matters only if the caller was its client.
+    pub fn note_error(&mut self, own: Endpoint, peer: Endpoint) {
+        self.note_use(own, peer);
+        self.forget(own, peer);
+    }
+
+    fn note_use(&mut self, own: Endpoint, peer: Endpoint) {
+        let Some(pool) = self.pools.get_mut(&(own.0, peer)) else { return };
+        if pool.unused.contains(&own.1) || pool.reset.contains(&own.1) {
+            pool.used.insert(own.1);
+        }
+    }
+
+    fn forget(&mut self, own: Endpoint, peer: Endpoint) {
         if let Some(pool) = self.pools.get_mut(&(own.0, peer)) {
             pool.forget(own.1);
         }
@@ -77,7 +99,10 @@ impl ConnectionPools {
     pub fn broken(&self, members: usize) -> BrokenConnections {
         let mut broken = BrokenConnections::default();
         for (_, pool) in self.pools.iter().filter(|((client, _), _)| client.index() < members) {
-            let count = (pool.unused.len() + pool.reset.len()).min(pool.size - pool.open.len());
+            let missing = pool.size - pool.open.len();
+            let count = (pool.unused.len() + pool.reset.len()).min(missing);
+            let used = pool.used.len().min(missing);
+            broken.kept += used.saturating_sub(usize::from(pool.is_reconnecting)) as u64;
             broken.count += count as u64;
             broken.unused += pool.unused.len().min(count) as u64;
         }
@@ -89,6 +114,8 @@ impl ConnectionPools {
             // The server answers, or repeats its answer.
             if pool.requested.remove(&to.1) {
                 pool.open.insert(to.1);
+                pool.used.pop_first();
+                pool.is_reconnecting = false;
                 pool.size = pool.size.max(pool.open.len());
             }
             return;
@@ -97,6 +124,7 @@ impl ConnectionPools {
         if !pool.open.contains(&from.1) {
             pool.forget(from.1);
             pool.requested.insert(from.1);
+            pool.is_reconnecting = true;
         }
     }
 }
@@ -120,7 +148,7 @@ impl Pool {
 
 #[cfg(test)]
 mod tests {
-    use PacketContent::{Close, Open, Reset};
+    use PacketContent::{Close, Data, Open, Reset};
 
     use super::*;
 
@@ -158,6 +186,23 @@ mod tests {
         assert_eq!(replay(pools, &[(1, false, Reset)]), (3, 2));
         assert_eq!(replay(pools, &open(4)), (2, 2));
         assert_eq!(replay(pools, &[(2, true, Close), (3, true, Reset)]), (1, 0));
+    }
+
+    #[test]
+    fn a_connection_is_kept_from_its_first_use_until_its_client_asks_for_another() {
+        let pools = &mut pool_of_three();
+        let mut kept = |steps: &[Step]| {
+            replay(pools, steps);
+            pools.broken(2).kept
+        };
+        assert_eq!(kept(&[(1, true, Data(b"?")), (1, false, Close), (2, false, Close)]), 0);
+        assert_eq!(kept(&[(1, true, Data(b"?")), (1, false, Reset), (1, true, Close)]), 1);
+        assert_eq!(kept(&[(2, true, Data(b"?")), (2, true, Data(b"?"))]), 2);
+        assert_eq!(kept(&[(4, true, Open), (4, false, Reset), (5, true, Open)]), 1);
+        assert_eq!(kept(&[(5, false, Open)]), 1);
+        assert_eq!(kept(&[&open(6)[..], &[(3, false, Reset)]].concat()), 0);
+        pools.note_error((WEB, 3), DB);
+        assert_eq!(pools.broken(2), BrokenConnections { count: 1, unused: 1, kept: 1 });
     }
 
     #[test]

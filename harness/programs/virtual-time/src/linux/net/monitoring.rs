@@ -57,7 +57,7 @@ impl Net {
         let Socket { host, local: Some(local), peer: Some(peer), .. } = self[id] else { return };
         let Ok(server) = self.host_at(host, peer.ip()) else { return };
         if host != OUTSIDE && server != OUTSIDE {
-            self.pools.forget((node_of(host), local.port()), (node_of(server), peer.port()));
+            self.pools.note_error((node_of(host), local.port()), (node_of(server), peer.port()));
         }
     }
 
