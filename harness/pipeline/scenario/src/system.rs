@@ -69,7 +69,7 @@ pub use services::ComposeNames;
 pub(crate) use services::{Service, Services, is_host_name};
 pub(crate) use start::ordered;
 pub use start::{Lifecycle, RestartPolicy, Start, Step};
-pub use test_suite::{DuringFaults, JUNIT, TestSuite};
+pub use test_suite::{ControlRun, DuringFaults, JUNIT, SteadyLoad, TestSuite};
 pub use url::UrlParts;
 pub use wrack_history::fault_kind::{UPGRADE, WITHHOLD};
 

@@ -78,7 +78,7 @@ pub struct RunningSystem {
     usual_errors: Vec<SmolStr>,
 }
 
-type TestThread = JoinHandle<Result<Vec<test_suite::Ended>, String>>;
+type TestThread = JoinHandle<Result<test_suite::SuiteRuns, String>>;
 
 /// What came of a command that looked into a run.
 #[derive(Debug, Serialize, Deserialize)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use wrack_history::duration::SECOND;
 
 use super::{Carrier, System};
 
@@ -25,9 +26,40 @@ pub struct TestSuite {
     pub during_faults: DuringFaults,
     /// The time limit of one run of the command, in nanoseconds.
     pub timeout_ns: Option<u64>,
-    /// Whether the run only repeats the suite, to find out whether its tests also fail without faults. No key sets this.
+    /// Present if the run only serves to check the result of another run. No key sets this.
     #[serde(default)]
-    pub is_control: bool,
+    pub control: Option<ControlRun>,
+}
+
+/// The purpose of a control run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ControlRun {
+    /// It repeats the suite, to find out whether its tests also fail without faults.
+    WithoutFaults,
+    /// It finds out whether the system also recovers if the tests do not leave it alone.
+    Steady(SteadyLoad),
+}
+
+/// Traffic that continues while a system fails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SteadyLoad {
+    /// The longest pause after a failed run of the suite.
+    pub pause_ns: u64,
+    /// How long the control run waits for a recovery.
+    pub within_ns: u64,
+}
+
+impl SteadyLoad {
+    /// A suite that starts again after this pause counts as steady traffic.
+    pub const PAUSE_NS: u64 = SECOND;
+    const WITHIN_MIN_NS: u64 = 30 * SECOND;
+    const RUNS_MAX: u64 = 1_000;
+
+    /// The load that checks a recovery which took this long with pauses. A very slow recovery gets longer pauses.
+    pub fn for_recovery(took_ns: u64) -> Self {
+        let within_ns = Self::WITHIN_MIN_NS.max(2 * took_ns);
+        Self { pause_ns: Self::PAUSE_NS.max(within_ns / Self::RUNS_MAX), within_ns }
+    }
 }
 
 /// What tests do while faults are active. They must always pass after the faults have ended.

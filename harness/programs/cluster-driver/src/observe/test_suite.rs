@@ -21,13 +21,13 @@ use std::time::{Duration, Instant};
 use wrack_history::Fact;
 use wrack_history::event::{TestOutcome, TestRun};
 use wrack_isolated_hosts::{BrokenConnections, Traffic};
-use wrack_scenario::system::{DuringFaults, TestSuite};
+use wrack_scenario::system::{ControlRun, DuringFaults, SteadyLoad, TestSuite};
 use wrack_sim::NodeId;
 
 pub(crate) use self::baseline::Baseline;
 pub(crate) use self::command::{CommandRun, run_once};
 use self::excuse::{Excuse, FailedRun, FaultTimes};
-use self::recovery::{Recovery, has_recovered};
+use self::recovery::{Recovery, steady_pause_ns};
 pub(crate) use self::usual_errors::distinct_titles;
 pub(crate) use self::verdict::record;
 use crate::Patience;
@@ -56,22 +56,29 @@ pub(crate) struct Runner<'a> {
     pub patience: Patience,
 }
 
+/// All runs of the suite.
+pub(crate) struct SuiteRuns {
+    runs: Vec<Ended>,
+    /// Whether the last failure came after the time for a recovery, but the pools may only have needed more requests.
+    may_need_requests: bool,
+}
+
 /// A run of the suite.
-pub(crate) struct Ended {
+struct Ended {
     ended_ns: u64,
     run: TestRun,
     /// What its traffic says about its failure; `None` unless it has failed.
     excuse: Option<Excuse>,
     /// Whether a fault was active at any time during the run.
     overlaps_fault: bool,
+    /// Whether it ended in the fault phase, while a fault was active.
+    ended_in_fault: bool,
     /// The background workers that sent nothing.
     silent_workers: Vec<NodeId>,
-    /// The number of its requests, and at least 1; 0 if Wrack cannot see them.
-    requests: u64,
+    /// The number of its requests, if Wrack can see them.
+    requests: Option<u64>,
     /// The broken connections that members held when it ended.
     broken: BrokenConnections,
-    /// Whether it failed after the time for a recovery, but the pools may only have needed more requests.
-    may_need_requests: bool,
 }
 
 impl Ended {
@@ -83,6 +90,11 @@ impl Ended {
         self.run.outcome == TestOutcome::Passed
     }
 
+    /// Whether it did not pass, and the system was free to recover when it ended.
+    fn has_outlasted_faults(&self) -> bool {
+        !self.has_passed() && !self.ended_in_fault
+    }
+
     /// Whether it is an anomaly, whatever later runs do.
     fn is_inexcusable(&self, during_faults: DuringFaults) -> bool {
         self.excuse == Some(Excuse::WrongAnswer)
@@ -91,29 +103,41 @@ impl Ended {
 }
 
 impl Runner<'_> {
-    /// Returns all runs.
-    ///
     /// Errors: the command cannot be started.
-    pub fn run(&self) -> Result<Vec<Ended>, String> {
+    pub fn run(&self) -> Result<SuiteRuns, String> {
         let mut runs = Vec::new();
-        if self.suite.is_control {
-            self.as_control(&mut runs)?;
-            return Ok(runs);
+        if self.suite.control == Some(ControlRun::WithoutFaults) {
+            self.without_faults(&mut runs)?;
+            return Ok(SuiteRuns { runs, may_need_requests: false });
         }
         if self.suite.during_faults != DuringFaults::Skip {
             self.during_faults(&mut runs)?;
         }
-        if !self.is_decided(&runs) {
-            self.after_faults(&mut runs)?;
+        let Some(recovery) = self.await_quiet(&mut runs)? else {
+            return Ok(SuiteRuns { runs, may_need_requests: false });
+        };
+        self.after_faults(&mut runs, &recovery)?;
+        Ok(SuiteRuns { may_need_requests: recovery.may_need_requests(&runs), runs })
+    }
+
+    fn steady_load(&self) -> Option<SteadyLoad> {
+        match self.suite.control? {
+            ControlRun::Steady(load) => Some(load),
+            ControlRun::WithoutFaults => None,
         }
-        Ok(runs)
+    }
+
+    /// When steady traffic would retry the last run; never, if that run needs no retry.
+    fn retry_ns(&self, runs: &[Ended]) -> u64 {
+        let retry = runs.last().zip(steady_pause_ns(runs, self.steady_load()));
+        retry.map_or(u64::MAX, |(last, pause_ns)| last.ended_ns + pause_ns)
     }
 
     fn is_decided(&self, runs: &[Ended]) -> bool {
         runs.last().is_some_and(|last| last.is_inexcusable(self.suite.during_faults))
     }
 
-    fn as_control(&self, runs: &mut Vec<Ended>) -> Result<(), String> {
+    fn without_faults(&self, runs: &mut Vec<Ended>) -> Result<(), String> {
         while runs.len() < CONTROL_RUNS && !self.shared.is_read() {
             self.run_suite(runs, true)?;
             if runs.len() >= CONTROL_RUNS / 4 && self.shared.began.elapsed() > CONTROL_TIME {
@@ -133,14 +157,15 @@ impl Runner<'_> {
             if self.is_decided(runs) {
                 break;
             }
-            let now_ns = self.shared.now_ns();
-            if runs.last().is_some_and(Ended::has_failed) && self.fault_times().is_lasting(now_ns) {
+            if runs.last().is_some_and(|last| last.has_failed() && last.ended_in_fault) {
                 // It would only fail again, until a fault begins or ends.
                 due_ns = u64::MAX;
                 changes = self.changes();
             }
-            while self.shared.now_ns() < due_ns && !is_over() {
-                thread::sleep(Duration::from_nanos(interval_ns / 4));
+            let retry_ns = self.retry_ns(runs);
+            while self.shared.now_ns() < due_ns.min(retry_ns) && !is_over() {
+                let until_retry_ns = retry_ns.saturating_sub(self.shared.now_ns());
+                thread::sleep(Duration::from_nanos(until_retry_ns.min(interval_ns / 4)));
                 if self.changes() > changes {
                     break;
                 }
@@ -149,19 +174,37 @@ impl Runner<'_> {
         Ok(())
     }
 
-    /// Repeats the suite until it keeps passing, or still fails when the time for a recovery is over.
-    fn after_faults(&self, runs: &mut Vec<Ended>) -> Result<(), String> {
+    /// Waits until the time for a recovery begins, and retries a failure meanwhile. `None` if a run has decided the verdict.
+    fn await_quiet(&self, runs: &mut Vec<Ended>) -> Result<Option<Recovery>, String> {
         let shared = self.shared;
-        shared.activity.sleep_until(|_| if shared.quiet().is_some() { 0 } else { u64::MAX });
-        let since_ns = shared.quieten().since_ns;
-        let bound_ns = self.context.system.settles_within_ns.unwrap_or(self.patience.recovery_ns);
-        let recovery = Recovery { since_ns, deadline_ns: since_ns.saturating_add(bound_ns) };
-        while !shared.is_read() && !has_recovered(runs) {
+        while !self.is_decided(runs) {
+            let retry_ns = self.retry_ns(runs);
+            shared.activity.sleep_until(|_| if shared.quiet().is_some() { 0 } else { retry_ns });
+            let Some(quiet) = shared.quiet() else {
+                self.run_suite(runs, false)?;
+                continue;
+            };
+            let system = &self.context.system;
+            let bound_ns = system.settles_within_ns.unwrap_or(self.patience.recovery_ns);
+            return Ok(Some(Recovery {
+                since_ns: quiet.since_ns,
+                deadline_ns: quiet.since_ns.saturating_add(bound_ns),
+                sees_errors: system.is_supervised,
+                steady_load: self.steady_load(),
+            }));
+        }
+        Ok(None)
+    }
+
+    /// Repeats the suite until it keeps passing, or still fails when the time for a recovery is over.
+    fn after_faults(&self, runs: &mut Vec<Ended>, recovery: &Recovery) -> Result<(), String> {
+        let shared = self.shared;
+        while !shared.is_read() {
             self.run_suite(runs, true)?;
             if self.is_decided(runs) {
                 break;
             }
-            let Some(due_ns) = recovery.plan_next_run(runs) else { break };
+            let Some(due_ns) = recovery.next_run_ns(runs) else { break };
             if due_ns > shared.now_ns() {
                 shared.activity.sleep_until(|_| if shared.is_read() { 0 } else { due_ns });
             }
@@ -230,9 +273,9 @@ impl Runner<'_> {
             },
             excuse,
             overlaps_fault: faults.overlap((began_ns, ended_ns)),
-            requests: traffic.as_ref().map_or(0, |traffic| traffic.requests.max(1)),
+            ended_in_fault: !is_after_faults && faults.is_lasting(ended_ns),
+            requests: traffic.as_ref().map(|traffic| traffic.requests),
             broken: self.net.broken_connections(),
-            may_need_requests: false,
             silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),
         });
         Ok(())

@@ -1,19 +1,23 @@
-//! Rules out that a test suite is flaky, or has broken itself.
+//! Rules out that a test suite is flaky, has broken itself, or has repaired the system by pausing.
 //!
 //! A failed test counts only if it keeps passing in a control run without faults. And if a fault keeps a test from
 //! deleting the user that it has created, the test fails from then on, although the system is correct. So a lasting
 //! failure must also occur when no test runs during the faults.
+//!
+//! A cached error that each request renews expires when the tests pause. So a recovery after a long pause counts only if it
+//! also occurs under steady traffic.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use wrack_driver::Doubt;
-use wrack_history::event::{Event, TestOutcome, TestRun};
+use wrack_history::event::{Event, EventKind, Note, TestFailure, TestOutcome, TestRun};
 use wrack_history::load::Environment;
 use wrack_history::run::TEST_RUNNER;
 use wrack_history::{Fact, FactRecord, SmolStr};
+use wrack_plain_text::text::{moment, short_duration};
 use wrack_runner::{Record, RunRequest};
-use wrack_scenario::system::{DuringFaults, TestSuite};
+use wrack_scenario::system::{ControlRun, DuringFaults, SteadyLoad, TestSuite};
 use wrack_scenario::{Scenario, System};
 use wrack_sim::TraceLevel;
 
@@ -22,7 +26,7 @@ use crate::system;
 /// The test runs without faults that this process has made, by system and latencies.
 static WITHOUT_FAULTS: Mutex<Vec<(System, Environment, Vec<TestRun>)>> = Mutex::new(Vec::new());
 
-/// Turns the failures of tests into a doubt, unless control runs confirm them.
+/// Turns the failures of tests, or their recovery after a pause, into a doubt unless control runs confirm them.
 pub(super) fn rule_out(request: &RunRequest<'_>, record: &mut Record) {
     if request.is_trial {
         return;
@@ -30,6 +34,8 @@ pub(super) fn rule_out(request: &RunRequest<'_>, record: &mut Record) {
     if first_failure(record).is_none() {
         let flaky = flaky_test_behind_doubt(request, record);
         record.doubts.splice(..0, flaky.map(Doubt::Untested));
+        let doubt = check_recovery_under_load(request, record);
+        record.doubts.extend(doubt.map(Doubt::Untested));
         return;
     }
     let doubt = remove_flaky_tests(request, record).or_else(|| remove_leftovers(request, record));
@@ -89,7 +95,8 @@ fn runs_without_faults(request: &RunRequest<'_>) -> Vec<TestRun> {
         ..request.scenario.clone()
     };
     let request = &RunRequest { seed: 0, ..*request };
-    let control = control_run(request, scenario, |suite| suite.is_control = true);
+    let repeat = |suite: &mut TestSuite| suite.control = Some(ControlRun::WithoutFaults);
+    let control = control_run(request, scenario, repeat);
     let runs = Vec::from_iter(control.events.iter().filter_map(Event::test_run).cloned());
     if system.has_only_tests() && !runs.is_empty() {
         known().push((system.clone(), environment.clone(), runs.clone()));
@@ -122,11 +129,59 @@ fn remove_leftovers(request: &RunRequest<'_>, record: &mut Record) -> Option<Str
     ))
 }
 
+/// Replaces the warning about a recovery during a pause with the result of a control run under steady traffic. Returns a
+/// doubt if the system does not recover there.
+fn check_recovery_under_load(request: &RunRequest<'_>, record: &mut Record) -> Option<String> {
+    let pause_ns = record.events.iter().find_map(warned_pause_ns)?;
+    let runs = record.events.iter().filter_map(Event::test_run);
+    let after = Vec::from_iter(runs.filter(|run| run.is_after_faults));
+    let passes = after.iter().rev().take_while(|run| run.outcome == TestOutcome::Passed);
+    let load = SteadyLoad::for_recovery(passes.last()?.began_ns - after.first()?.began_ns);
+    let steadily = |suite: &mut TestSuite| suite.control = Some(ControlRun::Steady(load));
+    let control = control_run(request, request.scenario.clone(), steadily);
+    let last = control.events.iter().filter_map(Event::test_run).next_back();
+    let has_recovered =
+        last.is_some_and(|run| run.is_after_faults && run.outcome == TestOutcome::Passed);
+    if has_recovered && load.pause_ns > SteadyLoad::PAUSE_NS {
+        // The control run has paused too, so the warning still holds.
+        return None;
+    }
+    record.events.retain(|event| warned_pause_ns(event).is_none());
+    (!has_recovered).then(|| no_recovery_under_load(pause_ns, load, last))
+}
+
+fn warned_pause_ns(event: &Event) -> Option<u64> {
+    let EventKind::Note(Note::RecoveredDuringPause { pause_ns }) = event.kind else { return None };
+    Some(pause_ns)
+}
+
+/// `last` is the last test run of the control run.
+fn no_recovery_under_load(pause_ns: u64, load: SteadyLoad, last: Option<&TestRun>) -> String {
+    let recovery = format!(
+        "the tests recovered, but Wrack had paused them for up to {}. In a control run that retried them after {}",
+        short_duration(pause_ns),
+        short_duration(load.pause_ns)
+    );
+    let Some(last) = last.filter(|run| run.outcome != TestOutcome::Passed) else {
+        return format!("{recovery}, the tests did not run to the end");
+    };
+    let result = match last.failures.first() {
+        Some(TestFailure { name, message, .. }) => {
+            format!("{name} still failed at {}: {message}", moment(last.began_ns))
+        }
+        None => format!("tests were still skipped at {}", moment(last.began_ns)),
+    };
+    format!(
+        "{recovery}, {result}. The system may not recover under steady traffic. Look for a cached error or a circuit breaker \
+         that each request renews"
+    )
+}
+
 /// Runs a scenario with a changed suite. It logs to another folder, so that the original logs remain.
 fn control_run(
     request: &RunRequest<'_>,
     mut scenario: Scenario,
-    change: fn(&mut TestSuite),
+    change: impl Fn(&mut TestSuite),
 ) -> Record {
     let subject = Arc::make_mut(scenario.subject.as_mut().expect("it was fitted to a system"));
     subject.system.tests.iter_mut().for_each(change);

@@ -81,7 +81,7 @@ pub(super) fn read(
         folder: start.folder,
         during_faults,
         timeout_ns,
-        is_control: false,
+        control: None,
     })
 }
 

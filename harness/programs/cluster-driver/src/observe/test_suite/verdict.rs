@@ -2,24 +2,21 @@
 //! a failure counts only if the tests got a wrong answer, or if it outlasts the faults.
 
 use wrack_driver::Doubt;
-use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, Note, TestFailure, TestOutcome};
 use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_plain_text::text::{counted, moment, short_duration};
-use wrack_scenario::system::DuringFaults;
+use wrack_scenario::system::{ControlRun, DuringFaults};
 
-use super::Ended;
 use super::excuse::Excuse;
-use super::recovery::{has_recovered, most_broken};
+use super::recovery::{has_recovered, longest_pause_ns, most_broken};
 use super::usual_errors::while_passing;
+use super::{Ended, SuiteRuns};
 use crate::testbed::Testbed;
 
 /// The number of failed tests of one run that a result keeps.
 const FAILURES_MAX: usize = 5;
 /// A test that also passes after the faults is an anomaly only if it fails this often.
 const RELAPSES_MIN: usize = 3;
-/// Ordinary traffic rarely leaves a system alone for this long.
-const LONG_PAUSE_NS: u64 = 2 * SECOND;
 const DID_NOT_RUN: &str = "the tests did not run often enough after the faults";
 const NO_OUTAGE: &str = "and Wrack cannot tie that to an outage";
 const ACCEPT: &str =
@@ -33,6 +30,8 @@ struct Circumstances {
     heal_ns: u64,
     /// Whether a member is down for good, or an action of an operator is unfinished.
     cannot_recover: bool,
+    /// See [`SuiteRuns::may_need_requests`].
+    may_need_requests: bool,
 }
 
 #[derive(Debug, PartialEq)]
@@ -46,7 +45,7 @@ enum Verdict {
 /// Records the runs on the host of the tests, and the anomalies or the doubt that follow from them. `usual_errors` are
 /// those that members logged in the smoke test. An anomaly also lists the errors that they logged during later passes.
 pub(crate) fn record(
-    mut runs: Vec<Ended>,
+    SuiteRuns { mut runs, may_need_requests }: SuiteRuns,
     usual_errors: Vec<SmolStr>,
     host: usize,
     testbed: &mut Testbed,
@@ -59,15 +58,14 @@ pub(crate) fn record(
         first_fault_ns: shared.lock().history().nemesis.first().map(|event| event.at.ns),
         heal_ns: testbed.restarts.patience.heal_ns,
         cannot_recover: testbed.cannot_recover() || (0..testbed.context.names.len()).any(is_down),
+        may_need_requests,
     };
     match decide(&runs, &circumstances) {
         Verdict::Passed => {
-            for note in runs
-                .iter()
-                .find_map(unproven_excuse)
-                .into_iter()
-                .chain(recovery_during_pause(&runs))
-            {
+            let excuse = runs.iter().find_map(unproven_excuse);
+            let pause =
+                longest_pause_ns(&runs).map(|pause_ns| Note::RecoveredDuringPause { pause_ns });
+            for note in excuse.into_iter().chain(pause) {
                 shared.observe(host, EventKind::Note(note));
             }
         }
@@ -100,7 +98,7 @@ pub(crate) fn record(
     let first_failed = runs.iter().position(Ended::has_failed);
     let last = runs.len().checked_sub(1);
     for (index, Ended { ended_ns, mut run, .. }) in runs.into_iter().enumerate() {
-        if !suite.is_control {
+        if suite.control != Some(ControlRun::WithoutFaults) {
             let is_shown = [first_failed, last].contains(&Some(index));
             run.failures.truncate(if is_shown { FAILURES_MAX } else { 0 });
         }
@@ -120,7 +118,8 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
             "{name} failed without any fault, although it had passed in the smoke test. It is flaky, or has found a race: {message}"
         ));
     }
-    if !circumstances.cannot_recover
+    if circumstances.may_need_requests
+        && !circumstances.cannot_recover
         && let Some(why) = doubt_about_pools(runs, circumstances.heal_ns)
     {
         return Verdict::Unknown(why);
@@ -158,9 +157,9 @@ fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
     }
 }
 
-/// Why there is no verdict, if the last failure came too late but broken connections in a pool can explain it.
+/// Says that the last failure came too late, but that broken connections in a pool can explain it.
 fn doubt_about_pools(runs: &[Ended], heal_ns: u64) -> Option<String> {
-    let failed = runs.iter().rfind(|ended| ended.has_failed()).filter(|it| it.may_need_requests)?;
+    let failed = runs.iter().rfind(|ended| ended.has_failed())?;
     let (outcome, advice) = match runs.last()?.run.outcome {
         TestOutcome::Passed => ("and passed later", "To give it more time, raise `settles_within`"),
         TestOutcome::Failed => {
@@ -172,7 +171,7 @@ fn doubt_about_pools(runs: &[Ended], heal_ns: u64) -> Option<String> {
     let TestFailure { name, message, .. } = &failed.run.failures[0];
     Some(format!(
         "{name} still failed {} after the fault phase had ended, {outcome}: {message}. The faults had left members with at least {broken}. \
-         A pool may only replace a connection when a request fails on it, so more traffic might have repaired the system in time. {advice}",
+         A pool may only replace a connection when requests fail on it, so more traffic might have repaired the system in time. {advice}",
         short_duration(failed.ended_ns.saturating_sub(heal_ns))
     ))
 }
@@ -222,14 +221,6 @@ fn unproven_excuse(Ended { ended_ns, run, excuse, .. }: &Ended) -> Option<Note> 
     };
     let TestFailure { name, message, .. } = run.failures[failure].clone();
     Some(Note::TestFailureNotChecked { test: name, ns: *ended_ns, message, doubt: doubt.into() })
-}
-
-/// The warning that the system recovered while it got no requests.
-fn recovery_during_pause(runs: &[Ended]) -> Option<Note> {
-    let last_failure = runs.windows(2).rfind(|pair| pair[0].has_failed())?;
-    let pause_ns = last_failure[1].run.began_ns.saturating_sub(last_failure[0].ended_ns);
-    (last_failure[0].run.is_after_faults && pause_ns >= LONG_PAUSE_NS)
-        .then_some(Note::RecoveredDuringPause { pause_ns })
 }
 
 /// The tests that failed in every run after the faults, or else those that kept failing between passes.
@@ -316,15 +307,19 @@ mod tests {
                 excuse,
                 overlaps_fault,
                 silent_workers: vec![],
-                requests: 10,
+                ended_in_fault: overlaps_fault,
+                requests: Some(10),
                 broken: Default::default(),
-                may_need_requests: word == "c",
             }
         }));
-        match decide(
-            &runs,
-            &Circumstances { during_faults, first_fault_ns: Some(2), heal_ns: 2, cannot_recover },
-        ) {
+        let circumstances = Circumstances {
+            during_faults,
+            first_fault_ns: Some(2),
+            heal_ns: 2,
+            cannot_recover,
+            may_need_requests: after.trim_end_matches(['.', ' ']).ends_with(" c"),
+        };
+        match decide(&runs, &circumstances) {
             Verdict::Passed => "valid".into(),
             Verdict::Unknown(_) => "unknown".into(),
             Verdict::Failed(failures, _) => {

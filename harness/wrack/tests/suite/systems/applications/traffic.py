@@ -5,7 +5,7 @@ usage: traffic.py serve | traffic.py work | traffic.py pool | traffic.py TEST [J
 After a restart, the store fails one request in FAILS_EVERY. It fails all requests once
 it has run for EXPIRES seconds. STALE is the number of requests that fail after a restart, like
 those that use up the broken connections of a pool. With CACHES, requests fail after a restart until
-none has arrived for that many seconds.
+none has arrived for that many seconds. With STARTS, they fail for that many seconds.
 """
 
 import contextlib
@@ -61,6 +61,7 @@ if role == "serve":
         has_expired = time.time() > started + float(os.environ.get("EXPIRES", "inf"))
         served += 1
         is_stale = has_restarted and served <= int(os.environ.get("STALE", "0"))
+        is_stale |= has_restarted and time.time() < started + float(os.environ.get("STARTS", "0"))
         is_cached = is_cached and time.time() < asked + float(os.environ.get("CACHES", "0"))
         asked = time.time()
         if has_expired or is_stale or is_cached or (fails_every and count % fails_every == 0):
@@ -88,6 +89,7 @@ elif role == "pool":
         return link
 
     pool = [connect() for _ in range(int(os.environ["POOL"]))]
+    errors = [0] * len(pool)
     picker = random.Random(0)
     turns = itertools.cycle(range(len(pool)))
     server = socket.create_server(("", 8000))
@@ -97,7 +99,12 @@ elif role == "pool":
                 continue
             index = next(turns) if "IN_TURN" in os.environ else picker.randrange(len(pool))
             is_broken = bool(select.select([pool[index]], [], [], 0)[0])
-            if is_broken and "KEEPS_BROKEN" not in os.environ:
+            if is_broken and "ERRORS" in os.environ:
+                with contextlib.suppress(OSError):
+                    pool[index].sendall(b"?")
+            errors[index] += is_broken
+            is_evicted = is_broken and errors[index] >= int(os.environ.get("ERRORS", "1"))
+            if is_evicted and "KEEPS_BROKEN" not in os.environ:
                 with contextlib.suppress(OSError):
                     pool[index] = connect()
             connection.sendall(b"HTTP/1.0 %d -\r\n\r\n" % (503 if is_broken else 200))

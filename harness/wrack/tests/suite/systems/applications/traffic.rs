@@ -4,6 +4,7 @@ use super::super::needs::{Need, lacks};
 use super::{RUN, Shop, program, run};
 
 const SERVER: &str = "[system.kinds.web]\nnodes = 1\ncommand = 'python3 -S {here}/traffic.py serve'\nready = 'tcp://web:8000'\n";
+const POOL: &str = "[system.kinds.pool]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py pool'\nready = 'tcp://pool:8000'\n";
 const CRASH: &str =
     "[[fault]]\nkind = 'crash'\ntarget = 'web'\nat = '500ms'\nfor = '200ms'\nmin_effect = 0\n";
 const WARNING: &str = "a failed test may hide a wrong answer";
@@ -134,8 +135,7 @@ fn tier_ci_a_pool_that_recovers_by_use_has_recovered_whatever_the_time_for_that(
 #[test]
 fn tier_ci_a_pool_violates_nothing_while_its_broken_connections_explain_the_failures() {
     let Some(shop) = shop("write", "STORE = 'pool', POOL = '50'") else { return };
-    let pool = "[system.kinds.pool]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py pool'\nready = 'tcp://pool:8000'\n";
-    shop.edit("[system.tests]", &format!("{pool}[system.tests]")).edit("'6s'", "'5m'");
+    shop.edit("[system.tests]", &format!("{POOL}[system.tests]")).edit("'6s'", "'5m'");
     shop.expect(RUN, 0, &["valid"]);
     shop.edit("'5m'", "'10ms'").edit("POOL = '50'", "POOL = '24', IN_TURN = '1'");
     shop.expect(RUN, 2, &["and passed later", "broken connections", "raise `settles_within`"]);
@@ -145,11 +145,22 @@ fn tier_ci_a_pool_violates_nothing_while_its_broken_connections_explain_the_fail
 }
 
 #[test]
-fn tier_ci_a_recovery_that_may_need_silence_gets_a_warning() {
-    let warning = "recovery under load was not tested";
+fn tier_ci_a_pool_may_wait_for_several_errors_on_each_connection() {
+    let Some(shop) = shop("write", "STORE = 'pool', POOL = '12', IN_TURN = '1', ERRORS = '3'")
+    else {
+        return;
+    };
+    shop.edit("[system.tests]", &format!("{POOL}[system.tests]")).edit("'6s'", "'5m'");
+    shop.expect(RUN, 0, &["valid"]);
+}
+
+#[test]
+fn tier_ci_a_recovery_that_needs_silence_is_unknown() {
     let Some(shop) = shop("write", "CACHES = '5'") else { return };
-    shop.edit("'6s'", "'5m'").expect(RUN, 0, &[warning, "they had sent no requests for 12."]);
-    assert!(!shop.edit("CACHES = '5'", "").expect(RUN, 0, &["valid"]).contains(warning));
+    let parts = ["Wrack had paused them for up to", "retried them after 1 s", "cached error"];
+    shop.edit("'6s'", "'5m'").expect(RUN, 2, &parts);
+    let output = shop.edit("CACHES = '5'", "STARTS = '12'").expect(RUN, 0, &["valid"]);
+    assert!(!output.contains("under load"), "{output}");
 }
 
 #[test]

@@ -1,12 +1,13 @@
 use proptest::prelude::*;
 use proptest::sample::select;
-use wrack_history::duration::MILLISECOND;
+use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::event::{TestOutcome, TestRun};
+use wrack_isolated_hosts::BrokenConnections;
 use wrack_sim::chance::{Purpose, Stream};
 
 use super::*;
 
-const RECOVERY: Recovery = Recovery { since_ns: 0, deadline_ns: 300 * SECOND };
+const DEADLINE_NS: u64 = 300 * SECOND;
 
 /// A service whose pool holds only broken connections, and its suite.
 #[derive(Clone, Debug)]
@@ -16,8 +17,12 @@ struct Service {
     seed: Option<u64>,
     /// Whether the connections were reset, so that their first use sends no packet.
     is_reset: bool,
-    /// Whether the first request on a closed connection fails without the pool noticing.
-    needs_two_failures: bool,
+    /// The pool keeps a connection until it has failed this often.
+    errors: u64,
+    /// Whether the first error already closes the socket, although the pool keeps the connection.
+    closes_early: bool,
+    /// Whether the pool finds a connection broken without reading or writing.
+    only_polls: bool,
     /// Whether the pool opens a replacement only when it next picks that place.
     is_lazy: bool,
     /// Whether Wrack sees when a program learns of a reset, as it does in virtual time.
@@ -30,6 +35,8 @@ struct Service {
     breaker_ns: u64,
     /// All requests fail until then, without reaching the pool.
     warm_ns: u64,
+    /// The service remembers a failure until no request has arrived for this long.
+    cache_ns: u64,
     /// The requests of one run, and its duration.
     requests: u64,
     run_ns: u64,
@@ -37,9 +44,8 @@ struct Service {
 
 #[derive(Clone, Copy, PartialEq)]
 enum Connection {
-    Unused,
-    Reset,
-    Dead,
+    /// It has failed this often.
+    Broken(u64),
     Evicted,
     Open,
 }
@@ -58,22 +64,31 @@ struct Pool<'a> {
     random: Option<Stream>,
     picks: usize,
     rejects_until_ns: u64,
+    cached_until_ns: u64,
 }
 
 impl<'a> Pool<'a> {
     fn new(service: &'a Service) -> Self {
-        let connection = if service.is_reset { Connection::Reset } else { Connection::Unused };
         Self {
             service,
-            connections: vec![connection; service.pool_size],
+            connections: vec![Connection::Broken(0); service.pool_size],
             random: service.seed.map(|seed| Stream::new(seed, Purpose::Fault, 0, 0)),
             picks: 0,
             rejects_until_ns: service.warm_ns,
+            cached_until_ns: 0,
         }
     }
 
     /// Returns whether the request succeeds.
     fn serve(&mut self, ns: u64) -> bool {
+        let succeeds = ns >= self.cached_until_ns && self.use_connection(ns);
+        if !succeeds {
+            self.cached_until_ns = ns + self.service.cache_ns;
+        }
+        succeeds
+    }
+
+    fn use_connection(&mut self, ns: u64) -> bool {
         if ns < self.rejects_until_ns {
             return false;
         }
@@ -83,33 +98,47 @@ impl<'a> Pool<'a> {
             None => self.picks % service.pool_size,
         };
         self.picks += 1;
-        let connection = self.connections[index];
-        let succeeds = matches!(connection, Connection::Evicted | Connection::Open);
-        self.connections[index] = match connection {
-            _ if succeeds => Connection::Open,
-            _ if index < service.dead => Connection::Dead,
-            Connection::Unused if service.needs_two_failures => Connection::Reset,
-            _ if service.is_lazy => Connection::Evicted,
-            _ => Connection::Open,
+        let Connection::Broken(errors) = self.connections[index] else {
+            self.connections[index] = Connection::Open;
+            return true;
         };
-        if !succeeds {
-            self.rejects_until_ns = ns + service.breaker_ns;
+        self.connections[index] = if index < service.dead || errors + 1 < service.errors {
+            Connection::Broken(errors + 1)
+        } else if service.is_lazy {
+            Connection::Evicted
+        } else {
+            Connection::Open
+        };
+        self.rejects_until_ns = ns + service.breaker_ns;
+        false
+    }
+
+    /// What Wrack sees of the connections.
+    fn broken(&self, idle: u64) -> BrokenConnections {
+        let Service { is_reset, sees_errors, closes_early, only_polls, .. } = *self.service;
+        let mut broken = BrokenConnections { count: idle, unused: idle, kept: 0 };
+        for &connection in &self.connections {
+            let seems_unused = only_polls && matches!(connection, Connection::Broken(_));
+            let connection = if seems_unused { Connection::Broken(0) } else { connection };
+            let is_counted = match connection {
+                Connection::Broken(0) => true,
+                // The first write to a closed connection succeeds, and provokes the reset.
+                Connection::Broken(1) if !is_reset && !closes_early => true,
+                Connection::Broken(_) | Connection::Evicted => !sees_errors,
+                Connection::Open => false,
+            };
+            broken.count += u64::from(is_counted);
+            broken.unused += u64::from(connection == Connection::Broken(0) && !is_reset);
+            let is_used = matches!(connection, Connection::Broken(1..) | Connection::Evicted);
+            broken.kept += u64::from(is_used && (sees_errors || !is_reset));
         }
-        succeeds
+        broken
     }
 
     fn run_suite(&mut self, began_ns: u64) -> Ended {
         let requests = self.service.requests;
         let has_passed = (0..requests).filter(|_| !self.serve(began_ns)).count() == 0;
-        let count = |state| self.connections.iter().filter(|it| **it == state).count() as u64;
-        let idle = if began_ns > 0 { self.service.idle } else { 0 };
-        let unused = count(Connection::Unused) + idle;
-        let reset = if self.service.sees_errors {
-            count(Connection::Reset)
-        } else {
-            count(Connection::Reset) + count(Connection::Dead) + count(Connection::Evicted)
-        };
-        let broken = BrokenConnections { count: unused + reset, unused };
+        let broken = self.broken(if began_ns > 0 { self.service.idle } else { 0 });
         let run = TestRun {
             began_ns,
             is_after_faults: true,
@@ -125,39 +154,60 @@ impl<'a> Pool<'a> {
             excuse: None,
             overlaps_fault: false,
             silent_workers: Vec::new(),
-            requests,
+            ended_in_fault: false,
+            requests: Some(requests),
             broken,
-            may_need_requests: false,
         }
     }
 }
 
-/// Wrack's verdict, and its number of runs.
-fn judge(service: &Service) -> (Outcome, usize) {
+fn recovery(service: &Service, steady_load: Option<SteadyLoad>) -> Recovery {
+    Recovery {
+        since_ns: 0,
+        deadline_ns: DEADLINE_NS,
+        sees_errors: service.sees_errors,
+        steady_load,
+    }
+}
+
+fn run_after_faults(service: &Service, recovery: &Recovery) -> Vec<Ended> {
     let mut pool = Pool::new(service);
-    let mut runs = Vec::new();
-    let mut next_ns = Some(0);
-    while let Some(began_ns) = next_ns.filter(|_| !has_recovered(&runs)) {
-        runs.push(pool.run_suite(began_ns));
-        next_ns = RECOVERY.plan_next_run(&mut runs).map(|ns| ns.max(began_ns + service.run_ns));
+    let mut runs = vec![pool.run_suite(0)];
+    while let Some(began_ns) = recovery.next_run_ns(&runs) {
+        runs.push(pool.run_suite(began_ns.max(runs[runs.len() - 1].ended_ns)));
         assert!(runs.len() < 50_000, "the suite repeats for ever");
     }
-    let outcome = match runs.iter().rfind(|ended| ended.has_failed()) {
-        Some(failed) if failed.may_need_requests => Outcome::Unknown,
-        _ if has_recovered(&runs) => Outcome::Recovered,
-        _ => Outcome::Broken,
+    runs
+}
+
+/// Wrack's verdict, and its number of runs without those of the control run.
+fn judge(service: &Service) -> (Outcome, usize) {
+    let original = recovery(service, None);
+    let runs = run_after_faults(service, &original);
+    if original.may_need_requests(&runs) {
+        return (Outcome::Unknown, runs.len());
+    }
+    if !has_recovered(&runs) {
+        return (Outcome::Broken, runs.len());
+    }
+    let passes_control = || {
+        let first_pass = last_passes(&runs).pop().expect("the service has recovered");
+        let load = SteadyLoad::for_recovery(first_pass.run.began_ns);
+        let control = run_after_faults(service, &recovery(service, Some(load)));
+        control.last().is_some_and(Ended::has_passed)
     };
-    (outcome, runs.len())
+    let is_confirmed = longest_pause_ns(&runs).is_none() || passes_control();
+    (if is_confirmed { Outcome::Recovered } else { Outcome::Unknown }, runs.len())
 }
 
 /// The naive judge: whether the pool is whole at the deadline, if it gets a hundred requests each second.
 fn recovers_under_load(service: &Service) -> bool {
     let mut pool = Pool::new(service);
-    for ns in (0..RECOVERY.deadline_ns).step_by(10 * MILLISECOND as usize) {
+    for ns in (0..DEADLINE_NS).step_by(10 * MILLISECOND as usize) {
         pool.serve(ns);
     }
     let is_whole = pool.connections.iter().all(|connection| *connection == Connection::Open);
-    is_whole && pool.serve(RECOVERY.deadline_ns)
+    is_whole && pool.serve(DEADLINE_NS)
 }
 
 prop_compose! {
@@ -165,7 +215,8 @@ prop_compose! {
     fn services(size_max: usize)(
         pool_size in prop_oneof![1..=4_usize, 1..=size_max],
         seed: Option<u64>,
-        [is_reset, needs_two_failures, is_lazy, sees_errors]: [bool; 4],
+        errors in prop_oneof![Just(1), 1..=pools::ERRORS_MAX],
+        [is_reset, closes_early, is_lazy, sees_errors]: [bool; 4],
         breaker_percent in prop_oneof![Just(0), 0..100_u64],
         warm_s in prop_oneof![Just(0), 0..300_u64],
         requests in select(vec![1, 2, 5, 23, 150]),
@@ -175,13 +226,16 @@ prop_compose! {
             pool_size,
             seed,
             is_reset,
-            needs_two_failures,
+            errors,
+            closes_early,
+            only_polls: false,
             is_lazy,
             sees_errors,
             idle: 0,
             dead: 0,
-            breaker_ns: RECOVERY.deadline_ns / pool_size as u64 * breaker_percent / 100,
+            breaker_ns: DEADLINE_NS / pool_size as u64 / errors * breaker_percent / 100,
             warm_ns: warm_s * SECOND,
+            cache_ns: 0,
             requests,
             run_ns: run_ms * MILLISECOND,
         }
@@ -198,6 +252,35 @@ proptest! {
     }
 
     #[test]
+    fn a_failure_that_each_request_renews_has_never_recovered(
+        service in services(8),
+        cache_ms in prop_oneof![1..5_000_u64, 1..200_000_u64],
+    ) {
+        let cache_ns = service.run_ns + SteadyLoad::PAUSE_NS * 11 / 10 + cache_ms * MILLISECOND;
+        let service = Service { cache_ns, ..service };
+        prop_assert!(!recovers_under_load(&service));
+        prop_assert_ne!(judge(&service).0, Outcome::Recovered);
+    }
+
+    #[test]
+    fn a_service_that_only_needs_time_has_recovered(service in services(1), warm_s in 0..200_u64) {
+        let service = Service { warm_ns: warm_s * SECOND, breaker_ns: 0, errors: 1, run_ns: MILLISECOND, requests: 23, ..service };
+        prop_assert_eq!(judge(&service).0, Outcome::Recovered);
+    }
+
+    #[test]
+    fn a_small_pool_that_waits_for_several_errors_has_recovered(service in services(20), errors in 2..=4_u64) {
+        let service = Service { errors, warm_ns: 0, breaker_ns: 0, run_ns: MILLISECOND, ..service };
+        prop_assert_eq!(judge(&service).0, Outcome::Recovered);
+    }
+
+    #[test]
+    fn a_pool_that_only_polls_its_connections_is_never_called_broken(service in services(100)) {
+        let service = Service { only_polls: true, is_lazy: false, warm_ns: 0, breaker_ns: 0, ..service };
+        prop_assert_ne!(judge(&service).0, Outcome::Broken);
+    }
+
+    #[test]
     fn idle_connections_of_another_pool_hide_no_progress(service in services(60), idle in 1..60_u64) {
         let service = Service { idle, breaker_ns: 0, ..service };
         prop_assume!(recovers_under_load(&service));
@@ -206,23 +289,23 @@ proptest! {
 
     #[test]
     fn a_pool_recovers_if_a_quick_suite_can_use_it(service in services(40)) {
-        let service = Service { warm_ns: 0, breaker_ns: 0, run_ns: MILLISECOND, needs_two_failures: false, ..service };
+        let service = Service { warm_ns: 0, breaker_ns: 0, run_ns: MILLISECOND, errors: 1, ..service };
         prop_assert_eq!(judge(&service).0, Outcome::Recovered);
     }
 
     #[test]
-    fn a_pool_that_replaces_nothing_is_broken_after_a_few_runs_for_each_connection(service in services(40)) {
+    fn a_pool_that_replaces_nothing_is_broken_after_a_few_runs_for_each_connection(service in services(10)) {
         let service = Service { dead: service.pool_size, seed: None, breaker_ns: 0, ..service };
         let (outcome, runs) = judge(&service);
         prop_assert_eq!(outcome, Outcome::Broken);
-        prop_assert!(runs <= 3 * service.pool_size + 40, "{runs} runs");
+        prop_assert!(runs <= 12 * service.pool_size + 50, "{runs} runs");
     }
 
     #[test]
     fn connections_that_no_test_reaches_cost_few_runs(service in services(200)) {
         let service = Service { warm_ns: u64::MAX, is_reset: false, requests: 23, ..service };
         let (outcome, runs) = judge(&service);
-        prop_assert!(outcome == Outcome::Broken && runs <= 12, "{outcome:?} after {runs} runs");
+        prop_assert!(outcome == Outcome::Broken && runs <= 25 + service.pool_size / 4, "{outcome:?} after {runs} runs");
     }
 
     #[test]
