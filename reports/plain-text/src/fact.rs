@@ -273,7 +273,7 @@ fn predicate_with(
         }
         Fact::AssertionFailed { name, message } if crate::test_suite::has_failed(run, name) => {
             format!(
-                "{} the test {}: {}",
+                "{} the test {} ({})",
                 tense.of("fails", "failed"),
                 text::label(name),
                 text::clip(message, 200)

@@ -17,7 +17,7 @@ pub fn events(run: &Run) -> Vec<Summary> {
     };
     let mut events =
         Vec::from_iter(last.failures.iter().map(|failure| failed(failure, last, *ended_ns)));
-    events.push(Summary { words: counts(&all), lines: Vec::new() });
+    events.push(Summary { words: counts(&all, run.phases.heal_ns), lines: Vec::new() });
     let first = earlier.iter().find_map(|(ns, one)| Some(failed(one.failures.first()?, one, *ns)));
     events.extend(first.map(|Summary { words, lines }| Summary {
         words: format!("first failure: {words}"),
@@ -53,10 +53,10 @@ pub fn last_lines(run: &Run, count: usize) -> &[SmolStr] {
 }
 
 /// `3 tests: 8 runs in the fault phase (5 passed, 3 failed), 1 run after the faults (1 passed)`
-fn counts(all: &[(u64, &TestRun)]) -> String {
+fn counts(all: &[(u64, &TestRun)], heal_ns: u64) -> String {
+    let is_after = |run: &TestRun| run.is_after_faults || run.began_ns > heal_ns;
     let phase = |is_after_faults: bool| {
-        let runs =
-            Vec::from_iter(all.iter().filter(|(_, run)| run.is_after_faults == is_after_faults));
+        let runs = Vec::from_iter(all.iter().filter(|(_, run)| is_after(run) == is_after_faults));
         let outcomes = [
             (TestOutcome::Passed, "passed"),
             (TestOutcome::Failed, "failed"),
@@ -72,7 +72,13 @@ fn counts(all: &[(u64, &TestRun)]) -> String {
             .then(|| format!("{} {when} ({outcomes})", text::counted(runs.len() as u64, "runs")))
     };
     let mut phases = Vec::from_iter([false, true].into_iter().filter_map(phase)).join(", ");
-    if all.iter().any(|(_, run)| !run.is_after_faults && run.outcome == TestOutcome::Failed) {
+    let has_recovered = all.last().is_some_and(|(_, run)| run.outcome == TestOutcome::Passed);
+    let last_failure = all.iter().rfind(|(_, run)| run.outcome == TestOutcome::Failed);
+    if let Some((ended_ns, _)) = last_failure.filter(|(_, run)| has_recovered && is_after(run)) {
+        let late = text::short_duration(ended_ns.saturating_sub(heal_ns));
+        phases += &format!("; the last failure was {late} after the fault phase");
+    }
+    if all.iter().any(|(_, run)| !is_after(run) && run.outcome == TestOutcome::Failed) {
         phases += "; tests that fail during a fault are not run again until the faults change";
     }
     match all
