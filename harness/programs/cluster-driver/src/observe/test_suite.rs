@@ -38,6 +38,8 @@ use crate::shared::Shared;
 /// Each run starts a process, which is costly. So the fault phase has only this many runs, and further ones when faults
 /// begin or end.
 const RUNS_PER_FAULT_PHASE: u64 = 8;
+/// How often Wrack looks whether the last fault has ended.
+const FAULT_POLL: Duration = Duration::from_millis(100);
 /// A control run repeats the suite this often, or a quarter as often if that takes longer than the time limit.
 const CONTROL_RUNS: usize = 20;
 const CONTROL_TIME: Duration = Duration::from_secs(120);
@@ -71,7 +73,7 @@ struct Ended {
     excuse: Option<Excuse>,
     /// Whether a fault was active at any time during the run.
     overlaps_fault: bool,
-    /// Whether it ended in the fault phase, while a fault was active.
+    /// Whether a fault was still active when it ended, before the time for a recovery.
     ended_in_fault: bool,
     /// The background workers that sent nothing.
     silent_workers: Vec<NodeId>,
@@ -177,6 +179,7 @@ impl Runner<'_> {
     /// Waits until the time for a recovery begins, and retries a failure meanwhile. `None` if a run has decided the verdict.
     fn await_quiet(&self, runs: &mut Vec<Ended>) -> Result<Option<Recovery>, String> {
         let shared = self.shared;
+        self.retry_after_last_fault(runs)?;
         while !self.is_decided(runs) {
             let retry_ns = self.retry_ns(runs);
             shared.activity.sleep_until(|_| if shared.quiet().is_some() { 0 } else { retry_ns });
@@ -194,6 +197,21 @@ impl Runner<'_> {
             }));
         }
         Ok(None)
+    }
+
+    /// Runs the suite once the faults are over, if it has been waiting for that since it last failed.
+    fn retry_after_last_fault(&self, runs: &mut Vec<Ended>) -> Result<(), String> {
+        let is_waiting = runs.last().is_some_and(|last| !last.has_passed() && last.ended_in_fault);
+        if !is_waiting || self.is_decided(runs) {
+            return Ok(());
+        }
+        while self.shared.quiet().is_none() {
+            if !self.fault_times().is_lasting(self.shared.now_ns()) {
+                return self.run_suite(runs, false);
+            }
+            thread::sleep(FAULT_POLL);
+        }
+        Ok(())
     }
 
     /// Repeats the suite until it keeps passing, or still fails when the time for a recovery is over.

@@ -229,23 +229,23 @@ fn lasting_failures(runs: &[Ended], heal_ns: u64) -> Verdict {
     let Some(Ended { ended_ns, run: last, .. }) = after.last() else {
         return Verdict::Unknown(DID_NOT_RUN.into());
     };
-    let count = |failure: &TestFailure| {
-        let has_it = |Ended { run, .. }: &&&Ended| {
-            // A failed run without a report does not say which tests passed.
-            let is_unnamed = run.passed.is_none() || last.passed.is_none();
-            run.failures.iter().any(|other| other.name == failure.name || is_unnamed)
-        };
-        after.iter().filter(has_it).count()
+    let has_failure = |Ended { run, .. }: &Ended, failure: &TestFailure| {
+        // A failed run without a report does not say which tests passed.
+        let is_unnamed = run.passed.is_none() || last.passed.is_none();
+        run.failures.iter().any(|other| other.name == failure.name || is_unnamed)
     };
+    let count = |failure: &TestFailure| after.iter().filter(|it| has_failure(it, failure)).count();
     let failing = |least: usize| {
         Vec::from_iter(last.failures.iter().filter(|failure| count(failure) >= least).cloned())
     };
     let waited = short_duration(ended_ns.saturating_sub(heal_ns));
     let lasting = failing(after.len());
     if !lasting.is_empty() {
+        let has_all = |ended: &&Ended| lasting.iter().all(|failure| has_failure(ended, failure));
+        let streak = runs.iter().rev().take_while(has_all).count();
         let remark = format!(
             "; it still failed {waited} after the fault phase had ended, in {} in a row",
-            counted(after.len() as u64, "runs")
+            counted(streak as u64, "runs")
         );
         return Verdict::Failed(lasting, remark);
     }

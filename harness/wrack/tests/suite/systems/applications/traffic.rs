@@ -159,8 +159,16 @@ fn tier_ci_a_recovery_that_needs_silence_is_unknown() {
     let Some(shop) = shop("write", "CACHES = '5'") else { return };
     let parts = ["Wrack had paused them for up to", "retried them after 1 s", "cached error"];
     shop.edit("'6s'", "'5m'").expect(RUN, 2, &parts);
-    let output = shop.edit("CACHES = '5'", "STARTS = '12'").expect(RUN, 0, &["valid"]);
+    let late = "the last failure was ";
+    let output = shop.edit("CACHES = '5'", "STARTS = '12'").expect(RUN, 0, &["valid", late]);
     assert!(!output.contains("under load"), "{output}");
+}
+
+#[test]
+fn tier_ci_a_failure_is_retried_in_the_quiet_period_if_its_fault_ends_with_the_fault_phase() {
+    let Some(shop) = shop("write", "CACHES = '3'") else { return };
+    shop.edit("'6s'", "'5m'").edit("for = '200ms'\n", "").edit("quiet = '500ms'", "quiet = '5s'");
+    shop.expect(RUN, 2, &["cached error"]);
 }
 
 #[test]
