@@ -139,15 +139,35 @@ fn check_recovery_under_load(request: &RunRequest<'_>, record: &mut Record) -> O
     let load = SteadyLoad::for_recovery(passes.last()?.began_ns - after.first()?.began_ns);
     let steadily = |suite: &mut TestSuite| suite.control = Some(ControlRun::Steady(load));
     let control = control_run(request, request.scenario.clone(), steadily);
-    let last = control.events.iter().filter_map(Event::test_run).next_back();
-    let has_recovered =
-        last.is_some_and(|run| run.is_after_faults && run.outcome == TestOutcome::Passed);
-    if has_recovered && load.pause_ns > SteadyLoad::PAUSE_NS {
-        // The control run has paused too, so the warning still holds.
-        return None;
+    let control_runs = Vec::from_iter(control.events.iter().filter_map(Event::test_run));
+    let result = UnderLoad::from_runs(&control_runs, load);
+    if result != UnderLoad::Untested {
+        record.events.retain(|event| warned_pause_ns(event).is_none());
     }
-    record.events.retain(|event| warned_pause_ns(event).is_none());
-    (!has_recovered).then(|| no_recovery_under_load(pause_ns, load, last))
+    let last = control_runs.last().copied();
+    (result == UnderLoad::NotRecovered).then(|| no_recovery_under_load(pause_ns, load, last))
+}
+
+/// What a control run shows about a recovery under steady traffic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum UnderLoad {
+    Recovered,
+    NotRecovered,
+    /// The control run has paused too, or it never met the failure, which can happen in real time.
+    Untested,
+}
+
+impl UnderLoad {
+    fn from_runs(runs: &[&TestRun], load: SteadyLoad) -> Self {
+        let has_passed = |run: &&TestRun| run.outcome == TestOutcome::Passed;
+        if !runs.last().is_some_and(|last| last.is_after_faults && has_passed(last)) {
+            return Self::NotRecovered;
+        }
+        if runs.iter().all(has_passed) || load.pause_ns > SteadyLoad::PAUSE_NS {
+            return Self::Untested;
+        }
+        Self::Recovered
+    }
 }
 
 fn warned_pause_ns(event: &Event) -> Option<u64> {
@@ -214,4 +234,35 @@ fn first_failure(record: &Record) -> Option<(SmolStr, SmolStr)> {
 fn failed_test(record: &FactRecord, names: &[SmolStr]) -> Option<(SmolStr, SmolStr)> {
     let Fact::AssertionFailed { name, message } = &record.fact else { return None };
     (names.get(usize::from(record.node))? == TEST_RUNNER).then(|| (name.clone(), message.clone()))
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::duration::SECOND;
+
+    use super::TestOutcome::{Failed, Passed, Skipped};
+    use super::*;
+
+    fn under_load(outcomes: &[TestOutcome], recovery_ns: u64) -> UnderLoad {
+        let runs = Vec::from_iter(outcomes.iter().map(|outcome| TestRun {
+            began_ns: 0,
+            is_after_faults: true,
+            outcome: *outcome,
+            passed: None,
+            failures: Vec::new(),
+            usual_errors: Vec::new(),
+            silent_members: Vec::new(),
+        }));
+        UnderLoad::from_runs(&Vec::from_iter(&runs), SteadyLoad::for_recovery(recovery_ns))
+    }
+
+    #[test]
+    fn only_a_failure_and_a_recovery_without_pauses_confirm_a_recovery_under_load() {
+        assert_eq!(under_load(&[Failed, Passed], 500 * SECOND), UnderLoad::Recovered);
+        assert_eq!(under_load(&[Failed, Passed], 501 * SECOND), UnderLoad::Untested);
+        assert_eq!(under_load(&[Passed, Passed], 20 * SECOND), UnderLoad::Untested);
+        for outcomes in [&[][..], &[Passed, Failed], &[Failed, Skipped]] {
+            assert_eq!(under_load(outcomes, 20 * SECOND), UnderLoad::NotRecovered);
+        }
+    }
 }
