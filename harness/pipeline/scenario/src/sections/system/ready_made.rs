@@ -22,8 +22,12 @@ const POSTGRESQL: &str = "sh -ec '\
     echo host all all all trust >>\"$0/pg_hba.conf\"; fi; \
     rm -f \"$0/postmaster.pid\"; \
     exec postgres -D \"$0\" -p 5432 -c listen_addresses=\"*\" -c unix_socket_directories=' {data}/db";
-const REDIS: &str =
-    "redis-server --dir {data} --protected-mode no --appendonly yes --appendfsync always";
+/// Redis does not start if a power failure has torn the last, unacknowledged write to its log. After a crash, it would also
+/// serve a write that is not yet durable. So the log is repaired and synced first. Redis 7 has moved it to a folder.
+const REDIS: &str = "sh -ec '\
+    for log in \"$0\"/appendonly.aof \"$0\"/appendonlydir/*.incr.aof; do \
+    if [ -s \"$log\" ]; then echo y | redis-check-aof --fix \"$log\"; sync \"$log\"; fi; done; \
+    exec redis-server --dir \"$0\" --protected-mode no --appendonly yes --appendfsync always' {data}";
 
 /// The kind with the command and the `ready` URL of its ready-made service; `None` if it names none.
 pub(super) fn read(fields: &mut Fields, kind: &Kind) -> Option<Kind> {

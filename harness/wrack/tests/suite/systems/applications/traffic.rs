@@ -427,3 +427,21 @@ fn tier_ci_ready_made_services_keep_their_data_in_a_power_failure() {
     shop.expect(RUN, 0, &["valid"]);
     shop.edit("'redis'", "'redis'\ncache.nodes = 2").expect(RUN, 65, &["one ready-made server"]);
 }
+
+#[test]
+fn tier_ci_the_ready_made_redis_starts_after_a_torn_write() {
+    let rest = "[system.kinds]\ncache.service = 'redis'\n\
+        [system.client]\nurl = 'redis://{address}'\n\
+        read.request = 'GET {key}'\nwrite.request = 'SET {key} {value}'\n\
+        [[fault]]\nkind = 'slow-disk'\ntarget = 'cache'\nat = '100ms'\nfor = '1300ms'\n\
+        [[fault]]\nkind = 'power-failure'\ntarget = 'cache'\nlucky = '100%'\ntorn = '100%'\n\
+        at = '300ms'\nfor = '20ms'\nevery = '250ms'\ntimes = 4\nmin_effect = 0\n";
+    let Some(shop) = Shop::new("register", rest).filter(|_| !lacks(&[Need::Redis])) else { return };
+    shop.edit("rate = '20/s'", "rate = '100/s'");
+    let repaired = (0..4).filter(|seed| {
+        shop.expect(&format!("{RUN} --seed {seed}"), 0, &["valid"]);
+        let log = shop.read(&format!("wrack-out/case/reference/{seed}/members/cache.log"));
+        log.contains("Successfully truncated")
+    });
+    assert!(repaired.count() > 0);
+}
