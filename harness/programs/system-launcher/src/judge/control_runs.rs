@@ -7,6 +7,8 @@
 //! A cached error that each request renews expires when the tests pause. So a recovery after a long pause counts only if it
 //! also occurs under steady traffic.
 
+mod timed_faults;
+
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -117,15 +119,17 @@ fn remove_leftovers(request: &RunRequest<'_>, record: &mut Record) -> Option<Str
     }
     let (name, message) = first_failure(record)?;
     let skip = |suite: &mut TestSuite| suite.during_faults = DuringFaults::Skip;
-    if first_failure(&control_run(request, request.scenario.clone(), skip)).is_some() {
+    let faults = timed_faults::replace_failpoints(&request.scenario.faults, record);
+    let scenario = Scenario { faults, ..request.scenario.clone() };
+    if first_failure(&control_run(request, scenario, skip)).is_some() {
         return None;
     }
     let names = &record.names;
     record.recording.facts.retain(|fact| failed_test(fact, names).is_none());
     Some(format!(
-        "{name} keeps failing, but only if the tests also run during the faults: {message}. Either the system does not recover from \
-         these requests, or an interrupted test has left data behind. If your tests use fresh names or clean up before they start, \
-         set `during_faults = \"may-fail\"` in `[system.tests]`, and this becomes an anomaly"
+        "{name} keeps failing: {message}. It recovered in a control run that ran no tests during the faults, so an interrupted test \
+         may have left data behind. It may also be a bug that needs a request or exact timing. If your tests use fresh names or clean \
+         up before they start, set `during_faults = \"may-fail\"` in `[system.tests]`, and this becomes an anomaly"
     ))
 }
 
