@@ -1,6 +1,6 @@
 //! One run of the test command.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 use std::{fs, thread};
 
@@ -43,6 +43,34 @@ pub(crate) struct CommandRun {
     pub traffic: Option<Traffic>,
 }
 
+/// Where the tests write their JUnit report.
+struct ReportPaths {
+    /// The value of `{junit}`.
+    requested: PathBuf,
+    /// The file that pytest, jest-junit and gotestsum get through their variables. A suite that uses `{junit}` may make that
+    /// path a folder, which those tools would reject, so they then get another path.
+    automatic: PathBuf,
+}
+
+impl ReportPaths {
+    fn new(suite: &TestSuite, scratch: &Path) -> Self {
+        let placeholder = format!("{{{JUNIT}}}");
+        let mut texts = suite.environment.values().chain([&suite.command]);
+        let is_requested = texts.any(|text| text.contains(&placeholder));
+        let requested = scratch.join("junit.xml");
+        let automatic = if is_requested { scratch.join("tools.xml") } else { requested.clone() };
+        Self { requested, automatic }
+    }
+
+    /// The path to read when the command has ended.
+    fn written(&self) -> &Path {
+        if self.automatic.exists() && junit::reports_at(&self.requested).is_empty() {
+            return &self.automatic;
+        }
+        &self.requested
+    }
+}
+
 /// Runs the command on the host of this thread, and kills it at that time.
 ///
 /// Errors: it cannot be started.
@@ -56,11 +84,11 @@ pub(crate) fn run_once(
     let _ = fs::remove_dir_all(&scratch);
     fs::create_dir_all(&scratch)
         .map_err(|error| format!("cannot create a folder for the tests: {error}"))?;
-    let report = scratch.join("junit.xml");
+    let reports = ReportPaths::new(suite, &scratch);
     let began = Instant::now();
     let began_at = SystemTime::now();
     net.monitor(Some(host));
-    let mut running = start(context, suite, &scratch, &report)
+    let mut running = start(context, suite, &scratch, &reports)
         .map_err(|error| format!("cannot start the tests: {error}"))?;
     while running.exit_status().is_none() && Instant::now() < until {
         thread::sleep((began.elapsed() / 20).clamp(PAUSE_MIN, PAUSE_MAX));
@@ -75,12 +103,13 @@ pub(crate) fn run_once(
     let output = format!("{out}\n{err}");
     log::append(TEST_RUNNER, output.trim(), context);
 
-    let results = junit::read_all(&report);
+    let report = reports.written();
+    let results = junit::read_all(report);
     let is_announced = suite.command.contains(&format!("{{{JUNIT}}}"));
     let lacks_report = results.is_none() && (report.exists() || is_announced);
     let passed = results.as_ref().map(|results| results.passed);
     let junit::Results { failed, mut tests, suites, .. } = results.unwrap_or_default();
-    let written_at = fs::metadata(&report)
+    let written_at = fs::metadata(report)
         .ok()
         .filter(fs::Metadata::is_file)
         .and_then(|file| file.modified().ok());
@@ -131,10 +160,11 @@ fn start(
     context: &SystemContext,
     suite: &TestSuite,
     scratch: &Path,
-    report: &Path,
+    reports: &ReportPaths,
 ) -> std::io::Result<Running> {
     let member = context.system.client.to[0];
-    let report = report.display().to_string();
+    let report = reports.requested.display().to_string();
+    let automatic = reports.automatic.display().to_string();
     let placeholder = format!("{{{JUNIT}}}");
     let fill = |text: &str| context.fill(member, &text.replace(&placeholder, &report));
     let mut words = context.argv(member, &suite.command.replace(&placeholder, &report));
@@ -146,12 +176,12 @@ fn start(
     let own_options = suite.environment.get("PYTEST_ADDOPTS").map(|options| fill(options));
     // Files in the project's folder or in /tmp would make a run depend on the runs before it.
     let pytest_options =
-        format!("-p no:cacheprovider {} --junitxml={report}", own_options.unwrap_or_default());
+        format!("-p no:cacheprovider {} --junitxml={automatic}", own_options.unwrap_or_default());
     Running::start_group_with(&words, |command| {
         command.current_dir(folder).env("TMPDIR", scratch);
         command.envs([assertions::variable_of_client(context)]);
         command.envs([("NO_COLOR", "1"), ("PYTHONDONTWRITEBYTECODE", "1")]);
-        command.envs([("GOTESTSUM_JUNITFILE", &report), ("JEST_JUNIT_OUTPUT_FILE", &report)]);
+        command.envs([("GOTESTSUM_JUNITFILE", &automatic), ("JEST_JUNIT_OUTPUT_FILE", &automatic)]);
         command.envs(suite.environment.iter().map(|(name, value)| (name, fill(value))));
         command.env("PYTEST_ADDOPTS", pytest_options);
     })

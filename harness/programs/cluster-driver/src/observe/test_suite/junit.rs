@@ -51,7 +51,7 @@ struct Case {
 /// Reads a report, or all XML files below a folder, where Surefire and Gradle write one for each test class. `None` if
 /// there is no report, or if any report is incomplete. The exit code of the command still counts then.
 pub(super) fn read_all(path: &Path) -> Option<Results> {
-    let reports = if path.is_dir() { reports_below(path) } else { vec![path.to_owned()] };
+    let reports = reports_at(path);
     let mut all = (!reports.is_empty()).then(Results::default)?;
     for report in reports {
         let results = read(&fs::read(report).ok()?)?;
@@ -61,6 +61,11 @@ pub(super) fn read_all(path: &Path) -> Option<Results> {
         all.suites += results.suites;
     }
     Some(all)
+}
+
+/// The file at this path, or the XML files below this folder.
+pub(super) fn reports_at(path: &Path) -> Vec<PathBuf> {
+    if path.is_file() { vec![path.to_owned()] } else { reports_below(path) }
 }
 
 fn reports_below(folder: &Path) -> Vec<PathBuf> {

@@ -63,13 +63,36 @@ fn tier_ci_a_test_that_never_passes_again_is_shown_shrunk_kept_and_gated() {
 fn tier_ci_a_suite_that_may_have_broken_itself_accuses_nobody_unless_it_is_told_to() {
     let Some(shop) = shop() else { return };
     shop.edit("SERVER = 'web'", "SERVER = 'web', LEFTOVER = '{data}/leftover'");
-    shop.expect(
-        RUN,
-        2,
-        &["shop::visits keeps failing, but only if the tests also run during the faults"],
-    );
+    shop.expect(RUN, 2, &["shop::visits keeps failing", "ran no tests during the faults"]);
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'may-fail'");
     shop.expect(RUN, 1, &["Test failed: shop::visits"]);
+}
+
+#[test]
+fn tier_ci_a_control_run_without_tests_suffers_the_failpoints_that_the_tests_had_triggered() {
+    for action in ["crash", "power-failure"] {
+        let Some(shop) = shop() else { return };
+        let failpoint =
+            format!("kind = 'failpoint'\npoint = 'sending.clients'\naction = '{action}'");
+        shop.edit("kind = 'crash'", &failpoint);
+        shop.edit("serve'", "serve'\nenvironment.LOCK = ''");
+        shop.expect(RUN, 1, &["Test failed: shop::visits", "the server said locked"]);
+        shop.edit("\nenvironment.LOCK = ''", "");
+        shop.edit("SERVER = 'web'", "SERVER = 'web', LEFTOVER = '{data}/leftover'");
+        shop.expect(RUN, 2, &["ran no tests during the faults"]);
+    }
+}
+
+#[test]
+fn tier_ci_a_folder_of_reports_is_not_also_the_file_that_test_tools_get() {
+    let Some(shop) = shop() else { return };
+    shop.edit("python3 -S suite.py test", "sh test.sh");
+    // Like pytest, it refuses a folder as the file for its report.
+    let start = "mkdir $1; file=${PYTEST_ADDOPTS##*=}; [ ! -d $file ] || exit 4";
+    for report in ["$1/TEST-shop.xml", "$file"] {
+        shop.write("test.sh", &format!("{start}\npython3 -S suite.py test {report}\n"));
+        shop.expect("run ./case.toml -v", 0, &["first failure: shop::visits failed at"]);
+    }
 }
 
 #[test]
