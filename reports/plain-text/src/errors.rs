@@ -1,7 +1,7 @@
 //! The errors of a running system: answers with a status from 500 to 599, attempts without an answer, and exceptions and panics in its logs.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::event::{ErrorClass, Errors};
 use wrack_history::fault::ResolvedFault;
@@ -99,7 +99,9 @@ fn counted(count: u64, class: ErrorClass) -> String {
 /// The faults that were active at a time, or else the last one before it that had an effect.
 pub(crate) fn circumstances(run: &Run, ns: u64, name: fn(&ResolvedFault) -> String) -> String {
     let active = begun(run, ns).filter(|one| one.healed_ns.is_some_and(|to| ns <= to));
-    let active = text::first_few(active.map(name), cause::NAMED_MAX);
+    let mut named = BTreeSet::new();
+    let names = active.map(name).filter(|name| named.insert(name.clone()));
+    let active = text::first_few(names, cause::NAMED_MAX);
     let rank = |one: &&ResolvedFault| (one.effect > 0, one.healed_ns.or(one.injected_ns));
     match begun(run, ns).max_by_key(rank) {
         _ if !active.is_empty() => format!("during {}", text::list(&active)),

@@ -41,7 +41,7 @@ pub struct Run {
     pub repeat: Option<u64>,
     /// Run the smoke test: start the system, and show each request and how its answer is read
     ///
-    /// Without a scenario, also show what a search would leave out. In virtual time, run three seeds to estimate its cost.
+    /// Without a scenario, also show what a search would leave out. In virtual time, run up to three seeds to estimate its cost.
     #[arg(long, conflicts_with_all = ["seeds", "repeat", "format"])]
     #[arg(help_heading = "Real programs")]
     pub rehearse: bool,

@@ -99,7 +99,7 @@ fn cost(case: Case<'_>, round: u64) -> Result<String, Failure> {
     let mut text = format!(
         "{spent}, so {} on one core buy roughly {}, or fewer if later seeds are longer; {round} seeds try every theme",
         counted(TIME_LIMIT_IF_COSTLY.as_secs() / 60, "minutes"),
-        counted(seeds / unit * unit, "seeds"),
+        counted((seeds + unit / 2) / unit * unit, "seeds"),
     );
     if findings > 0 {
         text += &format!("; {} already had an anomaly: run the sweep", counted(findings, "runs"));

@@ -51,7 +51,8 @@ impl SmokeTest<'_> {
         }
         let second = self.run_suite(suite)?;
         if !has_passed(&second) {
-            let advice = "Wrack repeats the tests on the same data: let them use fresh names, or clean up before they start";
+            let advice = "Wrack repeats the tests on the same data: let them use fresh names, or clean up before \
+                          they start. If they already do, this test is flaky";
             return Err(unfit(heading, &second, "in the second run, without any fault", advice));
         }
         if !has_succeeded(&second) {
