@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::event::{ErrorClass, Errors};
 use wrack_history::fault::ResolvedFault;
+use wrack_history::fault_detail::FaultDetail;
 use wrack_history::sort::OrderBy;
 use wrack_history::{FaultKind, NodeIndex, Run};
 
@@ -98,11 +99,11 @@ fn counted(count: u64, class: ErrorClass) -> String {
 
 /// The faults that were active at a time, or else the last one before it that had an effect.
 pub(crate) fn circumstances(run: &Run, ns: u64, name: fn(&ResolvedFault) -> String) -> String {
-    let active = begun(run, ns).filter(|one| one.healed_ns.is_some_and(|to| ns <= to));
+    let active = begun(run, ns).filter(|one| end_ns(one).is_some_and(|to| ns <= to));
     let mut named = BTreeSet::new();
     let names = active.map(name).filter(|name| named.insert(name.clone()));
     let active = text::first_few(names, cause::NAMED_MAX);
-    let rank = |one: &&ResolvedFault| (one.effect > 0, one.healed_ns.or(one.injected_ns));
+    let rank = |one: &&ResolvedFault| (one.effect > 0, end_ns(one).or(one.injected_ns));
     match begun(run, ns).max_by_key(rank) {
         _ if !active.is_empty() => format!("during {}", text::list(&active)),
         Some(last) => format!("after {}", name(last)),
@@ -111,8 +112,24 @@ pub(crate) fn circumstances(run: &Run, ns: u64, name: fn(&ResolvedFault) -> Stri
     }
 }
 
-/// A failpoint that was never reached has done nothing.
 fn begun(run: &Run, ns: u64) -> impl Iterator<Item = &ResolvedFault> {
-    let faults = run.faults.iter().filter(|one| one.kind != FaultKind::Failpoint || one.effect > 0);
-    faults.filter(move |one| one.injected_ns.is_some_and(|from| from <= ns))
+    run.faults.iter().filter(move |one| start_ns(one).is_some_and(|from| from <= ns))
+}
+
+/// When a fault began to act. A failpoint does nothing until a node reaches it.
+fn start_ns(fault: &ResolvedFault) -> Option<u64> {
+    if fault.kind != FaultKind::Failpoint {
+        return fault.injected_ns;
+    }
+    let first_ns = fault.effect_span_ns.map(|(first_ns, _)| first_ns);
+    first_ns.or(fault.injected_ns).filter(|_| fault.effect > 0)
+}
+
+/// When a fault stopped acting. A failpoint can stay set long after the last node that reached it has returned.
+pub(crate) fn end_ns(fault: &ResolvedFault) -> Option<u64> {
+    let (FaultDetail::Failpoint(trap), Some((_, last_ns))) = (&fault.detail, fault.effect_span_ns)
+    else {
+        return fault.healed_ns;
+    };
+    Some(last_ns.saturating_add(trap.down_ns).min(fault.healed_ns.unwrap_or(u64::MAX)))
 }

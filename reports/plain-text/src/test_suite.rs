@@ -28,7 +28,7 @@ pub fn events(run: &Run) -> Vec<Summary> {
 
 /// Wrack learns of a failure only when the suite ends, so the test may have failed during a fault that was over by then.
 fn when(run: &Run, began_ns: u64, ended_ns: u64) -> String {
-    let ends_ns = run.faults.iter().filter_map(|fault| fault.healed_ns);
+    let ends_ns = run.faults.iter().filter_map(errors::end_ns);
     let Some(healed_ns) = ends_ns.filter(|ns| (began_ns + 1..=ended_ns).contains(ns)).max() else {
         let circumstances = errors::circumstances(run, ended_ns, fault::in_time);
         return format!("at {} {circumstances}", text::moment(ended_ns));
