@@ -243,6 +243,25 @@ fn tier_ci_an_exit_is_not_blamed_on_an_earlier_crash_from_which_the_member_recov
 }
 
 #[test]
+fn tier_ci_an_exit_is_not_blamed_on_a_restart_while_another_member_was_down() {
+    let Some(shop) = shop("write", "STORE = 'web'") else { return };
+    let worker = "[system.kinds.worker]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py work'\n";
+    shop.edit("[system.tests]", &format!("{worker}[system.tests]"));
+    let outage = CRASH.replace("500ms", "300ms").replace("200ms", "1s");
+    // This failpoint triggers at once, but stays set for longer than the other faults last.
+    let failpoint = "[[fault]]\nkind = 'failpoint'\npoint = 'sent.clients'\naction = 'stall'\n\
+                     down = '1ms'\nat = '0s'\nfor = '1400ms'\n";
+    let restart = CRASH.replace("'web'", "'worker'");
+    shop.edit(CRASH, &format!("{failpoint}{outage}{restart}"));
+    let output = shop.expect(RUN, 0, &["worker exited with code 1", " during the crash of web"]);
+    assert!(!output.contains("during the failpoint"), "{output}");
+    // This budget leaves no time for the reruns that would show which of the two crashes matters.
+    let sweep = "sweep ./case.toml --seeds 0..1 --until-found --cpu-limit 1s --jobs 1";
+    let output = shop.expect(sweep, 0, &["worker restarted during the crash of web"]);
+    assert!(!output.contains("failed to recover"), "{output}");
+}
+
+#[test]
 fn tier_ci_programs_do_not_see_the_output_folder() {
     let Some(shop) = shop("list", "") else { return };
     shop.expect("run ./case.toml --out results", 0, &[]);

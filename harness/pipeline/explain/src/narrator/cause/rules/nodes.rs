@@ -43,6 +43,10 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
             format!("{name} restarted during {outage}, and exited before that outage ended");
         if context.needed().any(|(needed, _)| needed == index) {
             exit.summary = Some(words);
+        } else if context.confirmed.without.is_none() {
+            // No rerun has shown that the member would also have exited without that outage.
+            exit.summary = None;
+            exit.known = Some(words);
         } else {
             exit.remarks.push(words);
         }
