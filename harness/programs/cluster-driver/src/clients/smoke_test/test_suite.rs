@@ -45,7 +45,10 @@ impl SmokeTest<'_> {
         if !has_succeeded(&first) {
             let why =
                 "the tests passed without reaching any member, so no fault could make them fail";
-            let advice = self.advice(&first);
+            let advice = format!(
+                "{}. If the tests call the application in their own process, let them send real requests instead",
+                self.advice(&first)
+            );
             let text = format!("{heading}  {:<10}{why}\n  {:<10}{advice}", "but", "to do");
             return Err(Refusal::Unfit(text));
         }
