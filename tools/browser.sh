@@ -13,7 +13,7 @@ browser=$(command -v chromium || command -v chromium-browser || command -v googl
     { echo "install the packages chromium, npm and python3" && exit 77; }
 
 mkdir -p "$folder/axe"
-(cd "$folder/axe" && npm pack --silent --prefer-offline axe-core@4.10.3 >/dev/null && tar xzf axe-core-*.tgz) ||
+(cd "$folder/axe" && npm pack --silent --prefer-offline axe-core@4.14.2 >/dev/null && tar xzf axe-core-*.tgz) ||
     { echo "axe-core could not be fetched with npm" && exit 77; }
 
 fails() {

@@ -21,7 +21,7 @@ by_folder() {
 
 case ${1:-} in
     python)
-        ruff=0.17.8 mypy=2.5.0
+        ruff=0.17.9 mypy=2.5.0
         tools=${CARGO_TARGET_DIR:-target}/ruff-$ruff-mypy-$mypy
         if [ ! -x "$tools/bin/mypy" ]; then
             command -v pip3 >/dev/null || { echo "install the package python3-pip" && exit 77; }
@@ -40,12 +40,12 @@ case ${1:-} in
         files '[.]sh$' '^#!.*[ /](ba)?sh$' | xargs -t shellcheck --external-sources
         ;;
     javascript)
-        eslint=9.39.1 globals=16.5.0
+        eslint=10.17.0 rules=10.0.1 globals=17.16.0
         tools=${CARGO_TARGET_DIR:-target}/eslint-$eslint-globals-$globals
         if [ ! -x "$tools/node_modules/.bin/eslint" ]; then
             command -v npm >/dev/null || { echo "install the package npm" && exit 77; }
             npm install --silent --ignore-scripts --no-audit --no-fund --prefix "$tools" \
-                "eslint@$eslint" "@eslint/js@$eslint" "globals@$globals" ||
+                "eslint@$eslint" "@eslint/js@$rules" "globals@$globals" ||
                 { echo "ESLint could not be installed with npm" && exit 77; }
         fi
         files '[.][cm]?js$' '^#!.*[ /]node$' | NODE_PATH=$tools/node_modules xargs -t \

@@ -12,7 +12,7 @@ cd "$(dirname "$0")/.."
 target=${CARGO_TARGET_DIR:-target}
 triple=wasm32-unknown-unknown
 
-command -v node >/dev/null || { echo "install Node.js 18 or later (the package nodejs)" && exit 77; }
+command -v node >/dev/null || { echo "install Node.js 26 or later" && exit 77; }
 command -v cargo >/dev/null || { echo "install Rust: https://rustup.rs" && exit 77; }
 # shellcheck source=tools/targets.sh
 source tools/targets.sh
