@@ -38,7 +38,7 @@ fi
 # The steps `platforms` and `playground` compile for other targets. A standard library works only with the compiler that
 # built it, so the fallback is a whole toolchain.
 install_targets() {
-    local version=1.96.0 triple libraries=()
+    local version=1.100 triple libraries=()
     if has_targets "$@" || [ -x "$cross_toolchain/bin/rustc" ]; then return; fi
     if [ "${WRACK_INSTALL:-}" = true ] && has rustup && rustup target add "$@"; then return; fi
     has micromamba || return 1

@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - run: rustup default 1.95
+      - run: rustup default 1.100
       - name: the tag is the version
         run: test "$GITHUB_REF_NAME" = "v$(cargo pkgid --package wrack | sed 's/.*[#@]//')"
       - run: bash ci/package.sh

@@ -36,6 +36,10 @@ jobs:
         with:
           micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
           init-shell: none
+      # Debian 12's Node.js is too old for ESLint, so the container gets this one.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       # The tests expect Debian 12's packages, and the Slurm test needs root. The container is started here, because
       # with `container:` the steps above could not prepare the host.
       #   --privileged   allows namespaces and ptrace
@@ -49,9 +53,11 @@ jobs:
           docker run --rm --privileged --init --shm-size 2g --env CI=true --env TIER \
             --volume /tmp --volume /var/tmp \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
+            --volume "$(dirname "$(dirname "$(command -v node)")"):/opt/node:ro" \
             --volume "$PWD:/src/wrack" --workdir /src/wrack \
-            rust:1.95-bookworm bash -euc '
+            rust:1.100-bookworm bash -euc '
               git config --system safe.directory "*"
+              export PATH=/opt/node/bin:$PATH
               rustup component add clippy rustfmt
               bash ci/test.sh "$TIER"
             '

@@ -16,7 +16,10 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
-      - run: rustup default 1.95 && rustup target add wasm32-unknown-unknown
+      - run: rustup default 1.100 && rustup target add wasm32-unknown-unknown
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: bash tools/playground.sh target/site/index.html
       - uses: actions/upload-pages-artifact@v3
         with:

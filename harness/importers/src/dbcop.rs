@@ -41,7 +41,7 @@ fn is_bincode(head: &[u8]) -> bool {
     let Some((integers, behind)) = head.split_at_checked(5 * 8) else {
         return false;
     };
-    let small = integers.chunks_exact(8).all(|integer| integer[5..] == [0; 3]);
+    let small = integers.as_chunks::<8>().0.iter().all(|integer| integer[5..] == [0; 3]);
     let length =
         behind.split_first_chunk::<8>().map(|(length, text)| (u64::from_le_bytes(*length), text));
     small

@@ -2,7 +2,7 @@
 
 /// Calls the function of the C library that a replacement hides.
 macro_rules! real {
-    ($abi:literal, $name:ident($($argument:ident: $type:ty),*) -> $result:ty) => {{
+    ($abi:literal, $name:ident($($argument:ident: $type:ty),* $(,)?) -> $result:ty) => {{
         use std::sync::atomic::{AtomicPtr, Ordering::Relaxed};
         static FUNCTION: AtomicPtr<libc::c_void> = AtomicPtr::new(std::ptr::null_mut());
         let mut function = FUNCTION.load(Relaxed);

@@ -67,7 +67,7 @@ impl Surroundings {
 /// A node's interface to the world. It also has the methods of [`FlowContext`], but must not use them to receive.
 pub struct Node {
     cx: FlowContext<Wire<Message>>,
-    groups: SmallVec<[Range<u16>; 4]>,
+    groups: SmallVec<Range<u16>, 4>,
     requests: RefCell<VecDeque<Arc<Request>>>,
     /// The call or answer that has caused this callback, until a task takes it. Most messages get no further, which spares
     /// thousands of nodes a cache miss for each queue.

@@ -17,7 +17,7 @@ const OLDEST_MAX: usize = 32;
 /// Tasks, which are polled in the order of their arrival.
 #[derive(Default)]
 pub(crate) struct Tasks<'a> {
-    oldest: SmallVec<[Task<'a>; 2]>,
+    oldest: SmallVec<Task<'a>, 2>,
     backlog: Option<Box<Executor<'a>>>,
 }
 

@@ -131,7 +131,7 @@ async fn trail(node: &Node, rules: Rules) {
     };
     let fetch = async || {
         node.mark_flaw_if((), || rules.variant == Variant::AsyncAudit);
-        let after = Some(trail.get().position).filter(|_| rules.variant != Variant::AsyncAudit)?;
+        let after = (rules.variant != Variant::AsyncAudit).then_some(trail.get().position)?;
         let batch = node.insist(STORE, Feed { after }).await;
         (batch.version > after).then_some(())?;
         let requests = batch.changes.into_iter().filter_map(|change| change.request).collect();

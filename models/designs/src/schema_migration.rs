@@ -209,7 +209,7 @@ async fn app(node: &Node, rules: Rules) {
             if !has_metrics && was_new.get() == Some(true) && counts.get().0 > 1 {
                 node.log(|| "WARN the metrics exporter dropped its samples: unknown label".into());
             }
-            Some((node.control("deploy").is_some(), Some(counts.take()).filter(|_| has_metrics)))
+            Some((node.control("deploy").is_some(), has_metrics.then_some(counts.take())))
         }),
     );
 }

@@ -43,7 +43,7 @@ async fn live(member: usize, sent: Arc<AtomicU64>) {
     let endpoint = Arc::new(Endpoint::bind(address(member)).await.expect("the address is free"));
     let send = |to: usize, message: Message| {
         sent.fetch_add(1, Ordering::Relaxed);
-        let bytes = postcard::to_stdvec(&message).expect("a message can be serialised");
+        let bytes = postcard::to_vec(&message).expect("a message can be serialised");
         let endpoint = Arc::clone(&endpoint);
         task::spawn(async move {
             let _ = endpoint.send_to(address(to), 0, &bytes).await;

@@ -52,7 +52,7 @@ async fn live(member: usize, sent: Rc<Cell<u64>>) -> ::turmoil::Result {
         (0..=SERVERS).map(|member| (::turmoil::lookup(name(member)), PORT)).collect();
     let send = |to: usize, message: Message| {
         sent.set(sent.get() + 1);
-        let bytes = postcard::to_stdvec(&message).expect("a message can be serialised");
+        let bytes = postcard::to_vec(&message).expect("a message can be serialised");
         let _ = socket.try_send_to(&bytes, addresses[to]);
     };
     let (leader, client) = (usize::from(LEADER.0), SERVERS);

@@ -140,7 +140,7 @@ impl Term {
 
     /// The form in which a trace keeps it.
     pub fn pack(&self) -> PackedTerm {
-        PackedTerm(postcard::to_stdvec(self).expect("a term is plain data").into())
+        PackedTerm(postcard::to_vec(self).expect("a term is plain data").into())
     }
 }
 

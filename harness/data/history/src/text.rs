@@ -29,8 +29,8 @@ impl Encoding {
         let wide = |little_endian| Self::Utf16 { little_endian };
         // Without a mark, every other byte of a text in ASCII is 0.
         let zeros = |first: usize| {
-            let pairs = head.chunks_exact(2);
-            pairs.len() > 1 && pairs.into_iter().all(|pair| pair[first] == 0 && pair[1 - first] > 0)
+            let (pairs, _) = head.as_chunks::<2>();
+            pairs.len() > 1 && pairs.iter().all(|pair| pair[first] == 0 && pair[1 - first] > 0)
         };
         Ok(match head {
             [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
@@ -99,11 +99,11 @@ impl<R: Read> Plain<R> {
     /// Decodes the next bytes. At the end of the input, `decoded` stays empty.
     fn decode_more(&mut self, little_endian: bool) -> io::Result<()> {
         let count = self.from.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut self.raw)?;
-        let number = |pair: &[u8]| match little_endian {
-            true => u16::from_le_bytes([pair[0], pair[1]]),
-            false => u16::from_be_bytes([pair[0], pair[1]]),
+        let number = |pair: &[u8; 2]| match little_endian {
+            true => u16::from_le_bytes(*pair),
+            false => u16::from_be_bytes(*pair),
         };
-        let mut units: Vec<u16> = self.raw.chunks_exact(2).map(number).collect();
+        let mut units: Vec<u16> = self.raw.as_chunks().0.iter().map(number).collect();
         // The second half of the character may be in the next chunk.
         if count > 0 && units.last().is_some_and(|unit| (0xd800..0xdc00).contains(unit)) {
             units.pop();

@@ -88,8 +88,9 @@ impl MountPlan {
             Some(words.take(count).map(PathBuf::from).collect::<Vec<_>>())
         };
         let (visible, shared) = (list()?, list()?);
-        let alias = |pair: &[PathBuf]| Alias { real: pair[0].clone(), shown: pair[1].clone() };
-        let aliases = list()?.chunks_exact(2).map(alias).collect();
+        let alias =
+            |[real, shown]: &[PathBuf; 2]| Alias { real: real.clone(), shown: shown.clone() };
+        let aliases = list()?.as_chunks().0.iter().map(alias).collect();
         let replaced = list()?.as_chunks().0.to_vec();
         Some(Self { name, hosts, names, folder, working, home, visible, shared, aliases, replaced })
     }

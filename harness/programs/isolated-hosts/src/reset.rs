@@ -52,7 +52,7 @@ pub(crate) fn answer(frame: &[u8]) -> Option<Vec<u8>> {
 
 /// The internet checksum (RFC 1071) of an even number of bytes.
 pub(crate) fn checksum(bytes: &[u8]) -> [u8; 2] {
-    let words = bytes.chunks_exact(2).map(|word| u32::from(u16::from_be_bytes([word[0], word[1]])));
+    let words = bytes.as_chunks().0.iter().map(|word| u32::from(u16::from_be_bytes(*word)));
     let mut sum: u32 = words.sum();
     while sum > 0xffff {
         sum = (sum >> 16) + (sum & 0xffff);

@@ -96,7 +96,8 @@ impl Elf {
         const RELATIVE: u64 = 8;
         self.relocations.get_or_init(|| {
             let tables = [".rela.dyn", ".rela"].into_iter().filter_map(|name| self.section(name));
-            let entries = tables.flat_map(|table| table.bytes.chunks_exact(24));
+            let entries =
+                tables.flat_map(|table| table.bytes.as_chunks::<24>().0).map(|entry| &entry[..]);
             let relative = entries.filter(|entry| u64_at(entry, 8) == Some(RELATIVE));
             let mut all: Vec<_> =
                 relative.filter_map(|entry| u64_at(entry, 0).zip(u64_at(entry, 16))).collect();

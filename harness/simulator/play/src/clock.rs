@@ -102,7 +102,7 @@ impl Clock {
 
     pub fn apply(&mut self, command: TimeCommand, real_ms: u64) {
         match command {
-            TimeCommand::Play => self.read_ms = Some(real_ms).filter(|_| !self.is_at_end()),
+            TimeCommand::Play => self.read_ms = (!self.is_at_end()).then_some(real_ms),
             TimeCommand::Pause => self.pause(),
             TimeCommand::Speed { factor } => self.speed = factor.clamp(1, SPEED_MAX),
             TimeCommand::Seek { to_ms } => self.set(to_ms.saturating_mul(MILLISECOND)),

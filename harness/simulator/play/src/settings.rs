@@ -142,7 +142,7 @@ pub(crate) fn of_sandbox(scenario: &Scenario, design: &DesignInfo) -> Vec<Dial> 
         doc: "Restarts the nodes with another variant of the design.",
         stops: variants.collect(),
     };
-    let rate = Some(rate).filter(|_| scenario.can_set_rate());
+    let rate = scenario.can_set_rate().then_some(rate);
     rate.into_iter().chain([variant]).filter(|dial| dial.stops.len() > 1).collect()
 }
 

@@ -75,8 +75,8 @@ impl Stream {
         let key = self.key;
         let later = self.later.get_or_insert_with(|| {
             let mut bytes = [0; 32];
-            for (bytes, word) in bytes.chunks_exact_mut(8).zip(key) {
-                bytes.copy_from_slice(&word.to_le_bytes());
+            for (bytes, word) in bytes.as_chunks_mut().0.iter_mut().zip(key) {
+                *bytes = word.to_le_bytes();
             }
             let mut later = ChaCha8Rng::from_seed(bytes);
             later.set_word_pos(2 * BLOCK_WORDS as u128);
@@ -130,8 +130,8 @@ const BLOCK_WORDS: usize = 8;
 fn first_block(key: [u64; 4]) -> [u64; BLOCK_WORDS] {
     let mut start = [0; 16];
     start[..4].copy_from_slice(&[0x6170_7865, 0x3320_646e, 0x7962_2d32, 0x6b20_6574]);
-    for (halves, word) in start[4..].chunks_exact_mut(2).zip(key) {
-        halves.copy_from_slice(&[word as u32, (word >> 32) as u32]);
+    for (halves, word) in start[4..].as_chunks_mut().0.iter_mut().zip(key) {
+        *halves = [word as u32, (word >> 32) as u32];
     }
     let mut state = start;
     for _ in 0..4 {

@@ -301,37 +301,10 @@ pub struct SyncPoint {
 /// Size of the checksum in front of a record.
 const CHECKSUM_BYTES: usize = 4;
 
-/// Appends whole slices; `postcard::to_extend` appends single bytes.
-struct Appending<'a>(&'a mut Vec<u8>);
-
-impl postcard::ser_flavors::Flavor for Appending<'_> {
-    type Output = ();
-
-    #[inline]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.0.push(byte);
-        Ok(())
-    }
-
-    #[inline]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        match bytes {
-            // Most numbers are small.
-            [byte] => self.0.push(*byte),
-            _ => self.0.extend_from_slice(bytes),
-        }
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
-    }
-}
-
 /// Appends the content, encoded by postcard.
 #[doc(hidden)]
 pub fn encode(content: &impl Serialize, into: &mut Vec<u8>) {
-    postcard::serialize_with_flavor(content, Appending(into)).expect("it can be serialised");
+    postcard::serialize_with_flavor(content, into).expect("it can be serialised");
 }
 
 /// Frames a record: a checksum, then the content encoded by postcard.

@@ -45,14 +45,14 @@ struct Shared<M> {
     disk: Disk,
     inbox: ShortQueue<(NodeId, M)>,
     next_timer: u64,
-    fired: SmallVec<[u64; 2]>,
+    fired: SmallVec<u64, 2>,
     /// The wakers of timers, in a flow that polls only those of its parts that are woken.
     sleepers: BTreeMap<u64, Waker>,
     next_sync: u64,
     /// Number of writes, and how many of them the last successful sync covered.
     written: u64,
     durable: u64,
-    synced: SmallVec<[(u64, Result<(), DiskError>); 1]>,
+    synced: SmallVec<(u64, Result<(), DiskError>), 1>,
     controls: Vec<Control>,
 }
 

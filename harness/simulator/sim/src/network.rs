@@ -175,13 +175,13 @@ pub enum LinkAction {
 #[derive(Clone, Debug, Default)]
 pub struct Routed {
     /// Arrival time of each copy, in true time, with its tie-breaker; empty if the message is lost.
-    pub deliveries: smallvec::SmallVec<[(u64, u32); 2]>,
+    pub deliveries: smallvec::SmallVec<(u64, u32), 2>,
     /// The rule that holds the message, if there is one.
     pub held_by: Option<RuleId>,
     /// How long it waits at its sender, which loses it in a crash.
     pub backlog_ns: u64,
     /// The faults that affected the message.
-    pub touched: smallvec::SmallVec<[FaultHandle; 2]>,
+    pub touched: smallvec::SmallVec<FaultHandle, 2>,
 }
 
 /// A message that a rule stops on arrival.
@@ -398,8 +398,8 @@ impl Network {
         let has_own_connection =
             if self.has_client(from, to) { self.has_sessions } else { self.has_peer_connections };
         let mut shares_link = !has_own_connection;
-        let mut lost_by = smallvec::SmallVec::<[FaultHandle; 2]>::new();
-        let mut copies = smallvec::SmallVec::<[(u32, u64); 2]>::new();
+        let mut lost_by = smallvec::SmallVec::<FaultHandle, 2>::new();
+        let mut copies = smallvec::SmallVec::<(u32, u64), 2>::new();
         let covered = |rule: &&Rule| rule.covers(class, ports);
         for rule in self.matching(from, to).filter(covered) {
             let word = |purpose| finish(word(purpose) ^ rule.salt);

@@ -51,7 +51,7 @@ pub(crate) enum Popped {
 /// only when that entry is due.
 #[derive(Clone, Debug)]
 pub(crate) struct Timers<T> {
-    slots: SmallVec<[Slot<T>; 4]>,
+    slots: SmallVec<Slot<T>, 4>,
     next_ticket: u32,
 }
 

@@ -128,7 +128,14 @@ pub(super) unsafe extern "C" fn clock_nanosleep(
     if (is_monotonic(clock) || !is_absolute) && sleep(unsafe { time.as_ref() }, is_absolute) {
         return 0;
     }
-    real!(clock_nanosleep(clock: clockid_t, flags: c_int, time: *const timespec, left: *mut timespec) -> c_int)
+    real!(
+        clock_nanosleep(
+            clock: clockid_t,
+            flags: c_int,
+            time: *const timespec,
+            left: *mut timespec,
+        ) -> c_int
+    )
 }
 
 /// Returns whether the bytes are simulated.
@@ -166,7 +173,19 @@ pub(super) unsafe extern "C" fn syscall(
     e: usize,
     f: usize,
 ) -> c_long {
-    let pass_on = || real!(syscall(number: c_long, a: usize, b: usize, c: usize, d: usize, e: usize, f: usize) -> c_long);
+    let pass_on = || {
+        real!(
+            syscall(
+                number: c_long,
+                a: usize,
+                b: usize,
+                c: usize,
+                d: usize,
+                e: usize,
+                f: usize,
+            ) -> c_long
+        )
+    };
     // SAFETY: the contract of `getrandom`.
     if number == libc::SYS_getrandom && unsafe { fill_random(a as *mut c_void, b) } {
         return b as c_long;
@@ -201,7 +220,16 @@ pub(super) unsafe extern "C" fn pthread_create(
     main: ThreadMain,
     argument: *mut c_void,
 ) -> c_int {
-    let create = |main: ThreadMain, argument: *mut c_void| real!(pthread_create(thread: *mut pthread_t, attributes: *const pthread_attr_t, main: ThreadMain, argument: *mut c_void) -> c_int);
+    let create = |main: ThreadMain, argument: *mut c_void| {
+        real!(
+            pthread_create(
+                thread: *mut pthread_t,
+                attributes: *const pthread_attr_t,
+                main: ThreadMain,
+                argument: *mut c_void,
+            ) -> c_int
+        )
+    };
     let Some((machine, host)) = current_machine().zip(current_host()) else {
         return create(main, argument);
     };

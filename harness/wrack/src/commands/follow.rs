@@ -94,7 +94,7 @@ impl Repeated<'_> {
                     summary::first_anomaly(&check.run).map(summary::finding)
                 }
                 Err(failure) if failure.exit == Exit::Usage => return Err(failure),
-                Err(failure) => Some(failure.message).filter(|_| !input.lines().is_empty()),
+                Err(failure) => (!input.lines().is_empty()).then_some(failure.message),
             };
             if let (Some(note), None) = (&note, &noted) {
                 notice!("so far, unless later lines change it: {note}");

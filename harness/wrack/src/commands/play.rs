@@ -69,7 +69,7 @@ fn sandbox(designs: &Catalogue, source: Source, options: &Play) -> Result<(Game,
     if scenario.subject.is_some() {
         return Err(refuse(wrack_play::ONLY_DESIGNS));
     }
-    let only = Some(scenario.variants[0].variant.as_str()).filter(|_| scenario.variants.len() == 1);
+    let only = (scenario.variants.len() == 1).then(|| scenario.variants[0].variant.as_str());
     let [case] = run::cases(
         designs,
         &scenarios,

@@ -60,9 +60,9 @@ impl Block<'_> {
 
 fn blocks(page: &str) -> Vec<Block<'_>> {
     let parts = Vec::from_iter(page.split("```"));
-    let blocks = parts.chunks_exact(2).map(|pair| {
-        let (language, text) = pair[1].split_once('\n').unwrap();
-        Block { before: pair[0], language, text }
+    let blocks = parts.as_chunks().0.iter().map(|[before, block]| {
+        let (language, text) = block.split_once('\n').unwrap();
+        Block { before, language, text }
     });
     blocks.collect()
 }

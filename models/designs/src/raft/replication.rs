@@ -360,7 +360,7 @@ impl Raft {
         };
         let followers = progress.iter().filter(|follower| follower.member).map(|f| f.matched);
         let ahead = followers.chain([self.log.durable()]).filter(|index| *index > self.commit);
-        let mut ahead: smallvec::SmallVec<[u64; 9]> = ahead.collect();
+        let mut ahead: smallvec::SmallVec<u64, 9> = ahead.collect();
         if ahead.len() < quorum {
             return;
         }

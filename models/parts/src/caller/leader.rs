@@ -48,7 +48,7 @@ impl Caller<'_> {
     async fn try_nodes(&self, call: &OpenCall<'_>, store: &Store, mut node: NodeId) -> Answer {
         let needs_leader = needs_leader(store, &call.outgoing.request.function);
         loop {
-            let mut asked = SmallVec::<[NodeId; 8]>::new();
+            let mut asked = SmallVec::<NodeId, 8>::new();
             let mut refusals = 0;
             while asked.len() < store.entries.len() {
                 let hint = match self.send(call, node).await {

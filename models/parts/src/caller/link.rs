@@ -49,7 +49,7 @@ pub struct InFlight<'a> {
 /// The nodes that the attempts of a call went to.
 #[derive(Default)]
 pub struct Tried {
-    nodes: RefCell<SmallVec<[NodeId; 4]>>,
+    nodes: RefCell<SmallVec<NodeId, 4>>,
     /// The node that decides the call's outcome. A node that only redirects is not to blame for a failure.
     pub responsible: Cell<Option<NodeId>>,
 }

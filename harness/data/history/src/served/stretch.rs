@@ -71,8 +71,8 @@ pub(super) fn good_rate(requests: &[Request<'_>], bad: Grade) -> f64 {
 /// It compares neighbouring blocks of requests, so that a trend is not mistaken for bursts.
 pub(super) fn dispersion(requests: &[Request<'_>], bad: Grade) -> f64 {
     let share = Tally::of(requests, bad).bad_share();
-    let blocks = requests.chunks_exact(BLOCK).map(|block| Tally::of(block, bad).bad);
-    let counts = Vec::from_iter(blocks);
+    let (blocks, _) = requests.as_chunks::<BLOCK>();
+    let counts = Vec::from_iter(blocks.iter().map(|block| Tally::of(block, bad).bad));
     let expected = BLOCK as f64 * share * (1.0 - share);
     if counts.len() < 2 || expected == 0.0 {
         return 1.0;

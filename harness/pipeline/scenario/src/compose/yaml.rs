@@ -56,15 +56,22 @@ impl Tree<'_> {
             let (event, span) = next.map_err(|error| self.invalid(&error))?;
             let place = Place { file: self.file, span: span.byte_range().unwrap_or(0..0) };
             let (value, anchor, tag) = match event {
-                Event::Scalar(text, style, anchor, tag) => {
+                Event::Scalar { value, style, anchor_id, tag, .. } => {
                     let is_text =
                         tag.as_ref().is_some_and(|tag| tag.is_yaml_core_schema_tag("str"));
-                    (scalar(&text, style == ScalarStyle::Plain && !is_text), anchor, tag)
+                    let is_plain = matches!(style, ScalarStyle::Plain { .. });
+                    (scalar(&value, is_plain && !is_text), anchor_id, tag)
                 }
-                Event::SequenceStart(_, anchor, tag) => (Value::List(self.items()?), anchor, tag),
-                Event::MappingStart(_, anchor, tag) => (Value::Map(self.entries()?), anchor, tag),
-                Event::Alias(anchor) => return self.alias(anchor, &place).map(Some),
-                Event::SequenceEnd | Event::MappingEnd | Event::StreamEnd => break,
+                Event::SequenceStart { anchor_id, tag, .. } => {
+                    (Value::List(self.items()?), anchor_id, tag)
+                }
+                Event::MappingStart { anchor_id, tag, .. } => {
+                    (Value::Map(self.entries()?), anchor_id, tag)
+                }
+                Event::Alias { anchor_id, .. } => return self.alias(anchor_id, &place).map(Some),
+                Event::SequenceEnd { .. } | Event::MappingEnd { .. } | Event::StreamEnd { .. } => {
+                    break;
+                }
                 _ => continue,
             };
             let tag = match tag.filter(|tag| tag.is_custom()).map(|tag| tag.original()).as_deref() {

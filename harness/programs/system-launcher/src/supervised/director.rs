@@ -106,7 +106,7 @@ fn supervise() -> Result<i32, Box<dyn Error>> {
     let resume_configs = lines.map_while(|line| serde_json::from_str(&line).ok());
     let deliver = |mut report: Report| {
         report.caveats.extend_from_slice(&caveats);
-        let bytes = postcard::to_stdvec(&report).map_err(io::Error::other)?;
+        let bytes = postcard::to_vec(&report).map_err(io::Error::other)?;
         output(&(bytes.len() as u64).to_le_bytes()).and_then(|()| output(&bytes))
     };
     wrack_virtual_time::supervise(&setup, &mut director, &input, resume_configs, deliver)?;

@@ -12,7 +12,7 @@ use crate::Notice;
 /// Sends a notice, and returns the socket.
 pub fn tell(notice: &Notice) -> io::Result<UnixStream> {
     let mut console = UnixStream::from(io::stderr().as_fd().try_clone_to_owned()?);
-    let bytes = postcard::to_stdvec(notice).map_err(io::Error::other)?;
+    let bytes = postcard::to_vec(notice).map_err(io::Error::other)?;
     console.write_all(&[&[0][..], &(bytes.len() as u32).to_le_bytes(), &bytes].concat())?;
     Ok(console)
 }

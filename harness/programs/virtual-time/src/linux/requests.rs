@@ -27,7 +27,7 @@ pub struct Notification {
 /// # Panics
 /// If this program is not a director, or the request has another answer.
 pub fn ask<T: DeserializeOwned>(request: &Request) -> T {
-    let question = postcard::to_stdvec(request).expect("a request is plain data");
+    let question = postcard::to_vec(request).expect("a request is plain data");
     let answer = wrack_tracee::ask(&question).expect("the director has a supervisor");
     postcard::from_bytes(&answer).expect("the request has this answer")
 }
@@ -65,26 +65,22 @@ pub fn answer(caller: &mut Caller<'_>, [question, length, answer, room]: [u64; 4
     let bytes = match request {
         Request::Awake => {
             let stage = std::mem::replace(&mut machine.stage, Stage::Continued);
-            postcard::to_stdvec(&(stage == Stage::Saving))
+            postcard::to_vec(&(stage == Stage::Saving))
         }
         Request::AddRule(fault, rule, port) => {
-            postcard::to_stdvec(&machine.net.add_rule(fault, rule, port))
+            postcard::to_vec(&machine.net.add_rule(fault, rule, port))
         }
-        Request::Touched(fault) => {
-            postcard::to_stdvec(machine.net.touched.get(&fault).unwrap_or(&0))
-        }
-        Request::Monitor(host) => postcard::to_stdvec(&machine.net.monitor(host, machine.now)),
+        Request::Touched(fault) => postcard::to_vec(machine.net.touched.get(&fault).unwrap_or(&0)),
+        Request::Monitor(host) => postcard::to_vec(&machine.net.monitor(host, machine.now)),
         Request::BrokenConnections => {
-            postcard::to_stdvec(&machine.net.broken_connections(machine.now))
+            postcard::to_vec(&machine.net.broken_connections(machine.now))
         }
-        Request::Trapped => postcard::to_stdvec(&std::mem::take(&mut machine.traps.triggered)),
-        Request::KnownPlace(turn) => postcard::to_stdvec(&machine.traps.known_place(turn)),
-        Request::Awaited(pipe) => postcard::to_stdvec(&console::awaited(&machine.threads, pipe)),
-        Request::Input => {
-            postcard::to_stdvec(&console::input(machine.run_ns()).unwrap_or_default())
-        }
-        Request::Timers => postcard::to_stdvec(&machine.timers_ns()),
-        request => postcard::to_stdvec(&machine.obey(tid, request)?),
+        Request::Trapped => postcard::to_vec(&std::mem::take(&mut machine.traps.triggered)),
+        Request::KnownPlace(turn) => postcard::to_vec(&machine.traps.known_place(turn)),
+        Request::Awaited(pipe) => postcard::to_vec(&console::awaited(&machine.threads, pipe)),
+        Request::Input => postcard::to_vec(&console::input(machine.run_ns()).unwrap_or_default()),
+        Request::Timers => postcard::to_vec(&machine.timers_ns()),
+        request => postcard::to_vec(&machine.obey(tid, request)?),
     };
     let bytes = bytes.ok().filter(|bytes| bytes.len() as u64 <= room).ok_or(Errno::MSGSIZE)?;
     Pointer::new(tid, answer).put(&bytes).map(|()| Step::Return(bytes.len() as i64))

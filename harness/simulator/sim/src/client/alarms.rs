@@ -13,7 +13,7 @@ pub(super) struct Alarms {
     /// Times on the client's clock with their sessions, ascending. Nearly all changes are near one of the ends.
     queue: VecDeque<(u64, usize)>,
     /// The time of each session's alarm.
-    due_ns: SmallVec<[Option<u64>; 2]>,
+    due_ns: SmallVec<Option<u64>, 2>,
 }
 
 impl Alarms {

@@ -43,6 +43,6 @@ impl RetryBudget {
     }
 
     fn update(&self, change: impl FnMut(u64) -> Option<u64>) -> bool {
-        self.balance.fetch_update(Ordering::Relaxed, Ordering::Relaxed, change).is_ok()
+        self.balance.try_update(Ordering::Relaxed, Ordering::Relaxed, change).is_ok()
     }
 }

@@ -86,7 +86,7 @@ struct Session {
 
 pub(super) struct Sessions {
     all: Vec<Session>,
-    idle: SmallVec<[(Lane, BinaryHeap<Reverse<usize>>); 1]>,
+    idle: SmallVec<(Lane, BinaryHeap<Reverse<usize>>), 1>,
     /// The others, each after the number of its request, in order. Requests mostly end in the order in which they began.
     busy: VecDeque<(u64, usize)>,
     count_max: usize,

@@ -119,7 +119,7 @@ impl Sums {
         let mut node = place;
         while node < self.tree.len() {
             self.tree[node] += 1;
-            node += node & node.wrapping_neg();
+            node += node.isolate_lowest_one();
         }
     }
 
@@ -128,7 +128,7 @@ impl Sums {
         let (mut node, mut upto) = (place.min(self.tree.len() - 1), 0);
         while node > 0 {
             upto += self.tree[node];
-            node -= node & node.wrapping_neg();
+            node -= node.isolate_lowest_one();
         }
         self.all - upto
     }

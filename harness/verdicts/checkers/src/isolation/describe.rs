@@ -171,7 +171,7 @@ fn cycle_headline(history: &Transactions<'_>, steps: &[Step]) -> String {
 pub fn anomaly(history: &Transactions<'_>, finding: &Finding) -> Anomaly {
     let operation = |place: &u32| &history.operations[*place as usize];
     let moments = Moments::of(finding.operations.iter().map(operation));
-    let moments = Some(moments).filter(|_| history.real_time);
+    let moments = history.real_time.then_some(moments);
     let shown = finding
         .operations
         .iter()

@@ -180,7 +180,7 @@ struct Schedule<'a> {
     /// Number of solved parts.
     pieces: u32,
     /// Edges that decisions and conclusions added to the graph.
-    arcs: FxHashMap<u32, SmallVec<[u32; 4]>>,
+    arcs: FxHashMap<u32, SmallVec<u32, 4>>,
     /// Concluded edges, each with the length of the order at that time.
     concluded: Vec<(usize, u32, u32)>,
     ready: BinaryHeap<Reverse<(u64, u32)>>,
@@ -316,13 +316,13 @@ impl Schedule<'_> {
     }
 
     /// The successors of a node in the graph and in the added edges.
-    fn successors(&self, node: u32) -> SmallVec<[u32; 16]> {
+    fn successors(&self, node: u32) -> SmallVec<u32, 16> {
         let row = self.graph.row(node).iter().map(|edge| edge.to);
         row.chain(self.arcs.get(&node).into_iter().flatten().copied()).collect()
     }
 
     /// The versions that a transaction read, without duplicates.
-    fn read_versions(&self, reader: u32) -> SmallVec<[(u32, u32); 8]> {
+    fn read_versions(&self, reader: u32) -> SmallVec<(u32, u32), 8> {
         let mut versions = SmallVec::new();
         for read in self.history.reads.row(reader) {
             if read.version != NONE && !versions.contains(&(read.key, read.version)) {

@@ -14,11 +14,11 @@ use super::register::left;
 
 /// The effects of each operation.
 #[derive(Debug)]
-pub(crate) struct AppliedOrder(FxHashMap<u64, SmallVec<[Effect; 1]>>);
+pub(crate) struct AppliedOrder(FxHashMap<u64, SmallVec<Effect, 1>>);
 
 impl AppliedOrder {
     pub fn of(effects: &[Effect]) -> Self {
-        let mut operations = FxHashMap::<u64, SmallVec<[Effect; 1]>>::default();
+        let mut operations = FxHashMap::<u64, SmallVec<Effect, 1>>::default();
         for effect in effects {
             operations.entry(effect.operation).or_default().push(effect.clone());
         }

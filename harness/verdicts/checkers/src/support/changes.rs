@@ -103,7 +103,7 @@ pub(crate) struct Change<'a> {
     /// operation with unknown outcome, it may come at any later time.
     is_copy: bool,
     /// The numbers of the updates that replicas recorded for the operation.
-    updates: SmallVec<[usize; 1]>,
+    updates: SmallVec<usize, 1>,
 }
 
 impl Change<'_> {

@@ -117,11 +117,11 @@ impl RecordedLog {
 /// The effects of each operation; usually there is only one.
 pub(crate) fn by_operation<'a>(
     effects: impl IntoIterator<Item = &'a Effect>,
-) -> FxHashMap<u64, SmallVec<[&'a Effect; 1]>> {
+) -> FxHashMap<u64, SmallVec<&'a Effect, 1>> {
     let effects = effects.into_iter();
     let at_most = effects.size_hint().1.unwrap_or(0);
     let mut operations =
-        FxHashMap::<u64, SmallVec<[&Effect; 1]>>::with_capacity_and_hasher(at_most, FxBuildHasher);
+        FxHashMap::<u64, SmallVec<&Effect, 1>>::with_capacity_and_hasher(at_most, FxBuildHasher);
     for effect in effects {
         operations.entry(effect.operation).or_default().push(effect);
     }

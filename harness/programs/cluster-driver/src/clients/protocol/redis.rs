@@ -267,8 +267,7 @@ impl Server {
             return Err(RequestError::timeout(late_answer(open)));
         }
         let reply = reply.map(|reply| json(&reply)).map_err(|error| request_error(&error));
-        self.connection =
-            Some(open).filter(|_| !matches!(reply, Err(RequestError::Unanswered { .. })));
+        self.connection = (!matches!(reply, Err(RequestError::Unanswered { .. }))).then_some(open);
         reply
     }
 }

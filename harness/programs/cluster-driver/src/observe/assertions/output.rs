@@ -71,7 +71,7 @@ impl Output {
         }
         let old = std::mem::take(&mut self.bytes);
         file.read_to_end(&mut self.bytes)?;
-        let pairs = old.chunks_exact(CHUNK).zip(self.bytes.chunks_exact(CHUNK));
+        let pairs = old.as_chunks::<CHUNK>().0.iter().zip(self.bytes.as_chunks::<CHUNK>().0);
         Ok(CHUNK * pairs.take_while(|(old, new)| old == new).count())
     }
 }

@@ -4,7 +4,7 @@ use std::ops::{Index, IndexMut};
 use std::path::Path;
 
 use framehop::x86_64::{CacheX86_64, UnwindRegsX86_64, UnwinderX86_64};
-use framehop::{ExplicitModuleSectionInfo, FrameAddress, Unwinder};
+use framehop::{ExplicitModuleSectionInfo, FrameAddress};
 use rustc_hash::FxHashMap;
 use wrack_history::SmolStr;
 use wrack_isolated_hosts::Mapping;
@@ -122,7 +122,7 @@ impl Module {
                 let mut registers = UnwindRegsX86_64::new(own.ip, own.sp, own.bp);
                 let mut read = |address| reader.word(address, 0).ok_or(());
                 let ip = self.unwinder.unwind_frame(at, &mut registers, &mut self.cache, &mut read);
-                Some(Pointers { ip: ip.ok()??, sp: registers.sp(), bp: registers.bp() })
+                Some(Pointers { ip: ip.ok()??.address(), sp: registers.sp(), bp: registers.bp() })
             }
         }
     }

@@ -52,7 +52,7 @@ pub(super) struct Configuration<S, const W: usize> {
     /// overwriting call that is done. They need not take effect again, but may.
     pub absorbed: Bits<W>,
     /// How many indeterminate calls of each class have taken effect; trailing zeros are left out.
-    pub used: SmallVec<[u32; 8]>,
+    pub used: SmallVec<u32, 8>,
 }
 
 /// Written by hand because copying a list of plain numbers as a whole is faster.
@@ -62,7 +62,7 @@ impl<S: Clone, const W: usize> Clone for Configuration<S, W> {
             state: self.state.clone(),
             done: self.done,
             absorbed: self.absorbed,
-            used: SmallVec::from_slice(&self.used),
+            used: SmallVec::from(self.used.as_slice()),
         }
     }
 }

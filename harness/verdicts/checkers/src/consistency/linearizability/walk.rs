@@ -503,7 +503,7 @@ impl<'a, M: Model, const W: usize> Walk<'a, M, W> {
             return None;
         }
         let Owed { done, absorbed } = owed;
-        let used = SmallVec::from_slice(&before.used);
+        let used = SmallVec::from(before.used.as_slice());
         let configuration = Configuration { state, done, absorbed, used };
         Some(Extension { configuration, arrived: call == goal, unseen: overwrites && !served })
     }

@@ -49,13 +49,13 @@ struct State {
     next_read: usize,
     /// Ok changes that have begun and are not in the order, the first to complete first; each with
     /// whether it is hidden.
-    open: SmallVec<[(usize, bool); 6]>,
+    open: SmallVec<(usize, bool), 6>,
     /// The same of changes with unknown outcome, with their numbers.
     spare: Vec<(Step, u32)>,
     /// The number of changes with unknown outcome in the order.
     spent: u32,
     /// For each owed value, the read that completes first.
-    owed: SmallVec<[usize; 4]>,
+    owed: SmallVec<usize, 4>,
 }
 
 pub(super) struct Search<'k, 'a> {
@@ -136,7 +136,7 @@ impl<'k, 'a> Search<'k, 'a> {
                 visited.clear();
                 self.blamed.clear();
             }
-            let open: SmallVec<[usize; 6]> = state.open.iter().map(|(change, _)| *change).collect();
+            let open: SmallVec<usize, 6> = state.open.iter().map(|(change, _)| *change).collect();
             let alike = visited.entry((state.value, state.next_read, open)).or_default();
             self.spend(alike.len() / SMALL_STEPS);
             if alike.iter().any(|other| self.dominates(other, &state)) {
@@ -187,7 +187,7 @@ impl<'k, 'a> Search<'k, 'a> {
     fn successors(&mut self, state: &State) -> Vec<State> {
         let key = self.key;
         let mut successors = Vec::new();
-        let mut tried = SmallVec::<[Step; 8]>::new();
+        let mut tried = SmallVec::<Step, 8>::new();
         for (place, (change, is_hidden)) in state.open.iter().enumerate() {
             let (step, is_due) =
                 (key.changes[*change].step, key.changes[*change].complete == state.end);

@@ -49,7 +49,7 @@ struct Lineage<'a> {
     has_unique_positions: bool,
     branches: Vec<Branch<'a>>,
     /// For each effect, the branches that have it.
-    holders: Vec<SmallVec<[usize; 4]>>,
+    holders: Vec<SmallVec<usize, 4>>,
 }
 
 /// The fate of each operation that has an effect.

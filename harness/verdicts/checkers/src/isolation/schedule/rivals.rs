@@ -75,7 +75,7 @@ impl Schedule<'_> {
                 continue;
             }
             let rivals = self.rivals[write.key as usize].iter().copied().take(NEXT_MAX);
-            let rivals: SmallVec<[u32; RIVALS_MAX]> = rivals
+            let rivals: SmallVec<u32, RIVALS_MAX> = rivals
                 .filter(|rival| self.is_open(write.version, *rival))
                 .filter(|rival| !self.reads(history.writer(*rival), write.version))
                 .take(RIVALS_MAX)

@@ -9,7 +9,7 @@ use super::Note;
 use super::order::{Due, Order};
 
 /// Lower bounds for the versions of a key; none of them is known to be older than another.
-pub(super) type Floor = SmallVec<[Due; 2]>;
+pub(super) type Floor = SmallVec<Due, 2>;
 
 /// The versions that one session knows.
 ///

@@ -35,8 +35,8 @@ impl Sight<'_> {
     }
 
     /// By operation: the numbers of those of its updates whose past is recorded.
-    pub(super) fn updates(&self) -> FxHashMap<u64, SmallVec<[usize; 1]>> {
-        let mut updates = FxHashMap::<u64, SmallVec<[usize; 1]>>::default();
+    pub(super) fn updates(&self) -> FxHashMap<u64, SmallVec<usize, 1>> {
+        let mut updates = FxHashMap::<u64, SmallVec<usize, 1>>::default();
         let recorded = self.recorded.iter().flat_map(|object| object.updates.iter().enumerate());
         for (number, update) in recorded.filter(|(_, update)| update.past.is_some()) {
             updates.entry(update.name.operation).or_default().push(number);

@@ -169,10 +169,8 @@ impl Lexer {
             _ if self.body.as_ref().is_some_and(|mark| text.contains(mark)) => None,
             (Inside::Comment(_), _) => Some(String::new()),
             (Inside::Quotes(mark, escapes), _) => Some(quoted(mark, escapes, text)),
-            (_, Json::String(_)) if is_name => {
-                Some(text.clone()).filter(|_| text.chars().all(is_of_word))
-            }
-            _ if is_name => Some(text.clone()).filter(|_| !text.contains(['"', '{'])),
+            (_, Json::String(_)) if is_name => text.chars().all(is_of_word).then(|| text.clone()),
+            _ if is_name => (!text.contains(['"', '{'])).then(|| text.clone()),
             _ if takes_parameters && self.body.is_none() => {
                 self.open.parameters.push(json.clone());
                 Some(match self.dialect {

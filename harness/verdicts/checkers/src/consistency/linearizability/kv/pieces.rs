@@ -15,9 +15,9 @@ pub(in crate::consistency::linearizability) enum Kind {
 pub(in crate::consistency::linearizability) struct Piece<'a> {
     pub text: &'a str,
     /// The operations that write it.
-    pub writes: SmallVec<[u32; 1]>,
+    pub writes: SmallVec<u32, 1>,
     /// The operations that append it.
-    pub appends: SmallVec<[u32; 2]>,
+    pub appends: SmallVec<u32, 2>,
 }
 
 /// Pieces of which none is empty or a prefix of another, so decompositions are unique.

@@ -56,7 +56,7 @@ struct Place {
     state: u32,
     chain: u32,
     /// The appends that may have put it there.
-    candidates: SmallVec<[u32; 2]>,
+    candidates: SmallVec<u32, 2>,
 }
 
 /// The chains; the first one belongs to the initial text.
@@ -266,7 +266,7 @@ impl<'a> Texts<'a> {
                 }
                 let fits =
                     |append: &u32| bounds[state as usize].allow(&self.calls[*append as usize]);
-                let candidates: SmallVec<[u32; 2]> = appends.iter().copied().filter(fits).collect();
+                let candidates: SmallVec<u32, 2> = appends.iter().copied().filter(fits).collect();
                 if candidates.is_empty() {
                     let shown = [chain.longest, chain.write];
                     return Err(self.operations(appends.iter().copied().chain(shown)));

@@ -56,9 +56,9 @@ struct Element {
     seen: bool,
     written: bool,
     /// Open finds that are not legal yet, by the presence that they found.
-    finds: [SmallVec<[u32; 4]>; 2],
+    finds: [SmallVec<u32, 4>; 2],
     /// Open turns that have not taken effect, by the presence that they leave.
-    turns: [SmallVec<[u32; 4]>; 2],
+    turns: [SmallVec<u32, 4>; 2],
     /// Indeterminate writes without an effect so far, by the presence that they leave.
     doubtful: [u32; 2],
 }

@@ -89,9 +89,9 @@ struct Node<S> {
     state: S,
     /// The next event.
     position: usize,
-    open: SmallVec<[Pending; 16]>,
+    open: SmallVec<Pending, 16>,
     /// How many indeterminate calls of each class have taken effect, without trailing zeros.
-    used: SmallVec<[u32; 4]>,
+    used: SmallVec<u32, 4>,
     /// The last call of the order, as a place in `taken`.
     last: u32,
 }
@@ -191,8 +191,8 @@ impl<M: Model> Seeking<'_, M> {
         Node {
             state: node.state.clone(),
             position: node.position,
-            open: SmallVec::from_slice(&node.open),
-            used: SmallVec::from_slice(&node.used),
+            open: SmallVec::from(node.open.as_slice()),
+            used: SmallVec::from(node.used.as_slice()),
             last: node.last,
         }
     }
