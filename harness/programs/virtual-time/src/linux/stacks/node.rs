@@ -3,7 +3,7 @@
 //!
 //! Source: `tools/perf/Documentation/jit-interface.txt` of Linux.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::os::fd::OwnedFd;
 use std::path::PathBuf;
@@ -32,6 +32,8 @@ pub struct PerfMap {
     unread: Vec<u8>,
     /// The end and the name of each piece of code, by its start.
     code: BTreeMap<u64, (u64, String)>,
+    /// The positions of Node's own functions that the file has named while they were still interpreted.
+    interpreted: BTreeSet<String>,
 }
 
 impl PerfMap {
@@ -70,14 +72,32 @@ impl PerfMap {
         while let Some((old, _)) = self.code.range(..end).next_back().filter(|it| it.1.0 > start) {
             self.code.remove(&{ *old });
         }
-        self.code.insert(start, (end, fields.next()?.into()));
+        let name = fields.next()?;
+        if self.note_name(name) {
+            self.code.insert(start, (end, name.into()));
+        }
         Some(())
+    }
+
+    /// Returns whether this code counts as a frame. Node.js 26 names the functions from its startup snapshot only once it has
+    /// compiled them. They are left out, or one call site would get a new stack whenever such a caller became hot.
+    fn note_name(&mut self, name: &str) -> bool {
+        let Some((function, position)) = name.split_once(" node:") else { return true };
+        if !is_compiled(function) {
+            self.interpreted.insert(position.into());
+        }
+        self.interpreted.contains(position)
     }
 
     fn name_at(&self, address: u64) -> Option<&str> {
         let (_, (end, name)) = self.code.range(..=address).next_back()?;
         (address < *end).then_some(name)
     }
+}
+
+/// Whether a name such as `JS:^save` has the sign of one of V8's compilers.
+fn is_compiled(name: &str) -> bool {
+    name.split_once(':').is_some_and(|(_, rest)| rest.starts_with(['^', '+', '*']))
 }
 
 /// The function in `JS:~save /srv/store.js:12:21`. The sign says how it was compiled, and the line is
@@ -194,5 +214,15 @@ mod tests {
         assert_eq!(told(0x2000).as_deref(), Some("<anonymous>|node:fs|7"));
         assert_eq!([0x1000, 0x1180, 0x3000].map(told), [None, None, None]);
         assert_eq!(pattern("k7.json.38fa91"), "*.json.*");
+    }
+
+    #[test]
+    fn a_function_of_node_is_a_frame_from_the_start_or_never() {
+        let mut map = PerfMap::default();
+        map.add("1000 10 JS:~fsyncSync node:fs:7:1");
+        map.add("2000 10 JS:^fsyncSync node:fs:7:1");
+        map.add("3000 10 JS:^listOnTimeout node:internal/timers:623:25");
+        let is_named = [0x1000, 0x2000, 0x3000].map(|address| map.name_at(address).is_some());
+        assert_eq!(is_named, [true, true, false]);
     }
 }
