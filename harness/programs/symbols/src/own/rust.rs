@@ -91,7 +91,7 @@ fn crate_of_main(symbol: &[u8]) -> Option<&str> {
 fn crates(symbol: &[u8]) -> [Option<&str>; 2] {
     let symbol = str::from_utf8(symbol).ok().filter(|_| is_in_rust(symbol)).unwrap_or_default();
     if let Some(path) = symbol.strip_prefix("_R") {
-        return [root_in_v0(path), None];
+        return [root_in_v0(symbol, path), None];
     }
     let Some(first) = symbol.get("_ZN".len()..).and_then(counted) else { return [None; 2] };
     let Some(both) = first.strip_prefix("_$LT$") else { return [Some(first), None] };
@@ -101,19 +101,33 @@ fn crates(symbol: &[u8]) -> [Option<&str>; 2] {
 }
 
 /// The crate in which an item or its `impl` stands.
-fn root_in_v0(mut path: &str) -> Option<&str> {
+fn root_in_v0<'a>(symbol: &'a str, mut path: &'a str) -> Option<&'a str> {
     loop {
         let (tag, rest) = path.split_at_checked(1)?;
         let numbered =
             || if rest.starts_with('s') { Some(rest.split_once('_')?.1) } else { Some(rest) };
         path = match tag {
             "N" => rest.get(1..)?,
-            "I" | "Y" => rest,
+            "I" => rest,
+            "Y" => return crate_of_trait(symbol),
             "M" | "X" => numbered()?,
             "C" => return counted(numbered()?),
             _ => return None,
         };
     }
+}
+
+/// A default method such as `<store::Log as std::io::Write>::write_all` stands in the crate of its trait. The trait follows a
+/// type of any shape, so these few symbols are demangled.
+fn crate_of_trait(symbol: &str) -> Option<&str> {
+    let name = format!("{:#}", rustc_demangle::try_demangle(symbol).ok()?).replace("->", "");
+    let is_outermost = |at: &usize| {
+        let before = &name[..*at];
+        before.matches('<').count() == before.matches('>').count() + 1
+    };
+    let at = name.match_indices(" as ").map(|(at, _)| at).find(is_outermost)?;
+    let (wanted, _) = name[at + " as ".len()..].split_once("::")?;
+    symbol.matches(wanted).next()
 }
 
 /// `store` of `5store3Log`.
@@ -146,6 +160,8 @@ mod tests {
             of("_RNCNvXs1C_NtCskwGfYPst2Cb_5store3logNtB5_3LogNtCs1_4core5Debug3fmt0"),
             "store"
         );
+        assert_eq!(of("_RNvYNtCs1_5store3LogNtNtCs2_3std2io5Write9write_allB4_"), "std");
+        assert_eq!(of("_RNvYhNtCs1_5store5Codec6encodeB4_"), "store");
         assert_eq!([of("memcpy"), of("_ZN5store3Log4syncEi")], ["", ""]);
     }
 
