@@ -87,7 +87,10 @@ fn record(context: &Context, info: &PanicHookInfo<'_>, is_of_engine: bool) {
 fn missing_feature(text: &str) -> Option<String> {
     let has_no_driver = text.contains("IO is disabled") || text.contains("no signal driver");
     let stack = || wrack_clock::outside(|| Backtrace::force_capture().to_string());
-    let (call, advice) = if text.contains("only when running on the multi-threaded runtime") {
+    // The second wording is that of tokio 1.54 and earlier.
+    let is_blocking = text.contains("cannot call `block_in_place`")
+        || text.contains("only when running on the multi-threaded runtime");
+    let (call, advice) = if is_blocking {
         ("`block_in_place`", "Use `spawn_blocking`")
     } else if !has_no_driver {
         return None;
