@@ -29,7 +29,7 @@ RELEASED = Path(__file__).with_name("released-api.txt")
 # The crates that users depend on.
 PUBLIC = ["wrack", "wrack_check", "wrack_clock", "wrack_io", "wrack_test"]
 # The version of rustdoc's JSON, which is unstable, that these scripts read.
-FORMAT = 57
+FORMAT = 61
 # Released paths that contradict an earlier release. Each is an upgrade step in CHANGELOG.md.
 WITHDRAWN: set[str] = set()
 

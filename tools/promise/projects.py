@@ -92,6 +92,8 @@ class Project:
         crates = [name.replace("-", "_") for name in named]
         externs = [f"--extern={crate}={built[crate]}" for crate in crates]
         folders = [word for crate in self.today for word in crate.options("-L")]
+        # Each library has a folder of its own, and cargo only lists those of indirect dependencies.
+        folders += [f"-Ldependency={Path(built[crate]).parent}" for crate in crates]
         command = ["rustc", "--edition=2024", source, *options, *externs, *folders]
         run(command, self.folder, {f"CARGO_BIN_EXE_{self.name}": str(self.program)})
 

@@ -298,7 +298,9 @@ pub use wrack_tokio_service::{Host, Service};
 
 /// The wall clock of the simulated host that runs on this thread, in nanoseconds since 1970.
 #[cfg(feature = "service")]
-pub use wrack_tokio_service::wall_ns as host_clock;
+pub fn host_clock() -> Option<u64> {
+    wrack_tokio_service::wall_ns()
+}
 
 pub use catalogue::Catalogue;
 pub use trial::{Trial, scenario};
