@@ -49,9 +49,12 @@ impl Search {
     ) -> Vec<Failure<'a>> {
         let failures_in = |scenario: &'a Scenario| {
             let seeds = self.first_seed..self.first_seed + self.seeds_max;
-            let failures = seeds.filter_map(|seed| {
+            let outcomes = seeds.map(|seed| {
                 let name = format!("{variant} {} {} {seed}", scenario.path, scenario.hash);
-                let outcome = cache.get_or_run(name, || try_seed(library, scenario, variant, seed));
+                (seed, cache.get_or_run(name, || try_seed(library, scenario, variant, seed)))
+            });
+            let outcomes = outcomes.take_while(|(_, outcome)| *outcome != Outcome::Panics);
+            let failures = outcomes.filter_map(|(seed, outcome)| {
                 let is_shared = outcome == Outcome::BothFail;
                 (outcome != Outcome::Passes).then_some(Failure {
                     variant,
@@ -63,7 +66,7 @@ impl Search {
             Vec::from_iter(failures.take(self.runs))
         };
         let found = failures_in(library.search(variant));
-        if !found.is_empty() {
+        if !found.is_empty() || variant.mutant.is_some() {
             return found;
         }
         library.demonstration(variant).map(failures_in).unwrap_or_default()
@@ -75,24 +78,30 @@ enum Outcome {
     Passes,
     Fails,
     BothFail,
+    Panics,
 }
 
 impl Outcome {
-    const ALL: [Self; 3] = [Self::Passes, Self::Fails, Self::BothFail];
+    const ALL: [Self; 4] = [Self::Passes, Self::Fails, Self::BothFail, Self::Panics];
 
     fn word(self) -> &'static str {
         match self {
             Self::Passes => "passes",
             Self::Fails => "fails",
             Self::BothFail => "both-fail",
+            Self::Panics => "panics",
         }
     }
 }
 
 fn try_seed(library: &Library, scenario: &Scenario, variant: Variant, seed: u64) -> Outcome {
-    let run = library.with_case(scenario, variant.name, |case| case.run(seed));
+    let run = library.with_case(scenario, variant, |case| case.run(seed));
     let Some(anomaly) = summary::first_anomaly(&run) else { return Outcome::Passes };
-    let reference = library.with_case(scenario, "reference", |case| case.run(seed));
+    // A panic or a failed assertion names its own line.
+    if variant.mutant.is_some() && run.anomalies().any(|other| other.code == "ASSERT") {
+        return Outcome::Panics;
+    }
+    let reference = library.with_case(scenario, variant.reference(), |case| case.run(seed));
     if reference.anomalies().any(|other| other.code == anomaly.code) {
         return Outcome::BothFail;
     }

@@ -8,6 +8,7 @@ use wrack_history::{Anomaly, NodeIndex, Run, SmolStr};
 use wrack_plain_text::slice::Words;
 use wrack_plain_text::summary;
 use wrack_runner::{Case, RunRequest, swarm};
+use wrack_sim::TraceLevel;
 use wrack_sim::flaw::{self, Mark};
 
 use crate::failures::Failure;
@@ -69,7 +70,11 @@ pub struct Scored {
 #[expect(clippy::disallowed_methods, reason = "this is the score")]
 pub fn marks(case: Case<'_>, run: &Run) -> Vec<Mark> {
     let scenario = &swarm::draw(case.scenario, case.design, run.seed);
-    let request = RunRequest::repeating(Case { scenario, ..case }, run);
+    // A mutant learns from the trace which step it is in.
+    let request = RunRequest {
+        trace: TraceLevel::Events,
+        ..RunRequest::repeating(Case { scenario, ..case }, run)
+    };
     let (record, marks) = flaw::collect(|| request.execute());
     assert_eq!(
         format!("{:016x}", record.recording.trace_hash),
@@ -84,7 +89,7 @@ pub(crate) fn score(
     failure: &Failure<'_>,
     traced_one_in: Option<u64>,
 ) -> Scored {
-    library.with_case(failure.scenario, failure.variant.name, |case| {
+    library.with_case(failure.scenario, failure.variant, |case| {
         score_case(case, failure, traced_one_in)
     })
 }
@@ -251,7 +256,7 @@ mod tests {
     fn a_cause_is_right_only_if_each_blamed_step_is_marked_in_time_and_about_the_key() {
         let library = Library::load();
         let variant = library.variants()[0];
-        let run = library.with_case(library.search(variant), variant.name, |case| case.run(0));
+        let run = library.with_case(library.search(variant), variant, |case| case.run(0));
         let key = run.history.operations[0].key.clone();
         let anomaly = Anomaly {
             key: Some(key.clone()),

@@ -6,11 +6,13 @@
 
 mod failures;
 mod grade;
+mod plant;
 mod totals;
 mod variants;
 
 pub use failures::{Search, SeedCache};
 pub use grade::{Grade, Scored, marks};
+pub use plant::plant;
 pub use totals::Totals;
 pub use variants::{Library, Variant};
 

@@ -1,9 +1,10 @@
 //! Prints the score of causes: one line for each failing run, and the totals.
 
 use std::error::Error;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-use wrack_cause_score::{Library, Search, SeedCache, Totals, Variant, score};
+use wrack_cause_score::{Library, Search, SeedCache, Totals, Variant, plant, score};
 
 const USAGE: &str = "usage: wrack-cause-score [OPTIONS] [DESIGN | VARIANT | DESIGN/VARIANT | PREFIX*]...
 
@@ -12,13 +13,17 @@ const USAGE: &str = "usage: wrack-cause-score [OPTIONS] [DESIGN | VARIANT | DESI
   --seeds N       the maximum number of seeds for a variant in one scenario (default 30)
   --one-in N      trace only one part in N of each run, as if it were a large one
   --held-out      score the variants that are held out, instead of those in view; a filter selects from both
-  --totals        print only the totals";
+  --totals        print only the totals
+  --plant DIR     rewrite the designs in DIR, so that the next build contains their mutants
+  --mutants       score those mutants, instead of the broken variants";
 
 #[derive(Default)]
 struct Options {
     search: Search,
     is_held_out: bool,
     has_only_totals: bool,
+    planted_in: Option<PathBuf>,
+    scores_mutants: bool,
     filters: Vec<String>,
 }
 
@@ -33,6 +38,8 @@ impl Options {
                 "--one-in" => options.search.traced_one_in = Some(words.next()?.parse().ok()?),
                 "--held-out" => options.is_held_out = true,
                 "--totals" => options.has_only_totals = true,
+                "--plant" => options.planted_in = Some(words.next()?.into()),
+                "--mutants" => options.scores_mutants = true,
                 _ if word.starts_with('-') => return None,
                 _ => options.filters.push(word),
             }
@@ -56,8 +63,12 @@ fn main() -> ExitCode {
 
 fn run() -> Result<(), Box<dyn Error>> {
     let options = Options::parse(std::env::args().skip(1)).ok_or(USAGE)?;
+    if let Some(directory) = &options.planted_in {
+        println!("planted {} mutants", plant(directory)?);
+        return Ok(());
+    }
     let library = Library::load();
-    let mut variants = library.variants();
+    let mut variants = if options.scores_mutants { library.mutants() } else { library.variants() };
     variants.retain(|variant| options.selects(*variant));
     if variants.is_empty() {
         return Err("no variant matches".into());
@@ -68,7 +79,7 @@ fn run() -> Result<(), Box<dyn Error>> {
             println!("{}", run.line);
         }
     });
-    if !options.has_only_totals {
+    if !options.has_only_totals && !options.scores_mutants {
         for variant in
             variants.iter().filter(|variant| runs.iter().all(|run| run.variant != **variant))
         {

@@ -1,10 +1,17 @@
 //! The variants of the reference designs, and the scenarios in which they run.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
-use wrack_runner::{Case, Catalogue};
+use wrack_runner::{Case, Catalogue, RunRequest, swarm};
 use wrack_scenario::{Expectation, Scenario};
+use wrack_sim::flaw::mutant::{self, Mutant};
+
+/// The name of the correct variant of each design.
+const REFERENCE: &str = "reference";
+/// The number of runs that show which mutants a design can reach.
+const PROBING_SEEDS: u64 = 8;
 
 /// A variant of a reference design.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -15,13 +22,22 @@ pub struct Variant {
     pub name: &'static str,
     /// Whether it is meant to break a guarantee.
     pub is_broken: bool,
+    /// The bug that is planted in it, if it is a mutant of the correct variant.
+    pub mutant: Option<Mutant>,
 }
 
 impl Variant {
+    /// The correct variant of the same design.
+    pub fn reference(self) -> Self {
+        Self { name: REFERENCE, is_broken: false, mutant: None, ..self }
+    }
+
     /// Whether it is in the third that is held out. The hash is FNV-1a, so that the choice never changes.
     pub fn is_held_out(self) -> bool {
         let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
-        self.to_string().bytes().fold(0xcbf2_9ce4_8422_2325, mix).is_multiple_of(3)
+        // The mutants of one line often have the same effect, so they stay together.
+        let name = self.mutant.map_or_else(|| self.to_string(), line_of);
+        name.bytes().fold(0xcbf2_9ce4_8422_2325, mix).is_multiple_of(3)
     }
 
     /// Whether a filter selects it: the name of its design, its own name, `design/variant`, or the start of its name and `*`.
@@ -29,14 +45,20 @@ impl Variant {
         if let Some(start) = filter.strip_suffix('*') {
             return self.name.starts_with(start);
         }
-        filter == self.design || filter == self.name || filter == self.to_string()
+        let name = self.mutant.map_or(self.name.to_owned(), |mutant| mutant.id.to_string());
+        filter == self.design || filter == name || filter == format!("{}/{name}", self.design)
     }
 }
 
 impl fmt::Display for Variant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.design, self.name)
+        let Some(mutant) = self.mutant else { return write!(f, "{}/{}", self.design, self.name) };
+        write!(f, "{}/{} ({} {})", self.design, mutant.id, line_of(mutant), mutant.change)
     }
+}
+
+fn line_of(mutant: Mutant) -> String {
+    format!("{}:{}", mutant.location.file(), mutant.location.line())
 }
 
 /// The reference designs of this build, with their general searches and the scenario files of the repository.
@@ -84,7 +106,28 @@ impl Library {
                 design: design.name,
                 name: variant.name,
                 is_broken: variant.broken,
+                mutant: None,
             }));
+        }
+        all
+    }
+
+    /// The planted mutants that a few runs of the correct variants reach. Shared code counts for the first design that runs it.
+    pub fn mutants(&self) -> Vec<Variant> {
+        let mut seen = BTreeSet::new();
+        let mut all = Vec::new();
+        for reference in self.variants().into_iter().filter(|variant| variant.name == REFERENCE) {
+            let reached = self.with_case(self.search(reference), reference, |case| {
+                mutant::reached(|| {
+                    for seed in 0..PROBING_SEEDS {
+                        let scenario = &swarm::draw(case.scenario, case.design, seed);
+                        RunRequest::new(Case { scenario, ..case }, seed).execute();
+                    }
+                })
+            });
+            for mutant in reached.into_iter().filter(|mutant| seen.insert(mutant.id)) {
+                all.push(Variant { is_broken: true, mutant: Some(mutant), ..reference });
+            }
         }
         all
     }
@@ -114,21 +157,22 @@ impl Library {
     pub fn with_case<R>(
         &self,
         scenario: &Scenario,
-        variant: &str,
+        variant: Variant,
         work: impl FnOnce(Case<'_>) -> R,
     ) -> R {
-        let listed = scenario.variants.iter().find(|expected| expected.variant == variant);
-        let unlisted = Expectation { variant: variant.into(), ..scenario.variants[0].clone() };
-        work(Case {
+        let listed = scenario.variants.iter().find(|expected| expected.variant == variant.name);
+        let unlisted = Expectation { variant: variant.name.into(), ..scenario.variants[0].clone() };
+        let case = Case {
             scenario,
             design: self.catalogue.of(scenario),
             variant: listed.unwrap_or(&unlisted),
-        })
+        };
+        mutant::with(variant.mutant.map(|mutant| mutant.id), || work(case))
     }
 }
 
-fn entries(directory: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(directory).expect("the repository has scenarios");
+pub(crate) fn entries(directory: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(directory).expect("the directory is in the repository");
     let mut paths = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
     paths.sort();
     paths

@@ -74,7 +74,7 @@ fn tier_ci_each_broken_variant_marks_a_step_in_its_scenario_and_correct_variants
     let broken = Vec::from_iter(all.iter().copied().filter(|variant| variant.is_broken));
     let problems = parallel::map(&broken, |variant| {
         let scenario = library.demonstration(*variant).expect("each broken variant has a scenario");
-        let (seed, is_marked) = library.with_case(scenario, variant.name, |case| {
+        let (seed, is_marked) = library.with_case(scenario, *variant, |case| {
             let run = scenario
                 .seeds(0..100)
                 .map(|seed| case.run(seed))
@@ -89,7 +89,7 @@ fn tier_ci_each_broken_variant_marks_a_step_in_its_scenario_and_correct_variants
         for correct in all.iter().filter(|other| other.design == variant.design && !other.is_broken)
         {
             if !library
-                .with_case(scenario, correct.name, |case| marks(case, &case.run(seed)).is_empty())
+                .with_case(scenario, *correct, |case| marks(case, &case.run(seed)).is_empty())
             {
                 problems.push(format!("{correct} has a mark in {}", scenario.name));
             }

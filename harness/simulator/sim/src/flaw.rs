@@ -3,6 +3,8 @@
 //! A mark is not an effect. It changes neither the trace nor the result, so an explanation cannot see it. Only
 //! `wrack-cause-score` calls [`collect`], and `clippy.toml` forbids the call elsewhere.
 
+pub mod mutant;
+
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
@@ -13,6 +15,8 @@ use crate::{NodeId, Request, Tag};
 thread_local! {
     static IS_COLLECTING: Cell<bool> = const { Cell::new(false) };
     static MARKS: RefCell<Vec<Mark>> = const { RefCell::new(Vec::new()) };
+    /// The node and the time of the latest event in the trace.
+    static TRACED_STEP: Cell<(NodeId, u64)> = const { Cell::new((NodeId(0), 0)) };
 }
 
 /// A callback in which a faulty branch ran.
@@ -125,4 +129,16 @@ fn with_collecting<R>(is_collecting: bool, work: impl FnOnce() -> R) -> R {
 pub(crate) fn add(node: NodeId, ns: u64, subject: &dyn Subject) {
     let mark = Mark { node, ns, key: subject.key(), operation: subject.operation() };
     MARKS.with_borrow_mut(|marks| marks.push(mark));
+}
+
+/// Notes the latest event of a trace. A [`mutant`] has no context, so this is how it knows which step it is in.
+pub(crate) fn see_event(node: NodeId, ns: u64) {
+    TRACED_STEP.set((node, ns));
+}
+
+fn add_to_traced_step() {
+    if is_collecting() {
+        let (node, ns) = TRACED_STEP.get();
+        add(node, ns, &());
+    }
 }
