@@ -10,12 +10,12 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::panic::Location;
 
-/// A mutant that makes this many loop iterations in one call of [`with`] has hung.
-const ITERATIONS_MAX: u64 = 20_000_000;
+/// A run that passes this many switches and loop iterations is in an endless loop, or in a storm of messages.
+const WORK_MAX: u64 = 5_000_000;
 
 thread_local! {
     static ACTIVE: Cell<Option<u32>> = const { Cell::new(None) };
-    static ITERATIONS: Cell<u64> = const { Cell::new(0) };
+    static WORK_LEFT: Cell<u64> = const { Cell::new(u64::MAX) };
     static REACHED: RefCell<Option<BTreeMap<u32, Mutant>>> = const { RefCell::new(None) };
 }
 
@@ -33,11 +33,16 @@ pub struct Mutant {
 /// Runs `work` with the mutant of this number, or with none. Other threads are not affected.
 pub fn with<R>(id: Option<u32>, work: impl FnOnce() -> R) -> R {
     let outer_id = ACTIVE.replace(id);
-    let outer_iterations = ITERATIONS.replace(0);
+    let outer_work = WORK_LEFT.replace(u64::MAX);
     let result = work();
     ACTIVE.set(outer_id);
-    ITERATIONS.set(outer_iterations);
+    WORK_LEFT.set(outer_work);
     result
+}
+
+/// Makes the design panic if it does too much work in the rest of this call of [`with`].
+pub fn limit_work() {
+    WORK_LEFT.set(WORK_MAX);
 }
 
 /// The mutants that would have changed a result during `run`, which must not wait for a thread pool.
@@ -74,14 +79,14 @@ pub fn is_skipped(id: u32) -> bool {
 /// Counts an iteration of a loop.
 ///
 /// # Panics
-/// If a mutant has hung.
+/// After [`limit_work`], if the mutant hangs.
 pub fn iterate() {
-    ITERATIONS.set(ITERATIONS.get() + 1);
-    assert!(ITERATIONS.get() < ITERATIONS_MAX || ACTIVE.get().is_none(), "the mutant hangs");
+    WORK_LEFT.set(WORK_LEFT.get().checked_sub(1).expect("the mutant hangs"));
 }
 
 #[track_caller]
 fn strikes(id: u32, change: &'static str) -> bool {
+    iterate();
     let Some(active) = ACTIVE.get() else {
         let mutant = Mutant { id, location: Location::caller(), change };
         REACHED.with_borrow_mut(|reached| reached.as_mut().map(|all| all.insert(id, mutant)));
