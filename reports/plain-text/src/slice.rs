@@ -27,6 +27,18 @@ impl Words<'_> {
         Some(self.finding(slice.finding.as_ref()?).sentence)
     }
 
+    /// Where to look for the bug of a cause that blames no step.
+    pub fn where_to_look(self, slice: &Slice) -> Option<String> {
+        let names = Vec::from_iter(slice.suspects.iter().map(|node| self.node(*node)));
+        if names.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "Look for the bug in {}: in one of these steps, or in an earlier one.",
+            names.join(" or ")
+        ))
+    }
+
     fn node(self, node: NodeIndex) -> String {
         text::node(self.0, node)
     }
@@ -101,9 +113,12 @@ impl Words<'_> {
                 ),
                 &format!("makes a second {} in one epoch", title(role)),
             ),
-            Finding::Behind { node, change, is_cached, was_lost, arrived_ns } => {
+            Finding::Behind { node, change, is_cached, was_lost, had_received, arrived_ns } => {
                 let copy = if *is_cached { "its cache" } else { "its own copy" };
                 let fate = match arrived_ns {
+                    _ if *had_received => {
+                        format!("to which it had not applied {} after receiving it", what(change))
+                    }
                     Some(ns) => format!("which {} reached only at {}", what(change), moment(*ns)),
                     None => format!("which {} had not reached", what(change)),
                 };
@@ -202,7 +217,7 @@ impl Words<'_> {
             }
             Finding::ElectedByTooFew { node, role, votes, members } => worded(
                 format!(
-                    "{} became {} with the votes of only {votes} of {members} nodes, itself included",
+                    "{} became {}, although only {votes} of {members} nodes had recorded a vote for it",
                     name(node),
                     title(role)
                 ),
@@ -645,7 +660,7 @@ impl Words<'_> {
                 ),
                 "does not wait for the commit",
             ),
-            Finding::Duplicated { node, first, operation, repeat, has_restarted } => {
+            Finding::Duplicated { node, first, operation, repeat, has_restarted, .. } => {
                 let request = operation.as_ref().map_or("the request".into(), what);
                 let lapse = if node == first {
                     format!(
@@ -728,6 +743,15 @@ impl Words<'_> {
                     "decides on its own",
                 )
             }
+            Finding::StayedInDoubt { node, participant, operation } => worded(
+                format!(
+                    "{} stayed in doubt about {}, although it heard from {} again",
+                    name(participant),
+                    what(operation),
+                    name(node)
+                ),
+                "does not end the doubt",
+            ),
             Finding::NeverDecided { node, participant, operation, has_restarted } => worded(
                 format!(
                     "{}{} never told {} whether {} had committed",
@@ -885,9 +909,39 @@ impl Words<'_> {
                 ),
                 "refuses without trying",
             ),
+            Finding::Lacked { node, change } => worded(
+                format!(
+                    "{} had received {}, but lacked that change later",
+                    name(node),
+                    what(change)
+                ),
+                "",
+            ),
+            Finding::Stopped { node, change, next } => worded(
+                format!(
+                    "{} got as far as {}, but Wrack saw no message take that change on to {}",
+                    what(change),
+                    name(node),
+                    name(next)
+                ),
+                "",
+            ),
+            Finding::Reached { nodes, change } => {
+                let names = text::list(&Vec::from_iter(nodes.iter().map(name)));
+                worded(format!("{} reached {names} before it went missing", what(change)), "")
+            }
+            Finding::Unanswered { node, callee, operation } => worded(
+                format!(
+                    "{} passed requests such as {} on to {} and got a reply, but the clients got no result in time",
+                    name(node),
+                    what(operation),
+                    name(callee)
+                ),
+                "",
+            ),
             Finding::Stuck { node, operation } => worded(
                 format!(
-                    "Requests such as {} got as far as {}, and no further",
+                    "Requests such as {} got as far as {}, but no result came back in time",
                     what(operation),
                     name(node)
                 ),

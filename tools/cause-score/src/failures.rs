@@ -3,11 +3,14 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write};
+use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
+use wrack_explain::narrator::cause::Origin;
 use wrack_plain_text::summary;
 use wrack_scenario::Scenario;
+use wrack_sim::flaw::mutant;
 
 use crate::{Library, Variant};
 
@@ -22,11 +25,19 @@ pub struct Search {
     pub runs: usize,
     /// If set, a cause sees only one part in so many of its run, as it does in a run that is too large to trace whole.
     pub traced_one_in: Option<u64>,
+    /// Whose code the causes take the variants for. In unknown code they name nodes instead of a step, and are graded by those.
+    pub origin: Origin,
 }
 
 impl Default for Search {
     fn default() -> Self {
-        Self { first_seed: 5_000, seeds_max: 30, runs: 3, traced_one_in: None }
+        Self {
+            first_seed: 5_000,
+            seeds_max: 30,
+            runs: 3,
+            traced_one_in: None,
+            origin: Origin::BuiltIn,
+        }
     }
 }
 
@@ -95,7 +106,15 @@ impl Outcome {
 }
 
 fn try_seed(library: &Library, scenario: &Scenario, variant: Variant, seed: u64) -> Outcome {
-    let run = library.with_case(scenario, variant, |case| case.run(seed));
+    let run = library.with_case(scenario, variant, |case| {
+        if variant.mutant.is_none() {
+            return Some(case.run(seed));
+        }
+        mutant::limit_work();
+        // The simulator catches panics only in callbacks, and a mutant can also panic while its node is built.
+        panic::catch_unwind(AssertUnwindSafe(|| case.run(seed))).ok()
+    });
+    let Some(run) = run else { return Outcome::Panics };
     let Some(anomaly) = summary::first_anomaly(&run) else { return Outcome::Passes };
     // A panic or a failed assertion names its own line.
     if variant.mutant.is_some() && run.anomalies().any(|other| other.code == "ASSERT") {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use wrack_explain::narrator::cause::slice_of;
+use wrack_explain::narrator::cause::{Origin, slice_of};
 use wrack_history::slice::Slice;
 use wrack_history::{Anomaly, NodeIndex, Run, SmolStr};
 use wrack_plain_text::slice::Words;
@@ -12,7 +12,7 @@ use wrack_sim::TraceLevel;
 use wrack_sim::flaw::{self, Mark};
 
 use crate::failures::Failure;
-use crate::{Library, Variant};
+use crate::{Library, Search, Variant};
 
 /// The number of marks that a line shows.
 const MARKS_SHOWN: usize = 3;
@@ -84,17 +84,11 @@ pub fn marks(case: Case<'_>, run: &Run) -> Vec<Mark> {
     marks
 }
 
-pub(crate) fn score(
-    library: &Library,
-    failure: &Failure<'_>,
-    traced_one_in: Option<u64>,
-) -> Scored {
-    library.with_case(failure.scenario, failure.variant, |case| {
-        score_case(case, failure, traced_one_in)
-    })
+pub(crate) fn score(library: &Library, failure: &Failure<'_>, search: Search) -> Scored {
+    library.with_case(failure.scenario, failure.variant, |case| score_case(case, failure, search))
 }
 
-fn score_case(case: Case<'_>, failure: &Failure<'_>, traced_one_in: Option<u64>) -> Scored {
+fn score_case(case: Case<'_>, failure: &Failure<'_>, search: Search) -> Scored {
     let Failure { variant, scenario, seed, is_shared } = *failure;
     let run = case.run(seed);
     let anomaly = summary::first_anomaly(&run)
@@ -103,15 +97,17 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>, traced_one_in: Option<u64>)
     let on_path = on_path(&marks, anomaly, &run);
 
     let drawn = swarm::draw(scenario, case.design, seed);
-    let room_ns = traced_one_in.map(|parts| run.phases.end_ns / parts.max(1));
-    let slice =
-        slice_of(&run, Case { scenario: &drawn, ..case }, anomaly, room_ns).unwrap_or_default();
+    let room_ns = search.traced_one_in.map(|parts| run.phases.end_ns / parts.max(1));
+    let slice = slice_of(&run, Case { scenario: &drawn, ..case }, anomaly, room_ns, search.origin)
+        .unwrap_or_default();
     let mistakes = slice.events.iter().filter(|event| event.is_mistake);
     let blamed = Vec::from_iter(mistakes.map(|event| (event.node, event.ns)));
     let grade = if is_shared {
         Grade::ReferenceFails
     } else if marks.is_empty() {
         Grade::Unmarked
+    } else if search.origin == Origin::Unknown {
+        grade_suspects(&slice.suspects, &on_path)
     } else {
         grade(&blamed, &on_path)
     };
@@ -162,6 +158,15 @@ fn grade(blamed: &[(NodeIndex, u64)], on_path: &[&Mark]) -> Grade {
     let is_marked =
         |step: &(NodeIndex, u64)| on_path.iter().any(|mark| (mark.node.0, mark.ns) == *step);
     if blamed.iter().all(is_marked) { Grade::Right } else { Grade::Wrong }
+}
+
+/// A cause that blames no step is right if it sends the reader to a node with a mark.
+fn grade_suspects(suspects: &[NodeIndex], on_path: &[&Mark]) -> Grade {
+    if suspects.is_empty() {
+        return Grade::None;
+    }
+    let is_found = on_path.iter().any(|mark| suspects.contains(&mark.node.0));
+    if is_found { Grade::Right } else { Grade::Wrong }
 }
 
 /// The marks that can have led to the anomaly: they are not later, and not about another key.

@@ -30,7 +30,7 @@ pub fn score(
     let failures = parallel::map(variants, |variant| search.failures(library, *variant, cache));
     let failures = Vec::from_iter(failures.into_iter().flatten());
     parallel::map(&failures, |failure| {
-        let scored = grade::score(library, failure, search.traced_one_in);
+        let scored = grade::score(library, failure, search);
         report(&scored);
         scored
     })

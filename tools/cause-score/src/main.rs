@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use wrack_cause_score::{Library, Search, SeedCache, Totals, Variant, plant, score};
+use wrack_explain::narrator::cause::Origin;
 
 const USAGE: &str = "usage: wrack-cause-score [OPTIONS] [DESIGN | VARIANT | DESIGN/VARIANT | PREFIX*]...
 
@@ -13,6 +14,7 @@ const USAGE: &str = "usage: wrack-cause-score [OPTIONS] [DESIGN | VARIANT | DESI
   --seeds N       the maximum number of seeds for a variant in one scenario (default 30)
   --one-in N      trace only one part in N of each run, as if it were a large one
   --held-out      score the variants that are held out, instead of those in view; a filter selects from both
+  --own           explain the runs as if a user had written the design, and grade the nodes that the causes name
   --totals        print only the totals
   --plant DIR     rewrite the designs in DIR, so that the next build contains their mutants
   --mutants       score those mutants, instead of the broken variants";
@@ -37,6 +39,7 @@ impl Options {
                 "--seeds" => options.search.seeds_max = words.next()?.parse().ok()?,
                 "--one-in" => options.search.traced_one_in = Some(words.next()?.parse().ok()?),
                 "--held-out" => options.is_held_out = true,
+                "--own" => options.search.origin = Origin::Unknown,
                 "--totals" => options.has_only_totals = true,
                 "--plant" => options.planted_in = Some(words.next()?.into()),
                 "--mutants" => options.scores_mutants = true,

@@ -3,6 +3,7 @@
 //! Operations are given by their ids in the history.
 #![expect(missing_docs, reason = "the documentation of each variant explains its fields")]
 
+use crate::term::Field;
 use crate::{Fact, FactRecord, NodeIndex, SmolStr, Value};
 
 /// What happened to the data of one anomaly.
@@ -12,12 +13,27 @@ pub struct Slice {
     pub finding: Option<Finding>,
     /// Whether the finding is a cause. Otherwise it is true, but the mistake may be somewhere else.
     pub is_cause: bool,
+    /// If the cause narrows the bug down to certain nodes, whatever the design: those nodes.
+    pub suspects: Vec<NodeIndex>,
     /// In order of time.
     pub events: Vec<Event>,
     /// The indices of the faults that affected any step or message of the slice.
     pub faults: Vec<usize>,
     /// The faults among these that hit only parts of an architecture that never handle the wrong data.
     pub side_faults: Vec<usize>,
+}
+
+impl Slice {
+    /// Takes note that the same anomaly also happens without any fault. A finding that relies on a crash, a disk error
+    /// or a wrong clock is then still true, but it is not the cause.
+    pub fn rule_out_faults(&mut self) {
+        if !self.finding.as_ref().is_some_and(Finding::relies_on_fault) {
+            return;
+        }
+        self.is_cause = false;
+        self.suspects.clear();
+        self.events.iter_mut().for_each(|event| event.is_mistake = false);
+    }
 }
 
 /// One thing that a node did, or that happened to it.
@@ -50,8 +66,8 @@ pub enum Act {
     Synced { has_failed: bool },
     /// The node sent a message.
     Sent(Transfer),
-    /// The node received a message, and `is_again` if the network had delivered it before.
-    Received { transfer: Transfer, is_again: bool },
+    /// The node received a message, and `is_again` if the network had delivered it before. It may have started a disk write.
+    Received { transfer: Transfer, is_again: bool, has_written: bool },
 }
 
 /// A message of a slice.
@@ -68,6 +84,8 @@ pub struct Transfer {
     pub operation: Option<u64>,
     /// Whether it asks for that operation, or answers such a call. Otherwise it only contains the change.
     pub is_its_own: bool,
+    /// Its first numbers and flags, such as a term or an offset.
+    pub fields: Vec<Field>,
     pub sent_ns: u64,
     /// `None` if it never arrived.
     pub arrived_ns: Option<u64>,
@@ -89,12 +107,14 @@ pub enum Finding {
     NotFenced { node: NodeIndex, former: NodeIndex, successor: NodeIndex, has_restarted: bool },
     /// It took an exclusive role in the epoch of the `rival`.
     SharedEpoch { node: NodeIndex, role: SmolStr, rival: NodeIndex },
-    /// It answered from a copy that the change had not reached. The change came later, or a message with it was lost.
+    /// It answered from a copy without the change. The change came later, or a message with it was lost, or the node
+    /// `had_received` the change and not applied it.
     Behind {
         node: NodeIndex,
         change: u64,
         is_cached: bool,
         was_lost: bool,
+        had_received: bool,
         arrived_ns: Option<u64>,
     },
     /// It sent a read to a `copy` that did not reflect the change. `is_updated` if any message tells that copy of the change.
@@ -179,10 +199,11 @@ pub enum Finding {
     NeverApplied { node: NodeIndex, change: u64 },
     /// It sent the change to the `copy` before the change was refused.
     Premature { node: NodeIndex, copy: NodeIndex, change: u64 },
-    /// It acted on a repeated request a second time. `first` did so the first time.
+    /// It acted on a repeated request a second time. `first` did so the first time, and the repeat came from the `sender`.
     Duplicated {
         node: NodeIndex,
         first: NodeIndex,
+        sender: Option<NodeIndex>,
         operation: Option<u64>,
         repeat: Option<Repeat>,
         has_restarted: bool,
@@ -217,6 +238,8 @@ pub enum Finding {
     SkippedCall { node: NodeIndex, operation: u64, kind: SmolStr, callee: NodeIndex },
     /// It committed or aborted its part of a transaction without a message from anyone.
     DecidedAlone { node: NodeIndex, operation: u64, has_committed: bool },
+    /// The `participant` stayed in doubt about a transaction, although this node had replied to it or named the transaction.
+    StayedInDoubt { node: NodeIndex, participant: NodeIndex, operation: u64 },
     /// It never told the `participant` how a transaction ended.
     NeverDecided { node: NodeIndex, participant: NodeIndex, operation: u64, has_restarted: bool },
     /// Its call to `failed` did not succeed, but the operation changed the node `done`. `was_first` if it had made that change before.
@@ -261,8 +284,37 @@ pub enum Finding {
     Waiting { node: NodeIndex, callee: NodeIndex, kind: SmolStr, since_ns: u64 },
     /// It refused the operation without trying to serve it.
     Refused { node: NodeIndex, operation: u64 },
+    /// It had received the change, and lacked it later.
+    Lacked { node: NodeIndex, change: u64 },
+    /// It had the change, and none of its messages to the `next` node can be seen to contain that change.
+    Stopped { node: NodeIndex, change: u64, next: NodeIndex },
+    /// The change can be followed to these nodes, and to no others.
+    Reached { nodes: Vec<NodeIndex>, change: u64 },
+    /// It passed the operation on to the `callee` and got a reply, but the client got no result.
+    Unanswered { node: NodeIndex, callee: NodeIndex, operation: u64 },
     /// The operation got this far, and no further.
     Stuck { node: NodeIndex, operation: u64 },
+}
+
+impl Finding {
+    fn relies_on_fault(&self) -> bool {
+        matches!(
+            self,
+            Self::Abandoned { has_crashed: true, .. }
+                | Self::HeldUp { .. }
+                | Self::IgnoredDiskError { .. }
+                | Self::NotDurable { .. }
+                | Self::NotRecovered { .. }
+                | Self::NotReplayed { .. }
+                | Self::NotResumed { .. }
+                | Self::Reloading { has_restarted: true, .. }
+                | Self::SkippedGap { has_restarted: true, .. }
+                | Self::StoppedMidway { .. }
+                | Self::Unrecognised { .. }
+                | Self::Unresumed { .. }
+                | Self::WrongClock { .. }
+        )
+    }
 }
 
 /// Why a request arrived twice.

@@ -30,6 +30,7 @@ mod conflicting;
 mod consensus;
 mod content;
 pub(crate) mod flow;
+mod frontier;
 mod handover;
 mod leaders;
 mod limits;
@@ -45,12 +46,14 @@ mod repeated;
 mod routing;
 mod spread;
 mod storage;
+mod suspects;
 mod tracer;
 mod transactions;
 mod undone;
 mod unexpected;
 mod unfinished;
 mod visit;
+mod ways;
 
 use wrack_checkers::explanation::is_excess;
 use wrack_history::conflict::{Conflict, Exhibit};
@@ -63,17 +66,41 @@ use tracer::{Conclusion, Tracer};
 /// How many operations an anomaly without a conflict contributes to its slice.
 const OPERATIONS_MAX: usize = 3;
 
+/// Whose code a run executes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// A reference design or the parts of an architecture. The blamed steps have been measured against their known bugs.
+    BuiltIn,
+    /// Any other code. Its slice blames no step, and has a cause only if that narrows the bug down to certain nodes.
+    Unknown,
+}
+
 /// The slice of an anomaly of the flow's run.
-pub(crate) fn derive(flow: &mut Flow<'_>, anomaly: &Anomaly, conflict: Option<&Conflict>) -> Slice {
+pub(crate) fn derive(
+    flow: &mut Flow<'_>,
+    anomaly: &Anomaly,
+    conflict: Option<&Conflict>,
+    origin: Origin,
+) -> Slice {
     flow.focus_on(conflict.and_then(|conflict| conflict.part.as_deref()));
     let mut tracer = Tracer::new(flow, anomaly);
-    let conclusion = match conflict {
+    let mut conclusion = match conflict {
         Some(conflict) => follow(&mut tracer, conflict),
         None => follow_unknown(&mut tracer),
     };
     // What never happened is dated by the event that required it, and a later fault may have prevented it.
     let is_event = conflict.is_some_and(|conflict| conflict.offending.is_some());
-    let slice = tracer.finish(conclusion, anomaly.at_ns.filter(|_| is_event).unwrap_or(u64::MAX));
+    let until_ns = anomaly.at_ns.filter(|_| is_event).unwrap_or(u64::MAX);
+    if let (None, Some(missing)) = (&conclusion, tracer.missing) {
+        conclusion = frontier::follow(&mut tracer, missing);
+    }
+    if origin == Origin::Unknown {
+        conclusion = conclusion.map(Conclusion::in_unknown_design);
+    }
+    if origin == Origin::Unknown || !conclusion.as_ref().is_some_and(Conclusion::is_cause) {
+        tracer.add_context(|tracer| ways::show(tracer, until_ns));
+    }
+    let slice = tracer.finish(conclusion, until_ns);
     flow.focus_on(None);
     slice
 }
@@ -123,7 +150,7 @@ fn follow_answer<'a>(
     }
     let is_counter =
         answer.function == "increment" || missed::increments(tracer, answer).next().is_some();
-    match other {
+    match other.or_else(|| missed::missing_element(tracer, answer)) {
         Some(other) if !unexpected::shows(tracer, answer, other) => {
             missed::follow(tracer, answer, Some(other))
         }

@@ -2,6 +2,7 @@
 
 use wrack_history::picture::{Anchor, AnchorKind, CauseStep};
 use wrack_history::slice::{Act, Event, Slice, Transfer};
+use wrack_history::term::{Field, Term};
 use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::Words;
@@ -15,8 +16,10 @@ const DELAYED_NS: u64 = 50_000_000;
 impl Words<'_> {
     /// One step for each event, without a full stop.
     pub fn steps(self, slice: &Slice) -> Vec<CauseStep> {
+        // If no step is blamed, the reader has to spot the mistake in the details.
+        let is_detailed = slice.events.iter().all(|event| !event.is_mistake);
         let step = |event: &Event| {
-            let mut step = self.event(event);
+            let mut step = self.event(event, is_detailed);
             if let Some(finding) = slice.finding.as_ref().filter(|_| event.is_mistake) {
                 let label = self.finding(finding).label;
                 step.anchors.push(Anchor {
@@ -31,9 +34,13 @@ impl Words<'_> {
         slice.events.iter().map(step).collect()
     }
 
-    fn event(self, event: &Event) -> CauseStep {
+    fn event(self, event: &Event, is_detailed: bool) -> CauseStep {
         let Event { ns, node, .. } = *event;
         let (name, at) = (self.node(node), moment(ns));
+        let message = |transfer: &Transfer| {
+            let fields = if is_detailed { fields(transfer) } else { String::new() };
+            self.message(transfer) + &fields
+        };
         let (text, anchors) = match &event.act {
             Act::Reported { fact, failpoint } => {
                 let point = failpoint
@@ -74,12 +81,14 @@ impl Words<'_> {
                 let fate = if transfer.arrived_ns.is_none() { ". It never arrived" } else { "" };
                 let text = format!(
                     "{name} sent {} to {} at {at}{fate}",
-                    self.message(transfer),
+                    message(transfer),
                     self.node(transfer.to)
                 );
                 (text, vec![arrow(transfer)])
             }
-            Act::Received { transfer, is_again } => {
+            Act::Received { transfer, is_again, has_written } => {
+                let write =
+                    if is_detailed && *has_written { ", and started a disk write" } else { "" };
                 let again = if *is_again { " a second time" } else { "" };
                 let age_ns = ns - transfer.sent_ns;
                 let age = if age_ns > DELAYED_NS {
@@ -88,8 +97,8 @@ impl Words<'_> {
                     String::new()
                 };
                 let text = format!(
-                    "{name} received {} from {}{again} at {at}{age}",
-                    self.message(transfer),
+                    "{name} received {} from {}{again} at {at}{age}{write}",
+                    message(transfer),
                     self.node(transfer.from)
                 );
                 let mut anchors = vec![arrow(transfer)];
@@ -153,6 +162,19 @@ impl Words<'_> {
         }
         if transfer.is_reply { format!("the reply to {what}") } else { what }
     }
+}
+
+/// ` (term 3, granted: false)`, or nothing.
+fn fields(transfer: &Transfer) -> String {
+    let words = |Field { label, value }: &Field| match value {
+        _ if label.is_empty() => value.to_string(),
+        Term::Integer(number) => format!("{} {number}", text::label(label)),
+        _ => format!("{}: {value}", text::label(label)),
+    };
+    if transfer.fields.is_empty() {
+        return String::new();
+    }
+    format!(" ({})", Vec::from_iter(transfer.fields.iter().map(words)).join(", "))
 }
 
 fn arrow(transfer: &Transfer) -> Anchor {

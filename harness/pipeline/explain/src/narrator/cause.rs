@@ -32,14 +32,16 @@ mod trigger;
 use std::mem::discriminant;
 
 use wrack_checkers::explanation::is_excess;
-use wrack_history::picture::{AnchorKind, Cause, CauseAccount};
+use wrack_history::picture::Cause;
 use wrack_history::slice::Slice;
 use wrack_history::{Anomaly, Run, SmolStr};
+use wrack_plain_text::slice::Words;
 use wrack_plain_text::{cause, summary, text, trail};
 use wrack_runner::Case;
 use wrack_scenario::Expectation;
 
 use super::Timeline;
+pub use crate::slice::Origin;
 use crate::slice::{self, Flow};
 use context::AnomalyContext;
 use identity::Identity;
@@ -52,8 +54,6 @@ use crate::rerun::{Limit, Traced, serial};
 use crate::tcp::TcpReruns;
 
 const PARTLY_TRACED: &str = "This run is too large to trace whole. With shorter phases or a lower rate, Wrack may find the cause.";
-/// Causes are tuned on the built-in designs, and are wrong far more often on other bugs.
-const INFERRED: &str = "The steps did happen, but the summary is Wrack's best guess. The bug may be in an earlier step, or at another node.";
 
 /// The causes of a run of this case, whose scenario contains what its swarm drew. No rerun with fewer faults begins once the
 /// time `is_over`.
@@ -84,7 +84,8 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
     let is_built_in = !case.design.is_service && case.design.own.is_empty();
-    let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, limit), is_built_in);
+    let origin = if is_built_in { Origin::BuiltIn } else { Origin::Unknown };
+    let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, limit), origin);
     if let Some(mut reruns) = TcpReruns::new(case, run, limit) {
         causes.iter_mut().for_each(|cause| reruns.add_finding(cause));
     }
@@ -105,6 +106,7 @@ pub fn slice_of(
     case: Case<'_>,
     anomaly: &Anomaly,
     room_ns: Option<u64>,
+    origin: Origin,
 ) -> Option<Slice> {
     let traced = match room_ns {
         Some(room_ns) => Traced::record(case, run, runs::around_anomalies(run, room_ns))?,
@@ -113,7 +115,7 @@ pub fn slice_of(
     let recording = &traced.recording;
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
-    Some(slice::derive(&mut flow, anomaly, run.conflict(anomaly)))
+    Some(slice::derive(&mut flow, anomaly, run.conflict(anomaly), origin))
 }
 
 /// The description of a broken variant, if its scenario expects this anomaly of it. The cause itself never uses it.
@@ -162,20 +164,11 @@ impl Reruns for NoReruns<'_> {
 
 /// The causes that the run's own trace shows.
 fn causes(timeline: &Timeline<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
-    causes_in(&mut Flow::new(timeline, &[], &[]), reruns, false)
-}
-
-/// For a bug that Wrack was not tuned on, the blamed step is wrong more often than right, so the diagram does not highlight it.
-fn mark_as_guess(account: &mut CauseAccount) {
-    account.remarks.push(INFERRED.into());
-    let anchors = account.steps.iter_mut().flat_map(|step| &mut step.anchors);
-    for anchor in anchors.filter(|anchor| anchor.kind == AnchorKind::Mistake) {
-        anchor.kind = AnchorKind::State;
-    }
+    causes_in(&mut Flow::new(timeline, &[], &[]), reruns, Origin::Unknown)
 }
 
 /// Anomalies of one guarantee share a cause if they have the same kind of finding, the same faults, and no trails of their own.
-fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, is_built_in: bool) -> Vec<Cause> {
+fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, origin: Origin) -> Vec<Cause> {
     let timeline = flow.timeline;
     let run = timeline.run;
     let is_observed = timeline.is_observed();
@@ -185,7 +178,7 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, is_built_in: bool) ->
         let place = cause::place(run, listed).expect("it is an anomaly of the run");
         let conflict = run.conflict(listed);
         let anomaly = &identity::first_harm(listed, run);
-        let slice = (!is_observed).then(|| slice::derive(flow, listed, conflict));
+        let mut slice = (!is_observed).then(|| slice::derive(flow, listed, conflict, origin));
         let touched = slice.as_ref().filter(|_| flow.shows_disks).map(|slice| &slice.faults[..]);
         let finding = slice.as_ref().and_then(|slice| slice.finding.as_ref()).map(discriminant);
         // The same mistake under the same faults needs no reruns of its own.
@@ -197,6 +190,10 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, is_built_in: bool) ->
             continue;
         }
         let mut blame = reruns.blame(anomaly, touched);
+        let is_traced = touched.is_some();
+        if let (Some(slice), Blame::None { is_same: true }) = (&mut slice, &blame) {
+            slice.rule_out_faults();
+        }
         let this = Identity::from_anomaly(anomaly, run);
         let mut seen = |trial: &Trial| reruns.seen(trial, &this);
         let aside =
@@ -223,11 +220,12 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, is_built_in: bool) ->
         }
         let mut cause = account::tell(&context, explanation, &blame);
         cause.account.remarks.extend(blame::side_remark(&context, &aside));
-        if touched.is_some() && finding.is_none() && !flow.covers(0, u64::MAX) {
+        if is_traced && finding.is_none() && !flow.covers(0, u64::MAX) {
             cause.account.remarks.push(PARTLY_TRACED.into());
         }
-        if !is_built_in && slice.as_ref().is_some_and(|slice| slice.is_cause) {
-            mark_as_guess(&mut cause.account);
+        if origin == Origin::Unknown {
+            let advice = slice.as_ref().and_then(|slice| Words(run).where_to_look(slice));
+            cause.account.remarks.extend(advice);
         }
         cause.anomalies.push(place);
         cause.diagram = super::diagram::draw(flow, listed, &cause);

@@ -20,6 +20,10 @@ impl<'a> Miss<'a> {
     ) -> Option<Conclusion> {
         let flow = tracer.flow;
         let change = self.change.id;
+        // A copy that has already returned the change is not behind, although no message shows how the change got there.
+        if self.shown_by.as_ref().is_some_and(|it| it.node == node && it.replies.is_empty()) {
+            return Some(Finding::Lacked { node, change }.unverified());
+        }
         tracer.include_silence(node, flow.first_step_from(self.change.invoke.ns), until);
         let lost = self.spread.messages.iter().copied().find(|id| {
             let message = &flow[*id];
@@ -65,8 +69,12 @@ impl<'a> Miss<'a> {
         let source = self.reads.last()?;
         let is_cached = source.node == node && tracer.is_cached(read, source);
         let arrived_ns = late.map(|step| flow[step].ns);
+        let receipt = self.receipt(tracer, node, until);
+        receipt.iter().for_each(|receipt| tracer.show_arrival(*receipt, Some(change)));
+        let had_received = receipt.is_some();
+        let was_lost = lost.is_some() && !had_received;
         let behind =
-            Finding::Behind { node, change, is_cached, was_lost: lost.is_some(), arrived_ns };
+            Finding::Behind { node, change, is_cached, was_lost, had_received, arrived_ns };
         // A node that asked others, or that another node failed to update, may have done all it could.
         let was_updater_on_way =
             lost.is_some_and(|lost| self.reads.iter().any(|visit| visit.node == flow[lost].from));
@@ -108,12 +116,22 @@ impl<'a> Miss<'a> {
         // After such a long time, the mistake is that nothing sent the change again, which may have been the job of any node.
         let is_final_read = read.invoke.ns >= flow.timeline.run.phases.quiet_end_ns;
         if late.is_none() && !is_cached && (is_final_read || allows_lag_or_repair(tracer)) {
-            let wait_ns = lost.map(|lost| flow[until].ns - flow.sent_ns(lost));
+            let wait_ns = lost.filter(|_| was_lost).map(|lost| flow[until].ns - flow.sent_ns(lost));
             let finding =
                 wait_ns.map_or(behind, |wait_ns| Finding::NotRepaired { node, change, wait_ns });
             return Some(finding.without_step());
         }
         Some(behind.blaming(until))
+    }
+
+    /// The last step in which a node was sent the change for its copy, and not only as a request to pass on.
+    fn receipt(&self, tracer: &Tracer<'a>, node: NodeIndex, until: StepId) -> Option<StepId> {
+        let flow = tracer.flow;
+        let is_for_copy = |it: &MessageId| {
+            flow[*it].to == node && flow.is_server(flow[*it].from) && !self.spread.is_request(*it)
+        };
+        let messages = flow.carrying(self.change.id).filter(is_for_copy);
+        messages.filter_map(|it| flow[it].arrival()).filter(|step| *step < until).max()
     }
 
     /// The change reached the copy late, through a node that was stopped for most of the time until the read.

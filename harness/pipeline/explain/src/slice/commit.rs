@@ -3,6 +3,7 @@
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, Operation};
 
+use super::content::has_number;
 use super::flow::{MessageId, StepId, Trigger};
 use super::tracer::{Conclude, Conclusion, Tracer};
 use crate::narrator::time_of;
@@ -88,19 +89,34 @@ pub(super) fn blocked(
     let boot = flow
         .first(Trigger::Boot, coordinator, begun..until)
         .and_then(|boot| tracer.show_restart(coordinator, begun, boot));
-    let finding = Finding::NeverDecided {
-        node: coordinator,
-        participant: node,
-        operation: operation.id,
-        has_restarted: boot.is_some(),
-    };
     let is_inquiry =
         |(_, it): &(StepId, MessageId)| flow[*it].from == node && flow[*it].call.is_none();
-    let Some((asked, _)) =
-        flow.inbox(coordinator, boot.unwrap_or(prepared)..until).rfind(is_inquiry)
-    else {
-        return Some(finding.unverified());
+    let inquiry = flow.inbox(coordinator, boot.unwrap_or(prepared)..until).rfind(is_inquiry);
+    let transaction = flow[prepared].facts.iter().find_map(|fact| match fact {
+        Fact::Prepared { operation: id, transaction } if *id == operation.id => Some(*transaction),
+        _ => None,
+    });
+    let is_news = |(_, it): &(StepId, MessageId)| {
+        let message = &flow[*it];
+        let is_reply = inquiry.is_some_and(|(_, inquiry)| message.call == Some(inquiry));
+        let is_named = transaction.is_some_and(|number| has_number(message.term(), number));
+        message.from == coordinator
+            && !message.operations.contains(&operation.id)
+            && (is_reply || is_named)
     };
+    let finding = match flow.inbox(node, prepared..until).rfind(is_news) {
+        Some((heard, _)) => {
+            tracer.show_arrival(heard, None);
+            Finding::StayedInDoubt { node: coordinator, participant: node, operation: operation.id }
+        }
+        None => Finding::NeverDecided {
+            node: coordinator,
+            participant: node,
+            operation: operation.id,
+            has_restarted: boot.is_some(),
+        },
+    };
+    let Some((asked, _)) = inquiry else { return Some(finding.unverified()) };
     tracer.show_arrival(asked, None);
     Some(finding.blaming(asked))
 }

@@ -16,6 +16,11 @@ const TRANSPORT: [&str; 11] = [
     "version",
 ];
 
+/// The number of fields that a step shows of its message.
+const PLAIN_FIELDS_MAX: usize = 3;
+/// A number of this size is a hash or a random id, which means nothing to a reader.
+const RANDOM_MIN: i128 = 1_000_000_000_000;
+
 fn is_counter(field: &Field) -> bool {
     let is_named = |part: &&str| field.label.ends_with(part) || field.label.starts_with(part);
     let is_map_key = field.label.starts_with('"');
@@ -97,6 +102,12 @@ pub(super) fn number(term: &Term, words: &[&str]) -> Option<i128> {
     numbers(term, words).first().copied()
 }
 
+/// Whether a message has this number in any field.
+pub(super) fn has_number(term: &Term, number: u64) -> bool {
+    *term == Term::Integer(number.into())
+        || term.fields().iter().any(|field| has_number(&field.value, number))
+}
+
 /// Whether a message has a field with this number whose name suggests a fencing token.
 pub(super) fn has_epoch(term: &Term, epoch: u64) -> bool {
     term.fields().iter().any(|Field { label, value }| {
@@ -157,4 +168,23 @@ fn differences<'a>(one: &'a Term, other: &'a Term) -> Vec<(&'a str, &'a Term)> {
             differences(&one.value, &other.value)
         }
     }))
+}
+
+/// The first numbers and flags of a message, such as its term or its offset. Times and client requests are left out.
+pub(super) fn plain_fields(term: &Term) -> Vec<Field> {
+    let Term::Compound(message) = term else { return Vec::new() };
+    let is_named = |field: &Field| field.label.starts_with(char::is_alphabetic);
+    let is_wanted = |field: &&Field| {
+        let is_flag = matches!(&field.value, Term::Name(name) if name == "true" || name == "false");
+        let is_plain = is_flag || matches!(field.value, Term::Integer(it) if it.abs() < RANDOM_MIN);
+        let is_result = message.shape == Shape::Answer && field.label.is_empty();
+        is_plain && (is_named(field) || is_result) && !field.label.ends_with("_ns")
+    };
+    match (message.shape, &message.fields[..]) {
+        (Shape::Request | Shape::List, _) => Vec::new(),
+        (Shape::Answer | Shape::Tuple, [Field { value: inner @ Term::Compound(_), .. }]) => {
+            plain_fields(inner)
+        }
+        (_, fields) => fields.iter().filter(is_wanted).take(PLAIN_FIELDS_MAX).cloned().collect(),
+    }
 }

@@ -88,6 +88,15 @@ pub(crate) struct Message<'a> {
     term: OnceCell<Term>,
 }
 
+/// A kind of message between two kinds of nodes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Hop<'a> {
+    from: &'a str,
+    to: &'a str,
+    kind: &'a str,
+    is_answer: bool,
+}
+
 /// The steps and messages of a run, within the time windows of its trace.
 pub(crate) struct Flow<'a> {
     pub timeline: &'a Timeline<'a>,
@@ -189,6 +198,16 @@ impl<'a> Flow<'a> {
     ) -> impl DoubleEndedIterator<Item = (StepId, &'a Fact)> + Clone {
         let facts = |step: StepId| self[step].facts.iter().map(move |fact| (step, *fact));
         self.steps_of(node, range).flat_map(facts)
+    }
+
+    pub fn hop(&self, message: MessageId) -> Hop<'a> {
+        let message = &self[message];
+        Hop {
+            from: self.timeline.group(message.from),
+            to: self.timeline.group(message.to),
+            kind: message.kind,
+            is_answer: message.call_number().is_some_and(|(_, is_answer)| is_answer),
+        }
     }
 
     pub fn sent_ns(&self, message: MessageId) -> u64 {

@@ -4,8 +4,9 @@ use wrack_history::slice::Finding;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
 
 use super::behind::{healthy, is_usual};
-use super::content::has_instructions;
+use super::content::{has_instructions, has_value, names_key};
 use super::flow::{MessageId, StepId, Trigger};
+use super::frontier::Missing;
 use super::spread::{Spread, stored_value};
 use super::tracer::{Conclude, Conclusion, Tracer};
 use super::unfinished::SOON_NS;
@@ -50,6 +51,7 @@ pub(super) fn follow<'a>(
         change = shown_change(tracer, other, read);
     }
     let change = change.or_else(|| missing_increment(tracer, read, &source))?;
+    tracer.missing = Some(Missing { change, step: Some(looked_up(tracer, read, &source)) });
     let miss =
         Miss { read: Some(read), reads, shown_by, ..Miss::new(tracer, change, source.answered) };
     if !flow.follows(change, read.complete.ns) {
@@ -73,6 +75,18 @@ pub(super) fn follow<'a>(
     })
 }
 
+/// The step in which a read's key was looked up: at its source, or at a store that the source asked for that key.
+fn looked_up(tracer: &Tracer<'_>, read: &Operation, source: &Visit) -> StepId {
+    let flow = tracer.flow;
+    let is_lookup = |reply: &&MessageId| {
+        let reply = &flow[**reply];
+        !flow.are_alike(reply.from, source.node)
+            && has_value(reply.term(), &read.result)
+            && reply.call.is_some_and(|call| names_key(flow[call].term(), &read.key))
+    };
+    source.replies.iter().rfind(is_lookup).map_or(source.answered, |reply| flow[*reply].sent)
+}
+
 /// Explains why a node reported that it lacks a change.
 pub(super) fn follow_loss<'a>(
     tracer: &mut Tracer<'a>,
@@ -81,6 +95,7 @@ pub(super) fn follow_loss<'a>(
 ) -> Option<Conclusion> {
     let step = tracer.flow.step_of(report)?;
     let miss = Miss::new(tracer, change, step);
+    tracer.missing = Some(Missing { change, step: Some(step) });
     tracer.flow.follows(change, report.ns).then_some(())?;
     miss.deposed(tracer).or_else(|| miss.why_absent(tracer, report.node, step, 0))
 }
@@ -102,6 +117,24 @@ fn shown_change<'a>(
             && change.invoke < earlier.complete
             && contains(earlier, change)
             && !contains(later, change)
+    })
+}
+
+/// The first acknowledged element that a read of a set lacks, although no client ever tried to remove it.
+pub(super) fn missing_element<'a>(tracer: &Tracer<'a>, read: &Operation) -> Option<&'a Operation> {
+    let elements = read.result.as_list()?;
+    let operations = tracer.flow.timeline.run.history.operations.iter();
+    let mut changes = operations.filter(|it| it.key == read.key && !tracer.only_reads(it));
+    let others = Vec::from_iter(changes.clone().filter(|it| it.function != "add"));
+    let may_remove = |other: &Operation, add: &Operation| {
+        other.function != "remove" || other.argument == add.argument
+    };
+    changes.find(|add| {
+        add.function == "add"
+            && add.is_ok()
+            && add.precedes(read)
+            && !elements.contains(&add.argument)
+            && !others.iter().any(|other| may_remove(other, add))
     })
 }
 

@@ -32,7 +32,11 @@ pub(super) fn follow(
             messages.find(|it| flow[*it].from == flow[ahead].from && flow[*it].to == node)?;
         Some((message, flow[message].operations.iter().position(|it| *it == change.id)))
     };
-    Some(if is_one_link && first_sending(late) < first_sending(early) {
+    let first_partition = |change: &Operation| {
+        way(flow, change).into_iter().find_map(|it| number(flow[it].term(), &["partition"]))
+    };
+    let is_one_stream = is_one_link && first_partition(early) == first_partition(late);
+    Some(if is_one_stream && first_sending(late) < first_sending(early) {
         finding.blaming(first)
     } else {
         parted(tracer, node, [early, late]).unwrap_or(finding.unverified())

@@ -1,11 +1,14 @@
 //! Clients waited in vain: it follows one of their requests as far as it got.
 
+use std::ops::Range;
+
 use wrack_history::duration::SECOND;
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::flow::{MessageId, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
+use super::ways::Wait;
 
 /// So many takeovers during an outage leave no leader the time to work.
 const CHURN_MIN: usize = 3;
@@ -54,11 +57,31 @@ pub(super) fn follow<'a>(
     }
     let deepest = deepest?;
     let node = flow[deepest].to;
-    tracer.show_sending(deepest, Some(operation.id));
+    tracer.wait = Some(Wait { node, from: flow[deepest].sent, to: end });
     // The outage may have outlasted the faults that began it, so everything that reached this node belongs to it.
     tracer.include_silence(node, flow.first_step_from(0), end);
 
     let from_ns = due.unwrap_or(operation).invoke.ns.min(to_ns.saturating_sub(SECOND));
+    let conclusion = why_stuck(tracer, operation, deepest, from_ns..to_ns);
+    match flow[deepest].arrival() {
+        _ if tracer.shows(deepest) => {}
+        Some(arrival) => tracer.show_arrival(arrival, Some(operation.id)),
+        None => tracer.show_sending(deepest, Some(operation.id)),
+    }
+    conclusion
+}
+
+/// Explains why an operation got no result during an outage, after the message `deepest` had taken it furthest.
+fn why_stuck<'a>(
+    tracer: &mut Tracer<'a>,
+    operation: &'a Operation,
+    deepest: MessageId,
+    outage_ns: Range<u64>,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    let Range { start: from_ns, end: to_ns } = outage_ns;
+    let end = flow.first_step_from(to_ns.saturating_add(1));
+    let node = flow[deepest].to;
     if let Some(conclusion) = no_leader(tracer, from_ns, to_ns) {
         // An overloaded leader loses its role, so the overload is the deeper cause.
         return overloaded(tracer, operation, from_ns, to_ns).or(Some(conclusion));
@@ -89,6 +112,13 @@ pub(super) fn follow<'a>(
     let arrival = flow[deepest].arrival()?;
     if let Some(conclusion) = backlogged(tracer, arrival).or_else(|| waiting(tracer, node, end)) {
         return Some(conclusion);
+    }
+    let caller = flow[deepest].from;
+    let reply = flow[deepest].replies.iter().find_map(|reply| flow[*reply].arrival());
+    if let Some(reply) = reply.filter(|_| flow.is_server(caller)) {
+        tracer.show_arrival(reply, Some(operation.id));
+        let finding = Finding::Unanswered { node: caller, callee: node, operation: operation.id };
+        return Some(finding.unverified());
     }
     Some(Finding::Stuck { node, operation: operation.id }.unverified())
 }
@@ -184,6 +214,7 @@ fn retried(tracer: &mut Tracer<'_>, operation: &Operation, first: MessageId) -> 
         |reply: &MessageId| flow[*reply].arrival().is_some_and(|step| step <= flow[second].sent);
     let is_slow = flow[first].arrival().is_some() && !flow[first].replies.iter().any(is_in_time);
     (attempts.len() > asked && is_working && is_slow).then_some(())?;
+    tracer.show_sending(first, Some(operation.id));
     tracer.show_sending(second, Some(operation.id));
     if let Some((done, fact)) = done.zip(fact) {
         tracer.show_fact(done, fact);

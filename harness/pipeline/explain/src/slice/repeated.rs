@@ -106,6 +106,7 @@ fn replayed<'a>(
     let finding = Finding::Duplicated {
         node,
         first: node,
+        sender: None,
         operation: Some(change.id),
         repeat: None,
         has_restarted: true,
@@ -260,8 +261,15 @@ pub(super) fn follow(
             || matches!(Reported::of(fact), Some(Reported::Reset))
     });
     installed.iter().for_each(|(step, fact)| tracer.show_fact(*step, fact));
-    let finding =
-        Finding::Duplicated { node, first: flow[first].node, operation: id, repeat, has_restarted };
+    let sender = inputs(tracer, [first, second], id).map(|[_, (_, again)]| flow[again].from);
+    let finding = Finding::Duplicated {
+        node,
+        first: flow[first].node,
+        sender: sender.filter(|sender| flow.is_server(*sender)),
+        operation: id,
+        repeat,
+        has_restarted,
+    };
     // A node that recognises other duplicates has lost its record of this one: in a snapshot, a restart or a handover. The
     // trace does not show which step left the record out.
     let own_effects = id
@@ -302,7 +310,7 @@ pub(super) fn follow(
         || is_reloaded
         || is_shared_job
         || has_gaps && (may_have_forgotten || repeated.is_none())
-        || may_have_forgotten && repeated.is_some_and(|it| recognises_duplicates(tracer, it))
+        || repeated.is_some_and(|it| recognises_duplicates(tracer, it))
     {
         return Some(finding.without_step());
     }

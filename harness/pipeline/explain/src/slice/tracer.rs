@@ -9,8 +9,12 @@ use wrack_history::term::{Shape, Term};
 use wrack_history::{Anomaly, Fact, FactRecord, FaultKind, NodeIndex, Operation};
 use wrack_runner::fault_profile::FaultProfile;
 
+use super::content::plain_fields;
 use super::flow::{Flow, MessageId, StepId, Trigger};
+use super::frontier::Missing;
+use super::suspects::suspects;
 use super::visit::Visit;
+use super::ways::Wait;
 use crate::narrator::Role;
 use crate::narrator::cause::stop::Stop;
 
@@ -57,8 +61,19 @@ impl Conclusion {
         second().or(first)
     }
 
+    pub fn is_cause(&self) -> bool {
+        self.is_cause
+    }
+
     pub fn has_step(&self) -> bool {
         self.mistake.is_some()
+    }
+
+    /// What remains of it in a design that Wrack has not been measured on. The same events can come from a mistake in any earlier
+    /// step, so no step is blamed. The finding stays a cause only if it narrows the bug down to certain nodes.
+    pub fn in_unknown_design(self) -> Self {
+        let is_cause = self.is_cause && !suspects(&self.finding).is_empty();
+        Self { is_cause, mistake: None, ..self }
     }
 
     /// Whether a node confirmed a change that its disk did not have.
@@ -90,6 +105,12 @@ impl Conclusion {
 pub(super) struct Tracer<'a> {
     pub flow: &'a Flow<'a>,
     pub anomaly: &'a Anomaly,
+    /// The operations that belong to the slice, in the order in which they were found.
+    pub followed: Vec<&'a Operation>,
+    /// The change whose absence is the anomaly, once it is known.
+    pub missing: Option<Missing<'a>>,
+    /// The wait whose length is the anomaly, once it is known.
+    pub wait: Option<Wait>,
     /// By step, and within a step in the order of receiving, reporting and sending.
     acts: BTreeMap<(StepId, u8), Vec<Act>>,
     /// Events without a step: faults, and facts from outside the windows of the trace.
@@ -97,6 +118,8 @@ pub(super) struct Tracer<'a> {
     /// The steps and messages that belong to the slice, whether or not it shows them.
     steps: BTreeSet<StepId>,
     messages: BTreeSet<MessageId>,
+    /// The messages that have an event.
+    shown_messages: BTreeSet<MessageId>,
 }
 
 impl<'a> Tracer<'a> {
@@ -104,10 +127,14 @@ impl<'a> Tracer<'a> {
         Self {
             flow,
             anomaly,
+            followed: Vec::new(),
+            missing: None,
+            wait: None,
             acts: BTreeMap::new(),
             untraced: Vec::new(),
             steps: BTreeSet::new(),
             messages: BTreeSet::new(),
+            shown_messages: BTreeSet::new(),
         }
     }
 
@@ -126,6 +153,32 @@ impl<'a> Tracer<'a> {
         Some(conclusion)
     }
 
+    /// Shows steps that only help the reader. A fault that touched nothing else is not named.
+    pub fn add_context(&mut self, show: impl FnOnce(&mut Self)) {
+        let steps = self.steps.clone();
+        let messages = self.messages.clone();
+        show(self);
+        self.steps = steps;
+        self.messages = messages;
+    }
+
+    /// The steps that have an event, in order.
+    pub fn shown_steps(&self) -> impl Iterator<Item = StepId> {
+        self.acts.keys().map(|(step, _)| *step)
+    }
+
+    pub fn shown_nodes(&self) -> BTreeSet<NodeIndex> {
+        self.shown_steps().map(|step| self.flow[step].node).collect()
+    }
+
+    pub fn shows(&self, message: MessageId) -> bool {
+        self.shown_messages.contains(&message)
+    }
+
+    pub fn event_count(&self) -> usize {
+        self.acts.values().map(Vec::len).sum::<usize>() + self.untraced.len()
+    }
+
     pub fn only_reads(&self, operation: &Operation) -> bool {
         self.flow.timeline.run.functions.only_reads(operation)
     }
@@ -138,7 +191,9 @@ impl<'a> Tracer<'a> {
         };
         self.steps.insert(step);
         let acts = self.acts.entry((step, order)).or_default();
-        if !acts.contains(&act) {
+        // A step has one trigger, however it is worded.
+        let is_received = |act: &Act| matches!(act, Act::Received { .. });
+        if !acts.contains(&act) && !(is_received(&act) && acts.iter().any(is_received)) {
             acts.push(act);
         }
     }
@@ -292,6 +347,7 @@ impl<'a> Tracer<'a> {
     pub fn show_sending(&mut self, message: MessageId, operation: Option<u64>) {
         let transfer = self.transfer(message, self.flow[message].arrival(), operation);
         self.show(self.flow[message].sent, Act::Sent(transfer));
+        self.shown_messages.insert(message);
         self.include_message(message);
     }
 
@@ -300,7 +356,9 @@ impl<'a> Tracer<'a> {
         let Some(message) = self.flow[step].message() else { return };
         let transfer = self.transfer(message, Some(step), operation);
         let is_again = self.flow[message].arrival() != Some(step);
-        self.show(step, Act::Received { transfer, is_again });
+        let has_written = self.flow[step].has_written;
+        self.show(step, Act::Received { transfer, is_again, has_written });
+        self.shown_messages.insert(message);
         self.include_message(message);
     }
 
@@ -325,6 +383,7 @@ impl<'a> Tracer<'a> {
             is_error: message.is_error(),
             operation,
             is_its_own: operation.is_some_and(|id| named.operations.contains(&id)),
+            fields: plain_fields(message.term()),
             sent_ns: flow[message.sent].ns,
             arrived_ns: arrival.map(|step| flow[step].ns),
         }
@@ -346,6 +405,9 @@ impl<'a> Tracer<'a> {
     /// Counts the messages and facts of an operation up to a step to the slice.
     pub fn include_operation(&mut self, operation: &Operation, until: StepId) {
         let flow = self.flow;
+        if self.followed.iter().all(|other| other.id != operation.id) {
+            self.followed.extend(self.operation(operation.id));
+        }
         // A fault in any other part can delay the operation or make it fail.
         for message in flow.carrying_anywhere(operation.id).filter(|it| flow[*it].sent <= until) {
             self.include_message(message);
@@ -400,7 +462,9 @@ impl<'a> Tracer<'a> {
         faults.retain(|index| flow.timeline.run.faults[*index].injected_ns <= Some(until_ns));
         let is_cause = conclusion.as_ref().is_some_and(|it| it.is_cause);
         side_faults.retain(|index| faults.contains(index));
-        Slice { finding: conclusion.map(|it| it.finding), is_cause, events, faults, side_faults }
+        let finding = conclusion.map(|it| it.finding);
+        let suspects = finding.iter().filter(|_| is_cause).flat_map(suspects).collect();
+        Slice { finding, is_cause, suspects, events, faults, side_faults }
     }
 
     /// Gives a step an event, unless it has one.

@@ -85,6 +85,10 @@ fn missed_earlier(
     let skewed = [first.asked, second.asked].into_iter().find(reads_wrong_clock)?;
     let finding =
         Finding::WrongClock { node: first.node, change: early.id, skewed: flow[skewed].node };
+    // Serializability allows any order of timestamps, so the clock may have been wrong by coincidence.
+    if tracer.anomaly.code == "SER" {
+        return Some(finding.unverified());
+    }
     // If only the later node's clock was wrong, either node may have had to wait.
     Some(if skewed == first.asked {
         finding.blaming(first.answered)

@@ -8,7 +8,8 @@ use wrack_history::{Fact, FactRecord, Operation, Outcome};
 
 use super::behind::healthy;
 use super::content::{has_value, number, numbers};
-use super::flow::{Flow, MessageId, StepId, Trigger};
+use super::flow::{Flow, Hop, MessageId, StepId, Trigger};
+use super::frontier::Missing;
 use super::missed::Miss;
 use super::queues::{
     dead_letter, discarded, has_expired, is_fetch, may_have_confirmed, not_resumed, still_queued,
@@ -20,14 +21,6 @@ pub(super) const SOON_NS: u64 = SECOND / 10;
 
 /// Words in the names of fields with which a fetch says where to go on.
 const CURSORS: [&str; 4] = ["after", "cursor", "offset", "position"];
-
-/// A kind of message between two kinds of nodes.
-type Hop<'a> = (&'a str, &'a str, &'a str);
-
-fn hop<'a>(flow: &Flow<'a>, message: MessageId) -> Hop<'a> {
-    let message = &flow[message];
-    (flow.timeline.group(message.from), flow.timeline.group(message.to), message.kind)
-}
 
 /// The messages between nodes that carried an operation and arrived.
 fn arrived(flow: &Flow<'_>, operation: &Operation) -> Vec<MessageId> {
@@ -55,6 +48,7 @@ pub(super) fn follow<'a>(
     }
     let end = flow.first_step_from(u64::MAX);
     let miss = Miss::new(tracer, change, end);
+    tracer.missing = Some(Missing { change, step: None });
     flow.follows(change, u64::MAX).then_some(())?;
 
     if let Some(conclusion) = dead_letter(tracer, change) {
@@ -75,11 +69,11 @@ pub(super) fn follow<'a>(
     }
     let healthy = healthy(tracer, change);
     let own =
-        BTreeSet::from_iter(arrived(flow, change).into_iter().map(|message| hop(flow, message)));
+        BTreeSet::from_iter(arrived(flow, change).into_iter().map(|message| flow.hop(message)));
     let usual = healthy.iter().take(3).flat_map(|other| arrived(flow, other));
-    let mut missing = usual.filter(|message| !own.contains(&hop(flow, *message)));
+    let mut missing = usual.filter(|message| !own.contains(&flow.hop(*message)));
     let takes = |example: MessageId, other: &Operation| {
-        arrived(flow, other).iter().any(|it| hop(flow, *it) == hop(flow, example))
+        arrived(flow, other).iter().any(|it| flow.hop(*it) == flow.hop(example))
     };
     let Some(example) = missing.find(|it| is_common(&healthy, |other| takes(*it, other))) else {
         return follow_last_holder(tracer, &miss, &healthy);
@@ -198,8 +192,8 @@ fn follow_missing_hop<'a>(
     let flow = tracer.flow;
     let change = miss.change;
     let kind = flow[example].name().clone();
-    let wanted = hop(flow, example);
-    let attempt = flow.carrying(change.id).rfind(|message| hop(flow, *message) == wanted);
+    let wanted = flow.hop(example);
+    let attempt = flow.carrying(change.id).rfind(|message| flow.hop(*message) == wanted);
     let sender = match attempt {
         Some(attempt) => flow[attempt].from,
         None => {
@@ -213,7 +207,8 @@ fn follow_missing_hop<'a>(
     let end = flow.first_step_from(u64::MAX);
     let got = miss.spread.arrivals(sender, attempt.map_or(end, |it| flow[it].sent)).next_back()?;
     if let Some(conclusion) = discarded(tracer, change) {
-        return Some(conclusion);
+        // A queue is right to remove a change that it has passed on.
+        return Some(conclusion).filter(Conclusion::is_cause);
     }
     if let Some(attempt) = attempt.filter(|attempt| flow[*attempt].call.is_none()) {
         tracer.show_sending(attempt, Some(change.id));
@@ -285,7 +280,7 @@ fn passed_over<'a>(
         arrivals.next().is_some_and(|step| step > since)
     };
     let skipping = flow.outbox(sender, since..).find(|it| {
-        hop(flow, *it) == wanted
+        flow.hop(*it) == wanted
             && flow[*it].arrival().is_some()
             && flow[*it].operations.iter().any(came_later)
     })?;

@@ -2,7 +2,7 @@
 
 use wrack::Catalogue;
 use wrack::kit::Node;
-use wrack_explain::narrator::cause::slice_of;
+use wrack_explain::narrator::cause::{Origin, slice_of};
 use wrack_history::SmolStr;
 use wrack_history::slice::{Event, Slice};
 use wrack_plain_text::slice::Words;
@@ -28,6 +28,8 @@ pub struct Failure {
     pub slice: Slice,
     /// The name of the node whose step the slice blames.
     pub blamed: Option<SmolStr>,
+    /// The nodes that the cause tells the author of the design to look at.
+    pub suspects: Vec<SmolStr>,
     /// For the message of a failed assertion.
     pub description: String,
 }
@@ -40,7 +42,15 @@ impl Failure {
         let run = case.run(seed);
         let anomaly = summary::first_anomaly(&run)?;
         let drawn = swarm::draw(scenario, case.design, seed);
-        let slice = slice_of(&run, Case { scenario: &drawn, ..case }, anomaly, None).unwrap();
+        let slice_as = |origin| {
+            slice_of(&run, Case { scenario: &drawn, ..case }, anomaly, None, origin).unwrap()
+        };
+        let slice = slice_as(Origin::BuiltIn);
+        let own = slice_as(Origin::Unknown);
+        assert_eq!(mistake(&own), None, "no step of a user's design is blamed");
+        assert_eq!(own.is_cause, !own.suspects.is_empty());
+        let name_of = |node: &u16| run.nodes[usize::from(*node)].clone();
+        let suspects = own.suspects.iter().map(name_of).collect();
         let blamed = mistake(&slice).map(|event| run.nodes[usize::from(event.node)].clone());
         let steps = Vec::from_iter(Words(&run).steps(&slice).into_iter().map(|step| step.text));
         let description = format!(
@@ -50,7 +60,7 @@ impl Failure {
             slice.finding,
             steps.join(". ")
         );
-        Some(Self { slice, blamed, description })
+        Some(Self { slice, blamed, suspects, description })
     }
 }
 
@@ -74,7 +84,7 @@ pub fn read(catalogue: &Catalogue, sections: &str) -> Scenario {
 /// Checks the law of a planted bug, and returns all failures.
 ///
 /// Whenever the variant fails, the slice blames either no step or the `faulty` node, and at least one failure is of the
-/// expected kind. The correct design passes with the seeds that fail, so the bug is the only reason for each failure.
+/// expected kind. If the cause names suspects, the faulty node is among them. The correct design passes with the seeds that fail, so the bug is the only reason for each failure.
 #[track_caller]
 pub fn check<D: wrack::Design>(
     sections: &str,
@@ -89,6 +99,8 @@ pub fn check<D: wrack::Design>(
         let Some(failure) = Failure::of(&catalogue, &scenario, variant, seed) else { continue };
         let is_right = failure.blamed.as_ref().is_none_or(|node| node == faulty);
         assert!(is_right, "the bug is in {faulty}: {}", failure.description);
+        let is_suspected = failure.suspects.iter().any(|node| node == faulty);
+        assert!(is_suspected || failure.suspects.is_empty(), "{faulty}: {}", failure.description);
         let correct = Failure::of(&catalogue, &scenario, "reference", seed);
         assert_eq!(correct.map(|failure| failure.description), None);
         failures.push(failure);

@@ -232,7 +232,7 @@ fn a_request_whose_numbers_are_computed_again_has_no_new_token() {
 }
 
 #[test]
-fn the_cause_in_a_design_of_a_user_is_called_a_guess_and_highlights_no_step() {
+fn the_cause_in_a_design_of_a_user_names_a_node_and_highlights_no_step() {
     let catalogue = Catalogue::builtin().design::<Pipeline>();
     let scenario = read(&catalogue, &scenario(CRASH));
     let variant = Expectation { variant: "no_sync".into(), ..scenario.variants[0].clone() };
@@ -244,5 +244,5 @@ fn the_cause_in_a_design_of_a_user_is_called_a_guess_and_highlights_no_step() {
     let found = &picture::draw(case, &run).why[0];
     assert!(found.diagram.rows.iter().all(|row| row.tone != Tone::Mistake), "{:?}", found.diagram);
     let account = cause::in_lines(&found.account);
-    assert!(account.contains("Wrack's best guess"), "{account}");
+    assert!(account.contains("Look for the bug in relay:"), "{account}");
 }

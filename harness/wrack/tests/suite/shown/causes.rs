@@ -1,7 +1,7 @@
 //! The sentence that says why a run failed.
 
 use wrack::Catalogue;
-use wrack_explain::narrator::cause::{find_all, slice_of};
+use wrack_explain::narrator::cause::{Origin, find_all, slice_of};
 use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::picture::{AnchorKind, CauseAccount};
 use wrack_history::slice::Finding;
@@ -165,7 +165,8 @@ fn tier_ci_a_run_that_is_too_long_to_trace_whole_has_the_same_cause_as_a_short_o
     let case = Case { scenario: &scenario, design: catalogue.of(&scenario), variant };
     let run = case.run(0);
     assert!(run.messages > 400_000, "{} messages", run.messages);
-    let slice = slice_of(&run, case, summary::first_anomaly(&run).unwrap(), None).unwrap();
+    let slice =
+        slice_of(&run, case, summary::first_anomaly(&run).unwrap(), None, Origin::BuiltIn).unwrap();
     assert!(slice.is_cause && matches!(slice.finding, Some(Finding::Deposed { .. })), "{slice:?}");
     assert_eq!(find_all(&run, case, &|| false)[0].faults, [1]);
 }
