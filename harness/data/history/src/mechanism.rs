@@ -153,6 +153,9 @@ pub struct TimeSpent {
     pub ns: u64,
     /// The median of that time in good requests or changes, if there were any.
     pub usual_ns: Option<u64>,
+    /// How often the path waited in this way; 0 if a stored result does not say.
+    #[serde(default)]
+    pub count: u32,
 }
 
 /// The retries of one part, or else of users.

@@ -297,7 +297,7 @@ fn retry_layers(layers: &[RetryLayer], callee: &str) -> String {
         )
     }));
     format!(
-        "Retries multiplied the calls towards {} by {:.1} (attempts per call: {}).",
+        "Retries multiplied the calls towards {} by {:.1} at that time (attempts per call: {}).",
         text::label(callee),
         layers.iter().map(factor).product::<f64>(),
         text::list(&each)

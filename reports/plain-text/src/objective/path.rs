@@ -12,6 +12,8 @@ use crate::text::{self, short_duration as duration};
 const BAR_COLUMNS: u64 = 20;
 /// A terminal shows at most this many rows, and none that take less than a fiftieth of the time.
 const ROWS_MAX: usize = 12;
+/// A request that waits for this many syncs is queueing behind other requests.
+const MANY_SYNCS: u32 = 5;
 
 /// `A typical slow write spent 152 ms of its 163 ms waiting for the disk at n3 (normally 1 ms).`
 pub(super) fn sentence(run: &Run, path: &PathSummary, is_first: bool) -> String {
@@ -49,6 +51,10 @@ pub(super) fn sentence(run: &Run, path: &PathSummary, is_first: bool) -> String 
 
 /// What became of calls, after "The calls before that".
 pub(super) fn fate(run: &Run, wait: &Wait) -> String {
+    use CallError::{Connection, Error, Overloaded, Timeout};
+    if let WaitKind::Failed(error @ (Connection | Error | Overloaded | Timeout)) = wait.kind {
+        return format!("had failed ({})", error.words());
+    }
     if wait.kind.is_failure() {
         return format!("had failed because {}", failure(run, wait));
     }
@@ -168,7 +174,10 @@ fn nouns(subject: &Subject) -> (String, String) {
 }
 
 fn activity_beside_usual(run: &Run, spent: &TimeSpent) -> String {
-    let activity = activity(run, &spent.wait);
+    let mut activity = activity(run, &spent.wait);
+    if spent.wait.kind == WaitKind::Disk && spent.count >= MANY_SYNCS {
+        activity += &format!(", through {} syncs in a row", text::count(spent.count.into()));
+    }
     match spent.usual_ns {
         Some(usual_ns) if usual_ns > 0 && usual_ns < spent.ns / 2 => {
             format!("{activity} (normally {})", duration(usual_ns))

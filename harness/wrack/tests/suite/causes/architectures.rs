@@ -172,3 +172,41 @@ fn a_fault_on_an_unrelated_call_is_no_trigger() {
     assert!(cause.contains("Triggered by slow worker F2."), "{cause}");
     assert!(cause.contains("also needs the loss fault"), "{cause}");
 }
+
+#[test]
+fn a_breaker_that_errors_opened_long_before_is_not_put_down_to_slow_calls() {
+    let scenario = "workload.rate = '40/s'
+        service.api = { calls = ['tax'], to.tax.breaker = { failures = 5, of = 10, for = '15s' } }
+        external.tax.time = '15ms'
+        fault = [{ kind = 'downstream-failure', target = 'tax', share = '100%', at = '3s', for = '1s' }]
+        slo = [{ metric = 'availability', after = '9s', at_least = '99%' }]";
+    check(scenario, &["circuit breaker was open", "before that had failed"], "finish processing");
+}
+
+#[test]
+fn a_replica_that_refuses_connections_leads_to_the_health_checks_of_its_balancer() {
+    let scenario = "workload.rate = '40/s'
+        balancer.lb = { to = 'api', health = { every = '5s', timeout = '1s', failures = 2 } }
+        service.api = { replicas = 3, time = '2ms' }
+        fault = [{ kind = 'crash', target = 'api-2', kills = 'process', at = '1s', for = '12s' }]
+        slo = [{ metric = 'availability', at_least = '95%' }]";
+    check(scenario, &["connection refused", "`health.every` of lb -> api"], BUSY);
+}
+
+/// The law: the factor of nested retries does not depend on requests that never reach the callee. Every attempt fails here, so
+/// each layer makes all of its attempts.
+#[test]
+fn other_endpoints_do_not_dilute_the_factor_of_nested_retries() {
+    for others in [0, 1, 9] {
+        let scenario = format!(
+            "workload = {{ rate = '100/s', mix = {{ stock = 1, profile = {others} }} }}
+            balancer.gw = {{ to = 'api', attempts = 2 }}
+            service.api.to.inventory.attempts = 3
+            service.api.endpoint = {{ stock.calls = ['inventory'], profile.time = '1ms' }}
+            service.inventory.time = '5ms'
+            fault = [{{ kind = 'downstream-failure', target = 'inventory', share = '100%', at = '1s', for = '12s' }}]
+            slo = [{{ metric = 'retry-amplification', call = 'api -> inventory', at_most = 200 }}]"
+        );
+        check(&scenario, &["(attempts per call: 2.0 by gw and 3.0 by api)"], BUSY);
+    }
+}

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use wrack_history::call_graph::{CallError, NO_REQUEST};
+use wrack_history::duration::SECOND;
 use wrack_history::mechanism::{Absence, Mechanism};
 use wrack_history::objective_chart::Blame;
 use wrack_history::waterfall::{Wait, WaitKind};
@@ -298,7 +299,17 @@ impl Miss<'_> {
 
 /// What became of the calls or health checks that made a node hold back further calls.
 fn earlier_calls(paths: &Paths<'_>, wait: &Wait, must_have_failed: bool) -> Vec<Mechanism> {
-    let Some((call, fate)) = paths.earlier_call(wait, must_have_failed) else { return Vec::new() };
+    // A breaker may have opened long before the traced time, and older calls in the trace had nothing to do with that.
+    let is_breaker = wait.kind == WaitKind::Failed(CallError::BreakerOpen);
+    let opened_by = paths.last_failed_call(wait).filter(|_| is_breaker);
+    let traced = paths
+        .earlier_call(wait, must_have_failed)
+        .filter(|(call, _)| opened_by.is_none_or(|failed| failed.start_ns <= call.to_ns + SECOND));
+    let Some((call, fate)) = traced else {
+        let error = opened_by.and_then(|failed| failed.error);
+        let fate = error.map(|error| WaitKind::Failed(error).between(wait.node, wait.peer));
+        return Vec::from_iter(fate.map(Mechanism::EarlierCalls));
+    };
     let period = Period { from_ns: call.from_ns, to_ns: call.to_ns };
     let held = load::workers_held(paths.tracer.run, paths.tracer.tasks, fate.node, period)
         .filter(|_| is_overload(&fate));

@@ -11,7 +11,7 @@ mod tracer;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_history::call_graph::{CallError, TaskSpan};
+use wrack_history::call_graph::{CallError, CallSample, TaskSpan};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::mechanism::{PathSummary, TimeSpent};
 use wrack_history::sort::OrderBy;
@@ -138,6 +138,18 @@ impl<'a> Paths<'a> {
         main.waits.first().map(|spent| &spent.wait).into_iter().chain(&main.refusal)
     }
 
+    /// The last call of a node to the part of its peer that was sent and failed, even if the trace does not have it.
+    pub fn last_failed_call(&self, wait: &Wait) -> Option<&CallSample> {
+        let graph = self.tracer.run.call_graph.as_ref()?;
+        let logs = graph.calls.iter().filter(|log| graph.parts[log.to].nodes.contains(&wait.peer));
+        logs.flat_map(|log| &log.samples).rfind(|call| {
+            call.link.is_some_and(|[caller, _]| caller == wait.node)
+                && call.attempts > 0
+                && call.error.is_some_and(|error| error != CallError::BreakerOpen)
+                && call.end_ns <= self.typical.to_ns
+        })
+    }
+
     /// Where the latest call of a node to the part of its peer failed, or else, if any call will do, where it spent its time.
     pub fn earlier_call(&self, wait: &Wait, must_have_failed: bool) -> Option<(&TaskSpan, Wait)> {
         let tracer = &self.tracer;
@@ -148,6 +160,7 @@ impl<'a> Paths<'a> {
                 && task.wait.node == wait.node
                 && callee.nodes.contains(&task.wait.peer)
                 && task.to_ns <= self.typical.to_ns
+                && tracer.flow.covers(task.from_ns, task.to_ns)
         }));
         calls.order_by(|task| Reverse(task.to_ns));
         calls.into_iter().take(BAD_SAMPLES).find_map(|task| {
@@ -161,10 +174,14 @@ impl<'a> Paths<'a> {
             }
             let summary =
                 summarise(tracer.run, &walk.finish(Subject::Call { is_served }, period)?, &[]);
-            Some((
-                task,
-                summary.waits.into_iter().next().map(|spent| spent.wait).or(summary.refusal)?,
-            ))
+            let longest = summary.waits.into_iter().next().map(|spent| spent.wait);
+            // An error counts against a callee however long the call took. A pool only cares about the time.
+            let fate = if must_have_failed {
+                summary.refusal.or(longest)
+            } else {
+                longest.or(summary.refusal)
+            };
+            Some((task, fate?))
         })
     }
 }
@@ -322,16 +339,21 @@ fn summarise(run: &Run, waterfall: &Waterfall, good: &[Waterfall]) -> PathSummar
         times.sort_unstable();
         times.get(times.len() / 2).copied()
     };
-    let mut totals = BTreeMap::<_, (&Wait, u64)>::new();
-    for Span { wait, spent_ns, .. } in &waterfall.spans {
+    let mut totals = BTreeMap::new();
+    for Span { wait, spent_ns, count, .. } in &waterfall.spans {
         let link = (wait.node.min(wait.peer), wait.node.max(wait.peer));
         if !matches!(wait.kind, WaitKind::Call(_)) && *spent_ns > 0 {
-            totals.entry((&wait.kind, link)).or_insert((wait, 0)).1 += spent_ns;
+            let total = totals.entry((&wait.kind, link)).or_insert_with(|| TimeSpent {
+                wait: wait.clone(),
+                ns: 0,
+                usual_ns: usual_ns(wait),
+                count: 0,
+            });
+            total.ns += spent_ns;
+            total.count += count;
         }
     }
-    let spent =
-        |(wait, ns): (&Wait, u64)| TimeSpent { wait: wait.clone(), ns, usual_ns: usual_ns(wait) };
-    let mut waits = Vec::from_iter(totals.into_values().map(spent));
+    let mut waits = Vec::from_iter(totals.into_values());
     // What got longer matters more than what is always long.
     let has_grown =
         |spent: &TimeSpent| 4 * spent.ns.saturating_sub(spent.usual_ns.unwrap_or(0)) >= length_ns;

@@ -1,8 +1,8 @@
 //! Mechanisms of too much work: full queues, backlogs and retries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_history::call_graph::{CallLog, TaskSpan};
+use wrack_history::call_graph::{CallGraph, CallLog, CallSample, TaskSpan};
 use wrack_history::capacity::Overload;
 use wrack_history::duration::SECOND;
 use wrack_history::mechanism::{Mechanism, RetryLayer};
@@ -18,6 +18,8 @@ use crate::rerun::Traced;
 const BACKLOG_MIN: usize = 20;
 /// From this utilisation on, in millionths, requests spend longer in the queue than with a worker.
 const BUSY_MIN: u32 = 700_000;
+/// Factors of retries that differ by this share count as equal.
+const NEGLIGIBLE: f64 = 0.03;
 
 impl Miss<'_> {
     /// How overloaded a node was while the SLO suffered, or else throughout the run.
@@ -67,6 +69,7 @@ impl Miss<'_> {
         let wait =
             self.suspects().find(|wait| is_overload(wait)).or_else(|| self.suspects().last());
         let Some(graph) = &self.run.call_graph else {
+            let users = Some(users).filter(is_amplifying);
             let of_clients = users.map(|RetryLayer { calls, attempts, .. }| Mechanism::Retries {
                 requests: calls,
                 attempts,
@@ -78,22 +81,8 @@ impl Miss<'_> {
             .parts
             .iter()
             .position(|part| wait.is_some_and(|wait| part.nodes.contains(&wait.peer)))?;
-        let attempts_of = |log: &CallLog| {
-            let calls = log.samples.iter().filter(|call| span.contains(call.start_ns));
-            Vec::from_iter(calls.map(|call| call.attempts))
-        };
-        let mut layers = Vec::new();
-        let mut callee = end;
-        for _ in &graph.parts {
-            let callers = graph.calls.iter().filter(|log| log.to == callee);
-            let Some(log) = callers.max_by_key(|log| attempts_of(log).len()) else { break };
-            layers.extend(layer(Some(&graph.parts[log.from].name), attempts_of(log)));
-            callee = log.from;
-        }
-        layers.extend(users.filter(|_| graph.parts[callee].is_public));
-        layers.reverse();
-        let callee = graph.parts[end].name.clone();
-        (!layers.is_empty()).then_some(Mechanism::RetryLayers { layers, callee })
+        let layers = retry_layers(graph, end, span, users)?;
+        Some(Mechanism::RetryLayers { layers, callee: graph.parts[end].name.clone() })
     }
 
     /// Other nodes sent the same message about one request to this node again and again.
@@ -111,7 +100,8 @@ impl Miss<'_> {
                 *copies.entry((event.node, &message.kind, operation)).or_default() += 1;
             }
         }
-        let RetryLayer { calls, attempts, .. } = layer(None, copies.into_values())?;
+        let RetryLayer { calls, attempts, .. } =
+            Some(layer(None, copies.into_values())).filter(is_amplifying)?;
         Some(Mechanism::Retries { requests: calls, attempts, receiver: Some(node) })
     }
 
@@ -168,12 +158,67 @@ pub(super) fn workers_held(
     Some(Mechanism::WorkersHeld(wait.clone()))
 }
 
-/// The retries of one caller, if they added at least half to its calls.
-fn layer(caller: Option<&str>, attempts: impl IntoIterator<Item = u32>) -> Option<RetryLayer> {
+/// The retries of the callers on the way to the part `end`, outermost first, if together they added at least half to its load.
+fn retry_layers(
+    graph: &CallGraph,
+    end: usize,
+    span: Period,
+    users: RetryLayer,
+) -> Option<Vec<RetryLayer>> {
+    let busiest_link = |callee: usize| {
+        let callers = graph.calls.iter().filter(|log| log.to == callee);
+        callers.max_by_key(|log| calls_in(log, span).count())
+    };
+    let layer_of = |log: &CallLog| {
+        layer(Some(&graph.parts[log.from].name), calls_in(log, span).map(|call| call.attempts))
+    };
+    let last = busiest_link(end)?;
+    let way = std::iter::successors(Some(last), |log| busiest_link(log.from));
+    let way = Vec::from_iter(way.take(graph.parts.len()));
+    let mut outer = Vec::from_iter(way[1..].iter().map(|log| layer_of(log)));
+    if graph.parts[way.last()?.from].is_public {
+        outer.push(users);
+    }
+    outer.retain(|layer| layer.attempts > layer.calls);
+    outer.reverse();
+
+    // The outer links also carry requests that never call this part, and dilute their averages. The calls on the last link
+    // say exactly how often a request came again.
+    let direct = layer_of(last);
+    let requests = BTreeSet::from_iter(calls_in(last, span).map(|call| call.origin)).len() as u64;
+    let repeats = RetryLayer { caller: None, calls: requests, attempts: direct.calls };
+    let product: f64 = outer.iter().map(factor).product();
+    if !outer.is_empty() && (product / factor(&repeats) - 1.0).abs() > NEGLIGIBLE {
+        let names = outer.iter().map(|layer| layer.caller.as_deref().unwrap_or("users"));
+        let caller = Some(Vec::from_iter(names).join(" and ").into());
+        outer = vec![RetryLayer { caller, ..repeats }];
+    }
+    let total = RetryLayer { caller: None, calls: requests, attempts: direct.attempts };
+    let mut layers = outer;
+    layers.push(direct);
+    layers.retain(|layer| factor(layer) > 1.0 + NEGLIGIBLE);
+    (is_amplifying(&total) && !layers.is_empty()).then_some(layers)
+}
+
+fn calls_in(log: &CallLog, span: Period) -> impl Iterator<Item = &CallSample> {
+    log.samples.iter().filter(move |call| span.contains(call.start_ns))
+}
+
+/// The calls of one caller, from the number of attempts of each.
+fn layer(caller: Option<&str>, attempts: impl IntoIterator<Item = u32>) -> RetryLayer {
     let mut layer = RetryLayer { caller: caller.map(Into::into), calls: 0, attempts: 0 };
     for count in attempts {
         layer.calls += 1;
         layer.attempts += u64::from(count);
     }
-    (layer.calls > 0 && 2 * layer.attempts >= 3 * layer.calls).then_some(layer)
+    layer
+}
+
+fn factor(layer: &RetryLayer) -> f64 {
+    layer.attempts as f64 / layer.calls.max(1) as f64
+}
+
+/// Whether retries added at least half to the calls.
+fn is_amplifying(layer: &RetryLayer) -> bool {
+    layer.calls > 0 && 2 * layer.attempts >= 3 * layer.calls
 }

@@ -115,7 +115,7 @@ impl Miss<'_> {
         let is_request = matches!(self.profile, Profile::Requests(_));
         let mut knobs = Vec::new();
         let calls = paths.typical.spans.iter().map(|span| &span.wait);
-        let mut calls = calls.filter(|wait| matches!(wait.kind, WaitKind::Call(_)));
+        let calls = calls.filter(|wait| matches!(wait.kind, WaitKind::Call(_)));
         let call = |knob, wait: &Wait| match knob {
             _ if self.reach.is_server(wait.node) => Knob::Call(knob, wait.node, wait.peer),
             CallKnob::Attempts => Knob::ClientAttempts,
@@ -125,7 +125,7 @@ impl Miss<'_> {
             matches!(one, Mechanism::Retries { .. } | Mechanism::RetryLayers { .. })
         };
         if self.profile == Profile::Requests(BadRequest::Retried) || found.iter().any(has_retries) {
-            knobs.extend(calls.next().map(|wait| call(CallKnob::Attempts, wait)));
+            knobs.extend(calls.clone().next().map(|wait| call(CallKnob::Attempts, wait)));
         }
         let earlier = found.iter().filter_map(|one| match one {
             Mechanism::EarlierCalls(wait) | Mechanism::HealthChecks(wait) => Some(wait),
@@ -147,6 +147,12 @@ impl Miss<'_> {
                     knobs.extend(
                         [CallKnob::HealthInterval, CallKnob::Timeout].map(|knob| call(knob, wait)),
                     );
+                }
+                // A balancer goes on calling a replica that fails, until its health checks notice.
+                WaitKind::Rejected(_) if is_request => {
+                    let to_replica = calls.clone().find(|other| other.peer == wait.node);
+                    let checked = to_replica.filter(|other| self.reach.is_server(other.node));
+                    knobs.extend(checked.map(|other| call(CallKnob::HealthInterval, other)));
                 }
                 WaitKind::Work if !is_request && self.run.call_graph.is_some() => {
                     knobs.extend(
