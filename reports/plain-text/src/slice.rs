@@ -583,7 +583,7 @@ impl Words<'_> {
             ),
             Finding::PassedOver { node, receiver, change } => worded(
                 format!(
-                    "{} still had {}, but went on to send only other changes to {}",
+                    "{} had received {}, but went on to send only other changes to {}",
                     name(node),
                     what(change),
                     name(receiver)
@@ -908,6 +908,15 @@ impl Words<'_> {
                     what(operation)
                 ),
                 "refuses without trying",
+            ),
+            Finding::CalledTwice { node, sender, kind } => worded(
+                format!(
+                    "{} received {} from {} without a reply getting back, and then another call with the same key and numbers",
+                    name(node),
+                    text::label(kind),
+                    name(sender)
+                ),
+                "",
             ),
             Finding::Lacked { node, change } => worded(
                 format!(

@@ -1,6 +1,7 @@
 //! The marks of the variants, and the lowest scores that causes may have.
 
 use wrack_cause_score::{Grade, Library, Search, SeedCache, Totals, Variant, marks, score};
+use wrack_explain::narrator::cause::Origin;
 use wrack_history::Run;
 use wrack_runner::parallel;
 
@@ -33,6 +34,12 @@ fn tier_ci_causes_of_a_few_variants_blame_the_faulty_step() {
 }
 
 #[test]
+fn tier_ci_causes_in_a_design_of_a_user_name_a_faulty_node() {
+    let is_quick = |variant: &Variant| QUICK.iter().any(|name| variant.matches(name));
+    check(is_quick, Search { runs: 2, origin: Origin::Unknown, ..Search::default() }, 50.0, 0.0);
+}
+
+#[test]
 fn tier_ci_gaps_in_the_trace_make_no_cause_wrong() {
     let is_quick = |variant: &Variant| QUICK.iter().any(|name| variant.matches(name));
     check(is_quick, Search { runs: 4, traced_one_in: Some(2), ..Search::default() }, 50.0, 0.0);
@@ -43,18 +50,23 @@ fn tier_ci_gaps_in_the_trace_make_no_cause_wrong() {
 fn tier_ci_causes_blame_no_correct_step_beside_the_faulty_one() {
     let runs = [
         ("audit/early_rotation", 61_002),
+        ("backup/no_dedupe_restore", 80_002),
         ("crdt/place_not_name", 61_005),
         ("crdt/tombstones_expire_early", 61_008),
         ("failover/falls_back_to_async", 61_002),
         ("inventory/crdt_counter", 62_002),
         ("inventory/crdt_counter", 62_005),
+        ("partitioned-log/random_partition", 80_000),
         ("partitioned-log/short_retention", 61_008),
         ("paxos/ignore_highest", 62_004),
         ("payments/short_key_ttl", 61_002),
         ("raft-tikv/lease_reads", 61_013),
         ("reconciler/non_idempotent_repair", 61_001),
+        ("reconciler/non_idempotent_repair", 80_003),
         ("serverless/warm_global", 61_000),
         ("sharding/retries_left_behind", 61_000),
+        ("sharding/retries_left_behind", 80_009),
+        ("snapshot-store/last_writer_wins", 80_002),
     ];
     for (name, first_seed) in runs {
         let search = Search { first_seed, seeds_max: 1, runs: 1, ..Search::default() };

@@ -21,15 +21,21 @@ pub struct Slice {
     pub faults: Vec<usize>,
     /// The faults among these that hit only parts of an architecture that never handle the wrong data.
     pub side_faults: Vec<usize>,
+    /// The faults that had last crashed the nodes of the events. A node's state still depends on its recovery.
+    pub earlier_crashes: Vec<usize>,
 }
 
 impl Slice {
     /// Takes note that the same anomaly also happens without any fault. A finding that relies on a crash, a disk error
     /// or a wrong clock is then still true, but it is not the cause.
     pub fn rule_out_faults(&mut self) {
-        if !self.finding.as_ref().is_some_and(Finding::relies_on_fault) {
-            return;
+        if self.finding.as_ref().is_some_and(Finding::relies_on_fault) {
+            self.withdraw_cause();
         }
+    }
+
+    /// Keeps the finding only as what is known.
+    pub fn withdraw_cause(&mut self) {
         self.is_cause = false;
         self.suspects.clear();
         self.events.iter_mut().for_each(|event| event.is_mistake = false);
@@ -44,6 +50,8 @@ pub struct Event {
     pub act: Act,
     /// Whether the cause blames this step. At most one event of a slice has this mark.
     pub is_mistake: bool,
+    /// Whether it only shows what else the nodes were doing.
+    pub is_aside: bool,
 }
 
 /// The content of an [`Event`].
@@ -284,6 +292,8 @@ pub enum Finding {
     Waiting { node: NodeIndex, callee: NodeIndex, kind: SmolStr, since_ns: u64 },
     /// It refused the operation without trying to serve it.
     Refused { node: NodeIndex, operation: u64 },
+    /// It received two calls of this kind for one key and with the same numbers, and the `sender` got no reply to the first.
+    CalledTwice { node: NodeIndex, sender: NodeIndex, kind: SmolStr },
     /// It had received the change, and lacked it later.
     Lacked { node: NodeIndex, change: u64 },
     /// It had the change, and none of its messages to the `next` node can be seen to contain that change.

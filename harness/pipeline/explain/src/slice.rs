@@ -22,6 +22,10 @@
 //! | replicas that merge to a wrong value | `merges` |
 //! | transactions that cannot all have committed | `transactions` |
 //! | clients that waited in vain | `outage` |
+//!
+//! Those modules recognise patterns, and most bugs in a new design match none of them. Three more modules need no pattern:
+//! `frontier` finds how far a missing change got, `ways` adds the hops in between, and `suspects` decides which findings are
+//! causes in any design.
 
 mod altered;
 mod behind;
@@ -148,9 +152,19 @@ fn follow_answer<'a>(
     if conclusion.is_some() {
         return conclusion;
     }
+    // If two final reads differ, either one can be the read that lacks a change.
+    let is_behind = |other: &&Operation| {
+        tracer.anomaly.code == "CONV"
+            && tracer.only_reads(other)
+            && missed::shown_change(tracer, other, answer).is_none()
+            && missed::shown_change(tracer, answer, other).is_some()
+    };
+    if let Some(behind) = other.filter(is_behind) {
+        return missed::follow(tracer, behind, Some(answer));
+    }
     let is_counter =
         answer.function == "increment" || missed::increments(tracer, answer).next().is_some();
-    match other.or_else(|| missed::missing_element(tracer, answer)) {
+    let conclusion = match other.or_else(|| missed::missing_element(tracer, answer)) {
         Some(other) if !unexpected::shows(tracer, answer, other) => {
             missed::follow(tracer, answer, Some(other))
         }
@@ -158,7 +172,11 @@ fn follow_answer<'a>(
         _ => {
             unexpected::follow(tracer, answer, other).or_else(|| commit::lost_promise(tracer, None))
         }
+    };
+    if conclusion.is_none() && is_counter && tracer.missing.is_none() {
+        return repeated::follow_untagged_retry(tracer, answer);
     }
+    conclusion
 }
 
 /// A checker of a user names only operations and nodes, so the slice can show no more than what they did.

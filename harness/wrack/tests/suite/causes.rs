@@ -6,6 +6,7 @@ mod findings;
 mod handover;
 mod pipeline;
 mod register;
+mod untagged;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

@@ -20,6 +20,9 @@ impl Words<'_> {
         let is_detailed = slice.events.iter().all(|event| !event.is_mistake);
         let step = |event: &Event| {
             let mut step = self.event(event, is_detailed);
+            if event.is_aside {
+                step.text = format!("Meanwhile, {}", step.text);
+            }
             if let Some(finding) = slice.finding.as_ref().filter(|_| event.is_mistake) {
                 let label = self.finding(finding).label;
                 step.anchors.push(Anchor {

@@ -167,6 +167,26 @@ fn causes(timeline: &Timeline<'_>, reruns: &mut dyn Reruns) -> Vec<Cause> {
     causes_in(&mut Flow::new(timeline, &[], &[]), reruns, Origin::Unknown)
 }
 
+/// Checks a slice against what reruns have shown about its faults. `test` finds the needed faults among other candidates.
+fn verify(
+    slice: &mut Slice,
+    blame: &mut Blame,
+    origin: Origin,
+    test: impl FnOnce(&[usize]) -> Blame,
+) {
+    match blame {
+        Blame::None { is_same: true } => slice.rule_out_faults(),
+        // The anomaly needs a fault that touched none of the steps, so the mistake lies before them.
+        Blame::Remote if origin == Origin::Unknown => {
+            slice.withdraw_cause();
+            if !slice.earlier_crashes.is_empty() {
+                *blame = test(&slice.earlier_crashes);
+            }
+        }
+        _ => {}
+    }
+}
+
 /// Anomalies of one guarantee share a cause if they have the same kind of finding, the same faults, and no trails of their own.
 fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, origin: Origin) -> Vec<Cause> {
     let timeline = flow.timeline;
@@ -191,8 +211,8 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, origin: Origin) -> Ve
         }
         let mut blame = reruns.blame(anomaly, touched);
         let is_traced = touched.is_some();
-        if let (Some(slice), Blame::None { is_same: true }) = (&mut slice, &blame) {
-            slice.rule_out_faults();
+        if let Some(slice) = &mut slice {
+            verify(slice, &mut blame, origin, |faults| reruns.blame(anomaly, Some(faults)));
         }
         let this = Identity::from_anomaly(anomaly, run);
         let mut seen = |trial: &Trial| reruns.seen(trial, &this);

@@ -178,7 +178,8 @@ pub(super) fn plain_fields(term: &Term) -> Vec<Field> {
         let is_flag = matches!(&field.value, Term::Name(name) if name == "true" || name == "false");
         let is_plain = is_flag || matches!(field.value, Term::Integer(it) if it.abs() < RANDOM_MIN);
         let is_result = message.shape == Shape::Answer && field.label.is_empty();
-        is_plain && (is_named(field) || is_result) && !field.label.ends_with("_ns")
+        let is_transport = field.label.ends_with("_ns") || field.label == "number";
+        is_plain && (is_named(field) || is_result) && !is_transport
     };
     match (message.shape, &message.fields[..]) {
         (Shape::Request | Shape::List, _) => Vec::new(),

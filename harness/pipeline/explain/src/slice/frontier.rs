@@ -16,6 +16,8 @@ pub(super) struct Missing<'a> {
     pub change: &'a Operation,
     /// The step that lacked the change. `None` if the change never took effect.
     pub step: Option<StepId>,
+    /// The change whose value that step returned instead.
+    pub older: Option<&'a Operation>,
 }
 
 pub(super) fn follow<'a>(tracer: &mut Tracer<'a>, missing: Missing<'a>) -> Option<Conclusion> {
@@ -64,9 +66,11 @@ pub(super) fn follow<'a>(tracer: &mut Tracer<'a>, missing: Missing<'a>) -> Optio
     if let Some(asked) = flow[message].call.and_then(|call| flow[call].arrival()) {
         tracer.show_arrival(asked, None);
     }
+    // The step names another change that did get through.
+    let other = flow[message].operations.last().copied();
     match flow[message].arrival() {
-        Some(arrival) => tracer.show_arrival(arrival, None),
-        None => tracer.show_sending(message, None),
+        Some(arrival) => tracer.show_arrival(arrival, other),
+        None => tracer.show_sending(message, other),
     }
     let finding =
         Finding::Stopped { node: flow[message].from, change: change.id, next: flow[message].to };

@@ -51,9 +51,10 @@ pub(super) fn follow<'a>(
         change = shown_change(tracer, other, read);
     }
     let change = change.or_else(|| missing_increment(tracer, read, &source))?;
-    tracer.missing = Some(Missing { change, step: Some(looked_up(tracer, read, &source)) });
     let miss =
         Miss { read: Some(read), reads, shown_by, ..Miss::new(tracer, change, source.answered) };
+    let step = Some(looked_up(tracer, read, &source));
+    tracer.missing = Some(Missing { change, step, older: miss.older_change(tracer) });
     if !flow.follows(change, read.complete.ns) {
         return None;
     }
@@ -95,13 +96,13 @@ pub(super) fn follow_loss<'a>(
 ) -> Option<Conclusion> {
     let step = tracer.flow.step_of(report)?;
     let miss = Miss::new(tracer, change, step);
-    tracer.missing = Some(Missing { change, step: Some(step) });
+    tracer.missing = Some(Missing { change, step: Some(step), older: None });
     tracer.flow.follows(change, report.ns).then_some(())?;
     miss.deposed(tracer).or_else(|| miss.why_absent(tracer, report.node, step, 0))
 }
 
 /// The change that an earlier read showed, and that the later one lacks.
-fn shown_change<'a>(
+pub(super) fn shown_change<'a>(
     tracer: &Tracer<'a>,
     earlier: &Operation,
     later: &Operation,
@@ -171,7 +172,10 @@ fn missing_increment<'a>(
     let is_void =
         |it: &&Operation| reports_effects && !has_effect(it) && flow.follows(it, u64::MAX);
     let oldest_first = latest.iter().copied().rev();
-    oldest_first.clone().find(is_void).or_else(|| oldest_first.clone().find(is_missing))
+    // If no increment can be seen to arrive, they travel in a form that Wrack does not recognise.
+    let are_recognised = latest.len() == 1 || !latest.iter().all(is_missing);
+    let void = oldest_first.clone().find(is_void);
+    void.or_else(|| oldest_first.clone().filter(|_| are_recognised).find(is_missing))
 }
 
 impl<'a> Miss<'a> {

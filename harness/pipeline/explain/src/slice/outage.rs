@@ -57,7 +57,7 @@ pub(super) fn follow<'a>(
     }
     let deepest = deepest?;
     let node = flow[deepest].to;
-    tracer.wait = Some(Wait { node, from: flow[deepest].sent, to: end });
+    tracer.wait = Some(Wait { request: deepest, end });
     // The outage may have outlasted the faults that began it, so everything that reached this node belongs to it.
     tracer.include_silence(node, flow.first_step_from(0), end);
 

@@ -88,6 +88,9 @@ impl<'a> Miss<'a> {
             return self.why_absent(tracer, sender, sent, depth + 1);
         }
         let finding = Finding::Overwritten { node, sender, older, change: self.change.id };
+        if let Some(old) = &old {
+            show_why_late(tracer, old.change, message, had);
+        }
         // A request that is still in flight may take effect at any time, so its arrival is no mistake.
         let is_request = old
             .is_some_and(|old| old.is_request(message) && flow[step].ns <= old.change.complete.ns);
@@ -212,6 +215,18 @@ impl<'a> Miss<'a> {
         let had = self.spread.arrivals(store, stored).next_back()?;
         blind_write(tracer, write, had, Some(self.change.id))
     }
+}
+
+/// Shows that an older change was held up by a failed call, and reached the sender of its `late` message only after the step `had`.
+fn show_why_late(tracer: &mut Tracer<'_>, older: &Operation, late: MessageId, had: StepId) {
+    let flow = tracer.flow;
+    let (sender, sent) = (flow[late].from, flow[late].sent);
+    tracer.include_operation(older, sent);
+    tracer.show_failed_call(older, ..sent);
+    let is_delivery =
+        |it: &MessageId| flow[*it].to == sender && flow[*it].operations.contains(&older.id);
+    let delivery = flow.inbox(sender, had..=sent).rfind(|(_, it)| is_delivery(it));
+    delivery.iter().for_each(|(step, _)| tracer.show_arrival(*step, Some(older.id)));
 }
 
 /// Checks whether the sender of a write had read from its receiver before the step `changed`, and not since.

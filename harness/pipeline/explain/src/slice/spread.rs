@@ -42,6 +42,7 @@ impl<'a> Spread<'a> {
             Some((flow[step].node, *position))
         });
         let mut way = flow.visits(change);
+        let requests = Vec::from_iter(way.iter().map(|visit| visit.request));
         let decider = way.pop().map(|visit| visit.node);
         let is_relay = |node: NodeIndex| {
             let is_decider = decider.is_some_and(|decider| flow.are_alike(decider, node));
@@ -61,7 +62,7 @@ impl<'a> Spread<'a> {
             flow,
             change,
             value: is_unique.then_some(value),
-            messages: flow.carrying(change.id).collect(),
+            messages: flow.carrying(change.id).chain(requests).collect(),
             positions: effects.collect(),
         };
         // A node may tag a question that it asks before it sends the change.
@@ -72,8 +73,24 @@ impl<'a> Spread<'a> {
                 && !has_value(flow[*it].term(), value)
         };
         spread.messages.retain(|it| !(is_unique && is_question(it)));
+        spread.add_untagged();
         spread.add_announcements();
         spread
+    }
+
+    /// If the nodes pass the change on without its tag, adds the calls that have its key and its value while it is in flight.
+    fn add_untagged(&mut self) {
+        let flow = self.flow;
+        let is_tagged = flow.carrying(self.change.id).any(|it| flow.is_server(flow[it].from));
+        if is_tagged || !self.is_recognisable() {
+            return;
+        }
+        let in_flight = flow.between(self.change.invoke.ns, self.change.complete.ns);
+        let sent =
+            (0..flow.timeline.servers()).flat_map(|node| flow.outbox(node, in_flight.clone()));
+        let is_call = |it: &MessageId| flow[*it].call.is_none() && flow.is_server(flow[*it].to);
+        let calls = Vec::from_iter(sent.filter(is_call).filter(|it| self.has_value_in(*it)));
+        self.messages.extend(calls);
     }
 
     /// Adds messages such as invalidations, which name only the key.
@@ -99,11 +116,27 @@ impl<'a> Spread<'a> {
                 // A node that forwards a request may first look the key up.
                 let is_lookup =
                     message.replies.iter().any(|reply| !flow[*reply].term().fields().is_empty());
-                if is_announcement && !is_lookup && self.messages.insert(*id) {
+                let is_own = is_announcement && !is_lookup && !self.is_about_rival(*id);
+                if is_own && self.messages.insert(*id) {
                     pending.extend(message.received.iter().map(|step| (*step, 0)));
                 }
             }
         }
+    }
+
+    /// Whether a message has the value of another change to the key, and not the value of this one. The two may share a sync.
+    fn is_about_rival(&self, message: MessageId) -> bool {
+        let flow = self.flow;
+        let term = flow[message].term();
+        let operations = &flow.timeline.run.history.operations;
+        let is_concurrent = |other: &&Operation| {
+            other.invoke.ns <= flow.sent_ns(message) && !other.precedes(self.change)
+        };
+        let mut rivals =
+            operations.iter().filter(is_concurrent).filter(|it| it.key == self.change.key);
+        !has_value(term, stored_value(self.change))
+            && rivals
+                .any(|rival| !stored_value(rival).is_nil() && has_value(term, stored_value(rival)))
     }
 
     /// Whether a message asks for the change, as one of those on its way to the deciding node did. It is then another attempt.

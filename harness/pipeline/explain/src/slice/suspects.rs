@@ -20,7 +20,6 @@ pub(super) fn suspects(finding: &Finding) -> Vec<NodeIndex> {
         | Finding::Deposed { node, .. }
         | Finding::Disregarded { node, .. }
         | Finding::HalfDone { node, .. }
-        | Finding::Ignored { node, .. }
         | Finding::IgnoredDiskError { node, .. }
         | Finding::LogsDiffer { node, .. }
         | Finding::Miscounted { node, .. }

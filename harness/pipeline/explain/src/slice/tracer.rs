@@ -118,6 +118,8 @@ pub(super) struct Tracer<'a> {
     /// The steps and messages that belong to the slice, whether or not it shows them.
     steps: BTreeSet<StepId>,
     messages: BTreeSet<MessageId>,
+    /// The steps with an event that served other operations, or none.
+    asides: BTreeSet<StepId>,
     /// The messages that have an event.
     shown_messages: BTreeSet<MessageId>,
 }
@@ -134,6 +136,7 @@ impl<'a> Tracer<'a> {
             untraced: Vec::new(),
             steps: BTreeSet::new(),
             messages: BTreeSet::new(),
+            asides: BTreeSet::new(),
             shown_messages: BTreeSet::new(),
         }
     }
@@ -160,6 +163,17 @@ impl<'a> Tracer<'a> {
         show(self);
         self.steps = steps;
         self.messages = messages;
+    }
+
+    /// Shows steps that have nothing to do with the followed operations, and says so.
+    pub fn meanwhile(&mut self, show: impl FnOnce(&mut Self)) {
+        let own = BTreeSet::from_iter(self.shown_steps());
+        show(self);
+        self.asides = self.shown_steps().filter(|step| !own.contains(step)).collect();
+    }
+
+    pub fn shown_messages(&self) -> impl Iterator<Item = MessageId> {
+        self.shown_messages.iter().copied()
     }
 
     /// The steps that have an event, in order.
@@ -210,7 +224,7 @@ impl<'a> Tracer<'a> {
     }
 
     fn show_untraced(&mut self, ns: u64, node: NodeIndex, act: Act) {
-        let event = Event { ns, node, act, is_mistake: false };
+        let event = Event { ns, node, act, is_mistake: false, is_aside: false };
         if !self.untraced.contains(&event) {
             self.untraced.push(event);
         }
@@ -444,6 +458,7 @@ impl<'a> Tracer<'a> {
         }
         let mut faults = self.faults();
         let mut side_faults = self.side_faults();
+        let earlier_crashes = self.earlier_crashes();
         let mut events = Vec::new();
         let marked = self.acts.keys().rfind(|(step, _)| Some(*step) == mistake).copied();
         for (place, acts) in self.acts {
@@ -453,6 +468,7 @@ impl<'a> Tracer<'a> {
                 node: flow[place.0].node,
                 act,
                 is_mistake: marked == Some(place) && index == last,
+                is_aside: self.asides.contains(&place.0),
             }));
         }
         for event in self.untraced {
@@ -464,7 +480,7 @@ impl<'a> Tracer<'a> {
         side_faults.retain(|index| faults.contains(index));
         let finding = conclusion.map(|it| it.finding);
         let suspects = finding.iter().filter(|_| is_cause).flat_map(suspects).collect();
-        Slice { finding, is_cause, suspects, events, faults, side_faults }
+        Slice { finding, is_cause, suspects, events, faults, side_faults, earlier_crashes }
     }
 
     /// Gives a step an event, unless it has one.
@@ -493,6 +509,19 @@ impl<'a> Tracer<'a> {
             (None, None, Some(message)) => self.show_sending(*message, None),
             (None, None, None) => self.show(step, Act::TimedOut),
         }
+    }
+
+    /// For each node with an event, the last fault that crashed it before that event.
+    fn earlier_crashes(&self) -> Vec<usize> {
+        let flow = self.flow;
+        let all = Vec::from_iter(0..flow.timeline.run.faults.len());
+        let stops = Stop::all(flow.timeline, &all);
+        let last_crash = |step: StepId| {
+            let mut earlier = flow.steps_of(flow[step].node, ..step);
+            let crash = &flow[earlier.rfind(|it| flow[*it].trigger == Trigger::Crash)?];
+            Some(stops.iter().find(|stop| (stop.node, stop.ns) == (crash.node, crash.ns))?.fault)
+        };
+        Vec::from_iter(self.shown_steps().filter_map(last_crash).collect::<BTreeSet<_>>())
     }
 
     /// The faults that touched only calls to unrelated parts, none of which the slice shows.

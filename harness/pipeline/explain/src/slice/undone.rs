@@ -95,7 +95,9 @@ pub(super) fn failed_too_soon(
     failed: &Operation,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
-    let decider = flow.visits(failed).pop().filter(|_| failed.outcome == Outcome::Fail)?;
+    // A node may also give up on its own when some other message arrives, such as one from a new leader.
+    let refusals = flow.visits(failed).into_iter().take_while(|it| flow[it.reply].is_error());
+    let decider = refusals.last().filter(|_| failed.outcome == Outcome::Fail)?;
     (decider.answered < effect).then_some(())?;
     tracer.show_answer(failed, &decider);
     let finding = Finding::FailedTooSoon {

@@ -48,7 +48,7 @@ pub(super) fn follow<'a>(
     }
     let end = flow.first_step_from(u64::MAX);
     let miss = Miss::new(tracer, change, end);
-    tracer.missing = Some(Missing { change, step: None });
+    tracer.missing = Some(Missing { change, step: None, older: None });
     flow.follows(change, u64::MAX).then_some(())?;
 
     if let Some(conclusion) = dead_letter(tracer, change) {

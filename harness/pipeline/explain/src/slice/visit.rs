@@ -6,6 +6,7 @@ use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::content::has_value;
 use super::flow::{Flow, MessageId, StepId};
+use super::spread::stored_value;
 
 /// No system is expected to pass an answer through more nodes.
 const DEPTH_MAX: usize = 12;
@@ -157,6 +158,9 @@ impl Flow<'_> {
             if let Some(store) = single.clone().rfind(has_effect) {
                 return Some(store);
             }
+            if !single.clone().any(|reply| is_tagged(&reply)) {
+                return self.untagged_source(operation, visit, single);
+            }
         }
         // The service of an architecture only passes data on, whatever else it does before it answers.
         let is_service = self.timeline.part_of(visit.node).is_some()
@@ -174,5 +178,27 @@ impl Flow<'_> {
         let is_replication = is_leader && self.are_alike(visit.node, self[last].from);
         let is_read = self.timeline.run.functions.only_reads(operation);
         (!is_replication && (is_tagged(&last) || !is_read)).then_some(last)
+    }
+
+    /// The reply that decided a change, if no call has its tag. A node also calls others to lock a key or to fill a cache, so
+    /// a reply counts only if it has the result, or if its sender wrote the value to its disk.
+    fn untagged_source(
+        &self,
+        change: &Operation,
+        visit: &Visit,
+        replies: impl DoubleEndedIterator<Item = MessageId>,
+    ) -> Option<MessageId> {
+        let mut replies = replies.filter(|reply| !self.are_alike(self[*reply].from, visit.node));
+        if change.result.as_integer().is_some() {
+            return replies.rfind(|reply| has_value(self[*reply].term(), &change.result));
+        }
+        replies.find(|reply| {
+            let Some(call) = self[*reply].call else { return false };
+            let Some(asked) = self[call].arrival() else { return false };
+            // With group commit, the write begins only when the previous sync has ended.
+            let mut steps = self.steps_of(self[call].to, asked..=self[*reply].sent);
+            let is_stored = steps.any(|step| self[step].has_written);
+            is_stored && has_value(self[call].term(), stored_value(change))
+        })
     }
 }

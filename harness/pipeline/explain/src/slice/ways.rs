@@ -5,9 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use wrack_history::duration::SECOND;
+use wrack_history::typed_trace::MessageContent;
 use wrack_history::{NodeIndex, Operation};
 
-use super::flow::{Flow, Hop, Message, MessageId, StepId, Trigger};
+use super::content::plain_fields;
+use super::flow::{Flow, Hop, MessageId, StepId, Trigger};
+use super::frontier::Missing;
 use super::spread::Spread;
 use super::tracer::Tracer;
 
@@ -15,13 +19,16 @@ use super::tracer::Tracer;
 const EVENTS_MAX: usize = 10;
 /// The number of operations whose ways are shown.
 const OPERATIONS_MAX: usize = 3;
+/// A crash this soon after the last step may have ended the way.
+const CRASH_WITHIN_NS: u64 = SECOND;
 
-/// The steps during which a request waited in vain, and the node that it had got to.
+/// A request that waited in vain.
 #[derive(Clone, Copy)]
 pub(super) struct Wait {
-    pub node: NodeIndex,
-    pub from: StepId,
-    pub to: StepId,
+    /// The message that took it furthest.
+    pub request: MessageId,
+    /// The first step after the wait.
+    pub end: StepId,
 }
 
 /// Adds the hops of the followed operations up to a time. The last hops come first, because a way is often longer than the
@@ -34,6 +41,13 @@ pub(super) fn show(tracer: &mut Tracer<'_>, until_ns: u64) {
     let mut prompts = shown.iter().rev();
     if let Some(last) = prompts.next() {
         show_prompt(tracer, *last);
+    }
+
+    // The old value may have won because of a number in its message, such as a version.
+    if let Some(Missing { older: Some(older), step: Some(step), .. }) = tracer.missing {
+        let arrival = Spread::new(flow, older).arrival(flow[step].node, step);
+        let carrier = arrival.and_then(|arrival| flow[arrival].message());
+        carrier.iter().for_each(|carrier| show_hop(tracer, *carrier, Some(older.id)));
     }
 
     let named = tracer.anomaly.operations.iter().filter_map(|id| tracer.operation(*id));
@@ -54,16 +68,33 @@ pub(super) fn show(tracer: &mut Tracer<'_>, until_ns: u64) {
     }
 
     if let Some(wait) = tracer.wait {
-        return show_round(tracer, wait);
+        show_consequences(tracer, wait);
+        return tracer.meanwhile(|tracer| show_round(tracer, wait));
+    }
+    // The call says where its sender wanted to go on, for example with an offset.
+    let replies = shown.iter().filter_map(|step| flow[*step].message());
+    let calls = replies.chain(shown.iter().flat_map(|step| flow[*step].sent.iter().copied()));
+    let calls = Vec::from_iter(calls.filter(|it| tracer.shows(*it)).filter_map(|it| flow[it].call));
+    for call in calls.into_iter().filter(|it| !plain_fields(flow[*it].term()).is_empty()) {
+        show_hop(tracer, call, None);
     }
     prompts.for_each(|step| show_prompt(tracer, *step));
     if let [first, .., last] = shown[..] {
-        let node = flow[last].node;
-        let boot = flow.steps_of(node, first..last).rfind(|it| flow[*it].trigger == Trigger::Boot);
-        boot.iter().for_each(|boot| tracer.show_life(*boot));
+        show_restart(tracer, first, last, until);
     }
     if ways.is_empty() {
         shown.iter().rev().for_each(|step| show_senders_prompt(tracer, *step));
+    }
+}
+
+/// Shows that the node of the `last` step restarted on the way, or else that it crashed right afterwards.
+fn show_restart(tracer: &mut Tracer<'_>, first: StepId, last: StepId, until: StepId) {
+    let flow = tracer.flow;
+    let node = flow[last].node;
+    let soon = flow.first_step_from(flow[last].ns + CRASH_WITHIN_NS).min(until);
+    let boot = tracer.show_restart(node, first, last);
+    if let Some(step) = boot.or_else(|| flow.first(Trigger::Crash, node, last..soon)) {
+        tracer.show_life(step);
     }
 }
 
@@ -91,13 +122,28 @@ fn show_senders_prompt(tracer: &mut Tracer<'_>, step: StepId) {
     }
 }
 
-/// Adds one message of each kind that the nodes exchanged during a wait. It shows what they did instead of serving requests.
-fn show_round(tracer: &mut Tracer<'_>, Wait { node, from, to }: Wait) {
+/// Adds the calls that a node made when the request arrived, and their replies. Those calls may lack the request's tag.
+fn show_consequences(tracer: &mut Tracer<'_>, wait: Wait) {
     let flow = tracer.flow;
+    let Some(arrival) = flow[wait.request].arrival() else { return };
+    let calls = flow[arrival].sent.iter().copied().filter(|it| flow.is_server(flow[*it].to));
+    let replies = calls.clone().flat_map(|call| flow[call].replies.iter().copied());
+    for message in one_for_each_hop(flow, calls.chain(replies).collect(), &BTreeSet::new()) {
+        show_hop(tracer, message, None);
+    }
+}
+
+/// Adds one message of each kind that the nodes exchanged during a wait. It shows what they did instead of serving requests.
+fn show_round(tracer: &mut Tracer<'_>, wait: Wait) {
+    let flow = tracer.flow;
+    let node = flow[wait.request].to;
+    let waiting = flow[wait.request].sent..wait.end;
     let servers = 0..flow.timeline.servers();
-    let sent = servers.flat_map(|server| flow.outbox(server, from..to));
+    let sent = servers.flat_map(|server| flow.outbox(server, waiting.clone()));
     let messages = sent.filter(|message| flow.is_server(flow[*message].to)).collect();
     let mut hops = one_for_each_hop(flow, messages, &BTreeSet::from([node]));
+    let known = BTreeSet::from_iter(tracer.shown_messages().map(|message| flow.hop(message)));
+    hops.retain(|message| !known.contains(&flow.hop(*message)));
     hops.sort_by_key(|message| flow[*message].from != node && flow[*message].to != node);
     for message in hops {
         show_hop(tracer, message, None);
@@ -116,19 +162,38 @@ fn messages_of(tracer: &Tracer<'_>, operation: &Operation, until: StepId) -> BTr
         messages.extend(&spread.messages);
         // A copy of the data, such as a snapshot, has the value without the tag.
         let arrivals = (0..flow.timeline.servers()).filter_map(|node| spread.arrival(node, until));
-        let carriers = arrivals.filter_map(|step| flow[step].message());
-        messages.extend(carriers.filter(|message| spread.is_in(*message)));
+        // A gateway also gets the value whenever it answers a read.
+        let answers_client =
+            |step: &StepId| flow[*step].sent.iter().any(|it| !flow.is_server(flow[*it].to));
+        let carriers =
+            arrivals.filter(|step| !answers_client(step)).filter_map(|step| flow[step].message());
+        messages.extend(carriers.filter(|it| spread.is_in(*it) && !serves_read(tracer, *it)));
     }
     let replies = Vec::from_iter(messages.iter().flat_map(|message| &flow[*message].replies));
     messages.extend(replies);
-    // A bare confirmation says nothing, unless it was lost.
-    let is_bare = |message: &Message<'_>| {
-        message.call.is_some() && message.arrival().is_some() && message.term().fields().is_empty()
-    };
-    messages.retain(|it| {
-        flow[*it].sent < until && flow.is_server(flow[*it].to) && !is_bare(&flow[*it])
+    let is_on_way = |node: NodeIndex| flow.is_server(node) && flow.is_related(node);
+    messages.retain(|id| {
+        let message = &flow[*id];
+        let is_between_related = is_on_way(message.to) && flow.is_related(message.from);
+        message.sent < until && is_between_related && !is_bare_confirmation(tracer, *id)
     });
     messages
+}
+
+/// Whether a message is a call for a read, or the reply to one.
+fn serves_read(tracer: &Tracer<'_>, message: MessageId) -> bool {
+    let flow = tracer.flow;
+    let call = flow[message].call.unwrap_or(message);
+    let [id] = flow[call].operations else { return false };
+    tracer.operation(*id).is_some_and(|operation| tracer.only_reads(operation))
+}
+
+/// Whether a message arrived, and said no more than that a call had succeeded.
+fn is_bare_confirmation(tracer: &Tracer<'_>, id: MessageId) -> bool {
+    let message = &tracer.flow[id];
+    let is_ok = matches!(message.content, MessageContent::Response { is_ok: true, .. });
+    let is_empty = message.term().fields().is_empty() || is_ok && !serves_read(tracer, id);
+    message.call.is_some() && message.arrival().is_some() && is_empty
 }
 
 /// The first message of each hop, in order of time. It prefers messages that arrived, and those to and from the `nodes`.
@@ -141,11 +206,19 @@ fn one_for_each_hop(
         let message = &flow[id];
         (message.arrival().is_some(), nodes.contains(&message.to), nodes.contains(&message.from))
     };
+    // A node that repeats a question, such as whether a lock is free, acts on the last answer.
+    let is_polled = |later: MessageId, earlier: MessageId| {
+        let [later, earlier] = [later, earlier].map(|it| &flow[flow[it].call.unwrap_or(it)]);
+        later.operations.is_empty() && later.from == earlier.from && later.term() == earlier.term()
+    };
     let mut best: Vec<(Hop<'_>, MessageId)> = Vec::new();
     for message in messages {
         let hop = flow.hop(message);
         match best.iter_mut().find(|(other, _)| *other == hop) {
             Some((_, chosen)) if rank(message) > rank(*chosen) => *chosen = message,
+            Some((_, chosen)) if rank(message) == rank(*chosen) && is_polled(message, *chosen) => {
+                *chosen = message;
+            }
             Some(_) => {}
             None => best.push((hop, message)),
         }

@@ -3,8 +3,8 @@
 use wrack::Catalogue;
 use wrack::kit::Node;
 use wrack_explain::narrator::cause::{Origin, slice_of};
-use wrack_history::SmolStr;
-use wrack_history::slice::{Event, Slice};
+use wrack_history::slice::{Act, Event, Finding, Slice};
+use wrack_history::{History, Run, SmolStr};
 use wrack_plain_text::slice::Words;
 use wrack_plain_text::summary;
 use wrack_runner::{Case, swarm};
@@ -26,10 +26,13 @@ pub(super) use finds;
 /// The explanation of the first anomaly of a run.
 pub struct Failure {
     pub slice: Slice,
+    /// The slice as the author of the design would get it.
+    pub own: Slice,
     /// The name of the node whose step the slice blames.
     pub blamed: Option<SmolStr>,
     /// The nodes that the cause tells the author of the design to look at.
     pub suspects: Vec<SmolStr>,
+    pub history: History,
     /// For the message of a failed assertion.
     pub description: String,
 }
@@ -47,8 +50,7 @@ impl Failure {
         };
         let slice = slice_as(Origin::BuiltIn);
         let own = slice_as(Origin::Unknown);
-        assert_eq!(mistake(&own), None, "no step of a user's design is blamed");
-        assert_eq!(own.is_cause, !own.suspects.is_empty());
+        check_own(&own, &run);
         let name_of = |node: &u16| run.nodes[usize::from(*node)].clone();
         let suspects = own.suspects.iter().map(name_of).collect();
         let blamed = mistake(&slice).map(|event| run.nodes[usize::from(event.node)].clone());
@@ -60,8 +62,28 @@ impl Failure {
             slice.finding,
             steps.join(". ")
         );
-        Some(Self { slice, blamed, suspects, description })
+        Some(Self { slice, own, blamed, suspects, history: run.history, description })
     }
+}
+
+/// The laws of every slice in a user's design. It blames no step, a cause names suspects, and no step contradicts the finding.
+fn check_own(slice: &Slice, run: &Run) {
+    assert_eq!(mistake(slice), None);
+    assert_eq!(slice.is_cause, !slice.suspects.is_empty(), "{slice:?}");
+    let (unreached, change) = match slice.finding {
+        Some(Finding::Behind { node, change, had_received: false, arrived_ns: None, .. }) => {
+            (node, change)
+        }
+        Some(Finding::Stopped { next, change, .. }) => (next, change),
+        _ => return,
+    };
+    let is_delivery = |event: &&Event| {
+        let Act::Received { transfer, .. } = &event.act else { return false };
+        let is_from_client = run.nodes[usize::from(transfer.from)].starts_with("client");
+        transfer.operation == Some(change) && !transfer.is_reply && !is_from_client
+    };
+    let mut deliveries = slice.events.iter().filter(is_delivery);
+    assert!(deliveries.all(|event| event.node != unreached), "{slice:?}");
 }
 
 /// Whether this is the first node, which is the only one with the bug in a design of equal members.

@@ -12,12 +12,13 @@ use wrack::kit::{
 use wrack::{Catalogue, NodeId, Reply, Request, SmolStr, Tag, Value};
 use wrack_explain::picture;
 use wrack_history::diagram::Tone;
-use wrack_history::slice::{Act, Finding};
+use wrack_history::picture::Cause;
+use wrack_history::slice::{Act, Event, Finding};
 use wrack_plain_text::cause;
 use wrack_runner::Case;
 use wrack_scenario::Expectation;
 
-use super::findings::{check, finds, mistake, read};
+use super::findings::{Failure, check, finds, mistake, read};
 
 design! {
     /// Orders go from a source through a relay to a sink, where each takes effect once.
@@ -41,6 +42,12 @@ design! {
         NewKey = "new_key",
         /// The sink ignores idempotency keys.
         NoDedupe = "no_dedupe",
+        /// The relay stores each late order, and sends none on.
+        StopsSending = "stops_sending",
+        /// The relay confirms each late order, and only appends it to a log that it never syncs or reads.
+        Discards = "discards",
+        /// The sink confirms each late order, and applies none.
+        StopsApplying = "stops_applying",
         /// The source reports a failure if its disk is slow, although it keeps the order.
         FailsIfSlow = "fails_if_slow",
     }
@@ -69,6 +76,11 @@ impl State for Orders {
         node.queued("orders", order.tag);
         self.all.insert(order.tag.operation(), order);
     }
+}
+
+/// Whether an order is not one of the first two. Without any effect, a run would have no verdict.
+fn is_late(order: &Request) -> bool {
+    order.tag.operation() > 1
 }
 
 type Queue<'a> = GroupCommit<'a, Orders>;
@@ -133,11 +145,15 @@ async fn relay(node: &Node, Rules { variant, .. }: Rules) {
         match variant {
             Variant::IgnoresDiskError => queue.write(order).await.unwrap_or_default(),
             Variant::NoSync => queue.write_unsynced(order),
+            Variant::Discards if is_late(&order) => node.append(&order),
             _ => queue.write(order).await?,
         }
         Some(tag)
     };
     let send = async |order: Arc<Request>| {
+        if variant == Variant::StopsSending && is_late(&order) {
+            return true;
+        }
         let now = node.now();
         let key = if variant == Variant::NewKey { now } else { order.tag.operation() };
         let call = Execute { order, key: format!("order-{key}").into(), price: now, fee: now / 9 };
@@ -156,6 +172,9 @@ impl State for Effects {
     type Outcome = ();
 
     fn apply(&mut self, Execute { order, key, .. }: Execute, node: &Node) {
+        if self.variant == Variant::StopsApplying && is_late(&order) {
+            return;
+        }
         if !self.keys.contains(&key) || self.variant == Variant::NoDedupe {
             self.keys.push(key);
             node.effect(order.tag, &order.key, &order.argument, self.keys.len() as u64);
@@ -231,18 +250,58 @@ fn a_request_whose_numbers_are_computed_again_has_no_new_token() {
     }
 }
 
+/// The law: if hardly any order takes effect, there is no usual way to compare with. The steps still lead to the faulty node.
 #[test]
-fn the_cause_in_a_design_of_a_user_names_a_node_and_highlights_no_step() {
+fn an_order_that_matches_no_pattern_is_followed_hop_by_hop_to_its_last_node() {
+    let stopped: fn(&Failure) -> bool = finds!(Finding::Stopped { node: 1, next: 2, .. });
+    let reached = |failure: &Failure| matches!(&failure.slice.finding, Some(Finding::Reached { nodes, .. }) if *nodes == [0, 1, 2]);
+    for (variant, faulty, expected) in
+        [("stops_sending", "relay", stopped), ("stops_applying", "sink", reached)]
+    {
+        for failure in check::<Pipeline>(&scenario(LOSS), variant, faulty, expected) {
+            assert!(expected(&failure) && !failure.own.is_cause, "{}", failure.description);
+            let is_arrival = |event: &&Event| matches!(event.act, Act::Received { .. });
+            let arrivals = failure.own.events.iter().filter(is_arrival);
+            let receivers = BTreeSet::from_iter(arrivals.map(|event| event.node));
+            assert_eq!(Vec::from_iter(receivers), [0, 1, 2], "{}", failure.description);
+        }
+    }
+}
+
+/// The cause of the first failure of a variant, as its author gets it.
+fn cause_of(variant: &str, fault: &str) -> Cause {
     let catalogue = Catalogue::builtin().design::<Pipeline>();
-    let scenario = read(&catalogue, &scenario(CRASH));
-    let variant = Expectation { variant: "no_sync".into(), ..scenario.variants[0].clone() };
+    let scenario = read(&catalogue, &scenario(fault));
+    let variant = Expectation { variant: variant.into(), ..scenario.variants[0].clone() };
     let case = Case { scenario: &scenario, design: catalogue.of(&scenario), variant: &variant };
     let run = (0..20)
         .map(|seed| case.run(seed))
         .find(|run| run.anomalies().next().is_some())
         .expect("a seed shows it");
-    let found = &picture::draw(case, &run).why[0];
+    picture::draw(case, &run).why.remove(0)
+}
+
+#[test]
+fn the_cause_in_a_design_of_a_user_names_a_node_and_highlights_no_step() {
+    let found = cause_of("no_sync", CRASH);
     assert!(found.diagram.rows.iter().all(|row| row.tone != Tone::Mistake), "{:?}", found.diagram);
     let account = cause::in_lines(&found.account);
+    assert!(cause::is_found(&found.account), "{account}");
     assert!(account.contains("Look for the bug in relay:"), "{account}");
+}
+
+#[test]
+fn a_crash_is_not_the_cause_of_a_loss_that_also_happens_without_it() {
+    // The trace alone shows an order that was confirmed before its sync, and then a crash.
+    check::<Pipeline>(&scenario(CRASH), "discards", "relay", finds!(Finding::NotDurable { .. }));
+    let account = cause_of("discards", CRASH).account;
+    assert!(!cause::is_found(&account), "{}", cause::in_lines(&account));
+}
+
+#[test]
+fn a_step_shows_the_numbers_in_its_message_if_no_step_is_blamed() {
+    let account = cause::in_lines(&cause_of("stops_applying", LOSS).account);
+    let step = account.lines().find(|line| line.contains("sink received Execute for add("));
+    let has_details = |step: &str| step.contains("(price ") && step.contains("a disk write");
+    assert!(step.is_some_and(has_details), "{account}");
 }
