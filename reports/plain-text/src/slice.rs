@@ -909,15 +909,14 @@ impl Words<'_> {
                 ),
                 "refuses without trying",
             ),
-            Finding::CalledTwice { node, sender, kind } => worded(
-                format!(
-                    "{} received {} from {} without a reply getting back, and then another call with the same key and numbers",
-                    name(node),
-                    text::label(kind),
-                    name(sender)
-                ),
-                "",
-            ),
+            Finding::CalledTwice { node, kind, has_replied } => {
+                let loss = if *has_replied { "" } else { ". No reply to the first call got back" };
+                let (node, kind) = (name(node), text::label(kind));
+                worded(
+                    format!("{node} received {kind} twice, with the same key and numbers{loss}"),
+                    "",
+                )
+            }
             Finding::Lacked { node, change } => worded(
                 format!(
                     "{} had received {}, but lacked that change later",

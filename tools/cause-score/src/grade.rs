@@ -20,11 +20,11 @@ const MARKS_SHOWN: usize = 3;
 /// The result for one failing run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Grade {
-    /// The cause blames only marked steps on the path of the failing value.
+    /// The cause blames only marked steps on the path of the failing value. In a user's design, it names a node with such a step.
     Right,
-    /// It blames another step.
+    /// It blames another step, or names only other nodes.
     Wrong,
-    /// It blames no step.
+    /// It blames no step, or names no node.
     None,
     /// Not scored, because the correct design breaks the same guarantee with this seed.
     ReferenceFails,
@@ -59,6 +59,8 @@ pub struct Scored {
     pub is_on_faulty_node: bool,
     /// Whether one of the cause's numbered steps has such a mark, whichever step the cause blames.
     pub shows_mark: bool,
+    /// The number of those steps.
+    pub step_count: usize,
     /// The run, its grade, the steps, the summary of the cause and the command that repeats the run.
     pub line: String,
 }
@@ -133,7 +135,7 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>, search: Search) -> Scored {
         ),
         describe_finding(&slice, &run),
         Vec::from_iter(Words(&run).steps(&slice).into_iter().map(|step| step.text)).join(". "),
-        format!("wrack run {} --variant {} --seed {seed}", scenario.path, variant.name),
+        command(failure),
     ];
     Scored {
         variant,
@@ -147,7 +149,16 @@ fn score_case(case: Case<'_>, failure: &Failure<'_>, search: Search) -> Scored {
             .events
             .iter()
             .any(|event| on_path.iter().any(|it| (it.node.0, it.ns) == (event.node, event.ns))),
+        step_count: slice.events.len(),
         line: line.join(" | "),
+    }
+}
+
+/// The command that repeats a run. Only the score can turn a mutant on.
+fn command(&Failure { variant, scenario, seed, .. }: &Failure<'_>) -> String {
+    match variant.mutant {
+        Some(mutant) => format!("wrack-cause-score --mutants --first-seed {seed} {}", mutant.id),
+        None => format!("wrack run {} --variant {} --seed {seed}", scenario.path, variant.name),
     }
 }
 

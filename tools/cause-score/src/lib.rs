@@ -3,6 +3,8 @@
 //! Each broken variant marks the steps in which its faulty branch runs ([`wrack_sim::flaw`]), and the explanation cannot
 //! see these marks. A cause is right if it blames a marked step on the path of the failing value, and wrong if it blames
 //! any other step. A third of the variants is held out, so that a score on them shows more than tuning.
+//!
+//! Causes have been tuned on all of those variants by now. [`plant`] makes thousands of new bugs, which mark their own steps.
 
 mod failures;
 mod grade;

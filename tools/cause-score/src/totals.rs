@@ -49,9 +49,11 @@ impl fmt::Display for Totals<'_> {
         writeln!(f, "{} runs: right {right}, wrong {wrong}, none {none}", scored.len())?;
         writeln!(
             f,
-            "wrong, but on the faulty node: {}; with a marked step among the numbered steps: {}",
+            "wrong, but on the faulty node: {}; with a marked step among the numbered steps: {}; steps in a cause: {:.1} on average",
             scored.iter().filter(|run| run.grade == Grade::Wrong && run.is_on_faulty_node).count(),
             scored.iter().filter(|run| run.shows_mark).count(),
+            scored.iter().map(|run| run.step_count).sum::<usize>() as f64
+                / scored.len().max(1) as f64,
         )?;
         let variants = self.scored_variants();
         let [right, wrong, none] = SCORED.map(|grade| self.percent_by_variant(grade));

@@ -292,8 +292,8 @@ pub enum Finding {
     Waiting { node: NodeIndex, callee: NodeIndex, kind: SmolStr, since_ns: u64 },
     /// It refused the operation without trying to serve it.
     Refused { node: NodeIndex, operation: u64 },
-    /// It received two calls of this kind for one key and with the same numbers, and the `sender` got no reply to the first.
-    CalledTwice { node: NodeIndex, sender: NodeIndex, kind: SmolStr },
+    /// It received two calls of this kind for one key and with the same numbers, and perhaps no reply to the first got back.
+    CalledTwice { node: NodeIndex, kind: SmolStr, has_replied: bool },
     /// It had received the change, and lacked it later.
     Lacked { node: NodeIndex, change: u64 },
     /// It had the change, and none of its messages to the `next` node can be seen to contain that change.

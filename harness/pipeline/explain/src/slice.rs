@@ -12,7 +12,7 @@
 //! | a change that a node had, and lost | `storage` |
 //! | a read that shows what it must not | `unexpected` |
 //! | data that a background job changed | `altered` |
-//! | something that happened twice, or in the wrong order | `repeated`, `ordering` |
+//! | something that happened twice, or in the wrong order | `repeated`, `twins`, `ordering` |
 //! | more than a limit allows | `limits` |
 //! | a refused operation that stayed in effect | `undone` |
 //! | something that never happened | `unfinished`, `queues` |
@@ -53,6 +53,7 @@ mod storage;
 mod suspects;
 mod tracer;
 mod transactions;
+mod twins;
 mod undone;
 mod unexpected;
 mod unfinished;
@@ -174,7 +175,7 @@ fn follow_answer<'a>(
         }
     };
     if conclusion.is_none() && is_counter && tracer.missing.is_none() {
-        return repeated::follow_untagged_retry(tracer, answer);
+        return twins::follow(tracer, answer);
     }
     conclusion
 }

@@ -161,8 +161,19 @@ fn missing_increment<'a>(
 ) -> Option<&'a Operation> {
     let flow = tracer.flow;
     let latest = Vec::from_iter(increments(tracer, read).rev().take(INCREMENTS_MAX));
+    // A node that reads the sum and writes a new one sends neither the tag nor the amount.
+    let is_written = |increment: &Operation| {
+        let in_flight = flow.between(increment.invoke.ns, increment.complete.ns);
+        let is_tagged = flow.carrying(increment.id).any(|it| flow.is_server(flow[it].from));
+        let is_call = |(_, it): (StepId, MessageId)| {
+            let call = &flow[it];
+            call.operations.is_empty() && call.call.is_none() && names_key(call.term(), &read.key)
+        };
+        !is_tagged && flow.inbox(source.node, in_flight).any(is_call)
+    };
     let is_missing = |increment: &&Operation| {
         flow.covers(increment.invoke.ns, read.complete.ns)
+            && !is_written(increment)
             && Spread::new(flow, increment).arrival(source.node, source.answered).is_none()
     };
     // An increment that never took effect is missing everywhere.

@@ -29,9 +29,13 @@ pub(super) fn follow<'a>(
             && operation.invoke.ns <= to_ns
             && flow.carrying(operation.id).next().is_some()
     };
+    // An outage may affect only one key.
+    let mut named = tracer.anomaly.operations.iter().filter_map(|id| tracer.operation(*id));
+    let key = due.map(|due| &due.key).filter(|key| named.all(|other| other.key == **key));
     // The last request shows the outage as it stayed, after the faults that began it.
     let is_alike = |it: &&Operation| {
         it.complete.ns <= to_ns
+            && key.is_none_or(|key| *key == it.key)
             && due.is_none_or(|due| due.function == it.function && due.invoke <= it.invoke)
     };
     let operation = run

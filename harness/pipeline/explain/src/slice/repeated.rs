@@ -6,7 +6,7 @@ use wrack_history::slice::{Finding, Repeat};
 use wrack_history::term::{Shape, Term};
 use wrack_history::{Fact, NodeIndex, Operation};
 
-use super::content::{differ_in_key, names_key, part_about, plain_fields};
+use super::content::{differ_in_key, names_key, part_about};
 use super::flow::{MessageId, StepId, Trigger};
 use super::tracer::{Conclude, Conclusion, Tracer};
 
@@ -139,44 +139,6 @@ fn executed_twice<'a>(
     tracer.show_answer(answer, &source);
     replies.iter().for_each(|reply| tracer.show_sending(*reply, Some(change.id)));
     follow(tracer, replies.map(|reply| flow[reply].sent), Some(change))
-}
-
-/// The last retry that the source of a wrong sum may have counted. Its calls have no tags, so only their contents match.
-pub(super) fn follow_untagged_retry(
-    tracer: &mut Tracer<'_>,
-    answer: &Operation,
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let source = flow.visits(answer).pop()?;
-    let is_call = |(_, it): &(StepId, MessageId)| {
-        let message = &flow[*it];
-        message.operations.is_empty()
-            && message.call.is_none()
-            && names_key(message.term(), &answer.key)
-    };
-    let calls = flow.inbox(source.node, ..=source.answered).filter(is_call);
-    let is_unanswered = |(step, it): &(StepId, MessageId)| {
-        let has_reply = flow[*it].replies.iter().any(|reply| flow[*reply].arrival().is_some());
-        flow[*it].call_number().is_some() && flow.stored_in(*step).is_some() && !has_reply
-    };
-    let (first, call, second) =
-        calls.clone().rev().filter(is_unanswered).find_map(|(first, call)| {
-            let fields = plain_fields(flow[call].term());
-            let is_repeat = |(step, it): &(StepId, MessageId)| {
-                *step > first
-                    && flow[*it].kind == flow[call].kind
-                    && plain_fields(flow[*it].term()) == fields
-            };
-            let (second, _) = calls.clone().find(is_repeat)?;
-            flow.stored_in(second).map(|_| (first, call, second))
-        })?;
-    tracer.show_answer(answer, &source);
-    tracer.show_arrival(first, None);
-    flow[call].replies.iter().for_each(|lost| tracer.show_sending(*lost, None));
-    tracer.show_restart(source.node, first, second);
-    tracer.show_arrival(second, None);
-    let kind = flow[call].name().clone();
-    Some(Finding::CalledTwice { node: source.node, sender: flow[call].from, kind }.unverified())
 }
 
 /// The first effect of an operation, and another one at a different position in the same part.

@@ -4,15 +4,25 @@
 //! the writer's job to wait, the reader's job to ask, or a third node's job to repair the copy. Only the design's author knows.
 
 use wrack_history::NodeIndex;
-use wrack_history::slice::Finding;
+use wrack_history::slice::{Act, Event, Finding};
 
 /// The nodes among which the bug must be, if this finding is a cause. Empty if that depends on the design.
-pub(super) fn suspects(finding: &Finding) -> Vec<NodeIndex> {
-    let mut nodes = match *finding {
+pub(super) fn suspects(finding: &Finding, events: &[Event]) -> Vec<NodeIndex> {
+    let all = match *finding {
+        // The node may have relied on a confirmation that another node gave too early.
+        Finding::AcknowledgedEarly { node, change, .. }
+        | Finding::AcknowledgedInVain { node, change } => {
+            let consulted = events.iter().flat_map(|event| match &event.act {
+                Act::Answered { operation, consulted, .. } if *operation == change => {
+                    &consulted[..]
+                }
+                _ => &[],
+            });
+            [node].into_iter().chain(consulted.copied()).collect()
+        }
+
         // The node contradicted what it had itself received, stored or promised.
-        Finding::AcknowledgedEarly { node, .. }
-        | Finding::AcknowledgedInVain { node, .. }
-        | Finding::Admitted { node, rival: None, .. }
+        Finding::Admitted { node, rival: None, .. }
         | Finding::BothCommitted { node, .. }
         | Finding::CommittedOldTerm { node, .. }
         | Finding::Contradicted { node, .. }
@@ -55,10 +65,36 @@ pub(super) fn suspects(finding: &Finding) -> Vec<NodeIndex> {
         | Finding::WrongClock { node, skewed: other, .. } => vec![node, other],
 
         Finding::Duplicated { node, first, sender, repeat: Some(_), .. } => {
-            [node, first].into_iter().chain(sender.filter(|sender| *sender != node)).collect()
+            [node, first].into_iter().chain(sender).collect()
         }
         _ => Vec::new(),
     };
-    nodes.dedup();
-    nodes
+    let mut distinct = Vec::new();
+    for node in all {
+        if !distinct.contains(&node) {
+            distinct.push(node);
+        }
+    }
+    distinct
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::slice::{Act, Event, Finding};
+
+    use super::suspects;
+
+    #[test]
+    fn a_node_that_acknowledges_too_early_shares_the_suspicion_with_those_that_it_heard_from() {
+        let answer = |operation, consulted| Event {
+            ns: 0,
+            node: 0,
+            act: Act::Answered { operation, consulted, is_cached: false, request: None },
+            is_mistake: false,
+            is_aside: false,
+        };
+        let early = Finding::AcknowledgedEarly { node: 0, change: 7, copy: 3, role: None };
+        assert_eq!(suspects(&early, &[answer(7, vec![1]), answer(8, vec![2])]), [0, 1]);
+        assert_eq!(suspects(&early, &[answer(7, Vec::new())]), [0]);
+    }
 }

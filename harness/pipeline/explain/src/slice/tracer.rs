@@ -72,7 +72,7 @@ impl Conclusion {
     /// What remains of it in a design that Wrack has not been measured on. The same events can come from a mistake in any earlier
     /// step, so no step is blamed. The finding stays a cause only if it narrows the bug down to certain nodes.
     pub fn in_unknown_design(self) -> Self {
-        let is_cause = self.is_cause && !suspects(&self.finding).is_empty();
+        let is_cause = self.is_cause && !suspects(&self.finding, &[]).is_empty();
         Self { is_cause, mistake: None, ..self }
     }
 
@@ -479,7 +479,8 @@ impl<'a> Tracer<'a> {
         let is_cause = conclusion.as_ref().is_some_and(|it| it.is_cause);
         side_faults.retain(|index| faults.contains(index));
         let finding = conclusion.map(|it| it.finding);
-        let suspects = finding.iter().filter(|_| is_cause).flat_map(suspects).collect();
+        let cause = finding.as_ref().filter(|_| is_cause);
+        let suspects = cause.map(|cause| suspects(cause, &events)).unwrap_or_default();
         Slice { finding, is_cause, suspects, events, faults, side_faults, earlier_crashes }
     }
 

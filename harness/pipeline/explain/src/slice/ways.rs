@@ -43,13 +43,38 @@ pub(super) fn show(tracer: &mut Tracer<'_>, until_ns: u64) {
         show_prompt(tracer, *last);
     }
 
-    // The old value may have won because of a number in its message, such as a version.
-    if let Some(Missing { older: Some(older), step: Some(step), .. }) = tracer.missing {
+    if let Some(missing) = tracer.missing {
+        show_obstacles(tracer, missing, until);
+    }
+    let has_ways = show_operations(tracer, &nodes, until);
+    if let Some(wait) = tracer.wait {
+        show_consequences(tracer, wait);
+        return tracer.meanwhile(|tracer| show_round(tracer, wait));
+    }
+    show_calls_of_replies(tracer, &shown);
+    prompts.for_each(|step| show_prompt(tracer, *step));
+    if let [first, .., last] = shown[..] {
+        show_restart(tracer, first, last, until);
+    }
+    if !has_ways {
+        shown.iter().rev().for_each(|step| show_senders_prompt(tracer, *step));
+    }
+}
+
+/// Shows what can have kept a change out: a call for it that failed, and the message with the old value, whose version may be higher.
+fn show_obstacles(tracer: &mut Tracer<'_>, missing: Missing<'_>, until: StepId) {
+    let flow = tracer.flow;
+    if let Missing { older: Some(older), step: Some(step), .. } = missing {
         let arrival = Spread::new(flow, older).arrival(flow[step].node, step);
         let carrier = arrival.and_then(|arrival| flow[arrival].message());
         carrier.iter().for_each(|carrier| show_hop(tracer, *carrier, Some(older.id)));
     }
+    tracer.show_failed_call(missing.change, ..until);
+}
 
+/// Shows the hops of the operations in turn, and returns whether the anomaly has any operations.
+fn show_operations(tracer: &mut Tracer<'_>, nodes: &BTreeSet<NodeIndex>, until: StepId) -> bool {
+    let flow = tracer.flow;
     let named = tracer.anomaly.operations.iter().filter_map(|id| tracer.operation(*id));
     let mut operations = tracer.followed.clone();
     // The anomaly of an outage names many requests that waited alike.
@@ -57,7 +82,7 @@ pub(super) fn show(tracer: &mut Tracer<'_>, until_ns: u64) {
         operations.extend(named.filter(|it| tracer.followed.iter().all(|own| own.id != it.id)));
     }
     let mut ways = Vec::from_iter(operations.into_iter().take(OPERATIONS_MAX).map(|operation| {
-        (operation, one_for_each_hop(flow, messages_of(tracer, operation, until), &nodes))
+        (operation, one_for_each_hop(flow, messages_of(tracer, operation, until), nodes))
     }));
     while ways.iter().any(|(_, hops)| !hops.is_empty()) {
         for (operation, hops) in &mut ways {
@@ -66,24 +91,17 @@ pub(super) fn show(tracer: &mut Tracer<'_>, until_ns: u64) {
             }
         }
     }
+    !ways.is_empty()
+}
 
-    if let Some(wait) = tracer.wait {
-        show_consequences(tracer, wait);
-        return tracer.meanwhile(|tracer| show_round(tracer, wait));
-    }
-    // The call says where its sender wanted to go on, for example with an offset.
-    let replies = shown.iter().filter_map(|step| flow[*step].message());
-    let calls = replies.chain(shown.iter().flat_map(|step| flow[*step].sent.iter().copied()));
-    let calls = Vec::from_iter(calls.filter(|it| tracer.shows(*it)).filter_map(|it| flow[it].call));
-    for call in calls.into_iter().filter(|it| !plain_fields(flow[*it].term()).is_empty()) {
+/// For each reply that these steps show, adds its call if that says where to go on, for example with an offset.
+fn show_calls_of_replies(tracer: &mut Tracer<'_>, steps: &[StepId]) {
+    let flow = tracer.flow;
+    let received = steps.iter().filter_map(|step| flow[*step].message());
+    let messages = received.chain(steps.iter().flat_map(|step| flow[*step].sent.iter().copied()));
+    let calls = messages.filter(|it| tracer.shows(*it)).filter_map(|it| flow[it].call);
+    for call in Vec::from_iter(calls.filter(|it| !plain_fields(flow[*it].term()).is_empty())) {
         show_hop(tracer, call, None);
-    }
-    prompts.for_each(|step| show_prompt(tracer, *step));
-    if let [first, .., last] = shown[..] {
-        show_restart(tracer, first, last, until);
-    }
-    if ways.is_empty() {
-        shown.iter().rev().for_each(|step| show_senders_prompt(tracer, *step));
     }
 }
 
@@ -228,7 +246,7 @@ fn one_for_each_hop(
     chosen
 }
 
-/// Shows the arrival of a message, or its sending if it was lost. A message that no event of the slice prompted gets both.
+/// Shows the arrival of a message, or its sending if it was lost.
 fn show_hop(tracer: &mut Tracer<'_>, message: MessageId, operation: Option<u64>) {
     let flow = tracer.flow;
     if tracer.event_count() >= EVENTS_MAX || tracer.shows(message) {

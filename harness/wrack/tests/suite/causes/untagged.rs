@@ -25,6 +25,8 @@ design! {
     variants {
         /// The gateway retries an increment under a new id.
         NewId = "new_id",
+        /// The gateway reads a sum and writes the new one, without a lock.
+        ReadsAndWrites = "reads_and_writes",
         /// The store pushes each element only once.
         PushesOnce = "pushes_once",
     }
@@ -42,6 +44,7 @@ const BYSTANDER_INDEX: NodeIndex = 3;
 calls! {
     /// Returns the new sum.
     Credit { id: SmolStr, key: SmolStr, amount: i64 } -> i64;
+    Save { key: SmolStr, total: i64 } -> ();
     Sum { key: SmolStr } -> Option<i64>;
     Insert { key: SmolStr, item: i64 } -> ();
     Push { key: SmolStr, item: i64 } -> ();
@@ -62,6 +65,10 @@ async fn gateway(node: &Node, Rules { variant, .. }: Rules) {
         };
         let reply = if request.function == "add" {
             node.insist(STORE, Insert { key: key(), item: number }).await;
+            DONE
+        } else if variant == Variant::ReadsAndWrites {
+            let total = node.insist(STORE, Sum { key: key() }).await.unwrap_or(0) + number;
+            node.insist(STORE, Save { key: key(), total }).await;
             DONE
         } else {
             loop {
@@ -111,7 +118,13 @@ async fn store(node: &Node, Rules { variant, .. }: Rules) {
         }
         Some(())
     };
+    let save = async |Save { key, total }, _| {
+        let amount = total - sums.get().by_key.get(&key).copied().unwrap_or(0);
+        let id = format!("{key} {total} {}", node.now()).into();
+        sums.write(Some(Credit { id, key, amount })).await.map(drop)
+    };
     join!(
+        node.on(save),
         node.on(async |credit: Credit, _| sums.write(Some(credit)).await),
         node.on(async |Sum { key }, _| Some(sums.get().by_key.get(&key).copied())),
         node.on(insert),
@@ -155,8 +168,19 @@ fn check_answers(failure: &Failure) {
 #[test]
 fn a_sum_that_is_too_high_leads_to_the_retry_and_not_to_the_last_node_that_was_called() {
     let scenario = scenario("counter", "increment", 20);
-    let expected = finds!(Finding::CalledTwice { node: 1, sender: 0, .. });
+    let expected = finds!(Finding::CalledTwice { node: 1, has_replied: false, .. });
     check::<Untagged>(&scenario, "new_id", "gateway", expected).iter().for_each(check_answers);
+}
+
+/// The law: an increment is not called missing at a store that it wrote to, although no call has its amount.
+#[test]
+fn a_lost_update_leads_to_two_writes_of_the_same_total() {
+    let expected = finds!(Finding::CalledTwice { node: 1, has_replied: true, .. });
+    let is_called_missing = finds!(Finding::AcknowledgedEarly { .. } | Finding::Behind { .. });
+    let scenario = scenario("counter", "increment", 60);
+    for failure in check::<Untagged>(&scenario, "reads_and_writes", "gateway", expected) {
+        assert!(!is_called_missing(&failure), "{}", failure.description);
+    }
 }
 
 /// The law: a message is said to carry a change only if it does not have the value of another change instead.

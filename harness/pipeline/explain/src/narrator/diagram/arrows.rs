@@ -94,7 +94,9 @@ impl Builder<'_> {
         let event = sent
             .min_by_key(|event| (event.kind != TraceKind::Send, self.relevant(event).is_empty()))?;
         let operations = self.relevant(event);
-        if let Some(operation) = operations.first().filter(|_| !timeline.is_server(arrow.from)) {
+        if !timeline.is_server(arrow.from)
+            && let Some(operation) = timeline.carried(event).next()
+        {
             let flow = self.flow;
             let is_retry = flow.carrying(operation.id).any(|one| flow.sent_ns(one) < arrow.sent_ns);
             let retry = if is_retry { "retry: " } else { "" };
@@ -135,7 +137,9 @@ impl Builder<'_> {
 
 /// The first number of a message, which is usually its term, epoch or version: ` (epoch 1)`.
 fn first_number(message: &Term) -> Option<String> {
-    message.fields().iter().filter(|field| !field.label.is_empty()).find_map(|field| {
+    // The number of a request only pairs it with its response.
+    let is_named = |field: &&term::Field| !field.label.is_empty() && field.label != "number";
+    message.fields().iter().filter(is_named).find_map(|field| {
         let Term::Integer(number) = field.value else { return None };
         let epoch = u64::try_from(number).ok().filter(|_| field.label == "epoch");
         let number = epoch.map_or_else(|| number.to_string(), place);
