@@ -909,14 +909,27 @@ impl Words<'_> {
                 ),
                 "refuses without trying",
             ),
-            Finding::CalledTwice { node, kind, has_replied } => {
+            Finding::CalledTwice { node, kind, has_replied, changed } => {
+                let difference = changed.as_ref().map_or(String::new(), |field| {
+                    format!(", but with a different `{}`", text::label(field))
+                });
                 let loss = if *has_replied { "" } else { ". No reply to the first call got back" };
-                let (node, kind) = (name(node), text::label(kind));
-                worded(
-                    format!("{node} received {kind} twice, with the same key and numbers{loss}"),
-                    "",
-                )
+                let sentence = format!(
+                    "{} received {} twice with the same key and numbers{difference}{loss}",
+                    name(node),
+                    text::label(kind)
+                );
+                worded(sentence, "")
             }
+            Finding::TwoKindsOfEffect { node, first, operation } => worded(
+                format!(
+                    "{} and {} both report an effect for {} and for other operations, and Wrack cannot tell the two kinds apart. Only one kind of node may report effects: a database whose changes lead to effects elsewhere needs `Commits::AreQueued`",
+                    name(first),
+                    name(node),
+                    what(operation)
+                ),
+                "",
+            ),
             Finding::Lacked { node, change } => worded(
                 format!(
                     "{} had received {}, but lacked that change later",

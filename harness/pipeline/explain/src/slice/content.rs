@@ -1,7 +1,7 @@
 //! Looks for keys and values in the content of messages.
 
-use wrack_history::Value;
 use wrack_history::term::{Field, Shape, Term};
+use wrack_history::{SmolStr, Value};
 
 /// Parts of the names of fields whose numbers count something, and so equal a client's value only by chance.
 const COUNTERS: [&str; 22] = [
@@ -146,6 +146,11 @@ pub(super) fn differ_in_key(one: &Term, other: &Term) -> bool {
             .iter()
             .any(|(label, it)| matches!(it, Term::Text(_)) || label.contains("idempotency")),
     }
+}
+
+/// The name of the first field in which two calls differ.
+pub(super) fn changed_field(one: &Term, other: &Term) -> Option<SmolStr> {
+    differences(one, other).first().map(|(label, _)| SmolStr::from(*label))
 }
 
 /// The fields of a message that differ in another one, except the numbers that their transport gives to each attempt.

@@ -53,6 +53,9 @@ pub(super) fn follow<'a>(
     let change = change.or_else(|| missing_increment(tracer, read, &source))?;
     let miss =
         Miss { read: Some(read), reads, shown_by, ..Miss::new(tracer, change, source.answered) };
+    if miss.spread.is_obscured() {
+        return None;
+    }
     let step = Some(looked_up(tracer, read, &source));
     tracer.missing = Some(Missing { change, step, older: miss.older_change(tracer) });
     if !flow.follows(change, read.complete.ns) {
@@ -161,20 +164,11 @@ fn missing_increment<'a>(
 ) -> Option<&'a Operation> {
     let flow = tracer.flow;
     let latest = Vec::from_iter(increments(tracer, read).rev().take(INCREMENTS_MAX));
-    // A node that reads the sum and writes a new one sends neither the tag nor the amount.
-    let is_written = |increment: &Operation| {
-        let in_flight = flow.between(increment.invoke.ns, increment.complete.ns);
-        let is_tagged = flow.carrying(increment.id).any(|it| flow.is_server(flow[it].from));
-        let is_call = |(_, it): (StepId, MessageId)| {
-            let call = &flow[it];
-            call.operations.is_empty() && call.call.is_none() && names_key(call.term(), &read.key)
-        };
-        !is_tagged && flow.inbox(source.node, in_flight).any(is_call)
-    };
     let is_missing = |increment: &&Operation| {
+        let spread = Spread::new(flow, increment);
         flow.covers(increment.invoke.ns, read.complete.ns)
-            && !is_written(increment)
-            && Spread::new(flow, increment).arrival(source.node, source.answered).is_none()
+            && !spread.is_obscured()
+            && spread.arrival(source.node, source.answered).is_none()
     };
     // An increment that never took effect is missing everywhere.
     let has_effect =

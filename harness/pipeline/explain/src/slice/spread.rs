@@ -155,6 +155,23 @@ impl<'a> Spread<'a> {
         self.value.is_some() && matches!(self.change.function.as_str(), "write" | "cas" | "add")
     }
 
+    /// Whether the nodes sent calls about the change's key that may carry it in a form which Wrack cannot recognise, as a new total
+    /// carries an increment. Nothing can then be said about where the change did not get.
+    pub fn is_obscured(&self) -> bool {
+        let flow = self.flow;
+        let is_tagged = flow.carrying(self.change.id).any(|it| flow.is_server(flow[it].from));
+        let in_flight = flow.between(self.change.invoke.ns, self.change.complete.ns);
+        let servers = 0..flow.timeline.servers();
+        let mut sent = servers.flat_map(|node| flow.outbox(node, in_flight.clone()));
+        let may_carry = |it: MessageId| {
+            let message = &flow[it];
+            message.operations.is_empty()
+                && message.call.is_none()
+                && message.term().contains_text(&self.change.key)
+        };
+        !is_tagged && self.change.function == "increment" && sent.any(may_carry)
+    }
+
     /// Whether a message has the change's tag, announces it, or contains its value.
     pub fn is_in(&self, message: MessageId) -> bool {
         self.messages.contains(&message) || self.has_value_in(message)

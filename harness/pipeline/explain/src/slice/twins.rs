@@ -5,8 +5,8 @@ use wrack_checkers::explanation::is_excess;
 use wrack_history::Operation;
 use wrack_history::slice::Finding;
 
-use super::content::{names_key, plain_fields};
-use super::flow::{Flow, MessageId, StepId};
+use super::content::{changed_field, names_key, plain_fields};
+use super::flow::{Flow, MessageId, StepId, Trigger};
 use super::tracer::{Conclude, Conclusion, Tracer};
 
 /// Equal calls stand out only if at most one in so many has a twin. Otherwise their numbers are amounts, and not totals.
@@ -43,9 +43,11 @@ pub(super) fn follow(tracer: &mut Tracer<'_>, answer: &Operation) -> Option<Conc
     };
     let are_rare = RARE_ONE_IN * twins.len() <= latest_first.len();
     // A retry can only make a sum too high, and a lost update can only make it too low.
-    let retry = twins.iter().find(|(first, _)| !has_reply(*first));
-    let lost_update = twins.iter().find(|(first, _)| are_rare && has_reply(*first));
-    let (first, second) = *if is_excess(tracer.anomaly) { retry } else { lost_update.or(retry) }?;
+    let mut unanswered = latest_first.iter().enumerate().filter(|(_, write)| !has_reply(**write));
+    let retry = unanswered
+        .find_map(|(index, first)| Some((*first, retry_of(flow, *first, &latest_first[..index])?)));
+    let lost_update = twins.iter().copied().find(|(first, _)| are_rare && has_reply(*first));
+    let (first, second) = if is_excess(tracer.anomaly) { retry } else { lost_update.or(retry) }?;
 
     tracer.show_answer(answer, &source);
     tracer.show_arrival(first.arrival, None);
@@ -58,8 +60,22 @@ pub(super) fn follow(tracer: &mut Tracer<'_>, answer: &Operation) -> Option<Conc
         node: source.node,
         kind: flow[first.call].name().clone(),
         has_replied: has_reply(first),
+        changed: changed_field(flow[first.call].term(), flow[second.call].term()),
     };
     Some(finding.unverified())
+}
+
+/// The write that repeats a call, among the `later` ones: an identical call, or else a similar one that its sender made on a timer.
+fn retry_of(flow: &Flow<'_>, first: Write, later: &[Write]) -> Option<Write> {
+    let call = &flow[first.call];
+    let is_identical = |write: &&Write| flow[write.call].term() == call.term();
+    let is_after_timeout = |write: &&Write| {
+        let other = &flow[write.call];
+        other.from == call.from
+            && matches!(flow[other.sent].trigger, Trigger::Timer(_))
+            && are_equal(flow, first, **write)
+    };
+    later.iter().rfind(is_identical).or_else(|| later.iter().rfind(is_after_timeout)).copied()
 }
 
 fn are_equal(flow: &Flow<'_>, one: Write, other: Write) -> bool {

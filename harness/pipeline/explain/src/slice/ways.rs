@@ -226,8 +226,12 @@ fn one_for_each_hop(
     };
     // A node that repeats a question, such as whether a lock is free, acts on the last answer.
     let is_polled = |later: MessageId, earlier: MessageId| {
-        let [later, earlier] = [later, earlier].map(|it| &flow[flow[it].call.unwrap_or(it)]);
-        later.operations.is_empty() && later.from == earlier.from && later.term() == earlier.term()
+        let calls = [later, earlier].map(|it| flow[it].call.unwrap_or(it));
+        let [later, earlier] = calls.map(|call| &flow[call]);
+        calls[0] != calls[1]
+            && later.operations.is_empty()
+            && later.from == earlier.from
+            && later.term() == earlier.term()
     };
     let mut best: Vec<(Hop<'_>, MessageId)> = Vec::new();
     for message in messages {

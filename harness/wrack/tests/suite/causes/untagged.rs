@@ -168,7 +168,8 @@ fn check_answers(failure: &Failure) {
 #[test]
 fn a_sum_that_is_too_high_leads_to_the_retry_and_not_to_the_last_node_that_was_called() {
     let scenario = scenario("counter", "increment", 20);
-    let expected = finds!(Finding::CalledTwice { node: 1, has_replied: false, .. });
+    let expected =
+        finds!(Finding::CalledTwice { node: 1, has_replied: false, changed: Some(_), .. });
     check::<Untagged>(&scenario, "new_id", "gateway", expected).iter().for_each(check_answers);
 }
 
