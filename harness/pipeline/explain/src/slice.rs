@@ -165,7 +165,7 @@ fn follow_answer<'a>(
     }
     let is_counter =
         answer.function == "increment" || missed::increments(tracer, answer).next().is_some();
-    let conclusion = match other.or_else(|| missed::missing_element(tracer, answer)) {
+    let conclusion = match other {
         Some(other) if !unexpected::shows(tracer, answer, other) => {
             missed::follow(tracer, answer, Some(other))
         }

@@ -124,24 +124,6 @@ pub(super) fn shown_change<'a>(
     })
 }
 
-/// The first acknowledged element that a read of a set lacks, although no client ever tried to remove it.
-pub(super) fn missing_element<'a>(tracer: &Tracer<'a>, read: &Operation) -> Option<&'a Operation> {
-    let elements = read.result.as_list()?;
-    let operations = tracer.flow.timeline.run.history.operations.iter();
-    let mut changes = operations.filter(|it| it.key == read.key && !tracer.only_reads(it));
-    let others = Vec::from_iter(changes.clone().filter(|it| it.function != "add"));
-    let may_remove = |other: &Operation, add: &Operation| {
-        other.function != "remove" || other.argument == add.argument
-    };
-    changes.find(|add| {
-        add.function == "add"
-            && add.is_ok()
-            && add.precedes(read)
-            && !elements.contains(&add.argument)
-            && !others.iter().any(|other| may_remove(other, add))
-    })
-}
-
 /// The increments that were acknowledged before a read of their counter began.
 pub(super) fn increments<'a>(
     tracer: &Tracer<'a>,
