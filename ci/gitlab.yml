@@ -6,7 +6,7 @@ stages: [test, merge]
 
 variables:
   # The wheel that all jobs install, with its checksum. Build it with Wrack's ci/package.sh, and put it on your server.
-  WRACK_PACKAGE: https://packages.example.com/wrack-0.5.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
+  WRACK_PACKAGE: https://packages.example.com/wrack-0.6.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
   # What the shards test: by default the folder `scenarios`, or else the general search of the system file in SYSTEM.
   SCENARIOS: ""
   SYSTEM: ""

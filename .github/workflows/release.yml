@@ -1,7 +1,7 @@
 # Builds packages of a new version for each platform and attaches them to the release with their checksums.
 # To start it, push a tag with the version in Cargo.toml:
 #
-#   git tag v0.5.0 && git push origin v0.5.0
+#   git tag v0.6.0 && git push origin v0.6.0
 name: release
 on:
   push:

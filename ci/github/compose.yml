@@ -7,7 +7,7 @@ permissions:
   contents: read
 env:
   # The wheel to install, with its checksum. Build it with Wrack's ci/package.sh, and put it on your server.
-  WRACK_PACKAGE: https://packages.example.com/wrack-0.5.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
+  WRACK_PACKAGE: https://packages.example.com/wrack-0.6.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
   SYSTEM: system.toml
   TIME_LIMIT: 10m
 jobs:

@@ -40,7 +40,7 @@ on:
       package:
         description: The wheel to install, with its checksum
         type: string
-        default: https://packages.example.com/wrack-0.5.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
+        default: https://packages.example.com/wrack-0.6.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
       install:
         description: The command that installs wrack
         type: string

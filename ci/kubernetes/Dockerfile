@@ -4,6 +4,6 @@
 #   docker build --file ci/kubernetes/Dockerfile --tag registry.example/wrack:latest .
 FROM python:3.13-slim
 # The wheel to install, with its checksum. Build it with Wrack's ci/package.sh, and put it on your server.
-ARG WRACK_PACKAGE=https://packages.example.com/wrack-0.5.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
+ARG WRACK_PACKAGE=https://packages.example.com/wrack-0.6.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM
 RUN pip install --no-cache-dir "$WRACK_PACKAGE"
 COPY . /project

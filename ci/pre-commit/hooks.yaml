@@ -4,7 +4,7 @@
 # `language: system` by
 #
 #   language: python
-#   additional_dependencies: ["wrack @ https://packages.example.com/wrack-0.5.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM"]
+#   additional_dependencies: ["wrack @ https://packages.example.com/wrack-0.6.0-py3-none-manylinux_2_28_x86_64.whl#sha256=CHECKSUM"]
 - id: wrack-run
   name: all variants of changed scenarios, one seed
   entry: wrack run --variant all --keep none --out .wrack/pre-commit
