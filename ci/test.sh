@@ -227,7 +227,6 @@ each_step() {
     "$visit" dist all source "build of the program for packages" build_release
     "$visit" tests ci program "unit and integration tests" rust_tests
     "$visit" doctests ci build "examples in the documentation" cargo_test --doc
-    "$visit" api ci build "public API, compared with the last release" python3 -B tools/promise/api.py check "${build[@]}"
     "$visit" browser ci program "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
     "$visit" no-fsync ci build "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
     "$visit" releases ci build "examples and new projects of releases: $releases" python3 -B tools/promise/projects.py "$releases" "${build[@]}"

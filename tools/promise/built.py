@@ -17,7 +17,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 # The commits of all releases, the oldest first.
-RELEASES = ["bab2f6a", "8ee29a6", "45dada1", "f8ea408", "0e6c2ac", "4f1a96aa"]
+RELEASES = ["bab2f6a", "8ee29a6", "45dada1", "f8ea408", "0e6c2ac", "4f1a96aa", "dcd20f7d"]
 # The exit code of a check that cannot run on this machine. Its last line says why.
 CANNOT_RUN = 77
 
