@@ -236,14 +236,14 @@ impl Node {
 
     /// Does something, waits for about the period, and so on for ever. The result of a round is ignored, so that `?`
     /// can end one.
+    ///
+    /// The first round starts at once. The first wait is a random part of the period: the [phase](FlowContext::phase).
     pub async fn every<T>(&self, period_ns: u64, mut round: impl AsyncFnMut() -> T) {
+        let mut wait_ns = self.phase(period_ns);
         loop {
             round().await;
-            // Nodes that boot together must not tick together.
-            self.sleep(
-                self.random(|stream| stream.between(period_ns / 4 * 3, period_ns / 4 * 5)).max(1),
-            )
-            .await;
+            self.sleep(wait_ns.max(1)).await;
+            wait_ns = self.random(|stream| stream.between(period_ns / 4 * 3, period_ns / 4 * 5));
         }
     }
 

@@ -234,7 +234,7 @@ async fn monitor_in(mode: Mode, node: &Node, rules: Rules) {
 
 async fn replace_primaries(node: &Node, rules: Rules, mode: Mode, newest: &Cell<u64>) {
     let mut epoch: u64 = node.cell(EPOCH).expect("the disk of the monitor is sound").unwrap_or(0);
-    let mut report_due_ns = node.now() + REPORTS_NS;
+    let mut report_due_ns = node.now() + node.phase(REPORTS_NS);
     loop {
         epoch = rules.next_epoch(epoch, node.id());
         node.put(EPOCH, &epoch);
@@ -296,7 +296,10 @@ async fn watch(node: &Node, rules: Rules, Term { primary, epoch }: Term, report_
         _ => NodeId((primary.0 + 1) % rules.databases as u16),
     };
     let mut answered_ns = node.now();
-    while node.now() < answered_ns + rules.patience {
+    for wait_ns in node.periods(CHECK_NS) {
+        if node.now() >= answered_ns + rules.patience {
+            return;
+        }
         if node.call_within(node.timeout_ns(ANSWER_NS), primary, Lead { epoch }).await.is_some() {
             answered_ns = node.now();
         }
@@ -310,7 +313,7 @@ async fn watch(node: &Node, rules: Rules, Term { primary, epoch }: Term, report_
         {
             *report_due_ns = node.now() + REPORTS_NS;
         }
-        node.sleep(CHECK_NS).await;
+        node.sleep(wait_ns).await;
     }
 }
 

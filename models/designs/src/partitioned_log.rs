@@ -312,10 +312,12 @@ async fn log(node: &Node, rules: Rules) {
 }
 
 async fn consumer(node: &Node, rules: Rules) {
+    let mut wait_ns = node.phase(rules.poll);
     loop {
         let batches = node.call(LOG, Fetch {}).await.unwrap_or_default();
         if batches.is_empty() {
-            node.sleep(rules.poll).await;
+            node.sleep(wait_ns).await;
+            wait_ns = rules.poll;
         }
         for batch in batches {
             node.failpoint("consumer.fetched");

@@ -291,11 +291,11 @@ async fn view(node: &Node, rules: Rules) {
     let view = RefCell::new(View::recover(node));
     let period_ns = if rules.variant == Variant::Polling { rules.poll } else { rules.reconcile };
     let reconcile = async {
-        loop {
+        for wait_ns in node.periods(period_ns) {
             view.borrow_mut().is_comparing = false;
             view.borrow_mut().compare(node);
             node.mark_flaw_if((), || rules.variant == Variant::Polling);
-            node.sleep(period_ns).await;
+            node.sleep(wait_ns).await;
         }
     };
     join!(

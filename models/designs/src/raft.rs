@@ -303,8 +303,8 @@ impl Node for Raft {
         cx.note(Fact::Truncated { from: self.log.last_index() + 1 });
         self.count_members(cx);
         cx.note(Fact::Role { role: SmolStr::new_static("follower"), epoch: self.hard.term });
-        if self.lease.is_some() {
-            // The node may have answered a leader right before it crashed.
+        if self.lease.is_some() && self.hard.term > 0 {
+            // The node may have answered a leader right before it crashed. Before the first term there was none.
             self.leader_active_until_ns = cx.now() + self.shortest_election_ns;
         }
         self.draw_election_timeout(cx);

@@ -188,6 +188,9 @@ impl Server {
         cx.note(Fact::Role { role: SmolStr::new_static(role), epoch: now.1 });
         if state == StateRole::Leader {
             cx.failpoint("raft.leader_elected");
+            if now.1 == 1 {
+                self.pick_phases(cx);
+            }
         }
     }
 }
@@ -198,7 +201,8 @@ impl Node for Server {
 
     fn start(&mut self, cx: &mut Cx<'_, Self>) {
         self.recover(cx);
-        cx.arm(Timer::Tick, self.settings.tick_ns);
+        let phase_ns = cx.phase(self.settings.tick_ns);
+        cx.arm(Timer::Tick, phase_ns);
         if self.is_first_leader && self.library.raft.term == 0 {
             self.library.raft.campaign(CAMPAIGN_ELECTION);
             self.draw_timeout(cx);

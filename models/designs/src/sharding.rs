@@ -307,7 +307,7 @@ async fn shard(node: &Node, rules: Rules) {
         node.serve(async |request| this.serve(&request, false).await),
         async {
             this.hand_over().await;
-            node.sleep(node.random(|stream| stream.between(0, rules.pass))).await;
+            node.sleep(node.phase(rules.pass)).await;
             loop {
                 let due_ns = node.now() + rules.pass;
                 join!(

@@ -83,10 +83,9 @@ pub async fn relay(process: &Process<'_>, relay: &Relay) {
     let links = [Link::plain(relay.store), Link::plain(relay.queue)];
     let caller = Caller::new(process, &links);
     let poll = async {
-        loop {
-            if relay_batch(process, &caller).await.is_none_or(|rows| rows < BATCH) {
-                process.sleep(relay.poll_ns).await;
-            }
+        for wait_ns in process.periods(relay.poll_ns) {
+            while relay_batch(process, &caller).await == Some(BATCH) {}
+            process.sleep(wait_ns).await;
         }
     };
     process.run(vec![Box::pin(poll)], async |_| (), || 0).await;

@@ -189,11 +189,8 @@ impl Nemesis {
         for (first, base_ns) in self.entries.values().filter_map(base).collect::<Vec<_>>() {
             self.plan(first, Start { at_ns: base_ns, not_before_ns: 0 }, None);
         }
-        let interval = |(first, entry): (&Name, &ScheduledFault)| {
-            Some((*first, entry.when.condition()?.interval_ns()))
-        };
-        for (first, interval_ns) in Vec::from_iter(self.entries.iter().filter_map(interval)) {
-            self.plan_evaluation(first, 0, interval_ns);
+        for first in Vec::from_iter(self.entries.keys().copied()) {
+            self.plan_evaluation(first, 0);
         }
     }
 

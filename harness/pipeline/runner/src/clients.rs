@@ -159,12 +159,13 @@ fn add_options(
     let scenario = request.scenario;
     let has_duplicates = scenario.client.late_duplicate_per_million > 0
         || scenario.faults.iter().any(|entry| entry.fault.kind == FaultKind::Duplicate);
+    let is_design = request.design.abilities.runs_on_any_engine;
     let common = ClientOptions {
         hedge_after_ns: scenario.hedge_after_ns.filter(|_| scenario.subject.is_none()),
         rate_curve: scenario.rate_curve(),
         rate_per_kilosecond: scenario.workload.rate_per_kilosecond,
         // Only designs send each attempt as exactly one message.
-        is_never_duplicated: request.design.abilities.runs_on_any_engine && !has_duplicates,
+        is_never_duplicated: is_design && !has_duplicates,
         has_foreign_errors: scenario.system().is_some_and(|system| system.programs.is_none()),
         retries_failures: scenario.architecture.is_some(),
         needs_no_values: scenario.subject.is_none()
@@ -186,7 +187,7 @@ fn add_options(
         if let Some(shared) = shared_pools.remove(&client) {
             plan.entries = shared.entries;
             options.pools = Some(shared.pools);
-        } else if let Some(nearest_first) = homes.place(client) {
+        } else if let Some(nearest_first) = homes.place(client, is_design) {
             // A client starts with the entry at its own index.
             plan.entries = nearest_first;
             plan.entries.rotate_right(plan.client as usize % entries.len());

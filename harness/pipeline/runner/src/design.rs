@@ -28,7 +28,7 @@ fn cluster(request: &RunRequest<'_>) -> Cluster {
     let (scenario, cluster) = (request.scenario, request.cluster());
     let settings = cluster
         .settings
-        .with(Cluster::HAS_QUEUES, Setting::Flag(!scenario.capacities.is_empty()))
+        .with(Cluster::HAS_QUEUES, Setting::Flag(timing::has_queues(scenario)))
         .with(Cluster::ROUND_TRIP, Setting::Duration(scenario.round_trip_ns()))
         .with(Cluster::CLIENT_TIMEOUT, Setting::Duration(timing::first_timeout_ns(scenario)));
     Cluster { settings, ..cluster }

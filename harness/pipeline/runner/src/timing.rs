@@ -131,6 +131,12 @@ fn hop_ns(scenario: &Scenario) -> u64 {
     scenario.peer_ns(slow_ns) + slow_ns(&scenario.environment.sync_latency)
 }
 
+/// Whether a node is slow enough for long queues. At 10 µs, it handles 100,000 messages a second.
+pub(crate) fn has_queues(scenario: &Scenario) -> bool {
+    const NEGLIGIBLE_NS: u64 = 10_000;
+    service_ns(scenario) > NEGLIGIBLE_NS
+}
+
 /// The time for which a slow message occupies a worker of the slowest node.
 fn service_ns(scenario: &Scenario) -> u64 {
     let capacities = scenario.capacities.iter().map(|(_, capacity)| capacity);

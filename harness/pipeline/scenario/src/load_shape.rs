@@ -24,6 +24,13 @@ impl Scenario {
         Arrivals::Poisson
     }
 
+    /// Whether the seed picks the phase of an even load. Real programs get one only if the file asks for even arrivals, so
+    /// that their expensive findings still repeat.
+    pub fn has_load_phase(&self) -> bool {
+        (self.subject.is_none() || self.load_shape.arrivals.is_some())
+            && !self.was_kept_with_simple_clients()
+    }
+
     /// Whether its pinned seed showed a bug with even arrivals and clients without a home. It keeps both, to show it again.
     pub fn was_kept_with_simple_clients(&self) -> bool {
         self.seed.is_some()

@@ -17,7 +17,7 @@ use wrack_history::load::{ExplicitOperation, Pace, Workload};
 use wrack_history::load_shape::{Arrivals, RateCurve};
 use wrack_history::setting::Delay;
 use wrack_history::{SmolStr, Value};
-use wrack_sim::chance::Purpose;
+use wrack_sim::chance::{Periodic, Purpose};
 use wrack_sim::client::{Argument, Operations};
 use wrack_sim::{NodeId, PlannedOperation, Stream};
 
@@ -105,6 +105,7 @@ pub struct Planner {
     generations: Generations,
     arrivals: Arrivals,
     rate_curve: RateCurve,
+    has_phase: bool,
     mix_total: u64,
     others: Box<Others>,
 }
@@ -133,6 +134,7 @@ impl Planner {
             generations: Generations::ONE,
             arrivals: Arrivals::Even,
             rate_curve: RateCurve::default(),
+            has_phase: false,
             mix_total,
             others: Box::new(|_, _| None),
         }
@@ -148,6 +150,12 @@ impl Planner {
     #[must_use]
     pub fn with_arrivals(self, arrivals: Arrivals, rate_curve: RateCurve) -> Self {
         Self { arrivals, rate_curve, ..self }
+    }
+
+    /// Lets the seed pick where the slots of an even load begin.
+    #[must_use]
+    pub fn with_phase(self, has_phase: bool) -> Self {
+        Self { has_phase, ..self }
     }
 
     /// Sends a share of the operations, in millionths and above zero, to the first key.
@@ -207,6 +215,7 @@ impl Planner {
     ) -> impl Iterator<Item = PlannedOperation> + Send + use<> {
         let planner = Arc::clone(self);
         let mut load_ns = 0u64;
+        let shift_ns = self.shift_ns(client);
         let plan_next = move |number| {
             assert!(
                 number < OPERATIONS_PER_CLIENT_MAX,
@@ -214,7 +223,7 @@ impl Planner {
             );
             let mut operation = planner.operation(client, number);
             load_ns = if planner.has_slots() {
-                operation.due_ns
+                operation.due_ns.saturating_add_signed(shift_ns)
             } else {
                 load_ns.saturating_add(operation.due_ns.max(1))
             };
@@ -305,6 +314,21 @@ impl Planner {
 
     fn has_slots(&self) -> bool {
         self.workload.pace == Pace::Open && self.arrivals == Arrivals::Even
+    }
+
+    /// How far the phase moves the slots of a client. The run begins within a slot, whose operation is left out if it
+    /// would have been due earlier. So the load has its full rate from the start.
+    fn shift_ns(&self, client: u32) -> i64 {
+        if !self.has_phase || !self.has_slots() {
+            return 0;
+        }
+        let slot_ns = self.slot_ns(1);
+        let phase_ns = Periodic::Load.phase_ns(self.seed, slot_ns);
+        let first_ns = self.due_ns(0, &mut self.stream(client, 0));
+        if first_ns + phase_ns < slot_ns {
+            return phase_ns.cast_signed();
+        }
+        phase_ns.cast_signed() - slot_ns.cast_signed()
     }
 
     /// A time in the operation's slot, or else the gap or think time before the operation.

@@ -36,6 +36,34 @@ pub enum Purpose {
     Swarm = 8,
     /// Operations that a shrinker samples: (sample size, 0).
     Shrink = 9,
+    /// The phase of a periodic timer: (owner, timer).
+    Phase = 10,
+}
+
+/// A periodic timer whose phase the seed picks.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub enum Periodic {
+    /// A timer of a node, numbered in the order in which the node has asked for phases since it booted.
+    OfNode { node: u64, boot: u64, number: u32 },
+    /// The slots of an even load.
+    Load,
+    /// The evaluation of the metrics that start actions, as in an autoscaler.
+    Metrics,
+}
+
+impl Periodic {
+    /// The time until the first tick: uniform, above zero and at most one period.
+    ///
+    /// Without it, a fault with a fixed time would hit the same moment of the timer's cycle in every seed.
+    pub fn phase_ns(self, seed: u64, period_ns: u64) -> u64 {
+        let (owner, timer) = match self {
+            Self::OfNode { node, boot, number } => (node, boot << 32 | u64::from(number)),
+            Self::Load => (u64::MAX, 0),
+            Self::Metrics => (u64::MAX, 1),
+        };
+        1 + Stream::new(seed, Purpose::Phase, owner, timer).below(period_ns)
+    }
 }
 
 /// A keyed stream of random words.

@@ -194,6 +194,16 @@ impl<M> FlowContext<M> {
         self.with(|cx| draw(cx.random()))
     }
 
+    /// The first delay of a periodic timer. See [`Context::phase`].
+    pub fn phase(&self, period_ns: u64) -> u64 {
+        self.with(|cx| cx.phase(period_ns))
+    }
+
+    /// The endless delays of a periodic timer: its [phase](Self::phase), and then whole periods.
+    pub fn periods(&self, period_ns: u64) -> impl Iterator<Item = u64> + use<M> {
+        std::iter::once(self.phase(period_ns)).chain(std::iter::repeat(period_ns))
+    }
+
     /// The log as the disk held it when the node booted.
     pub fn recover<R: DeserializeOwned>(&self) -> Recovered<R> {
         self.with(|cx| cx.disk().recover())

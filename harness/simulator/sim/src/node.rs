@@ -23,7 +23,7 @@ use wrack_history::{
     Fact, FactRecord, NodeIndex, Operation, Outcome, Settings, SmolStr, TracedMessage, Value,
 };
 
-use crate::chance::Stream;
+use crate::chance::{Periodic, Stream};
 use crate::clock::Reading;
 use crate::disk::{self, Disk, DiskError};
 use crate::flaw::{self, Subject};
@@ -728,12 +728,14 @@ pub(crate) struct Rest {
 pub struct LazyStream {
     key: (u64, crate::chance::Purpose, u64, u64),
     stream: Option<Box<Stream>>,
+    /// The number of phases that the node has asked for.
+    phases: u32,
 }
 
 impl LazyStream {
     /// Creates the stream, without computing any random words yet.
     pub fn new(seed: u64, purpose: crate::chance::Purpose, first: u64, second: u64) -> Self {
-        Self { key: (seed, purpose, first, second), stream: None }
+        Self { key: (seed, purpose, first, second), stream: None, phases: 0 }
     }
 
     /// The stream, which is created if necessary.
@@ -813,6 +815,16 @@ impl<'a, M, T> Context<'a, M, T> {
     /// The node's own random stream, new at every boot.
     pub fn random(&mut self) -> &mut Stream {
         self.stream.get()
+    }
+
+    /// The first delay of a periodic timer, in nanoseconds: above zero, and at most `period_ns`.
+    ///
+    /// The seed picks it, so a fault with a fixed time hits a different moment of the cycle in each seed. Each call
+    /// picks a new phase, and takes nothing from [`Self::random`].
+    pub fn phase(&mut self, period_ns: u64) -> u64 {
+        let LazyStream { key: (seed, _, node, boot), phases, .. } = self.stream;
+        *phases += 1;
+        Periodic::OfNode { node: *node, boot: *boot, number: *phases }.phase_ns(*seed, period_ns)
     }
 
     /// The seed of the run, for clients: their random streams are keyed by operation.

@@ -163,7 +163,7 @@ impl App<'_> {
         }
         // No row is current before the first answer.
         self.since.set(u64::MAX);
-        loop {
+        for period_ns in node.periods(fresh / 4) {
             let asked_ns = node.now();
             self.has_gap.set(false);
             let news = node.insist(DATABASE, Watch { after: self.upto.get() }).await;
@@ -171,7 +171,7 @@ impl App<'_> {
             self.upto.update(|upto| upto.max(Some(news.upto)));
             self.since.update(|since| since.min(news.as_of));
             self.fresh_until_ns.set(asked_ns + fresh);
-            let wait_ns = (asked_ns + fresh / 4).saturating_sub(node.now());
+            let wait_ns = (asked_ns + period_ns).saturating_sub(node.now());
             node.within(wait_ns, node.until(|| self.has_gap.get())).await;
         }
     }

@@ -12,14 +12,16 @@ use super::types::{Stamp, VersionVector};
 /// A message between replicas.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Peer {
-    /// A version vector that covers all updates of the sender.
-    Digest(Arc<VersionVector>),
+    /// A version vector that covers all updates of the sender, and their checksum.
+    Digest(Arc<VersionVector>, u64),
     /// Updates that the receiver may lack.
     Shipment(Arc<Shipment>),
     /// A digest that lets the receiver tell lost shipments from those that still wait in a queue.
     MarkedDigest {
         /// As in `Digest`.
         vector: Arc<VersionVector>,
+        /// As in `Digest`.
+        checksum: u64,
         /// What the sender has shipped to the receiver so far.
         sent: Mark,
         /// The last `sent` that the sender got from the receiver.

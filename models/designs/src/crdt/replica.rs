@@ -9,6 +9,8 @@
 //!   itself, and no number is assigned twice.
 //! - *No gaps.* A shipment that leaves a gap is dropped as a whole. The next digest leads to a new
 //!   shipment with the missing updates.
+//! - *Lost disks* are outside the model: such a replica gets all updates again, but may meanwhile reuse
+//!   the numbers of its own. Whole states still converge then, because a digest has a checksum of the log.
 //!
 //! Source: Demers et al.: Epidemic Algorithms for Replicated Database Maintenance, 1987; van Renesse et
 //! al.: Efficient Reconciliation and Flow Control for Anti-Entropy Protocols, 2008.
@@ -21,7 +23,7 @@ use wrack_design_kit::recover;
 use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire, flaw};
 
-use super::message::{Mark, Peer, Shipment};
+use super::message::{Form, Mark, Peer, Shipment};
 use super::object::Kind;
 use super::store::{Behaviour, Store};
 use super::types::VersionVector;
@@ -78,9 +80,12 @@ pub async fn replica(
     let neighbours = peers.iter().map(|peer| (*peer, Neighbour::default())).collect();
     let mut replica = Replica { cx, behaviour, store, durable: Vec::new(), neighbours };
     replica.recover();
-    for peer in peers.iter().cycle() {
-        let wait_ns = replica.cx.random(|stream| stream.between(every_ns / 2, every_ns * 3 / 2));
+    // The cycle of a replica includes a digest to each peer, so its phase also picks the first peer.
+    let first_peer = replica.cx.phase(peers.len() as u64) as usize;
+    let mut wait_ns = replica.cx.phase(every_ns);
+    for peer in peers.iter().cycle().skip(first_peer) {
         let until = replica.cx.now() + wait_ns;
+        wait_ns = replica.cx.random(|stream| stream.between(every_ns / 2, every_ns * 3 / 2));
         while let Some(left_ns) = until.checked_sub(replica.cx.now()).filter(|left| *left > 0) {
             let batch = replica.cx.within(left_ns, replica.cx.recv_all());
             let Some(batch) = batch.await else { break };
@@ -126,11 +131,13 @@ impl Replica {
             match message {
                 Wire::Request(request) => self.on_request(request, &mut outcome),
                 Wire::Peer(Peer::Shipment(shipment)) => self.on_shipment(shipment, &mut outcome),
-                Wire::Peer(Peer::Digest(digest)) => {
+                Wire::Peer(Peer::Digest(digest, checksum)) => {
+                    self.repair_fork(from, &digest, checksum);
                     self.on_digest(from, &digest, None);
                     outcome.digests.push(from);
                 }
-                Wire::Peer(Peer::MarkedDigest { vector, sent, heard }) => {
+                Wire::Peer(Peer::MarkedDigest { vector, checksum, sent, heard }) => {
+                    self.repair_fork(from, &vector, checksum);
                     self.neighbours.entry(from).and_modify(|neighbour| neighbour.heard = sent);
                     self.on_digest(from, &vector, Some(heard));
                     outcome.digests.push(from);
@@ -191,18 +198,32 @@ impl Replica {
 
     fn digest_for(&self, peer: NodeId) -> Peer {
         let vector = Arc::new(self.store.vector().clone());
+        let checksum = self.store.checksum();
         if !self.behaviour.marks_digests {
-            return Peer::Digest(vector);
+            return Peer::Digest(vector, checksum);
         }
         let neighbour = &self.neighbours[&peer];
         let sent = Mark { rewinds: neighbour.rewinds, until: neighbour.sent_until };
-        Peer::MarkedDigest { vector, sent, heard: neighbour.heard }
+        Peer::MarkedDigest { vector, checksum, sent, heard: neighbour.heard }
+    }
+
+    /// Sends all states to a peer that has other updates under the same numbers.
+    fn repair_fork(&self, peer: NodeId, digest: &VersionVector, checksum: u64) {
+        let is_forked = digest == self.store.vector() && checksum != self.store.checksum();
+        // A state must not contain updates that the disk has not synced yet.
+        if is_forked && self.behaviour.form == Form::States && self.cx.is_durable() {
+            self.cx.send(peer, Wire::Peer(Peer::Shipment(Arc::new(self.store.ship_states()))));
+        }
     }
 
     /// `reached` is the last of this replica's marks that the peer has received.
     fn on_digest(&mut self, from: NodeId, digest: &VersionVector, reached: Option<Mark>) {
         let Some(neighbour) = self.neighbours.get_mut(&from) else { return };
-        neighbour.has.merge(digest);
+        if !digest.covers(&neighbour.has) {
+            // The peer has lost updates, or the digest is an old one. Sending them again is safe in both cases.
+            (neighbour.has_until, neighbour.sent_until) = (0, 0);
+        }
+        neighbour.has = digest.clone();
         if self.behaviour.expiry.is_some() && self.store.vector().covers(digest) {
             neighbour.settled.merge(digest);
         }

@@ -59,6 +59,7 @@ pub struct Store {
     /// All updates that the replica has, in causal order.
     log: Vec<Arc<Update>>,
     vector: VersionVector,
+    checksum: u64,
     /// The sequence number of the last command of each session.
     sessions: FxHashMap<u64, u64>,
     tombstones: Tombstones,
@@ -74,6 +75,7 @@ impl Store {
             objects: FxHashMap::default(),
             log: Vec::new(),
             vector: VersionVector::default(),
+            checksum: 0,
             sessions: FxHashMap::default(),
             tombstones: Tombstones::default(),
         }
@@ -82,6 +84,11 @@ impl Store {
     /// A version vector that covers all updates of the replica.
     pub fn vector(&self) -> &VersionVector {
         &self.vector
+    }
+
+    /// A checksum of the replica's updates, which does not depend on their order.
+    pub fn checksum(&self) -> u64 {
+        self.checksum
     }
 
     /// The updates that the replica has, in causal order.
@@ -146,10 +153,12 @@ impl Store {
         })
     }
 
-    /// Whether the shipment contains an update that the replica lacks.
+    /// Whether the shipment contains an update that the replica lacks, or only states.
     pub fn is_news(&self, shipment: &Shipment) -> bool {
         let unknown = |update: &Arc<Update>| !self.vector.contains(update.stamp.dot);
-        self.behaviour.no_dedupe || shipment.updates.iter().any(unknown)
+        self.behaviour.no_dedupe
+            || shipment.updates.is_empty()
+            || shipment.updates.iter().any(unknown)
     }
 
     /// Integrates a shipment that [fits](Self::fits). Returns one fact for each changed object.
@@ -204,6 +213,7 @@ impl Store {
     fn learn(&mut self, update: &Arc<Update>) {
         let Stamp { dot, time } = update.stamp;
         self.vector.advance(dot);
+        self.checksum ^= Digest::of(&(dot, time));
         self.clock.observe(time);
         self.entry(&update.key).count(dot.replica);
         if let Some(identity) = update.identity {
@@ -219,15 +229,20 @@ impl Store {
         let updates: Vec<Arc<Update>> = self.log[from..].iter().filter(lacks).cloned().collect();
         let keys = updates.iter().map(|update| &update.key);
         let states = match self.behaviour.form {
-            Form::States => BTreeSet::from_iter(keys)
-                .into_iter()
-                .map(|key| {
-                    (key.clone(), self.tombstones.strip(key, self.objects[key].object.clone()))
-                })
-                .collect(),
+            Form::States => self.states(keys.collect()),
             Form::Operations | Form::Deltas => Vec::new(),
         };
         (!updates.is_empty()).then_some(Shipment { updates, states })
+    }
+
+    /// The states of all objects, without updates.
+    pub fn ship_states(&self) -> Shipment {
+        Shipment { updates: Vec::new(), states: self.states(self.objects.keys().collect()) }
+    }
+
+    fn states(&self, keys: BTreeSet<&SmolStr>) -> Vec<(SmolStr, Object)> {
+        let state = |key| self.tombstones.strip(key, self.objects[key].object.clone());
+        keys.into_iter().map(|key| (key.clone(), state(key))).collect()
     }
 
     /// Expires the tombstones that are due. `peers_have` says whether all other replicas have these updates.

@@ -349,7 +349,7 @@ impl Database<'_> {
     async fn stream(&self, replica: NodeId, primary: &Primary) {
         let (node, epoch) = (self.node, self.epoch.get());
         let (mut after, mut limit) = (0, 0);
-        loop {
+        for wait_ns in node.periods(STREAM_NS) {
             self.busy.take(node).await;
             let committed = self.committed.get();
             let history = self.send_until_answered(replica, primary, epoch, after, limit).await;
@@ -357,7 +357,7 @@ impl Database<'_> {
             primary.copies.borrow_mut().insert(replica, after);
             primary.heard_ns.set(node.now());
             let has_news = || self.sendable(primary) > after || self.committed.get() > committed;
-            node.within(STREAM_NS, node.until(has_news)).await;
+            node.within(wait_ns, node.until(has_news)).await;
         }
     }
 

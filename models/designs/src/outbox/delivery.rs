@@ -116,8 +116,8 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
         if rules.heartbeat == 0 {
             return;
         }
-        loop {
-            let lost_before_ns = connection.lost_before_ns(node, rules.heartbeat).await;
+        for wait_ns in node.periods(rules.heartbeat) {
+            let lost_before_ns = connection.lost_before_ns(node, wait_ns).await;
             if node.control(OUTAGE).is_none() && topic.get().backlog() > 0 {
                 redeliver(lost_before_ns);
                 connection.probe_if_idle(node, rules.heartbeat);
@@ -143,14 +143,14 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
         Some(())
     };
     let deliver = async {
-        loop {
+        for wait_ns in node.periods(rules.redelivery / 2) {
             if has_news.take() {
                 node.failpoint("outbox.confirmed_before_deliver");
             }
             if node.control(OUTAGE).is_none() {
                 deliver_due();
             }
-            node.within(rules.redelivery / 2, node.until(|| has_news.get())).await;
+            node.within(wait_ns, node.until(|| has_news.get())).await;
         }
     };
     let forget = async |Acknowledge { offsets }, _| {

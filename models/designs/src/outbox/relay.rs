@@ -49,7 +49,7 @@ async fn relay(node: &Node, rules: Rules) {
 async fn poll_outbox<'a>(node: &'a Node, rules: Rules, background: &Background<'a>) {
     let place = i64::from(node.id().0 - node.all(RELAYS)[0].0);
     let mut was_active = None;
-    loop {
+    for poll_ns in node.periods(rules.poll) {
         let scale = node.control(SCALE);
         let settings = scale.clone().unwrap_or_default();
         let is_active = place < settings.integer("count").unwrap_or(rules.active);
@@ -57,9 +57,9 @@ async fn poll_outbox<'a>(node: &'a Node, rules: Rules, background: &Background<'
             node.role(if is_active { "relay" } else { "standby" }, 0);
         }
         let jitter = settings.per_million("jitter").unwrap_or(rules.jitter);
-        let spread_ns = rules.poll / 1_000_000 * u64::from(jitter);
+        let spread_ns = poll_ns / 1_000_000 * u64::from(jitter);
         let wait_ns =
-            node.random(|stream| stream.between(rules.poll - spread_ns, rules.poll + spread_ns));
+            node.random(|stream| stream.between(poll_ns - spread_ns, poll_ns + spread_ns));
         node.sleep(wait_ns).await;
         if !is_active {
             continue;

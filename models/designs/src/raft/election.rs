@@ -140,6 +140,9 @@ impl Raft {
         self.begin_leading(cx);
         self.reads.reset();
         self.append_as_leader(Entry::empty(self.hard.term), cx);
+        if self.hard.term == 1 {
+            self.pick_phases(cx);
+        }
     }
 
     /// Sends without waiting for the disk, which is safe for a leader because its term is durable already.

@@ -24,9 +24,33 @@ impl Raft {
         }
     }
 
+    /// Gives the timers of the first leader their phases. The timers of later leaders start with their election.
+    pub(super) fn pick_phases(&self, cx: &mut Cx<'_, Self>) {
+        let periods = [
+            (Timer::Heartbeat, self.rules.heartbeat),
+            (Timer::Transfer, self.rules.transfer_every),
+            (Timer::Reconfigure, self.rules.reconfigure_every),
+        ];
+        for (timer, period_ns) in periods {
+            if period_ns > 0 {
+                let phase_ns = cx.phase(period_ns);
+                cx.arm(timer, phase_ns);
+            }
+        }
+        if self.checks_regularly() {
+            // The followers still get a whole period to answer.
+            let phase_ns = cx.phase(self.longest_election_ns);
+            cx.arm(Timer::Election, self.longest_election_ns + phase_ns);
+        }
+    }
+
+    fn checks_regularly(&self) -> bool {
+        self.rules.check_quorum || self.rules.transfer_every > 0
+    }
+
     /// Starts the timer of the next check: by then a majority must have answered.
     fn await_quorum(&mut self, cx: &mut Cx<'_, Self>) {
-        if self.rules.check_quorum || self.rules.transfer_every > 0 {
+        if self.checks_regularly() {
             cx.arm(Timer::Election, self.longest_election_ns);
         } else {
             cx.disarm(Timer::Election);

@@ -76,6 +76,19 @@ impl Server {
         cx.arm(Timer::Tick, self.settings.tick_ns);
     }
 
+    /// Gives the heartbeats and the quorum checks of the first leader their phases, which the library counts in ticks.
+    pub(super) fn pick_phases(&mut self, cx: &mut Cx<'_, Self>) {
+        let Ticks { heartbeat, shortest, .. } = self.settings;
+        for _ in 1..cx.phase(heartbeat) {
+            self.library.tick();
+        }
+        self.library.raft.election_elapsed = (cx.phase(shortest) - 1) as usize;
+        // The first check may come before the followers can answer.
+        for (_, progress) in self.library.raft.mut_prs().iter_mut() {
+            progress.recent_active = true;
+        }
+    }
+
     /// Each time that the library starts an election timeout, it draws its length from the thread's random numbers.
     /// Before it counts, this method replaces it by one from the node's stream.
     pub(super) fn draw_timeout(&mut self, cx: &mut Cx<'_, Self>) {

@@ -170,7 +170,8 @@ impl Owner<'_> {
         let bid = self.bid.get();
         let until_ns = sent_ns + lease - guard.min(lease / 2);
         if !self.is_stopping.get() && number == bid.number && until_ns > bid.until_ns.max(now_ns) {
-            self.bid.set(Bid { number, epoch, renew_ns: now_ns + lease / 3, until_ns });
+            let wait_ns = if bid.epoch == 0 { self.node.phase(lease / 3) } else { lease / 3 };
+            self.bid.set(Bid { number, epoch, renew_ns: now_ns + wait_ns, until_ns });
             // The timer makes the node notice the end of the lease.
             self.node.sleep(until_ns - now_ns).await;
         }

@@ -38,7 +38,7 @@ impl Caller<'_> {
         let name = &process.architecture().nodes[node.index()];
         // The number of checks in a row that contradict the node's current state.
         let mut contradictions = 0;
-        process.sleep(process.random(|stream| stream.below(check.every_ns))).await;
+        process.sleep(process.phase(check.every_ns)).await;
         loop {
             process.until_in_service().await;
             if !process.deployment.is_in_service(node) {

@@ -61,7 +61,7 @@ impl Replica<'_> {
     /// Runs a job again and again, until the users stop.
     async fn run_job(&self, endpoint: &Endpoint, pause_ns: u64) {
         let process = self.process;
-        process.sleep(process.random(|stream| stream.below(pause_ns))).await;
+        process.sleep(process.phase(pause_ns)).await;
         loop {
             self.until_active().await;
             if process.deployment.has_load_ended() {

@@ -1,7 +1,7 @@
 //! Leader election among the replicas of a service, with a record in a store that they compare and set.
 //!
-//! No clock is compared with another one. The holder counts its time from before it sent a renewal, and the others count
-//! from when they saw the record change.
+//! No clock is compared with another one. The holder counts `renew_within` from its first attempt at a renewal, which
+//! comes one period after the last success. The others count `duration` from when they saw the record change.
 //!
 //! Source: the leader election of Kubernetes' client-go.
 
@@ -53,22 +53,21 @@ impl Replica<'_> {
         let mut term = 0;
         process.report_role(Lease::STANDBY, term);
         process.ready().await;
-        process.sleep(process.random(|stream| stream.below(lease.every_ns))).await;
-        loop {
-            let mut renewed_ns = process.now();
+        process.sleep(process.phase(lease.every_ns)).await;
+        // The replica that starts first wins, so both outcomes need a phase that does not depend on that race.
+        for standby_ns in process.periods(lease.every_ns) {
             let Some(won) = self.try_to_renew(lease, &mut seen).await else {
-                process.sleep(lease.every_ns).await;
+                process.sleep(standby_ns).await;
                 continue;
             };
             term = won;
             self.set_active(true, term);
-            loop {
-                let left_ns = (renewed_ns + lease.renew_within_ns).saturating_sub(process.now());
-                let Some(asked_ns) = process.within(left_ns, self.renew(lease, &mut seen)).await
-                else {
+            for wait_ns in process.periods(lease.every_ns) {
+                process.sleep(wait_ns).await;
+                let renewal = self.renew(lease, &mut seen);
+                if process.within(lease.renew_within_ns, renewal).await.is_none() {
                     break;
-                };
-                renewed_ns = asked_ns;
+                }
             }
             self.set_active(false, term);
         }
@@ -84,14 +83,14 @@ impl Replica<'_> {
         });
     }
 
-    /// Tries until a renewal succeeds, and returns when that attempt began.
-    async fn renew(&self, lease: &Lease, seen: &mut Observation) -> u64 {
+    /// Starts an attempt in every period until a renewal succeeds.
+    async fn renew(&self, lease: &Lease, seen: &mut Observation) {
         loop {
-            self.process.sleep(lease.every_ns).await;
-            let asked_ns = self.process.now();
+            let next_ns = self.process.now() + lease.every_ns;
             if self.try_to_renew(lease, seen).await.is_some() {
-                return asked_ns;
+                return;
             }
+            self.process.sleep(next_ns.saturating_sub(self.process.now())).await;
         }
     }
 

@@ -1,12 +1,13 @@
 //! Actions that start when an alert fires, or when a metric crosses a threshold.
 //!
-//! Conditions are evaluated at multiples of their interval, as steps of the agenda. So the run does not depend on when the
-//! runner looks into the engine.
+//! Conditions are evaluated at their interval, as steps of the agenda. So the run does not depend on when the runner looks
+//! into the engine. The seed picks the phase at which metrics are evaluated.
 
 use wrack_history::When;
 use wrack_history::action::ActionKind;
 use wrack_history::condition::Condition;
 use wrack_sim::World;
+use wrack_sim::chance::Periodic;
 use wrack_sim::platform::Platform;
 
 use super::agenda::Step;
@@ -14,8 +15,7 @@ use super::{Name, Nemesis, Start, occurrence_of};
 
 /// Measures a run while it happens.
 pub trait Monitor {
-    /// Whether the condition holds now. Each condition is evaluated at every multiple of its interval, until it is no longer
-    /// needed.
+    /// Whether the condition holds now. Each condition is evaluated once in every interval, until it is no longer needed.
     fn holds(
         &mut self,
         condition: &Condition,
@@ -44,7 +44,9 @@ impl Nemesis {
             return world.cannot("an action that waits for an alert or a metric");
         };
         let now_ns = world.now_ns();
-        let holds = monitor.holds(condition, world, self.terms.platform.as_deref());
+        let holds = monitor.holds(condition, world, self.terms.platform.as_deref())
+            // The first evaluation may have seen only a few requests.
+            && now_ns >= condition.interval_ns();
         let effect_ns =
             now_ns.saturating_add(*delay_ns).saturating_add(self.occurrences[&first].takes_ns());
         let can_repeat = effect_ns < self.terms.heal_ns && !self.is_at_its_limit(first, world);
@@ -62,12 +64,20 @@ impl Nemesis {
                 return;
             }
         }
-        self.plan_evaluation(first, now_ns, condition.interval_ns());
+        self.plan_evaluation(first, now_ns);
     }
 
     /// Plans the next evaluation after `now_ns`, unless the fault phase is over by then.
-    pub(super) fn plan_evaluation(&mut self, first: Name, now_ns: u64, interval_ns: u64) {
-        let next_ns = (now_ns + 1).next_multiple_of(interval_ns);
+    pub(super) fn plan_evaluation(&mut self, first: Name, now_ns: u64) {
+        let Some(condition) = self.entries[&first].when.condition() else { return };
+        let interval_ns = condition.interval_ns();
+        let phase_ns = match condition {
+            // Alerts count as continuous, and must fire when the report says so.
+            Condition::Alert(_) => interval_ns,
+            Condition::Metric(_) => Periodic::Metrics.phase_ns(self.terms.seed, interval_ns),
+        };
+        let next_ns =
+            phase_ns + (now_ns + 1).saturating_sub(phase_ns).next_multiple_of(interval_ns);
         if next_ns < self.terms.heal_ns {
             self.agenda.push(next_ns, Step::Evaluate, first);
         }

@@ -64,13 +64,15 @@ impl<'a> Homes<'a> {
 
     /// The servers of a client that shares no connection pools, in the order in which it tries them.
     ///
-    /// `None` if it does not matter which server a client uses: all are equally near, and have unlimited capacity.
-    pub fn place(&mut self, client: usize) -> Option<Vec<NodeId>> {
+    /// `None` if the client stays with the server that answered last. Clients of programs do so if all servers are equally
+    /// near, because they have no health checks and would keep returning to a dead home.
+    pub fn place(&mut self, client: usize, is_design: bool) -> Option<Vec<NodeId>> {
         let scenario = self.scenario;
         let region = self.region_of(&self.clients[client]);
-        // Without homes, clients would herd from one overloaded server to the next, and never spread out again.
-        let must_spread =
-            !scenario.capacities.is_empty() && scenario.subject.is_none() && self.entries.len() > 1;
+        // Without homes, clients would leave a server for good after one timeout, and herd on the others.
+        let must_spread = (is_design || !scenario.capacities.is_empty())
+            && scenario.subject.is_none()
+            && self.entries.len() > 1;
         if (region.is_none() && scenario.routes.is_empty() && !must_spread)
             || scenario.was_kept_with_simple_clients()
         {

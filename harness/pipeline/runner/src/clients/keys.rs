@@ -19,6 +19,7 @@ pub(crate) fn planner(request: &RunRequest<'_>) -> Planner {
     let planner = planner
         .with(generations(request.scenario))
         .with_arrivals(request.scenario.arrivals(), request.scenario.rate_curve())
+        .with_phase(request.scenario.has_load_phase())
         .with_hot_key(request.scenario.load_shape.hot_per_million);
     if let Some(architecture) = request.scenario.architecture.clone() {
         return crate::architecture::clients::with_values(planner, architecture);

@@ -36,13 +36,9 @@ pub(super) fn share(
     if places.values().any(|place| is_split_by_a_fault(scenario, place, clients)) {
         return shared;
     }
-    // Servers that take turns in a role, such as leader, are not equivalent, so clients stay with the one that serves.
-    let are_equivalent = request.design.info.roles.len() < 2;
     for ((_, tiers), place) in places {
-        let has_home = are_equivalent || tiers.len() > 1 || !scenario.capacities.is_empty();
         let ends = (1..=tiers.len()).map(|count| tiers[..count].iter().map(Vec::len).sum());
-        let pools =
-            Pools::shared(place.len(), &Vec::from_iter(ends), has_home, scenario.arrivals());
+        let pools = Pools::shared(place.len(), &Vec::from_iter(ends), scenario.arrivals());
         for (client, pools) in place.into_iter().zip(pools) {
             shared.insert(client, Shared { entries: tiers.concat(), pools });
         }

@@ -90,17 +90,15 @@ impl Placement {
 
 impl Pools {
     /// The pools of each of `clients` clients that share them. `tier_ends` divides their entries into servers that are
-    /// equally near. With `has_home`, a pool returns to its own server after a failure.
+    /// equally near. Each pool returns to its own server after a failure.
     pub fn shared(
         clients: usize,
         tier_ends: &[usize],
-        has_home: bool,
         arrivals: Arrivals,
     ) -> impl Iterator<Item = Self> + use<> {
         let servers = tier_ends[tier_ends.len() - 1];
         let pool = |server| {
-            let home = has_home.then(|| Home::in_tiers(server, tier_ends));
-            Pool::new(server, home, vec![[0; 2]; servers])
+            Pool::new(server, Some(Home::in_tiers(server, tier_ends)), vec![[0; 2]; servers])
         };
         let pools: Arc<[_]> = (0..tier_ends[0]).map(pool).collect();
         (0..clients).map(move |index| Self {
@@ -149,8 +147,7 @@ mod tests {
         for (clients, servers) in [(1, 3), (2, 5), (5, 3), (7, 2), (100, 3)] {
             for arrivals in [Arrivals::Even, Arrivals::Poisson] {
                 let mut requests = vec![0u32; servers];
-                for (pools, client) in Pools::shared(clients, &[servers], false, arrivals).zip(0..)
-                {
+                for (pools, client) in Pools::shared(clients, &[servers], arrivals).zip(0..) {
                     for number in 0..42_000 / clients as u32 {
                         requests[pools.place(7, client, number).pool] += 1;
                     }
@@ -164,7 +161,7 @@ mod tests {
 
     #[test]
     fn a_client_keeps_to_one_pool_if_the_numbers_allow_it() {
-        for (pools, client) in Pools::shared(6, &[3], false, Arrivals::Poisson).zip(0..) {
+        for (pools, client) in Pools::shared(6, &[3], Arrivals::Poisson).zip(0..) {
             let expected = client as usize / 2;
             assert!((0..100).all(|number| pools.place(7, client, number).pool == expected));
         }
