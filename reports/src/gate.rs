@@ -70,7 +70,8 @@ fn heading(finding: &Finding) -> String {
             return format!("{} regressed", text::metric_name(name));
         }
         Class::Metric => return text::metric_name(name),
-        Class::Policy => return name.into(),
+        Class::Untested => return "not tested".into(),
+        Class::Policy | Class::Baseline => return name.into(),
         Class::New | Class::Ongoing | Class::Resolved | Class::Rare => {}
     }
     if let Some(metric) = slo_of(finding) {
@@ -92,6 +93,11 @@ fn slo_of(finding: &Finding) -> Option<&str> {
     finding.name.strip_prefix("slo ")
 }
 
+/// What the command of a finding does.
+fn command_word(finding: &Finding) -> &'static str {
+    if finding.class == Class::Baseline { "renew" } else { "replay" }
+}
+
 /// The result word of a group, or of the whole gate.
 pub(crate) fn result_word(level: Level) -> &'static str {
     match level {
@@ -107,23 +113,14 @@ fn finding_word(finding: &Finding) -> &'static str {
     if finding.level == Level::Note { "note:" } else { result_word(finding.level) }
 }
 
-/// A finding's text with the number of its seeds, and the rows of its metrics.
-fn lines<'a>(case: Option<&Case>, finding: &'a Finding) -> (String, Vec<&'a str>) {
-    let table = finding.text.split_once('\n').filter(|_| finding.class == Class::Metric);
-    let (head, rows) = table.unwrap_or((&finding.text, ""));
-    let mut words = text::paragraph(head);
+/// A finding's text with the number of its seeds.
+fn sentence(case: Option<&Case>, finding: &Finding) -> String {
+    let mut words = text::paragraph(&finding.text);
     if let Some(case) = case.filter(|_| finding.first_seed.is_some()) {
         let seeds = text::counted(case.seeds, "seeds");
         words += &format!(" ({} of {seeds})", text::count(finding.seeds));
     }
-    (words, rows.lines().collect())
-}
-
-/// The same in one line.
-fn sentence(case: Option<&Case>, finding: &Finding) -> String {
-    let (words, rows) = lines(case, finding);
-    let rows = rows.iter().map(|row| row.split_whitespace().collect::<Vec<_>>().join(" "));
-    format!("{words} {}", rows.collect::<Vec<_>>().join("; ")).trim_end().into()
+    words
 }
 
 /// `raft/leader-isolated stale_local_read`; `gate` for findings about the whole gate.

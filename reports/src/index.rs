@@ -63,8 +63,6 @@ pub struct IndexDetail {
     pub text: String,
     /// Why it happened, in full sentences.
     pub cause: Option<String>,
-    /// Aligned lines, such as metrics before and after.
-    pub table: Vec<String>,
     /// The command that repeats the run.
     pub command: Option<String>,
     /// The report of that run, relative to the index.

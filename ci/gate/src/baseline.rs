@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use wrack_history::gate::Measured;
 use wrack_history::metric;
 
+use crate::checks::Checks;
 use crate::decide::Known;
 use crate::meaning::Meaning;
 use crate::observed::Observed;
@@ -13,7 +14,7 @@ use crate::problem::Problem;
 
 const FORMAT: u32 = 1;
 /// The revision of the engine with which the definition of a metric last changed.
-const DEFINITIONS: u32 = 25;
+const DEFINITIONS: u32 = 27;
 
 /// Findings and metrics of all groups at the time of writing. A group is a scenario with one variant.
 ///
@@ -49,6 +50,9 @@ pub struct BaselineGroup {
     /// What the file means for runs and figures; absent in files of releases that did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub meaning: Option<Meaning>,
+    /// What the scenario tests; absent in files of releases that did not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checks: Option<Checks>,
     /// The variant's name.
     pub variant: String,
     /// Number of seeds that ran.
@@ -129,6 +133,7 @@ impl Baseline {
                     scenario: group.scenario.clone(),
                     scenario_hash: group.scenario_hash.clone(),
                     meaning: Some(group.meaning.clone()),
+                    checks: group.checks.clone(),
                     variant: group.variant.clone(),
                     seeds: group.seeds,
                     separates_too_many: !findings.is_empty(),
@@ -197,16 +202,9 @@ impl Baseline {
         self.groups.iter().find(|group| group.scenario == scenario && group.variant == variant)
     }
 
-    /// Whether this version of Wrack wrote it, with this revision of the engine.
+    /// Whether it has the runs of this engine revision, and today's definitions of the metrics.
     pub(crate) fn is_current(&self, revision: u32) -> bool {
-        self.wrack_version == env!("CARGO_PKG_VERSION")
-            && self.revision == revision
-            && !self.has_earlier_definitions()
-    }
-
-    /// Whether metrics were corrected after it was written.
-    pub(crate) fn has_earlier_definitions(&self) -> bool {
-        self.definitions < DEFINITIONS
+        self.revision == revision && self.definitions == DEFINITIONS
     }
 }
 

@@ -7,6 +7,7 @@ use wrack_history::Catalogue;
 use wrack_scenario::regression::Notice;
 use wrack_scenario::{Expectation, Objective, Scenario};
 
+use crate::checks::Checks;
 use crate::meaning::Meaning;
 
 /// The facts about a group that do not come from its runs. [`Observed`](crate::Observed) describes them.
@@ -24,11 +25,13 @@ pub struct Context {
     pub is_built_in: bool,
     /// Whether it is the general search of a system.
     pub is_search: bool,
+    /// What the scenario tests; absent in sweeps of earlier releases.
+    pub checks: Option<Checks>,
     pub(crate) line: usize,
     pub(crate) meaning: Option<Meaning>,
-    pub(crate) former_hash: Option<String>,
     pub(crate) names_operations: Option<bool>,
     pub(crate) has_swarm: bool,
+    pub(crate) has_faults: bool,
     pub(crate) may_differ: bool,
     pub(crate) notices: Vec<Notice>,
     pub(crate) short_names: BTreeMap<String, String>,
@@ -44,9 +47,9 @@ impl Context {
         Self {
             line: scenario.line_of(&variant.variant),
             meaning: Some(Meaning::of(scenario, variant, catalogue)),
-            former_hash: Some(scenario.hash_without_periods()),
             names_operations: Some(scenario.operations.is_some()),
             has_swarm: scenario.swarm.is_some(),
+            has_faults: !scenario.faults.is_empty(),
             may_differ: scenario.system().is_some_and(|system| !system.abilities().must_repeat),
             notices: scenario.notices.clone(),
             short_names: names.filter(|(name, short)| name != short).collect(),

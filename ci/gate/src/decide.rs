@@ -18,7 +18,7 @@ use wrack_scenario::{Allowance, Date, Policy};
 use self::growth::Recurrence;
 use self::metrics::Comparison;
 use crate::baseline::{Baseline, BaselineGroup};
-use crate::observed::{Observed, Seen};
+use crate::observed::{Gap, Observed, Seen};
 use crate::problem::Problem;
 
 /// A finding that is absent with a smaller probability than this counts as resolved.
@@ -27,12 +27,9 @@ const CHANCE: f64 = 0.05;
 /// The name of the notes on SLOs.
 const SLO_NOTE: &str = "SLOs";
 
-/// Why an SLO or liveness does not fail the gate yet.
-const CORRECTED: &str = " (Wrack has corrected how it measures since the baseline was written; with a new \
-                         baseline, this counts again)";
-
-const UPGRADED: &str = "another version of Wrack wrote the baseline, so the same seeds can give different runs, and no metric \
-                        was compared. To update the baseline, run this command with `--write-baseline FILE`, and commit that file";
+/// Why something that is worse than in the baseline is unknown.
+const UPGRADED: &str =
+    "an earlier Wrack wrote the baseline, so the cause can be the upgrade or a regression";
 
 /// The inputs of the decision besides the results.
 #[derive(Clone, Copy, Debug)]
@@ -55,7 +52,7 @@ impl<'a> Known<'a> {
         self.baseline?.group(&group.scenario, &group.variant)
     }
 
-    /// Whether another version of Wrack wrote the baseline. A difference from it then proves nothing.
+    /// Whether the baseline has other runs or metric definitions, so that an upgrade of Wrack can explain a difference.
     fn is_upgraded(&self) -> bool {
         self.baseline.is_some_and(|baseline| !baseline.is_current(self.revision))
     }
@@ -75,15 +72,15 @@ impl<'a> Known<'a> {
 /// | two different runs of one seed | any | any | nondeterminism | failure |
 /// | metric worse beyond its tolerance, or without one beyond the spread of its seeds | yes | any | metric | regression |
 /// | the number of messages has changed | yes | no tolerance | metric | note |
-/// | metric missing, or too few seeds to compare it | yes | any | metric | unknown |
-/// | metric with other terms, or its objective was removed | yes | any | metric | warning |
-/// | after an upgrade: a rare finding, a missing group, an allowed finding that is new | | | as without | warning |
-/// | missed or unknown SLO, or a collapse, in an unchanged or built-in scenario, if metrics were corrected since | no | any | new, unknown | warning |
-/// | unknown run, objective without enough data, too few seeds, no seed run twice | any | any | unknown | unknown |
-/// | running system: missed objective, worse metric, or only LIVE is unknown | any | any | as above | warning |
-/// | no group at all, or a group of the baseline is missing | any | any | unknown | unknown |
-/// | no variation of a regression fails, and none is known to have failed | any | any | unknown | warning |
-/// | an allowed finding does not exist | any | allowed | policy | warning |
+/// | metric missing or measured differently, or too few seeds to compare it | yes | any | metric, baseline | unknown |
+/// | a regression, or an allowed finding that is new, after an upgrade of Wrack | any | any | as without | unknown |
+/// | a group, guarantee, promise, SLO or fault is gone | yes | any | baseline | unknown |
+/// | unknown run, objective without enough data, too few seeds, no seed run twice, no group | any | any | unknown | unknown |
+/// | a [`Gap`] | any | not allowed | untested | unknown |
+/// | | any | allowed | untested | warning |
+/// | missed or unknown SLO of a variant that reproduces an incident or a known bug | any | any | as above | warning |
+///
+/// A warning is always something that the policy or the scenario accepts.
 pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
     let (policy, baseline, mut findings) = moved::follow(known, observed);
     let known = &Known { policy: &policy, baseline: baseline.as_ref(), ..*known };
@@ -109,8 +106,9 @@ pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
 fn case(known: &Known<'_>, group: &Observed) -> Case {
     let baseline = known.before(group);
     let mut findings = doubts(known, group);
-    findings.extend(undecided(known, group));
+    findings.extend(undecided(group));
     findings.extend(group.notices.iter().filter_map(of_variations));
+    findings.extend(group.gaps.iter().map(|(gap, seen)| untested(known, group, *gap, seen)));
     findings.extend(
         group.slo_notes.iter().map(|note| plain(Level::Note, Class::Policy, SLO_NOTE, note)),
     );
@@ -127,28 +125,24 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
         ..finding(Level::Failure, Class::Nondeterminism, "nondeterminism", seen, group)
     }));
     findings.extend(problems(known, group, baseline));
-    let warning =
-        |(name, seen): (&String, _)| finding(Level::Warning, Class::Unknown, name, seen, group);
-    findings.extend(group.warnings.iter().map(warning));
+    let note = |(name, seen): (&String, _)| finding(Level::Note, Class::Policy, name, seen, group);
+    findings.extend(group.notes.iter().map(note));
     match baseline {
         Some(baseline) => {
             findings.extend(unseen(known, group, baseline));
+            findings.extend(removed_checks(group, baseline));
             findings.extend(Comparison { known, group, baseline }.findings(&findings));
         }
-        None if known.baseline.is_some() => findings.push(plain(
-            Level::Warning,
-            Class::New,
-            "baseline",
-            "not in the baseline yet: add it with `--write-baseline`",
-        )),
+        None if known.baseline.is_some() => {
+            let text = "not in the baseline yet, so only its guarantees and SLOs were checked";
+            findings.push(about_baseline(Level::Note, text));
+        }
         None => (),
     }
-    let is_excused = |one: &Finding| match Problem::named(&one.name) {
-        Problem::Objective(_) => group.excuses_objectives,
-        _ => group.excuses_times && one.class == Class::Metric,
-    };
-    for finding in findings.iter_mut().filter(|one| is_excused(one)) {
-        finding.level = finding.level.min(Level::Warning);
+    for finding in findings.iter_mut().filter(|_| group.excuses_objectives) {
+        if let Problem::Objective(_) = Problem::named(&finding.name) {
+            finding.level = finding.level.min(Level::Warning);
+        }
     }
     for finding in &mut findings {
         // In reverse order, `#10` comes before `#1`.
@@ -171,17 +165,47 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
     }
 }
 
-/// A doubt makes the run unknown, which is a finding already.
+/// These only explain the run: a variation with an anomaly replaces the exact run, and a doubt makes the run unknown.
 fn of_variations(notice: &Notice) -> Option<Finding> {
-    let (level, class) = match notice {
-        Notice::Found(_) => (Level::Note, Class::Ongoing),
-        Notice::Fixed(_) => (Level::Note, Class::Resolved),
-        Notice::Warning(_) => (Level::Warning, Class::Unknown),
+    let (class, name) = match notice {
+        Notice::Found(_) => (Class::Ongoing, "regression"),
+        Notice::Fixed(_) => (Class::Resolved, "regression"),
+        Notice::Warning(_) => (Class::Policy, "revision"),
         Notice::Doubt(_) => return None,
     };
-    // Released programs know the warning by this name.
-    let name = if level == Level::Warning { "revision" } else { "regression" };
-    Some(plain(level, class, name, notice.text()))
+    Some(plain(Level::Note, class, name, notice.text()))
+}
+
+/// A gap is unknown unless the policy allows it. It need not be in the baseline.
+fn untested(known: &Known<'_>, group: &Observed, gap: Gap, seen: &Seen) -> Finding {
+    let name = gap.name();
+    let (level, more) = match allowance(known.policy, group, name).filter(|one| one.finding == name)
+    {
+        None => {
+            (Level::Unknown, format!("to accept this, add an [[allow]] with finding = {name:?}"))
+        }
+        Some(one) if one.until < known.today => {
+            (Level::Unknown, format!("was allowed until {}", one.until))
+        }
+        Some(one) => (Level::Warning, format!("allowed until {}: {}", one.until, one.because)),
+    };
+    let finding = finding(level, Class::Untested, name, seen, group);
+    Finding { text: format!("{} ({more})", finding.text), ..finding }
+}
+
+/// What the scenario tested when the baseline was written, and does not test now.
+fn removed_checks(group: &Observed, baseline: &BaselineGroup) -> Option<Finding> {
+    let Some((before, now)) = baseline.checks.as_ref().zip(group.checks.as_ref()) else {
+        // Wrack itself writes the other scenarios, so an upgrade changes their text.
+        let is_of_user = !group.is_built_in && !group.is_search;
+        let text = "the scenario has changed since the baseline, and an earlier Wrack did not record what it \
+                    tested, so a guarantee, an SLO or a fault may be gone";
+        return (is_of_user && baseline.scenario_hash != group.scenario_hash)
+            .then(|| about_baseline(Level::Unknown, text));
+    };
+    let missing = before.missing_from(now);
+    let text = format!("in the baseline, but no longer tested: {}", missing.join("; "));
+    (!missing.is_empty()).then(|| about_baseline(Level::Unknown, &text))
 }
 
 /// Reasons why the data of a group is insufficient.
@@ -209,50 +233,14 @@ fn doubts(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
     }
     let unknown = |text: String| plain(Level::Unknown, Class::Unknown, "unknown", &text);
     let runs = group.unknown.as_ref();
-    let runs = runs.map(|seen| {
-        let mut unknown = finding(Level::Unknown, Class::Unknown, "unknown", seen, group);
-        if is_stricter(known, group, seen) {
-            unknown.level = Level::Warning;
-            unknown.text += CORRECTED;
-        }
-        unknown
-    });
-    let stalled = group.stalled.as_ref();
-    let stalled =
-        stalled.map(|seen| finding(Level::Warning, Class::Unknown, "stalled", seen, group));
-    texts.into_iter().map(unknown).chain(runs).chain(stalled).collect()
+    let runs = runs.map(|seen| finding(Level::Unknown, Class::Unknown, "unknown", seen, group));
+    texts.into_iter().map(unknown).chain(runs).collect()
 }
 
 /// Objectives that cannot be judged.
-fn undecided(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
-    let one = |(name, why): (&String, &String)| {
-        let (level, more) = match is_corrected(known, group, &Problem::Objective(name).name()) {
-            _ if group.excuses_objectives => (Level::Warning, ""),
-            true => (Level::Warning, CORRECTED),
-            false => (Level::Unknown, ""),
-        };
-        plain(level, Class::Unknown, "unknown", &format!("{why}{more}"))
-    };
-    group.undecided.iter().map(one).collect()
-}
-
-/// Whether the baseline judged this same objective, but before metrics were corrected.
-fn is_corrected(known: &Known<'_>, group: &Observed, finding: &str) -> bool {
-    matches!(Problem::named(finding), Problem::Objective(_)) && predates_corrections(known, group)
-}
-
-/// Whether only the collapse rule shows a finding, in all its seeds, and the baseline is older than that rule.
-fn is_stricter(known: &Known<'_>, group: &Observed, seen: &Seen) -> bool {
-    seen.collapses > 0 && seen.collapses == seen.seeds.len() && predates_corrections(known, group)
-}
-
-/// Whether the baseline has this group from before metrics and liveness were corrected, and the user has not edited it since.
-fn predates_corrections(known: &Known<'_>, group: &Observed) -> bool {
-    let Some(before) = known.before(group) else { return false };
-    let is_unedited = group.is_built_in
-        || before.scenario_hash == group.scenario_hash
-        || Some(&before.scenario_hash) == group.former_hash.as_ref();
-    is_unedited && known.baseline.is_some_and(Baseline::has_earlier_definitions)
+fn undecided(group: &Observed) -> impl Iterator<Item = Finding> {
+    let level = if group.excuses_objectives { Level::Warning } else { Level::Unknown };
+    group.undecided.values().map(move |why| plain(level, Class::Unknown, "unknown", why))
 }
 
 /// Unexpected findings of a group, in the order of their first seeds, and of time within a seed.
@@ -270,11 +258,8 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
         let growth = baseline.and_then(|baseline| {
             Recurrence { group, name: &name, seeds: count, baseline, former_names }.growth(known)
         });
-        let is_stricter = group.seen.get(&name).is_some_and(|seen| is_stricter(known, group, seen));
+        let has_grown = growth.as_ref().is_some_and(|growth| growth.is_real);
         let (level, class, more) = match (is_known, allowance) {
-            (false, _) if is_stricter || is_corrected(known, group, &name) => {
-                (Level::Warning, Class::New, CORRECTED.into())
-            }
             (false, None) => (Level::Failure, Class::New, consequence(group, &name)),
             (false, Some(_)) if !known.is_upgraded() => {
                 let more = "the policy allows only findings that are in the baseline";
@@ -287,7 +272,15 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
             (_, Some(one)) if one.until < known.today => {
                 (Level::Failure, Class::Ongoing, format!(" (was allowed until {})", one.until))
             }
-            (_, Some(_)) if growth.as_ref().is_some_and(|growth| growth.is_real) => {
+            (false, Some(_)) => (
+                Level::Unknown,
+                Class::New,
+                format!(" (allowed, but not in the baseline; {UPGRADED})"),
+            ),
+            (_, Some(_)) if has_grown && known.is_upgraded() => {
+                (Level::Unknown, Class::Ongoing, format!(" ({UPGRADED})"))
+            }
+            (_, Some(_)) if has_grown => {
                 let more = "the policy allows only as much as the baseline has";
                 (Level::Regression, Class::Ongoing, format!(" ({more})"))
             }
@@ -345,14 +338,12 @@ fn unseen(known: &Known<'_>, group: &Observed, baseline: &BaselineGroup) -> Vec<
                 "was found in {count} of {} seeds of the baseline, and in none of {} now",
                 baseline.seeds, group.seeds
             );
-            if is_corrected(known, group, name) || !is_rare(known, group, *count, baseline.seeds) {
+            if !is_rare(known, group, *count, baseline.seeds) {
                 return plain(Level::Note, Class::Resolved, name, &was);
             }
             let allowed = allowance(known.policy, group, name);
-            let level = match known.is_upgraded() || allowed.is_some_and(|one| one.until >= known.today) {
-                true => Level::Warning,
-                false => Level::Unknown,
-            };
+            let is_allowed = allowed.is_some_and(|one| one.until >= known.today);
+            let level = if is_allowed { Level::Warning } else { Level::Unknown };
             let text = format!(
                 "{was}: this may be chance; if the bug is fixed, write a new baseline without --baseline to \
                  remove the finding"
@@ -388,34 +379,37 @@ fn whole(known: &Known<'_>, observed: &[Observed]) -> Vec<Finding> {
         findings.push(plain(Level::Unknown, Class::Unknown, "unknown", text));
     }
     if known.is_upgraded() {
-        findings.push(plain(Level::Warning, Class::Metric, "baseline", UPGRADED));
+        let text =
+            "an earlier Wrack wrote the baseline; until you renew it, a worse metric is unknown";
+        findings.push(about_baseline(Level::Note, text));
     }
     findings.extend(skipped_slos(observed));
-    // A release can rename or remove built-in scenarios and variants.
-    let if_missing = if known.is_upgraded() { Level::Warning } else { Level::Unknown };
     for group in known.baseline.iter().flat_map(|baseline| &baseline.groups) {
         if !is_there(&group.scenario, &group.variant) {
             let BaselineGroup { scenario, variant, .. } = group;
             let text = format!("{scenario} {variant} is in the baseline, but did not run");
-            findings.push(plain(if_missing, Class::Unknown, "unknown", &text));
+            findings.push(about_baseline(Level::Unknown, &text));
         }
     }
-    for one in &known.policy.allowed {
-        let Allowance { scenario, variant, finding, .. } = one;
-        let in_baseline = known.baseline.and_then(|base| base.group(scenario, variant));
-        let is_known =
-            in_baseline.is_some_and(|group| group.findings.keys().any(|name| covers(one, name)));
-        let is_seen = observed.iter().any(|group| {
-            group.scenario == *scenario
-                && group.variant == *variant
-                && group.findings().keys().any(|name| covers(one, name))
-        });
-        if !is_known && !is_seen {
-            let text = format!("{finding} of {scenario} {variant} is allowed, but was not found");
-            findings.push(plain(Level::Warning, Class::Policy, "allowance", &text));
-        }
-    }
+    findings.extend(known.policy.allowed.iter().filter_map(|one| unused(known, observed, one)));
     findings
+}
+
+/// A note on an allowance that accepts nothing.
+fn unused(known: &Known<'_>, observed: &[Observed], one: &Allowance) -> Option<Finding> {
+    let Allowance { scenario, variant, finding, .. } = one;
+    let mut before = known.baseline.iter().flat_map(|baseline| &baseline.groups);
+    let is_known = before.any(|group| {
+        is_for(one, &group.scenario, &group.variant)
+            && group.findings.keys().any(|name| covers(one, name))
+    });
+    let mut own = observed.iter().filter(|group| is_for(one, &group.scenario, &group.variant));
+    let is_seen = own.any(|group| {
+        group.findings().keys().any(|name| covers(one, name))
+            || group.gaps.keys().any(|gap| gap.name() == finding)
+    });
+    let text = format!("{finding} of {scenario} {variant} is allowed, but was not found");
+    (!is_known && !is_seen).then(|| plain(Level::Note, Class::Policy, "allowance", &text))
 }
 
 /// One note for all variants whose SLOs are not judged. A gate can have hundreds of them.
@@ -435,15 +429,27 @@ fn skipped_slos(observed: &[Observed]) -> Option<Finding> {
 }
 
 fn allowance<'a>(policy: &'a Policy, group: &Observed, name: &str) -> Option<&'a Allowance> {
-    let fitting = policy.allowed.iter().filter(|one| {
-        one.scenario == group.scenario && one.variant == group.variant && covers(one, name)
-    });
-    fitting.max_by_key(|one| (one.finding == name, one.finding.len()))
+    let own = policy.allowed.iter().filter(|one| is_for(one, &group.scenario, &group.variant));
+    let fitting = own.filter(|one| covers(one, name));
+    fitting.max_by_key(|one| (one.finding == name, one.finding.len(), one.scenario.len()))
 }
 
-/// A `*` at the end of an allowed name stands for any rest.
-fn covers(Allowance { finding, .. }: &Allowance, name: &str) -> bool {
-    finding.strip_suffix('*').map_or(finding == name, |start| name.starts_with(start))
+fn is_for(allowance: &Allowance, scenario: &str, variant: &str) -> bool {
+    fits(&allowance.scenario, scenario) && allowance.variant == variant
+}
+
+fn covers(allowance: &Allowance, name: &str) -> bool {
+    fits(&allowance.finding, name)
+}
+
+/// A `*` at the end of a pattern stands for any rest.
+fn fits(pattern: &str, name: &str) -> bool {
+    pattern.strip_suffix('*').map_or(pattern == name, |start| name.starts_with(start))
+}
+
+/// A finding that a new baseline resolves.
+fn about_baseline(level: Level, text: &str) -> Finding {
+    plain(level, Class::Baseline, "baseline", text)
 }
 
 /// A finding without seeds.
@@ -481,7 +487,7 @@ impl Baseline {
         let rare = |group: &Observed, name: &str| {
             known.before(group).is_some_and(|before| {
                 let count = before.findings.get(name).copied().unwrap_or(0);
-                !is_corrected(known, group, name) && is_rare(known, group, count, before.seeds)
+                is_rare(known, group, count, before.seeds)
             })
         };
         Self::new(known, observed, rare)

@@ -6,7 +6,7 @@ use hdrhistogram::Histogram;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::figure::Figure;
 use wrack_history::gate::{Measured, Unit};
-use wrack_runs::tally::{Caveat, Durations, RunRecord, Traffic};
+use wrack_runs::tally::{CallTraffic, Caveat, Durations, RunRecord, Traffic};
 
 /// The metrics of a sweep that [`METRICS`] already cover. They do not cover those of single endpoints.
 const COVERED: [&str; 5] = [
@@ -17,9 +17,24 @@ const COVERED: [&str; 5] = [
     "service-time p99 of all",
 ];
 
+/// The share of an architecture's answers that are degraded.
+pub(crate) const DEGRADED_ANSWERS: &str = "degraded-answers";
+/// Each call of an architecture has these two metrics, as in `call-errors of api -> db`.
+pub(crate) const CALL_ERRORS: &str = "call-errors";
+pub(crate) const CALL_LATENCY: &str = "call-latency";
+
 /// The metrics that the gate measures over all seeds together. It also compares SLOs, and the other metrics of a sweep.
 pub const METRICS: &[&MetricInfo] = &[
     &count("attempts", "Attempts of clients per 1,000 operations over all seeds, rounded up."),
+    &errors(CALL_ERRORS, "For each call of an architecture, the share that failed over all seeds."),
+    &time(
+        CALL_LATENCY,
+        "For each call of an architecture, the geometric mean of its successful latencies over all seeds.",
+    ),
+    &errors(
+        DEGRADED_ANSWERS,
+        "Share of an architecture's successful answers that lack an optional step or used a fallback, over all seeds.",
+    ),
     &share(
         "invoked-ok-share",
         "Share of the operations that clients invoked that ended ok, however late, over all seeds.",
@@ -60,6 +75,10 @@ const fn share(name: &'static str, doc: &'static str) -> MetricInfo {
     MetricInfo { name, doc, higher_is_better: true, kind: ParameterKind::PerMillion }
 }
 
+const fn errors(name: &'static str, doc: &'static str) -> MetricInfo {
+    MetricInfo { higher_is_better: false, ..share(name, doc) }
+}
+
 pub(crate) struct Figures {
     operations: u64,
     messages: u64,
@@ -70,6 +89,9 @@ pub(crate) struct Figures {
     served: (u64, u64),
     /// Runs of scenarios with alerts, and those in which an alert would have paged.
     alerted: (u64, u64),
+    /// The degraded answers, if the runs are of an architecture.
+    degraded: Option<u64>,
+    calls: BTreeMap<String, CallTraffic>,
     /// Whether the clients of a run could not keep the rate. Figures from due times would measure them.
     pub is_too_fast: bool,
     /// The worst value of each SLO, and of each other metric that a sweep shows.
@@ -93,6 +115,8 @@ impl Figures {
             service_ns,
             served,
             alerted,
+            degraded: None,
+            calls: BTreeMap::new(),
             is_too_fast: false,
             worst: BTreeMap::new(),
             without_slo: BTreeSet::new(),
@@ -107,6 +131,12 @@ impl Figures {
         self.alerted.0 += u64::from(traffic.paged.is_some());
         self.alerted.1 += u64::from(traffic.paged == Some(true));
         add_durations(&mut self.service_ns, &traffic.service_times);
+        if let Some(degraded) = traffic.degraded {
+            *self.degraded.get_or_insert(0) += degraded;
+        }
+        for (name, call) in &traffic.calls {
+            self.calls.entry(name.clone()).or_default().add(*call);
+        }
         self.add_metrics_of_sweep(record);
         self.is_too_fast |= record.caveats.contains(&Caveat::ReducedLoad);
         if self.is_too_fast {
@@ -145,7 +175,27 @@ impl Figures {
                 Measured { number, unit, higher_is_better: unit == Unit::PerMillion, events },
             )
         });
-        own.into_iter().filter(|(_, figure)| figure.events > 0).chain(self.worst.clone()).collect()
+        let own = own.into_iter().chain(self.of_architecture());
+        own.filter(|(_, figure)| figure.events > 0).chain(self.worst.clone()).collect()
+    }
+
+    fn of_architecture(&self) -> Vec<(String, Measured)> {
+        let measured =
+            |number, unit, events| Measured { number, unit, higher_is_better: false, events };
+        let share = |part: u64, whole: u64| {
+            measured(part * 1_000_000 / whole.max(1), Unit::PerMillion, whole)
+        };
+        let mut all = Vec::new();
+        if let Some(degraded) = self.degraded {
+            all.push((DEGRADED_ANSWERS.into(), share(degraded, self.service_ns.len())));
+        }
+        for (name, call) in &self.calls {
+            let errors = share(call.failed, call.ok + call.failed);
+            let latency = measured(call.typical_latency_ns(), Unit::Ns, call.ok);
+            all.push((format!("{CALL_ERRORS} of {name}"), errors));
+            all.push((format!("{CALL_LATENCY} of {name}"), latency));
+        }
+        all
     }
 
     fn add_metrics_of_sweep(&mut self, record: &RunRecord) {

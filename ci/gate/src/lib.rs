@@ -5,6 +5,7 @@
 //! passes: too few seeds, a missing group, or no result at all are `unknown`.
 
 mod baseline;
+mod checks;
 mod context;
 mod decide;
 mod figures;
@@ -15,10 +16,11 @@ mod observer;
 mod problem;
 
 pub use baseline::{Baseline, BaselineError, BaselineGroup};
+pub use checks::Checks;
 pub use context::Context;
 pub use decide::{Known, decide};
 pub use figures::METRICS;
 pub use meaning::Meaning;
-pub use observed::{Observed, Seen};
+pub use observed::{Gap, Observed, Seen};
 pub use observer::Observer;
 pub use problem::Problem;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::gate::{Level, Measured};
 use wrack_scenario::regression::Notice;
 
+use crate::checks::Checks;
 use crate::meaning::Meaning;
 
 /// An unexpected finding with its seeds.
@@ -22,8 +23,28 @@ pub struct Seen {
     pub at_ns: Option<u64>,
     /// The name of its folder, if that is not just the seed.
     pub folder: Option<String>,
-    /// In how many of the seeds only the collapse rule of liveness shows it.
-    pub collapses: usize,
+}
+
+/// Something that a group has not tested, and that a team can reasonably do without.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Gap {
+    /// No seed reached a required situation or fault, or a search did not try all its fault patterns.
+    Coverage,
+    /// The files that a stored sweep tested are not here, so it may be out of date.
+    Provenance,
+    /// Liveness is unknown in some runs, because the machine stalled.
+    Stalled,
+}
+
+impl Gap {
+    /// The name by which a policy accepts it.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Coverage => "coverage",
+            Self::Provenance => "provenance",
+            Self::Stalled => "stalled",
+        }
+    }
 }
 
 /// The results of a group: one scenario with one variant.
@@ -33,8 +54,8 @@ pub struct Observed {
     pub scenario: String,
     /// A digest of the scenario file.
     pub scenario_hash: String,
-    /// The digest that an earlier release computed for the same files.
-    pub former_hash: Option<String>,
+    /// What the scenario tests; absent for a sweep of an earlier release.
+    pub checks: Option<Checks>,
     /// Whether the scenario comes with Wrack, so that only an upgrade changes it.
     pub is_built_in: bool,
     /// What the file means for runs and figures.
@@ -60,6 +81,8 @@ pub struct Observed {
     pub names_operations: bool,
     /// Whether each seed draws its faults.
     pub has_swarm: bool,
+    /// Whether the file has faults or actions.
+    pub has_faults: bool,
     /// Whether the scenario has a fixed seed, so that only one seed runs.
     pub pins_seed: bool,
     /// What the variations of a regression have shown.
@@ -82,10 +105,8 @@ pub struct Observed {
     pub skips_slos: bool,
     /// What a reader must know about the SLOs, besides the findings.
     pub slo_notes: Vec<String>,
-    /// Whether worse metrics and stalls of the machine are only warnings.
-    pub excuses_times: bool,
-    /// Runs in which only LIVE is unknown, because the machine stalled, with the reason of the first one.
-    pub stalled: Option<Seen>,
+    /// Whether the metrics also measure the machine, so that a worse value does not prove a regression.
+    pub depends_on_machine: bool,
     /// Whether clients could not keep the rate, so that nothing is measured from due times.
     pub is_too_fast: bool,
     /// How many seeds ran twice.
@@ -114,8 +135,10 @@ pub struct Observed {
     pub missing: Vec<String>,
     /// What `[system.search]` has kept from a search.
     pub limits: Option<String>,
-    /// What a person should look at, by name.
-    pub warnings: BTreeMap<String, Seen>,
+    /// What was not tested, although every run may have a verdict.
+    pub gaps: BTreeMap<Gap, Seen>,
+    /// What a person may want to know although it breaks nothing, by name.
+    pub notes: BTreeMap<String, Seen>,
 }
 
 impl Observed {

@@ -13,7 +13,7 @@ use wrack_runs::tally::{PAIRED_SEEDS_MAX, RunRecord, Tally};
 use wrack_scenario::regression::Notice;
 
 use crate::figures::Figures;
-use crate::{Context, Meaning, Observed, Problem, Seen};
+use crate::{Context, Gap, Meaning, Observed, Problem, Seen};
 
 /// Adds records to a tally, and notes the seeds of each finding and the metrics for the baseline.
 pub struct Observer {
@@ -43,11 +43,12 @@ impl Observer {
             is_built_in: context.is_built_in,
             is_search: context.is_search,
             meaning: context.meaning.unwrap_or_else(by_hash),
-            former_hash: context.former_hash,
+            checks: context.checks,
             names_operations: context.names_operations.unwrap_or(planned.seed.is_some()),
             has_swarm: context.has_swarm,
+            has_faults: context.has_faults,
             may_differ: context.may_differ,
-            excuses_times: context.may_differ,
+            depends_on_machine: context.may_differ,
             notices: context.notices,
             short_names: context.short_names,
             titles: context.titles,
@@ -74,8 +75,6 @@ impl Observer {
                 .seen
                 .entry(anomaly.name.clone())
                 .or_insert(Seen { at_ns: anomaly.at_ns, ..Seen::default() });
-            let is_liveness = Problem::Anomaly(&anomaly.name).is_liveness();
-            seen.collapses += usize::from(is_liveness && record.only_collapsed);
             seen.violations.extend(anomaly.violations);
             note(seen, &anomaly.text);
         }
@@ -86,7 +85,7 @@ impl Observer {
             }
         }
         for exit in &record.exits.0 {
-            note(observed.warnings.entry(exit.name.to_string()).or_default(), &exit.first);
+            note(observed.notes.entry(exit.name.to_string()).or_default(), &exit.first);
         }
         if tally.group().unknown() > unknown_before {
             let doubt = record.doubts.first().map_or("no reason given", String::as_str);
@@ -134,18 +133,23 @@ impl Observer {
         add_seed(self.observed.different.get_or_insert_default(), seed, text, replay);
     }
 
-    /// Adds a warning about the whole group.
-    pub fn warn(&mut self, name: &str, text: String) {
-        self.observed.warnings.insert(name.into(), Seen { text, ..Seen::default() });
+    /// Records something that the group has not tested.
+    pub fn lacks(&mut self, gap: Gap, why: &str) {
+        let text = &mut self.observed.gaps.entry(gap).or_default().text;
+        if !text.is_empty() {
+            text.push_str("; ");
+        }
+        text.push_str(why);
     }
 
     /// The results of all runs.
     pub fn finish(mut self) -> Observed {
-        let missing = self.tally.missing();
-        let mut gaps = self.tally.unreached();
-        gaps.retain(|gap| !missing.contains(gap));
-        if !gaps.is_empty() && !self.observed.pins_seed {
-            self.warn("coverage", format!("{}: run more seeds", gaps.join("; ")));
+        let mut missing = self.tally.missing();
+        if !self.observed.pins_seed {
+            for line in self.tally.unreached() {
+                missing.retain(|other| *other != line);
+                self.lacks(Gap::Coverage, &line);
+            }
         }
         let group = self.tally.group();
         let mut observed = self.observed;
@@ -211,17 +215,15 @@ fn unknown_finding<'a>(observed: &'a mut Observed, record: &RunRecord) -> &'a mu
     // Variations have decided on the bug, and a shrunk run can be too short for other guarantees.
     let is_fixed = matches!(observed.notices.first(), Some(Notice::Fixed(_)));
     if is_fixed && record.simulated_ns > 0 && !record.cut_short {
-        return observed.warnings.entry("exact run".into()).or_default();
+        return observed.notes.entry("exact run".into()).or_default();
     }
     // Each guarantee with an unknown verdict is one doubt of the run.
     let is_liveness =
         record.doubts.len() == 1 && record.guarantees.get("LIVE") == Some(&Verdict::Unknown);
-    if is_liveness && observed.excuses_times {
-        return observed.stalled.get_or_insert_default();
+    if is_liveness && observed.may_differ && !record.only_collapsed {
+        return observed.gaps.entry(Gap::Stalled).or_default();
     }
-    let seen = observed.unknown.get_or_insert_default();
-    seen.collapses += usize::from(is_liveness && record.only_collapsed);
-    seen
+    observed.unknown.get_or_insert_default()
 }
 
 /// A share that is below its target needs no explanation. Other values can be lower bounds, which their text says.

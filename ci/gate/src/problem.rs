@@ -28,11 +28,6 @@ impl<'a> Problem<'a> {
         }
     }
 
-    /// Whether it is a liveness violation. In a search, the name of an anomaly continues after its code.
-    pub(crate) fn is_liveness(self) -> bool {
-        matches!(self, Self::Anomaly(name) if name.split(' ').next() == Some("LIVE"))
-    }
-
     /// The problem of a finding with this name.
     pub fn named(name: &'a str) -> Self {
         match (name.strip_prefix(OBJECTIVE), name.strip_prefix(MISSED)) {

@@ -39,6 +39,7 @@ pub struct Deployment {
     nodes: Vec<DeployedNode>,
     calls: RefCell<BTreeMap<(PartId, PartId), CallLog>>,
     pub(crate) spans: RefCell<Vec<TaskSpan>>,
+    degraded_ns: RefCell<BTreeMap<u64, u64>>,
     /// What each external dependency has done. It is somebody else's system, and forgets nothing in a crash.
     pub(crate) external_effects: RefCell<BTreeMap<PartId, Effects>>,
 }
@@ -98,6 +99,7 @@ impl Deployment {
             end_ns: Cell::new(None),
             nodes,
             spans: RefCell::default(),
+            degraded_ns: RefCell::default(),
             external_effects: RefCell::default(),
         }
     }
@@ -129,6 +131,7 @@ impl Deployment {
             parts: self.architecture.parts.iter().enumerate().map(summary).collect(),
             calls: self.calls.take().into_values().collect(),
             spans: self.spans.take(),
+            degraded_ns: self.degraded_ns.take(),
         };
         (graph, usage.collect())
     }
@@ -160,6 +163,11 @@ impl Deployment {
 
     pub(crate) fn set_unfinished(&self, node: NodeId, count: usize) {
         self.nodes[node.index()].unfinished.set(count);
+    }
+
+    /// Records that an operation goes on although one of its steps has failed.
+    pub(crate) fn record_degraded(&self, operation: u64) {
+        self.degraded_ns.borrow_mut().entry(operation).or_insert(self.true_ns.get());
     }
 
     /// Records a call that has just ended.

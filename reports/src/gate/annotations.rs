@@ -2,7 +2,7 @@
 
 use wrack_history::gate::{Case, Finding, Gate, Level};
 
-use super::{GateLocations, heading, result_word, sentence, total};
+use super::{GateLocations, command_word, heading, result_word, sentence, total};
 use crate::plain::{workflow_message, workflow_property};
 
 /// GitHub shows ten annotations of a step: this many findings and a summary.
@@ -26,7 +26,8 @@ pub fn lines(gate: &Gate, locations: &GateLocations) -> String {
 
 fn line(case: Option<&Case>, finding: &Finding, locations: &GateLocations) -> String {
     let replay = finding.replay.as_ref();
-    let replay = replay.map_or_else(String::new, |command| format!("\nreplay: {command}"));
+    let replay = replay
+        .map_or_else(String::new, |command| format!("\n{}: {command}", command_word(finding)));
     let words = sentence(case, finding) + &replay;
     let Some(case) = case else {
         return command(finding.level, &[("title", &heading(finding))], &words);

@@ -3,26 +3,26 @@
 use wrack_history::gate::{Class, Finding, Gate, Level};
 use wrack_plain_text::document::{Document, Line, Tone};
 
-use super::{GateLocations, finding_word, heading, lines, place, result_word, slo_of, total};
+use super::{
+    GateLocations, command_word, finding_word, heading, place, result_word, sentence, slo_of, total,
+};
 
 /// A gate's decision for a terminal: findings, the most severe first, then a summary line.
 pub fn text(gate: &Gate, locations: &GateLocations) -> Document {
     let mut document = Document::default();
     for (case, finding) in gate.all() {
-        let (words, rows) = lines(case, finding);
         let tone = if finding.level == Level::Note { Tone::Plain } else { tone(finding.level) };
         let mut line = Line::styled(tone, finding_word(finding)).text(" ").hang();
         line = line.text(format!("{}: ", place(case)));
         if !is_self_explanatory(finding) {
             line = line.text(format!("{}: ", heading(finding)));
         }
-        document.push(line.text(words));
-        document.extend(rows.into_iter().map(|row| Line::from("    ").verbatim(row)));
+        document.push(line.text(sentence(case, finding)));
         if let Some((path, line)) = case.map(|case| locations.of(case, finding)) {
             document.push(Line::from("  at ").verbatim(format!("{path}:{line}")));
         }
         if let Some(command) = &finding.replay {
-            document.push(Line::from("  replay: ").verbatim(command));
+            document.push(Line::from(format!("  {}: ", command_word(finding))).verbatim(command));
         }
     }
     let result = Line::styled(tone(gate.level), result_word(gate.level));

@@ -5,7 +5,7 @@ use wrack_history::gate::{Case, Class, Finding, Gate, Level};
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::objective;
 
-use super::{heading, lines, slo_of};
+use super::{heading, sentence, slo_of};
 use crate::index::{Index, IndexDetail, IndexRow};
 use crate::{cause, summary, text};
 
@@ -70,12 +70,10 @@ fn is_new(finding: &Finding) -> bool {
 }
 
 fn detail(case: Option<&Case>, finding: &Finding) -> IndexDetail {
-    let (text, table) = lines(case, finding);
     IndexDetail {
         heading: text::sentence(&heading(finding)),
-        text,
+        text: sentence(case, finding),
         cause: None,
-        table: table.into_iter().map(String::from).collect(),
         command: finding.replay.clone(),
         report: finding.result.as_ref().map(|folder| format!("{folder}/report.html")),
     }

@@ -3,7 +3,7 @@
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use wrack_history::gate::{Case, Finding, Gate, Level};
 
-use super::{finding_word, heading, sentence};
+use super::{command_word, finding_word, heading, sentence};
 use crate::plain::visible;
 
 /// A gate's decision as JUnit XML.
@@ -58,7 +58,8 @@ fn case(group: Option<&Case>, findings: &[Finding]) -> TestCase {
 
 fn described(group: Option<&Case>, finding: &Finding) -> String {
     let replay = finding.replay.as_ref();
-    let replay = replay.map_or_else(String::new, |command| format!("\n  replay: {command}"));
+    let replay = replay
+        .map_or_else(String::new, |command| format!("\n  {}: {command}", command_word(finding)));
     let sentence = sentence(group, finding);
     visible(&format!("{} {}: {sentence}{replay}", finding_word(finding), heading(finding)))
 }

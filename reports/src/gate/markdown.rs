@@ -2,7 +2,7 @@
 
 use wrack_history::gate::{Case, Finding, Gate, Level};
 
-use super::{heading, lines, place, result_word, total};
+use super::{heading, place, result_word, sentence, total};
 use crate::plain::{markdown as escaped, markdown_code};
 use crate::text;
 
@@ -48,14 +48,12 @@ fn append(page: &mut String, rows: impl Iterator<Item = String>, what: &str) {
 
 fn finding_row(case: Option<&Case>, finding: &Finding) -> String {
     let replay = finding.replay.as_ref().map_or_else(String::new, |command| markdown_code(command));
-    let (words, rows) = lines(case, finding);
-    let rows: String = rows.iter().map(|row| format!("<br>{}", escaped(row))).collect();
     format!(
-        "| {} | {} | **{}**: {}{rows} | {replay} |\n",
+        "| {} | {} | **{}**: {} | {replay} |\n",
         if finding.level == Level::Note { "note".into() } else { level(finding.level) },
         escaped(&place(case)),
         escaped(&heading(finding)),
-        escaped(&words),
+        escaped(&sentence(case, finding)),
     )
 }
 

@@ -60,8 +60,8 @@ impl Recurrence<'_> {
             None if (seeds_before, baseline.seeds) == (seeds, group.seeds) => return None,
             None => {}
         }
-        // Another version has other runs, and a guided search prefers the seeds that fail.
-        Some(Growth { is_real: is_real && !known.is_upgraded() && !group.is_guided, text })
+        // A guided search prefers the seeds that fail.
+        Some(Growth { is_real: is_real && !group.is_guided, text })
     }
 
     /// `None` unless the median failing seed has at least twice as many violations.

@@ -1,22 +1,22 @@
 //! A metric must not be worse than in the baseline: beyond the policy's tolerance, or else beyond the spread of its seeds.
 
+mod calls;
 mod summary;
 mod values;
 
 use std::collections::BTreeMap;
 
 use wrack_history::duration::{MICROSECOND, MILLISECOND};
-use wrack_history::gate::{Class, Finding, Level, Measured};
+use wrack_history::gate::{Class, Finding, Level, Measured, Unit};
 use wrack_plain_text::text::metric_name;
+use wrack_runs::tally::PAIRED_SEEDS_MAX;
 use wrack_scenario::{Policy, Tolerance, metric_of};
 
 use self::summary::{Difference, Outcome};
 use self::values::Values;
-use super::{Known, plain};
+use super::{Known, about_baseline, plain};
 use crate::baseline::BaselineGroup;
-use crate::figures::METRICS;
-use wrack_runs::tally::PAIRED_SEEDS_MAX;
-
+use crate::figures::{CALL_ERRORS, CALL_LATENCY, METRICS};
 use crate::noise::{Change, Samples, median};
 use crate::observed::Observed;
 use crate::problem::Problem;
@@ -50,17 +50,13 @@ pub(super) struct Comparison<'a> {
 impl<'a> Comparison<'a> {
     /// What has become worse, in one finding, and what could not be compared. `earlier` are the group's other findings.
     pub fn findings(&self, earlier: &[Finding]) -> Vec<Finding> {
-        if self.known.is_upgraded() {
-            let all = self.baseline.metrics.keys().filter_map(|name| self.overall(name));
-            return Vec::from_iter(summary::after_upgrade(all));
-        }
         if self.baseline.metrics.is_empty() {
             return Vec::new();
         }
         if self.group.lacks_metrics {
-            let text = "the sweep has no metrics to compare with the baseline: sweep again with this version \
-                        of Wrack, without --guided or --stop-early";
-            return vec![plain(Level::Unknown, Class::Metric, "baseline", text)];
+            let text = "these runs have no metrics to compare with the baseline; if they are from a sweep, sweep again \
+                        with this version of Wrack, without --guided or --stop-early";
+            return vec![about_baseline(Level::Unknown, text)];
         }
         let mut differences = self.differences();
         differences.retain(|difference| !has_failed_slo(earlier, difference.values.name));
@@ -72,13 +68,12 @@ impl<'a> Comparison<'a> {
             );
             findings.push(plain(Level::Unknown, Class::Metric, "baseline", &text));
         }
-        let has_failed = earlier.iter().chain(&findings).any(|one| one.level >= Level::Regression);
-        if !has_failed && self.has_other_values_after_an_edit() {
-            let text = "the scenario has changed since the baseline, and so have its metrics; if they are acceptable, \
-                        write the baseline again";
-            findings.push(plain(Level::Warning, Class::Metric, "baseline", text));
+        if findings.is_empty() && self.has_other_values_after_an_edit() {
+            let text = "the scenario has changed since the baseline, and so have its metrics, but none is worse";
+            findings.push(about_baseline(Level::Note, text));
         }
         findings.extend(self.not_compared());
+        findings.extend(self.dead_calls());
         findings
     }
 
@@ -90,6 +85,14 @@ impl<'a> Comparison<'a> {
             count.saturating_mul(baseline.seeds) > before.saturating_mul(group.seeds)
         };
         if known.is_upgraded() || group.findings().into_iter().any(is_more_frequent) {
+            return None;
+        }
+        // Failing is faster than working, so even a rise in errors that is tolerated or may be noise can explain a gain.
+        let has_more_errors = |(name, now): (&String, &Measured)| match self.overall(name) {
+            Some(values) => now.unit == Unit::PerMillion && values.loss() > 0,
+            None => calls::is_error_share(name) && now.number > 0,
+        };
+        if group.metrics.iter().any(has_more_errors) {
             return None;
         }
         summary::better(self.differences())
@@ -115,38 +118,59 @@ impl<'a> Comparison<'a> {
             }
         }
         by_reason.into_iter().map(|((level, why), names)| {
-            let advice = if level == Level::Note { "" } else { "; write the baseline again" };
-            let text = format!("not compared, because {why}: {}{advice}", names.join(", "));
-            plain(level, Class::Metric, "baseline", &text)
+            let class = if level == Level::Note { Class::Metric } else { Class::Baseline };
+            let text = format!("not compared, because {why}: {}", names.join(", "));
+            plain(level, class, "baseline", &text)
         })
+    }
+
+    /// The calls that always fail, if the baseline does not show whether they used to work.
+    fn dead_calls(&self) -> Option<Finding> {
+        let new = self
+            .group
+            .metrics
+            .iter()
+            .filter(|(name, _)| !self.baseline.metrics.contains_key(*name));
+        let dead = new.filter(|(name, now)| calls::is_dead(name, now));
+        let names = Vec::from_iter(dead.map(|(name, _)| name.as_str()));
+        let text = format!("at 100%, and not in the baseline: {}", names.join(", "));
+        (!names.is_empty()).then(|| about_baseline(Level::Unknown, &text))
     }
 
     /// Why nothing that is measured now is like this metric of the baseline.
     fn obstacle(&self, name: &str) -> Option<(Level, &'static str)> {
         let Self { group, baseline, .. } = self;
-        let Some(by_seed) = baseline.by_seed.get(name) else {
-            return Some((Level::Unknown, "the baseline has no per-seed values"));
-        };
         let now = group.metrics.get(name);
-        let is_required = group.undecided.contains_key(name) || name != "pages" && is_pooled(name);
-        if now.is_none() && !is_required {
-            if baseline.scenario_hash != group.scenario_hash {
-                return Some((Level::Warning, "the scenario no longer measures them"));
-            }
-            if group.has_swarm || by_seed.contains(&None) {
-                return Some((Level::Note, "none of these seeds has data for them"));
-            }
+        if now.is_none() && self.is_optional(name) {
+            return Some((Level::Note, "none of these seeds has data for them"));
         }
         let meaning = baseline.meaning.as_ref();
-        if meaning.is_some_and(|meaning| meaning.terms_of(name) != group.meaning.terms_of(name)) {
-            return Some((Level::Warning, "the scenario now measures them with other settings"));
-        }
         let Some(now) = now else {
             return Some((Level::Unknown, "they are no longer measured"));
         };
+        if meaning.is_some_and(|meaning| meaning.terms_of(name) != group.meaning.terms_of(name)) {
+            return Some((Level::Unknown, "the scenario now measures them with other settings"));
+        }
         let before = &baseline.metrics[name];
         let is_alike = now.unit == before.unit && now.higher_is_better == before.higher_is_better;
         (!is_alike).then_some((Level::Unknown, "the baseline has another unit for them"))
+    }
+
+    /// Whether runs can lack this metric although the scenario would still measure it.
+    fn is_optional(&self, name: &str) -> bool {
+        let Self { group, baseline, .. } = self;
+        if group.undecided.contains_key(name) {
+            return false;
+        }
+        // A call that never succeeds has no latency, and its errors are compared.
+        if let Some(call) = name.strip_prefix(CALL_LATENCY)
+            && group.metrics.contains_key(&format!("{CALL_ERRORS}{call}"))
+        {
+            return true;
+        }
+        let is_in_every_run = METRICS.iter().any(|metric| metric.name == name);
+        let is_rare = baseline.by_seed.get(name).is_some_and(|seeds| seeds.contains(&None));
+        self.is_varied() || !is_in_every_run && (group.has_swarm || is_rare)
     }
 
     /// The values that baseline and `gate.json` have for the group as a whole.
@@ -174,14 +198,25 @@ impl<'a> Comparison<'a> {
             (None, 0) if has_same_runs => return None,
             (None, ..0) if has_same_runs => (Outcome::Better, overall),
             (None, _) if has_same_runs => (Outcome::WorseInSameRuns, overall),
+            (None, _) if calls::has_died(&overall) => (Outcome::BeyondNoise, overall),
+            (None, _) if calls::is_of_calls(name) && !calls::matters(&overall) => return None,
+            // The first releases stored no values of single seeds, so the noise is unknown.
+            (None, loss) if !self.baseline.by_seed.contains_key(name) => {
+                if loss <= 0 {
+                    return None;
+                }
+                (Outcome::AfterUpgrade, overall)
+            }
             (None, loss) => match self.against_noise(name)? {
-                Change::Worse => (Outcome::BeyondNoise, clearest),
-                Change::PerhapsWorse if clearest.loss() > 0 => (self.in_doubt(), clearest),
+                Change::Worse => (self.beyond_noise(&clearest), clearest),
+                Change::PerhapsWorse if clearest.loss() > 0 => (self.in_doubt(&clearest), clearest),
                 _ if clearest.is_twice_as_bad() => (Outcome::PerhapsNoise, clearest),
                 Change::Better if loss < 0 => (Outcome::Better, overall),
                 Change::Better | Change::PerhapsWorse | Change::Noise => return None,
             },
         };
+        let is_explicable = outcome.level() == Level::Regression && self.known.is_upgraded();
+        let outcome = if is_explicable { Outcome::AfterUpgrade } else { outcome };
         // More messages are a cost and fewer can be a stalled relay, but users notice neither.
         let is_mere_count = name == "messages" && tolerance.is_none();
         let outcome = if is_mere_count { Outcome::MessageCount } else { outcome };
@@ -195,7 +230,9 @@ impl<'a> Comparison<'a> {
         let is_outage = OUTAGES.contains(&metric_of(name));
         // Faults hardly move the median of the operations that succeed.
         let is_clustered = group.has_swarm && name != "service-time-p50"
-            || is_outage && group.metrics_without_slo.contains(name);
+            || is_outage && group.metrics_without_slo.contains(name)
+            // A fault with a random target hits a call in some seeds, and spares it in others.
+            || group.has_faults && calls::is_of_calls(name);
         let samples = Samples {
             before: baseline.by_seed.get(name)?,
             now: &group.samples(name),
@@ -204,12 +241,32 @@ impl<'a> Comparison<'a> {
             step_ns: if is_outage { OUTAGE_STEP_NS } else { MICROSECOND },
             example: *group.by_seed.iter().find_map(|seed| seed.get(name))?,
         };
-        Some(samples.change(whole.groups.iter().map(|group| group.metrics.len()).sum()))
+        let is_of_calls = calls::is_of_calls(name);
+        let names = whole.groups.iter().flat_map(|group| group.metrics.keys());
+        let tests = names.filter(|other| calls::is_of_calls(other) == is_of_calls).count();
+        Some(samples.change(if is_of_calls { tests * calls::STRICTNESS } else { tests }))
+    }
+
+    /// What it means if a metric is worse than the spread of its seeds explains. Machines differ by more than seeds do.
+    fn beyond_noise(&self, values: &Values<'_>) -> Outcome {
+        if !self.group.depends_on_machine {
+            return Outcome::BeyondNoise;
+        }
+        if values.is_twice_as_bad() { Outcome::InRealTime } else { Outcome::PerhapsNoise }
+    }
+
+    /// Whether this is a regression whose run can be any of its variations, each with another load.
+    fn is_varied(&self) -> bool {
+        !self.group.notices.is_empty()
     }
 
     /// What it means if a metric is worse, but perhaps by chance.
-    fn in_doubt(&self) -> Outcome {
+    fn in_doubt(&self, values: &Values<'_>) -> Outcome {
         let Self { group, baseline, .. } = self;
+        let is_coarse = group.pins_seed || group.depends_on_machine;
+        if self.is_varied() || is_coarse && !values.is_twice_as_bad() {
+            return Outcome::PerhapsNoise;
+        }
         if group.pins_seed {
             return Outcome::PinnedSeed;
         }
@@ -222,7 +279,7 @@ impl<'a> Comparison<'a> {
     /// The overall values, unless they understate what the median or the worst seed has lost.
     fn clearest(&self, overall: Values<'a>) -> Values<'a> {
         let name = overall.name;
-        let before = &self.baseline.by_seed[name];
+        let Some(before) = self.baseline.by_seed.get(name) else { return overall };
         let now = &self.group.samples(name);
         let worst = |samples: &[Option<u64>]| {
             let numbers = samples.iter().flatten().copied();
@@ -257,7 +314,7 @@ impl<'a> Comparison<'a> {
 
 /// Whether the metric is measured over all seeds together. The others have the value of their worst seed.
 fn is_pooled(name: &str) -> bool {
-    METRICS.iter().any(|metric| metric.name == name)
+    METRICS.iter().any(|metric| metric.name == metric_of(name))
 }
 
 /// Whether a missed SLO on this metric already fails the gate.

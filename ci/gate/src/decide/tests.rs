@@ -1,5 +1,6 @@
 //! One test for each row of the table in [`decide`], and tests of common properties.
 
+mod calls;
 mod figures;
 
 use std::collections::BTreeMap;
@@ -9,7 +10,8 @@ use wrack_scenario::{Allowance, Date, Policy};
 
 use super::{Known, decide};
 use crate::baseline::Baseline;
-use crate::observed::{Observed, Seen};
+use crate::checks::Checks;
+use crate::observed::{Gap, Observed, Seen};
 
 const TODAY: Date = Date { year: 2026, month: 11, day: 20 };
 
@@ -23,6 +25,7 @@ fn good() -> Observed {
         scenario_hash: "0123".into(),
         path: "scenarios/raft/a.toml".into(),
         line: 7,
+        checks: Some(Checks::default()),
         variant: "reference".into(),
         expected: "valid".into(),
         seeds: 20,
@@ -158,7 +161,10 @@ fn an_allowed_finding_fails_again_if_it_grows_beyond_chance() {
     let guided = Observed { is_guided: true, ..damaged(&[5; 20]) };
     assert_eq!(now(&before, guided).level, Level::Warning);
     before.wrack_version = "0.4.0".into();
-    assert_eq!(now(&before, damaged(&[50; 20])).level, Level::Warning);
+    assert_eq!(now(&before, damaged(&[50; 20])).level, Level::Regression);
+    before.revision -= 1;
+    assert_eq!(now(&before, damaged(&[50; 20])).level, Level::Unknown);
+    assert_eq!(now(&before, damaged(&[2, 5, 6, 8])).level, Level::Warning);
 }
 
 #[test]
@@ -303,20 +309,20 @@ fn missing_groups_are_unknown() {
     check(&gate(&default(), None, &[]), Level::Unknown, Class::Unknown, "no scenario ran");
     let another = Observed { variant: "another".into(), ..good() };
     let gate = gate(&default(), Some(&baseline(&[good(), another])), &[good()]);
-    check(&gate, Level::Unknown, Class::Unknown, "raft/a another is in the baseline");
+    check(&gate, Level::Unknown, Class::Baseline, "raft/a another is in the baseline");
 }
 
 #[test]
-fn a_group_that_is_not_in_the_baseline_is_a_warning() {
+fn a_group_that_is_not_in_the_baseline_is_judged_without_it() {
     let another = Observed { variant: "another".into(), ..good() };
     let gate = gate(&default(), Some(&baseline(&[good()])), &[good(), another]);
-    check(&gate, Level::Warning, Class::New, "not in the baseline yet");
+    check(&gate, Level::Note, Class::Baseline, "not in the baseline yet");
 }
 
 #[test]
-fn an_allowed_finding_that_does_not_exist_is_a_warning() {
+fn an_allowed_finding_that_does_not_exist_is_a_note() {
     let gate = gate(&allowing(), Some(&baseline(&[good()])), &[good()]);
-    check(&gate, Level::Warning, Class::Policy, "LIN of raft/a reference is allowed");
+    check(&gate, Level::Note, Class::Policy, "LIN of raft/a reference is allowed");
 }
 
 #[test]
@@ -327,35 +333,82 @@ fn the_most_severe_finding_comes_first_and_decides() {
     let before = baseline(&[good()]);
     let now = gate(&default(), Some(&before), &observed);
     let levels: Vec<_> = now.all().iter().map(|(_, finding)| finding.level).collect();
-    assert_eq!(levels, [Level::Regression, Level::Unknown, Level::Warning]);
+    assert_eq!(levels, [Level::Regression, Level::Unknown, Level::Note]);
     assert_eq!(now.level, Level::Regression);
 }
 
 #[test]
-fn a_running_system_fails_the_gate_for_broken_promises_and_not_for_a_slow_machine() {
-    let slow = Measured { number: 9_000, unit: Unit::Ns, higher_is_better: false, events: 100 };
-    let late = |excuses_times| Observed {
-        seen: BTreeMap::from([("slo latency p99 of all".into(), seen(&[3]))]),
-        metrics: BTreeMap::from([
-            ("latency-p99".into(), slow),
-            good().metrics.remove_entry("ok-share").unwrap(),
-        ]),
-        undecided: BTreeMap::from([("recovery".into(), "too few faults".into())]),
-        by_seed: vec![BTreeMap::from([("latency-p99".into(), slow)]); 20],
-        twice: 0,
-        may_differ: true,
-        excuses_times,
-        excuses_objectives: excuses_times,
-        ..good()
+fn a_gap_is_unknown_unless_the_policy_names_it() {
+    for gap in [Gap::Coverage, Gap::Provenance, Gap::Stalled] {
+        let group = [Observed { gaps: [(gap, seen(&[3]))].into(), ..good() }];
+        let with = |scenario: &str, finding: &str, day| {
+            let mut policy = allowing();
+            policy.allowed[0].scenario = scenario.into();
+            policy.allowed[0].finding = finding.into();
+            policy.allowed[0].until.day = day;
+            gate(&policy, None, &group)
+        };
+        check(&gate(&default(), None, &group), Level::Unknown, Class::Untested, gap.name());
+        check(&with("raft/a", gap.name(), 20), Level::Warning, Class::Untested, "allowed until");
+        assert_eq!(with("*", gap.name(), 20).all().len(), 1);
+        assert_eq!(with("raft/*", gap.name(), 20).level, Level::Warning);
+        assert_eq!(with("raft/a", gap.name(), 19).level, Level::Unknown);
+        assert_eq!(with("raft/b", gap.name(), 20).level, Level::Unknown);
+        assert_eq!(with("raft/a", "*", 20).level, Level::Unknown);
+    }
+}
+
+#[test]
+fn a_check_that_is_gone_is_unknown_and_a_new_one_is_not() {
+    let with = |names: &[&str]| {
+        let names = names.iter().map(|name| (*name).to_owned());
+        Observed { checks: Some(Checks(names.collect())), ..good() }
     };
-    let before = baseline(&[Observed { by_seed: vec![good().metrics; 20], ..good() }]);
-    let excused = gate(&default(), Some(&before), &[late(true)]);
-    // The missed SLO stands for the latency, too.
-    assert_eq!((excused.level, excused.all().len()), (Level::Warning, 2));
-    let judged = gate(&default(), Some(&before), &[late(false)]);
-    assert_eq!((judged.level, judged.all().len()), (Level::Failure, 2));
-    let broken = Observed { may_differ: true, excuses_times: true, twice: 0, ..bad(&[3]) };
-    check(&gate(&default(), None, &[broken]), Level::Failure, Class::New, "n1 read 4");
+    let before = baseline(&[with(&["fault crash", "fault crash"])]);
+    let fewer = against(&before, with(&["SLO availability", "fault crash"]));
+    check(&fewer, Level::Unknown, Class::Baseline, "no longer tested: fault crash");
+    assert_eq!(against(&before, with(&["fault crash"; 3])).all().len(), 0);
+}
+
+#[test]
+fn an_edit_is_unknown_if_the_baseline_has_no_checks() {
+    let before = baseline(&[Observed { checks: None, ..good() }]);
+    assert_eq!(against(&before, good()).level, Level::Note);
+    let edited = Observed { scenario_hash: "4567".into(), ..good() };
+    check(&against(&before, edited.clone()), Level::Unknown, Class::Baseline, "may be gone");
+    assert_eq!(against(&before, Observed { is_built_in: true, ..edited }).level, Level::Note);
+}
+
+/// Whatever is wrong with a group or its baseline, only the policy or the scenario can turn it into a warning.
+#[test]
+fn nothing_is_a_warning_unless_it_was_accepted() {
+    let changes: [fn(&mut Observed, &mut Baseline); 12] = [
+        |now, _| now.seen = bad(&[3]).seen,
+        |now, _| now.seen = [("slo availability".into(), seen(&[3]))].into(),
+        |now, _| now.undecided = [("recovery".into(), "no outage".into())].into(),
+        |now, _| now.gaps = [(Gap::Stalled, seen(&[3]))].into(),
+        |now, _| now.metrics.get_mut("latency-p99").unwrap().number *= 3,
+        |now, _| now.metrics.retain(|name, _| name != "ok-share"),
+        |now, _| now.scenario_hash = "4567".into(),
+        |now, _| now.pins_seed = true,
+        |now, _| now.depends_on_machine = true,
+        |_, before| before.definitions -= 1,
+        |_, before| before.groups[0].findings = [("DUP".into(), 1)].into(),
+        |_, before| before.groups[0].variant = "another".into(),
+    ];
+    for chosen in 0..1_u32 << changes.len() {
+        let mut now = good();
+        let mut before = baseline(&[good()]);
+        for (index, change) in changes.iter().enumerate() {
+            if chosen >> index & 1 == 1 {
+                change(&mut now, &mut before);
+            }
+        }
+        let gate = against(&before, now);
+        assert!(gate.all().iter().all(|(_, one)| one.level != Level::Warning), "{gate:?}");
+        let has_problem = chosen & 0b1111 != 0;
+        assert!(!has_problem || !gate.level.passes(), "{gate:?}");
+    }
 }
 
 fn with_excess(mut group: Observed) -> Observed {

@@ -1,5 +1,6 @@
 //! The parts of an architecture, and the calls that they made to each other during a run.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,8 @@ pub struct CallGraph {
     pub calls: Vec<CallLog>,
     /// What nodes waited for within the time windows of the trace, in the order in which the waits ended.
     pub spans: Vec<TaskSpan>,
+    /// The operations that went on after a failed step, which was optional or had a fallback, and when each first did.
+    pub degraded_ns: BTreeMap<u64, u64>,
 }
 
 /// One attempt at a call: the node that sent it, and the number that it has there.

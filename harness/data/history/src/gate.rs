@@ -15,10 +15,10 @@ pub const GATE_FORMAT: u32 = 1;
 )]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
-    /// As expected, or information.
+    /// As expected, or information that cannot affect the result.
     #[default]
     Note,
-    /// The gate passes, but a person should look at it.
+    /// A problem that the policy or the scenario accepts.
     Warning,
     /// Inconclusive: the gate never passes.
     Unknown,
@@ -64,8 +64,12 @@ pub enum Class {
     Metric,
     /// Inconclusive.
     Unknown,
-    /// A problem of the policy itself.
+    /// Information about the policy, or about what a scenario accepts.
     Policy,
+    /// Something was not tested. The policy can accept that.
+    Untested,
+    /// The results cannot be compared with the baseline until it is written again.
+    Baseline,
 }
 
 impl Class {
@@ -80,6 +84,8 @@ impl Class {
             Self::Metric => "metric",
             Self::Unknown => "unknown",
             Self::Policy => "policy",
+            Self::Untested => "untested",
+            Self::Baseline => "baseline",
         }
     }
 }
@@ -100,7 +106,7 @@ pub struct Finding {
     pub seeds: u64,
     /// The first seed that shows it.
     pub first_seed: Option<u64>,
-    /// The command that replays it.
+    /// The command that replays it. For the class `baseline`, the command that renews the baseline.
     pub replay: Option<String>,
     /// The folder of that run, relative to the gate's folder.
     pub result: Option<String>,

@@ -45,7 +45,7 @@ pub use kinds::Signature;
 pub use known::{KnownFinding, KnownFindings};
 pub use record::{RunRecord, Unexpected, UnsuccessfulAction};
 pub use sighting::{Breach, Family, Sighting, Size};
-pub use traffic::{Durations, Traffic};
+pub use traffic::{CallTraffic, Durations, Traffic};
 
 /// With fewer seeds, a swarm can miss a required situation or fault by chance.
 const COVERAGE_SEEDS_MIN: u64 = 100;

@@ -8,10 +8,9 @@ use wrack_history::setting::percent;
 
 use crate::findings::Findings;
 use crate::imports::shared::Shared;
-use crate::reader::hash_of;
 use crate::scenario::Scenario;
 use crate::sections::slo::{METRIC, SECTION, has_quantile};
-use crate::slo::{BUDGET_SPENT, Bound, Objective, PERIOD_DAYS, PERIODS, SLOW_REQUESTS, Slices};
+use crate::slo::{BUDGET_SPENT, Bound, Objective, PERIOD_DAYS, SLOW_REQUESTS, Slices};
 
 /// The name of the objective that `[alert]` sets.
 pub(crate) const ERROR_BUDGET: &str = "error-budget";
@@ -105,15 +104,6 @@ impl Scenario {
             }
         }
         titles
-    }
-
-    /// The hash that releases up to 0.3 gave this scenario. They did not import the time windows of an OpenSLO file.
-    #[doc(hidden)]
-    pub fn hash_without_periods(&self) -> String {
-        let imported =
-            Vec::from_iter(PERIODS.iter().map(|period| format!("period = \"{period}\"\n")));
-        let lines = self.source.split_inclusive('\n');
-        hash_of(&String::from_iter(lines.filter(|line| imported.iter().all(|one| one != line))))
     }
 
     /// The names of the objectives that the text of the scenario's file has, each with its line. `source` cannot tell these:

@@ -1,5 +1,6 @@
 //! `wrack gate`: runs scenarios, and compares the results with a policy and a baseline.
 
+mod baseline;
 pub(super) mod names;
 mod parts;
 mod search;
@@ -12,8 +13,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use chrono::{DateTime, Datelike, Utc};
-use wrack_gate::{Baseline, Context, Known, METRICS, Observed, Observer, Problem, decide};
-use wrack_history::gate::{Class, Gate, Level};
+use wrack_gate::{Baseline, Checks, Context, Known, METRICS, Observed, Observer, Problem, decide};
+use wrack_history::gate::Level;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Catalogue as Names, Run, ScenarioKind, shell};
 use wrack_reports::GateLocations;
@@ -25,19 +26,22 @@ use super::work::{self, SharedCase, Terms, Work};
 use super::{determinism, files, limit_jobs, require_deterministic, run, with_engine};
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
-use crate::output::{self, GateFolder, Kind, print, read_text};
+use crate::output::{self, GateFolder, print, read_text};
 use crate::results;
 use crate::source;
 use parts::{Parts, Placed};
 
 const DIFFERENT: &str = "the same seed gave two different runs";
+/// Without `--seeds`, a swarm runs up to this many seeds to reach its required situations and faults.
+const COVERAGE_SEEDS_MAX: u64 = 200;
+const COVERAGE_SEEDS_STEP: u64 = 10;
 
 /// Runs every variant of every scenario, decides whether the gate passes, and writes the reports for CI systems.
 pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     limit_jobs(options.jobs)?;
     let mut folder = GateFolder::open(options)?;
     let policy = options.policy.as_deref().map(policy).transpose()?.unwrap_or_default();
-    let baseline = options.baseline.as_deref().map(baseline).transpose()?;
+    let baseline = options.baseline.as_deref().map(baseline::read).transpose()?;
     require_deterministic(options.on.engine)?;
     let designs = &with_engine(designs, options.on.engine)?;
     let Parts { scenarios, paths, search, sweeps } = Parts::read(designs, options)?;
@@ -61,6 +65,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let revision = wrack_runner::determinism::revision();
     let known = Known { policy: &policy, baseline: baseline.as_ref(), seeds, today, revision };
     let mut gate = decide(&known, &observed);
+    baseline::offer_renewal(&mut gate, options, baseline.as_ref());
     // A sweep stores only some of its runs.
     for finding in gate.cases.iter_mut().flat_map(|case| &mut case.findings) {
         finding.result.take_if(|result| !options.out.join(result).is_dir());
@@ -72,7 +77,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
         Format::Json => print(output::gate::json(&gate))?,
     }
     if let Some(path) = &options.write_baseline {
-        write_baseline(path, &gate, &Baseline::after(&known, &observed))?;
+        baseline::write(path, &gate, &Baseline::after(&known, &observed))?;
     }
     job.folder.show_index();
     Ok(match gate.level {
@@ -146,22 +151,33 @@ impl Job<'_> {
             self.observer(PlannedGroup::of(case), context, Some(result::command(case, None)));
         let mut digests = Vec::new();
         let abilities = case.design.abilities;
-        for executed in work.execute(&plan) {
-            let mut executed = executed?;
-            if abilities.must_repeat && observer.observed.twice < self.policy.twice {
-                observer.observed.twice += 1;
-                if abilities.is_black_box {
-                    executed = repeat(&plan, executed, &mut observer)?;
-                } else {
-                    digests.push((executed.run.seed, determinism::digests(executed.run.clone())));
+        // Otherwise chance would decide whether a correct system is unknown.
+        let may_add_seeds =
+            self.options.seeds.is_none() && case.scenario.seed.is_none() && !abilities.is_costly;
+        let mut seeds = plan.seeds.clone();
+        while !seeds.is_empty() {
+            for executed in work.execute(&Plan { seeds: seeds.clone(), ..plan.clone() }) {
+                let mut executed = executed?;
+                if abilities.must_repeat && observer.observed.twice < self.policy.twice {
+                    observer.observed.twice += 1;
+                    if abilities.is_black_box {
+                        executed = repeat(&plan, executed, &mut observer)?;
+                    } else {
+                        digests
+                            .push((executed.run.seed, determinism::digests(executed.run.clone())));
+                    }
+                }
+                self.folder.offer(&executed.run)?;
+                if observer.add(&executed.record) {
+                    let mut run = self.explain(case, executed.run)?;
+                    let folder = self.options.out.join(results::folder_of(&run));
+                    results::write(&mut run, &folder)?;
                 }
             }
-            self.folder.offer(&executed.run)?;
-            if observer.add(&executed.record) {
-                let mut run = self.explain(case, executed.run)?;
-                let folder = self.options.out.join(results::folder_of(&run));
-                results::write(&mut run, &folder)?;
-            }
+            let needs_more = may_add_seeds
+                && observer.tally.seeds() < COVERAGE_SEEDS_MAX
+                && !observer.tally.unreached().is_empty();
+            seeds = seeds.end..seeds.end + if needs_more { COVERAGE_SEEDS_STEP } else { 0 };
         }
         Ok(GroupRun { case, observer, digests })
     }
@@ -185,7 +201,7 @@ impl Job<'_> {
         }
         planned.excuses_objectives &= !self.options.judge_times;
         let mut observer = Observer::new(&planned, context, command);
-        observer.observed.excuses_times &= !self.options.judge_times;
+        observer.observed.depends_on_machine &= !self.options.judge_times;
         observer
     }
 
@@ -218,11 +234,13 @@ fn verify_distinct(observed: &[Observed]) -> Result<(), Failure> {
 }
 
 /// What the gate needs to know about a case, including its file.
-pub(super) fn context(Case { scenario, variant, .. }: Case<'_>, names: &Names) -> Context {
+pub(super) fn context(case: Case<'_>, names: &Names) -> Context {
+    let Case { scenario, variant, .. } = case;
     if scenario.kind == ScenarioKind::Search && scenario.system().is_some() {
-        return Context::bare(&scenario.path, true);
+        return search::context(case);
     }
     let mut context = Context::of(scenario, variant, names);
+    context.checks = Some(checks(case));
     let path = Path::new(&scenario.path);
     // A pipe cannot be read again.
     if path.is_file() {
@@ -236,6 +254,11 @@ pub(super) fn context(Case { scenario, variant, .. }: Case<'_>, names: &Names) -
         context.is_built_in = !source::built_in(path).is_empty();
     }
     context
+}
+
+fn checks(Case { scenario, design, variant }: Case<'_>) -> Checks {
+    let guarantees = wrack_runner::judge::promises(scenario, design);
+    Checks::of(scenario, variant, guarantees.iter().map(|(code, _)| code.as_str()))
 }
 
 fn policy(path: &Path) -> Result<Policy, Failure> {
@@ -262,11 +285,6 @@ fn policy_text(path: &Path) -> Result<String, Failure> {
         return Err(Failure::file(path.display(), message));
     }
     read_text(path)
-}
-
-fn baseline(path: &Path) -> Result<Baseline, Failure> {
-    let text = read_text(path)?;
-    Baseline::read(&text).map_err(|error| Failure::input(format!("{}:{error}", path.display())))
 }
 
 struct GroupRun<'a> {
@@ -298,7 +316,7 @@ fn verify_determinism(
     seeds: &Range<u64>,
 ) -> Result<(), Failure> {
     let twice = groups.iter().map(|one| one.digests.len()).max().unwrap_or(0);
-    for (index, seed) in seeds.clone().take(twice).enumerate() {
+    for (index, seed) in (seeds.start..).take(twice).enumerate() {
         let mut words = determinism::flags_of(&options.set.single()?);
         words.push(format!("--print={seed}"));
         let second = determinism::second_process(paths, &words, options.on.engine)?;
@@ -325,22 +343,6 @@ fn verify_determinism(
             observer.differs(&scenario.whole_seed(*seed), &text, Some(replay));
         }
     }
-    Ok(())
-}
-
-/// Writes the baseline, unless results are unknown or not deterministic.
-fn write_baseline(path: &Path, gate: &Gate, baseline: &Baseline) -> Result<(), Failure> {
-    let is_inconclusive = |class| matches!(class, Class::Unknown | Class::Nondeterminism);
-    // A group that only the old baseline contains does not count: the new baseline removes it.
-    let findings = gate.cases.iter().flat_map(|case| &case.findings);
-    let mut findings = findings.filter(|finding| !finding.level.passes());
-    if gate.cases.is_empty() || findings.any(|finding| is_inconclusive(finding.class)) {
-        let shown = path.display();
-        errln!("{shown} was not written: a baseline needs conclusive results");
-        return Ok(());
-    }
-    output::write(path, Kind::Baseline, baseline.write())?;
-    errln!("wrote the baseline {}", path.display());
     Ok(())
 }
 

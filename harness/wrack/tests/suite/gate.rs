@@ -1,5 +1,7 @@
 //! `wrack gate`: which results pass, and with which exit codes others fail.
 
+mod changes;
+
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -181,32 +183,6 @@ fn a_baseline_survives_what_does_not_change_the_runs() {
     short_scenario(gated.folder.path(), "short", &[("100/s", "120/s")]);
     let gated = Gated { scenario: gated.path("short.toml"), ..gated };
     gated.gate(&BASELINE).says("the scenario has changed since the baseline");
-}
-
-#[test]
-fn a_baseline_of_an_earlier_release_passes_and_the_gate_says_what_it_left_out() {
-    let gated = Gated::good();
-    gated.gate(&WRITE);
-    let mut old = read_json(gated.path("baseline.json"));
-    old.as_object_mut()
-        .unwrap()
-        .retain(|key, _| ["format", "seeds", "groups"].contains(&key.as_str()));
-    let mut group = old["groups"][0].take();
-    group
-        .as_object_mut()
-        .unwrap()
-        .retain(|key, _| !["meaning", "by_seed", "traces"].contains(&key.as_str()));
-    group["metrics"]["service-time-p50"]["number"] = 1.into();
-    old["groups"] = vec![group; 2].into();
-    old["groups"][1]["scenario"] = "raft/removed".into();
-    gated.write("baseline.json", &old.to_string());
-    let upgraded = gated.gate(&[BASELINE, WRITE].concat());
-    upgraded
-        .exits(0)
-        .says("no metric was compared")
-        .says("service-time p50  was 1 ns")
-        .says("raft/removed");
-    gated.gate(&BASELINE).exits(0).says("PASS gate");
 }
 
 /// An outbox whose relay gives up on some events while the broker's link is lossy.

@@ -7,7 +7,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use wrack_gate::{Baseline, Known, Observed, decide};
 use wrack_history::gate::Measured;
-use wrack_scenario::{Date, Policy};
+use wrack_scenario::{Date, Policy, metric_of};
 
 use crate::program::{run_in, short_scenario};
 
@@ -31,13 +31,18 @@ fn measure(scenario: &str) -> Runs {
     let group = baseline.groups.iter().find(|group| group.variant == "reference").unwrap();
     let of_seed = |seed: usize| {
         let figure = |(name, all): (&String, &Measured)| {
-            let is_of_all_seeds = wrack_gate::METRICS.iter().any(|metric| metric.name == name);
+            let is_of_all_seeds =
+                wrack_gate::METRICS.iter().any(|metric| metric.name == metric_of(name));
             let events = if is_of_all_seeds { all.events / SEEDS as u64 } else { all.events };
             Some((name.clone(), Measured { number: group.by_seed[name][seed]?, events, ..*all }))
         };
         group.metrics.iter().filter_map(figure).collect()
     };
     Runs { has_swarm: scenario.contains("swarm"), by_seed: (0..SEEDS).map(of_seed).collect() }
+}
+
+fn is_of_calls(name: &str) -> bool {
+    ["call-errors", "call-latency", "degraded-answers"].contains(&metric_of(name))
 }
 
 /// The groups with these seeds, and with their latencies at this percentage.
@@ -53,13 +58,19 @@ fn groups(all: &[Runs], seeds: &[usize], percent: u64) -> Vec<Observed> {
         }
         let scenario = index.to_string();
         let traces = format!("{seeds:?}");
-        // As in a real gate, a group has every metric that any of its seeds has.
-        let metrics = by_seed.iter().rev().flat_map(BTreeMap::clone).collect();
+        // As in a real gate, a group has every metric that any of its seeds has, and its calls are pooled.
+        let mut metrics: BTreeMap<_, _> = by_seed.iter().rev().flat_map(BTreeMap::clone).collect();
+        for (name, pooled) in metrics.iter_mut().filter(|(name, _)| is_of_calls(name)) {
+            let all =
+                Vec::from_iter(by_seed.iter().filter_map(|seed| Some(seed.get(name)?.number)));
+            pooled.number = all.iter().sum::<u64>() / all.len() as u64;
+        }
         Observed {
             scenario,
             seeds: seeds.len() as u64,
             twice: 1,
             has_swarm: runs.has_swarm,
+            has_faults: true,
             metrics,
             by_seed,
             traces,

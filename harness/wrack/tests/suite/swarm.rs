@@ -139,6 +139,9 @@ fn a_sweep_without_a_required_situation_is_unknown() {
         .exits(2)
         .prints("no seed reached \"a request met too many conflicts\"");
     crate::program::run_in(&folder, &["gate", "b"]).exits(2).prints("no seed reached");
+    let scenario = written(folder.path(), "reach = [\"a request met too many conflicts\"]\n");
+    let live = crate::program::run_in(&folder, &["gate", &scenario, "--seeds", "0..3"]);
+    live.exits(2).prints("no seed reached");
     sweep("0..3", "c", "reach = [\"a write meets a newer versoin\"]\n")
         .exits(65)
         .eprints("did you mean `a write meets a newer version`?");

@@ -67,6 +67,9 @@ impl Replica<'_> {
                 return Ok(());
             }
             let mut result = self.take_copies(job, step, origin).await;
+            if result.is_err() && (step.is_optional || step.fallback.is_some()) {
+                self.process.deployment.record_degraded(job.tag.operation());
+            }
             if let Some(fallback) = &step.fallback
                 && result.is_err()
             {

@@ -1,15 +1,15 @@
 //! One change usually moves several metrics. They become one finding, which is named after the most telling metric.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::gate::{Class, Finding, Level};
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::text::metric_name;
 
 use super::values::Values;
-use crate::decide::plain;
+use crate::decide::{UPGRADED, plain};
 
 /// Metrics that start at the invocation of a request, each with its twin that starts when the request was due.
 const TWINS: [(&str, &str); 3] = [
@@ -24,6 +24,8 @@ pub(super) enum Outcome {
     BeyondTolerance,
     WorseInSameRuns,
     BeyondNoise,
+    AfterUpgrade,
+    InRealTime,
     TooFewSeeds,
     PinnedSeed,
     PerhapsNoise,
@@ -33,11 +35,12 @@ pub(super) enum Outcome {
 }
 
 impl Outcome {
-    fn level(self) -> Level {
+    pub fn level(self) -> Level {
         match self {
             Self::BeyondTolerance | Self::WorseInSameRuns | Self::BeyondNoise => Level::Regression,
-            Self::TooFewSeeds => Level::Unknown,
-            Self::PinnedSeed => Level::Warning,
+            Self::AfterUpgrade | Self::InRealTime | Self::TooFewSeeds | Self::PinnedSeed => {
+                Level::Unknown
+            }
             Self::PerhapsNoise | Self::Tolerated | Self::Better | Self::MessageCount => Level::Note,
         }
     }
@@ -47,6 +50,10 @@ impl Outcome {
             Self::BeyondTolerance => "worse than the policy tolerates",
             Self::WorseInSameRuns => "worse, and the policy has no tolerance for it",
             Self::BeyondNoise => "worse than seed-to-seed noise explains",
+            Self::AfterUpgrade => UPGRADED,
+            Self::InRealTime => {
+                "in real time, the cause can be the machine or a regression; set a tolerance in the policy, or pass --judge-times"
+            }
             Self::TooFewSeeds => {
                 "too few seeds to tell a regression from chance; run more seeds, here and for the baseline"
             }
@@ -64,6 +71,7 @@ impl Outcome {
     fn label(self) -> &'static str {
         match self {
             Self::BeyondTolerance | Self::WorseInSameRuns | Self::BeyondNoise => "Also worse",
+            Self::AfterUpgrade | Self::InRealTime => "Also worse",
             Self::TooFewSeeds | Self::PinnedSeed | Self::PerhapsNoise => "Possibly worse",
             Self::Tolerated => "Worse, but tolerated",
             Self::Better => "Also better",
@@ -138,29 +146,4 @@ fn remove_repetitions(differences: &mut Vec<Difference<'_>>) {
         let must_be_named = outcome.level().passes() && values.is_twice_as_bad();
         must_be_named || listed.get(&metric_name(twin)).is_none_or(|of_twin| of_twin > outcome)
     });
-}
-
-/// A table of the metrics that differ by a tenth or more from the baseline of another version.
-pub(super) fn after_upgrade<'a>(all: impl Iterator<Item = Values<'a>>) -> Option<Finding> {
-    let differs_much = |values: &Values<'_>| {
-        values.loss() != 0 && values.loss().abs() * 10 >= i128::from(values.before.number)
-    };
-    let mut names = BTreeSet::new();
-    let mut rows = Vec::new();
-    for values in all.filter(differs_much) {
-        let name = metric_name(values.name);
-        let [before, now] = values.rounded();
-        if names.insert(name.clone()) {
-            rows.push([name, before, now]);
-        }
-    }
-    let width = |column: usize| rows.iter().map(|row| row[column].len()).max();
-    let name_width = width(0)?;
-    let before_width = width(1)?;
-    let mut text =
-        "these metrics changed by 10% or more, possibly because Wrack was upgraded:".to_owned();
-    for [name, before, now] in &rows {
-        text += &format!("\n{name:name_width$}  was {before:before_width$}  now {now}");
-    }
-    Some(plain(Level::Note, Class::Metric, "baseline", &text))
 }

@@ -64,7 +64,7 @@ impl Values<'_> {
     }
 
     /// The old and the new value, with more digits only if they would look the same although they differ.
-    pub fn rounded(&self) -> [String; 2] {
+    fn rounded(&self) -> [String; 2] {
         let numbers = [self.before.number, self.now.number];
         let [before, now] = numbers;
         let unit = self.now.unit;

@@ -6,7 +6,7 @@ use wrack_history::gate::{Class, Level, Measured, Unit};
 use wrack_scenario::{Policy, Tolerance};
 
 use super::{against, allowing, bad, baseline, check, default, gate, good, seen};
-use crate::{Baseline, Meaning, Observed, Seen};
+use crate::{Baseline, Meaning, Observed};
 
 const IMPROVEMENT: &str = "improvement";
 
@@ -48,7 +48,7 @@ fn a_metric_that_cannot_be_compared_is_unknown() {
     let mut gone = good();
     gone.metrics.remove("ok-share");
     let now = gate(&default(), Some(&before), &[gone]);
-    check(&now, Level::Unknown, Class::Metric, "no longer measured: availability");
+    check(&now, Level::Unknown, Class::Baseline, "no longer measured: availability");
 }
 
 /// A group of other runs, whose seeds have these latencies in milliseconds.
@@ -88,7 +88,7 @@ fn edited(figures: &[(&str, u64)]) -> Observed {
 }
 
 #[test]
-fn after_an_edit_figures_are_judged_and_other_values_that_pass_are_a_warning() {
+fn after_an_edit_figures_are_judged_and_other_values_that_pass_are_a_note() {
     let before = baseline(&[good()]);
     let slower = edited(&[("latency-p99", 2_000)]);
     check(
@@ -101,88 +101,81 @@ fn after_an_edit_figures_are_judged_and_other_values_that_pass_are_a_warning() {
     let other_runs = Observed { meaning: meaning.clone(), ..slower };
     assert_eq!(against(&before, other_runs).all().len(), 1);
     let faster = Observed { meaning: meaning.clone(), ..edited(&[("latency-p99", 500)]) };
-    check(&against(&before, faster), Level::Warning, Class::Metric, "the scenario has changed");
+    check(&against(&before, faster), Level::Note, Class::Baseline, "the scenario has changed");
     assert_eq!(against(&before, Observed { meaning, ..edited(&[]) }).all().len(), 0);
 }
 
 #[test]
-fn a_figure_without_its_objective_or_with_other_terms_is_left_out() {
+fn a_figure_without_its_objective_or_with_other_terms_is_unknown() {
     let before = Observed { scenario_hash: "0123".into(), ..edited(&[("reconciliation", 5)]) };
     let gate = |now| gate(&default(), Some(&baseline(std::slice::from_ref(&before))), &[now]);
-    check(
-        &gate(edited(&[])),
-        Level::Warning,
-        Class::Metric,
-        "no longer measures them: reconciliation;",
-    );
+    check(&gate(edited(&[])), Level::Unknown, Class::Baseline, "measured: reconciliation");
     let mut stricter = edited(&[("reconciliation", 9)]);
     stricter.meaning.terms.insert("reconciliation".into(), "deadline 1s".into());
-    check(&gate(stricter), Level::Warning, Class::Metric, "with other settings: reconciliation;");
+    check(&gate(stricter), Level::Unknown, Class::Baseline, "with other settings: reconciliation");
 }
 
 #[test]
-fn no_difference_from_the_baseline_of_another_version_fails_but_a_new_anomaly_does() {
+fn a_baseline_of_another_release_with_the_same_engine_is_compared_like_any_other() {
+    let mut before = baseline(&[with_seeds(&[100, 98, 103])]);
+    before.wrack_version = "0.1.0".into();
+    assert_eq!(against(&before, with_seeds(&[102, 104, 99])).all().len(), 0);
+    assert_eq!(against(&before, with_seeds(&[120, 123, 118])).level, Level::Regression);
+}
+
+#[test]
+fn after_an_upgrade_what_is_no_worse_passes_and_what_is_worse_is_unknown() {
     let upgrades: [fn(&mut Baseline); 3] = [
         |old| old.revision -= 1,
-        |old| old.wrack_version = "0.1.0".into(),
-        |old| old.definitions = 12,
+        |old| old.definitions -= 1,
+        |old| {
+            old.definitions = 0;
+            old.groups[0].by_seed.clear();
+        },
     ];
+    let same = || with_seeds(&[100, 98, 103]);
     for upgrade in upgrades {
-        let rare = Observed { seen: [("DUP".into(), seen(&[1]))].into(), ..good() };
-        let mut before = baseline(&[rare, Observed { scenario: "raft/gone".into(), ..good() }]);
+        let mut before = baseline(&[same()]);
         upgrade(&mut before);
-        let passed = against(&before, with_seeds(&[900; 20]));
-        check(&passed, Level::Warning, Class::Metric, "--write-baseline");
-        assert_eq!(gate(&allowing(), Some(&before), &[bad(&[3])]).level, Level::Warning);
-        check(&against(&before, bad(&[3])), Level::Failure, Class::New, "n1 read 4");
+        for latencies in [[99, 104, 101], [50, 51, 49]] {
+            let passed = against(&before, with_seeds(&latencies));
+            assert_eq!((passed.level, passed.cases[0].findings.len()), (Level::Note, 0));
+        }
+        let slower = against(&before, with_seeds(&[120, 123, 118]));
+        check(&slower, Level::Unknown, Class::Metric, "the upgrade or a regression");
+        let violated = Observed { seen: bad(&[3]).seen, ..same() };
+        check(&against(&before, violated.clone()), Level::Failure, Class::New, "n1 read 4");
+        assert_eq!(gate(&allowing(), Some(&before), &[violated]).level, Level::Unknown);
+        let missed = Observed { seen: [("slo recovery p99".into(), seen(&[3]))].into(), ..same() };
+        assert_eq!(against(&before, missed).level, Level::Failure);
+        let another = Observed { variant: "another".into(), ..same() };
+        check(&against(&before, another), Level::Unknown, Class::Baseline, "did not run");
     }
 }
 
 #[test]
-fn objectives_of_an_unchanged_scenario_are_warnings_until_a_baseline_has_the_corrected_metrics() {
-    let mut now = good();
-    now.seen.insert("slo recovery p99".into(), seen(&[3]));
-    now.undecided.insert("event-lag".into(), "no events".into());
-    let mut before = baseline(&[good()]);
-    before.revision -= 1;
-    assert_eq!(against(&before, now.clone()).level, Level::Failure);
-    before.definitions = 12;
-    assert_eq!(against(&before, now.clone()).level, Level::Warning);
-    assert_eq!(
-        against(&before, Observed { scenario_hash: "4567".into(), ..now }).level,
-        Level::Failure
-    );
+fn in_real_time_a_metric_is_unknown_if_it_has_doubled_and_fails_beyond_a_tolerance() {
+    let real = |latencies: &[u64]| Observed {
+        may_differ: true,
+        depends_on_machine: true,
+        ..with_seeds(latencies)
+    };
+    let before = baseline(&[real(&[100, 98, 103])]);
+    let slower = real(&[130, 133, 128]);
+    check(&against(&before, slower.clone()), Level::Note, Class::Metric, "may be noise");
+    check(&against(&before, real(&[250, 260, 240])), Level::Unknown, Class::Metric, "the machine");
+    let tolerance =
+        Tolerance { metric: "latency-p99".into(), ratio_per_million: 200_000, floor: 0 };
+    let policy = Policy { tolerances: vec![tolerance], ..default() };
+    assert_eq!(gate(&policy, Some(&before), &[slower]).level, Level::Regression);
 }
 
 #[test]
-fn only_a_collapse_is_a_warning_until_the_baseline_is_renewed() {
-    let collapse = Seen { collapses: 1, ..seen(&[3]) };
-    let mixed = Seen { collapses: 1, ..seen(&[3, 4]) };
-    let violated = Observed { seen: [("LIVE".into(), collapse.clone())].into(), ..good() };
-    let unknown = Observed { unknown: Some(collapse), ..good() };
-    let mut before = baseline(&[good()]);
-    assert_eq!(against(&before, violated.clone()).level, Level::Failure);
-    assert_eq!(against(&before, unknown.clone()).level, Level::Unknown);
-    before.definitions -= 1;
-    assert_eq!(against(&before, violated).level, Level::Warning);
-    assert_eq!(against(&before, unknown.clone()).level, Level::Warning);
-    assert_eq!(
-        against(&before, Observed { unknown: Some(mixed.clone()), ..unknown }).level,
-        Level::Unknown
-    );
-    let stalled = Observed { seen: [("LIVE".into(), mixed)].into(), ..good() };
-    assert_eq!(against(&before, stalled).level, Level::Failure);
-}
-
-#[test]
-fn a_scenario_that_only_the_upgrade_has_changed_counts_as_unchanged() {
-    let mut before = baseline(&[good()]);
-    before.definitions -= 1;
-    let mut changed = Observed { scenario_hash: "4567".into(), ..good() };
-    changed.seen.insert("slo availability".into(), seen(&[3]));
-    let imported = Observed { former_hash: Some(good().scenario_hash), ..changed.clone() };
-    assert_eq!(against(&before, imported).level, Level::Warning);
-    assert_eq!(against(&before, Observed { is_built_in: true, ..changed }).level, Level::Warning);
+fn a_pinned_seed_is_unknown_if_a_metric_has_doubled() {
+    let pinned = |ms| Observed { seeds: 1, found: 1, pins_seed: true, ..with_seeds(&[ms]) };
+    let before = baseline(&[pinned(100)]);
+    assert_eq!(against(&before, pinned(130)).level, Level::Note);
+    check(&against(&before, pinned(250)), Level::Unknown, Class::Metric, "one seed cannot tell");
 }
 
 #[test]
@@ -233,5 +226,10 @@ fn too_few_seeds_or_no_metrics_never_pass_against_a_baseline() {
     assert_eq!(level(&[100, 300], &[600, 200]), Level::Unknown);
     assert_eq!(level(&[100, 300], &[100, 300]), Level::Note);
     let unmeasured = Observed { lacks_metrics: true, ..good() };
-    check(&against(&baseline(&[good()]), unmeasured), Level::Unknown, Class::Metric, "sweep again");
+    check(
+        &against(&baseline(&[good()]), unmeasured),
+        Level::Unknown,
+        Class::Baseline,
+        "sweep again",
+    );
 }

@@ -20,7 +20,7 @@ fn measure(end_ns: u64, logs: Vec<Vec<CallSample>>) -> ServiceMap {
     let graph = CallGraph {
         parts: vec![part],
         calls: logs.into_iter().map(log).collect(),
-        spans: Vec::new(),
+        ..CallGraph::default()
     };
     ServiceMap::measure(&run, &graph, |_, _| false)
 }

@@ -1,8 +1,11 @@
 //! The counts and latencies of a run. Unlike quantiles, they can be added up over seeds and shards.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use wrack_history::Run;
 use wrack_history::alert::Alert;
+use wrack_history::call_graph::{CallGraph, CallLog};
 use wrack_history::served::{availability, due};
 
 /// What the gate computes its metrics from.
@@ -25,6 +28,52 @@ pub struct Traffic {
     pub latencies: Durations,
     /// The times from invocation to completion of successful operations.
     pub service_times: Durations,
+    /// In an architecture, the successful operations that did without an optional step or used a fallback.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub degraded: Option<u64>,
+    /// The calls between the parts of an architecture, by a name such as `api -> db`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub calls: BTreeMap<String, CallTraffic>,
+}
+
+/// The calls of one part to another.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CallTraffic {
+    /// The number of calls that succeeded.
+    pub ok: u64,
+    /// The number of calls that failed after all their attempts.
+    pub failed: u64,
+    /// The sum of the natural logarithms of the successful calls' latencies in nanoseconds, in thousandths.
+    log_latency_milli: u64,
+}
+
+impl CallTraffic {
+    fn of(log: &CallLog) -> Self {
+        let mut traffic = Self::default();
+        for sample in &log.samples {
+            if sample.error.is_some() {
+                traffic.failed += 1;
+                continue;
+            }
+            let latency_ns = sample.end_ns.saturating_sub(sample.start_ns).max(1);
+            traffic.ok += 1;
+            traffic.log_latency_milli += (libm::log(latency_ns as f64) * 1e3).round() as u64;
+        }
+        traffic
+    }
+
+    /// Adds the calls of another run.
+    pub fn add(&mut self, other: Self) {
+        self.ok += other.ok;
+        self.failed += other.failed;
+        self.log_latency_milli += other.log_latency_milli;
+    }
+
+    /// The geometric mean of the successful calls' latencies. Unlike the mean, it hardly depends on a few slow calls, and
+    /// unlike the median, it does not jump between a fast and a slow endpoint.
+    pub fn typical_latency_ns(&self) -> u64 {
+        libm::exp(self.log_latency_milli as f64 / 1e3 / self.ok.max(1) as f64) as u64
+    }
 }
 
 impl Traffic {
@@ -45,8 +94,26 @@ impl Traffic {
             paged: (!run.alerts.is_empty()).then(|| run.alerts.iter().any(pages)),
             latencies: Durations::new(latencies),
             service_times: Durations::new(times),
+            degraded: run.call_graph.as_deref().map(|graph| degraded(run, graph)),
+            calls: run.call_graph.as_deref().map(calls).unwrap_or_default(),
         }
     }
+}
+
+/// A step that fails after the answer, such as one of a consumer, does not degrade the answer.
+fn degraded(run: &Run, graph: &CallGraph) -> u64 {
+    let successful = run.history.operations.iter().filter(|operation| operation.is_ok());
+    let degraded = successful.filter(|operation| {
+        graph.degraded_ns.get(&operation.id).is_some_and(|ns| *ns <= operation.complete.ns)
+    });
+    degraded.count() as u64
+}
+
+fn calls(graph: &CallGraph) -> BTreeMap<String, CallTraffic> {
+    let name =
+        |log: &CallLog| format!("{} -> {}", graph.parts[log.from].name, graph.parts[log.to].name);
+    let used = graph.calls.iter().filter(|log| !log.samples.is_empty());
+    used.map(|log| (name(log), CallTraffic::of(log))).collect()
 }
 
 /// A histogram with the buckets of a three-digit HDR histogram, packed into about one character per bucket.

@@ -50,7 +50,8 @@ pub fn renew(
             let notices = search.not_found();
             // The exact run lacks a verdict if its failpoint is gone, or shrinking has cut its end.
             let valid = search.valid.filter(|_| exact.verdict == Verdict::Unknown);
-            Scenario { notices, ..valid.unwrap_or_else(|| scenario.clone()) }
+            let invalid = search.invalid.filter(|_| exact.verdict != Verdict::Invalid);
+            Scenario { notices, ..invalid.or(valid).unwrap_or_else(|| scenario.clone()) }
         }
     };
 }
@@ -83,6 +84,8 @@ struct Search<'a> {
     answers: Answers,
     /// The first valid variation.
     valid: Option<Scenario>,
+    /// The first variation with another anomaly. It runs in the place of the exact run, so that the regression fails.
+    invalid: Option<Scenario>,
     /// Other anomalies, each with the command of its first run.
     others: BTreeMap<SmolStr, String>,
 }
@@ -100,6 +103,7 @@ impl<'a> Search<'a> {
             has_effect: false,
             answers: Answers::default(),
             valid: None,
+            invalid: None,
             others: BTreeMap::new(),
         }
     }
@@ -168,6 +172,8 @@ impl<'a> Search<'a> {
         }
         if run.verdict == Verdict::Valid {
             self.valid.get_or_insert(scenario);
+        } else if !run.foreign.is_empty() {
+            self.invalid.get_or_insert(scenario);
         }
     }
 

@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::path::Path;
 
-use wrack_gate::{Context, Observed, Observer};
+use wrack_gate::{Context, Gap, Observed, Observer, Seen};
 use wrack_history::seed::SEED_END;
 use wrack_runner::swarm::themes;
 use wrack_runner::{Case, Purpose, result};
@@ -13,7 +13,7 @@ use wrack_runs::tally::Unexpected;
 use wrack_scenario::Policy;
 
 use super::names::{self, Named};
-use super::{DIFFERENT, Job};
+use super::{DIFFERENT, Job, checks};
 use crate::commands::causes::with_logs_in;
 use crate::commands::sweep::store;
 use crate::commands::system::{smoke_test_for_sweep, snapshots};
@@ -66,9 +66,8 @@ impl Job<'_> {
         }
         let scenario = &with_logs_in(Path::new(""), case.scenario);
         let plan = Plan { purpose: Purpose::Sweep, ..Plan::new(Case { scenario, ..case }, seeds) };
-        let context = Context::bare(&scenario.path, true);
         let mut observer =
-            self.observer(PlannedGroup::of(case), context, Some(result::command(case, None)));
+            self.observer(PlannedGroup::of(case), context(case), Some(result::command(case, None)));
         let twice = self.policy.twice;
         let tasks = plan.seeds.clone().map(|seed| {
             let case = plan.case.clone();
@@ -133,6 +132,13 @@ impl Job<'_> {
     }
 }
 
+/// What the gate needs to know about a search.
+pub fn context(case: Case<'_>) -> Context {
+    let mut context = Context::bare(&case.scenario.path, true);
+    context.checks = Some(checks(case));
+    context
+}
+
 /// After the last run, says what the search has left out. A search has no file, so its findings point to the system file.
 pub fn add_system(observer: &mut Observer, system: &SweptSystem) {
     if let Some(file) = &system.file {
@@ -143,15 +149,14 @@ pub fn add_system(observer: &mut Observer, system: &SweptSystem) {
         return;
     }
     if let Some(text) = system.too_few_seeds(observer.tally.seeds()) {
-        return observer.warn("seeds", text);
+        return observer.lacks(Gap::Coverage, &text);
     }
     let outages = observer.tally.outages();
     if outages.iter().any(|cell| cell.seeds == 0)
         && let Some(tested) = wrack_reports::outages_human(outages)
     {
-        observer.warn(
-            "seeds",
-            format!("{tested}; the planned outages are in the seeds 0..{}", system.round),
-        );
+        // A nightly search leaves out the first seeds on purpose.
+        let text = format!("{tested}; the planned outages are in the seeds 0..{}", system.round);
+        observer.observed.notes.insert("seeds".into(), Seen { text, ..Seen::default() });
     }
 }

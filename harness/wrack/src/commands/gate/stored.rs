@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use wrack_gate::{Context, Observed, Observer};
+use wrack_gate::{Context, Gap, Observed, Observer};
 use wrack_history::{Run, ScenarioKind};
 use wrack_runner::{Case, Catalogue, Purpose};
 use wrack_runs::pipeline::{self, Executed, PlannedGroup};
@@ -87,7 +87,7 @@ impl Job<'_> {
                 add_system(&mut observer, &SweptSystem { file, ..system.clone() });
             }
             if let Some(text) = unverified.get(&group.scenario) {
-                observer.warn("description", text.clone());
+                observer.lacks(Gap::Provenance, text);
             }
             plan.compare(&mut observer.tally, group);
             let mut result = observer.finish();

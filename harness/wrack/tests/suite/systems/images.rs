@@ -189,7 +189,7 @@ fn another_image_or_a_changed_bind_mount_outdates_a_sweep() {
     let sweep = "sweep ./faults.toml --system system.toml --seeds 0..1 --jobs 1 --resume";
     let sweep = Vec::from_iter(sweep.split(' '));
     project.wrack(&sweep).exits(0);
-    project.wrack(&["gate", "wrack-sweep"]).exits(0).prints("could not verify the image");
+    project.wrack(&["gate", "wrack-sweep"]).exits(2).prints("could not verify the image");
     let layers = [layout::store(), vec![layout::layer([("new", &b""[..])])]].concat();
     layout::write(&project.path("image"), &layers);
     project.write("bound/note", "edited\n");

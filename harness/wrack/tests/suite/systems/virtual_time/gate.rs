@@ -10,6 +10,10 @@ use tempfile::TempDir;
 use super::{Need, check, lacks, project, store};
 use crate::many_runs::provenance::OUT_OF_DATE;
 
+/// A policy that accepts a search with too few seeds.
+const FEW_SEEDS: &str = "[[allow]]\nscenario = '*'\nvariant = 'reference'\nfinding = 'coverage'\n\
+    because = 'few seeds'\nuntil = 2999-01-01\n";
+
 fn system(bug: &str) -> String {
     store(&format!("{{here}}/store {bug}"))
         .replace("time = \"virtual\"", "promises = [\"linearizable\"]")
@@ -59,7 +63,7 @@ fn an_accepted_finding_passes_also_in_shards_and_hides_no_other_of_its_guarantee
 
     let allow = "[[allow]]\nscenario = 'search/system'\nvariant = 'reference'\n\
                  finding = 'LIN after a restart*'\nbecause = 'known'\nuntil = 2999-01-01\n";
-    fs::write(folder.join("gate.toml"), allow).unwrap();
+    fs::write(folder.join("gate.toml"), format!("{allow}{FEW_SEEDS}")).unwrap();
     wrack(folder, &format!("{gate} {accepting}"), 0, "(allowed until 2999-01-01: known)");
     // Its finding is accepted, but it lacks seeds.
     wrack(folder, &format!("gate wrack-sweep {accepting}"), 2, "(allowed until 2999-01-01: known)");
@@ -89,7 +93,7 @@ fn the_gate_of_a_system_runs_its_regressions_and_names_those_of_others() {
             .unwrap();
     }
     let words = ["gate", "--system", "system.toml", "--time-limit", "1ms", "--jobs", "1"];
-    let ran = check(folder, &words, 0, "(2 runs)");
+    let ran = check(folder, &words, 2, "(2 runs)");
     assert!(ran.err.contains("other.toml is not about system"), "{}", ran.err);
     assert!(ran.out.contains("to try all themes"), "{}", ran.out);
     wrack(
@@ -127,11 +131,13 @@ fn the_gate_of_a_sweep_says_what_that_has_not_tested() {
     wrack(folder, "sweep --system system.toml --jobs 1 --seeds 0..1", 0, "narrowed");
     for words in [&["gate", "wrack-sweep"][..], &["gate", "wrack-sweep", "--system", "system.toml"]]
     {
-        let ran = check(folder, words, 0, "to try all themes");
+        let ran = check(folder, words, 2, "to try all themes");
         assert!(ran.out.contains("only crash") && !ran.out.contains(OUT_OF_DATE), "{}", ran.out);
         let report = fs::read_to_string(folder.join("wrack-gate/gate.json")).unwrap();
         assert!(report.contains("\"path\": \"system.toml\""), "{report}");
     }
+    fs::write(folder.join("gate.toml"), FEW_SEEDS).unwrap();
+    wrack(folder, "gate wrack-sweep --policy gate.toml", 0, "WARN gate");
     for name in ["system.toml", "other.toml"] {
         fs::write(folder.join(name), system("drops")).unwrap();
     }

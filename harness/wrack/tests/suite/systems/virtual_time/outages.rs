@@ -92,7 +92,7 @@ fn tier_ci_the_first_round_tests_every_outage_and_no_theme_accuses_a_correct_sta
 }
 
 #[test]
-fn tier_all_a_gate_that_starts_after_the_planned_outages_warns() {
+fn tier_all_a_gate_that_starts_after_the_planned_outages_says_so() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
