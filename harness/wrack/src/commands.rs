@@ -22,6 +22,7 @@ mod new;
 mod parts;
 #[cfg(feature = "play")]
 mod play;
+mod random_faults;
 mod reduction;
 mod references;
 mod replay;

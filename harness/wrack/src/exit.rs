@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use wrack_history::gameday::Standing;
 use wrack_plain_text::document::{Document, Line, Tone};
-use wrack_plain_text::text;
+use wrack_plain_text::{account, text};
 use wrack_runner::Refusal;
 use wrack_runs::group::{GroupSummary, ObjectiveSummary};
 use wrack_sim::wait_for_stuck;
@@ -88,7 +88,7 @@ pub fn outcome(group: &GroupSummary, runs: &str) -> String {
     parts.join("; ")
 }
 
-/// An indented line for each SLO of a group, and for each note on how they count.
+/// An indented line for each SLO of a group, for each note on how they count, and for its account.
 pub fn objectives(group: &GroupSummary) -> Document {
     let line = |slo: &ObjectiveSummary| {
         let line = Line::from(format!("  SLO {} {}: ", slo.name, slo.objective));
@@ -97,7 +97,8 @@ pub fn objectives(group: &GroupSummary) -> Document {
         if slo.met + slo.missed == 0 { line } else { line.text(format!("; {}", slo.figure())) }
     };
     let note = |note: &String| Line::from("  note: ").hang().text(note);
-    group.objectives.iter().map(line).chain(group.notes.iter().map(note)).collect()
+    let checks = account::line(&group.account).map(|text| Line::from("  ").text(text).hang_at(4));
+    group.objectives.iter().map(line).chain(group.notes.iter().map(note)).chain(checks).collect()
 }
 
 /// The table that `wrack explain exit-codes` prints.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use wrack_compat::stored;
+use wrack_history::account::Account;
 use wrack_history::action::outcome::ActionOutcome;
 use wrack_history::alert::Alert;
 use wrack_history::call_graph::CallError;
@@ -38,6 +39,7 @@ pub struct RunSummary {
     engine: String,
     verdict: Verdict,
     pub as_expected: bool,
+    account: Account,
     anomalies: Vec<Anomaly>,
     faults: Vec<FaultSummary>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -121,6 +123,7 @@ impl RunSummary {
             engine: run.engine.clone(),
             verdict: run.verdict,
             as_expected: run.as_expected,
+            account: run.account.clone(),
             anomalies: summary::anomalies(run).into_iter().cloned().collect(),
             faults: faults
                 .map(|f| FaultSummary { kind: f.kind.clone(), effect: f.effect })

@@ -9,7 +9,7 @@ use wrack_compat::released;
 use wrack_explain::picture;
 use wrack_history::gameday::Standing;
 use wrack_history::{Judgement, Run, Verdict, shell};
-use wrack_plain_text::{Links, human, text};
+use wrack_plain_text::{Links, account, human, text};
 use wrack_runner::Case;
 use wrack_runner::catalogue::mistakes;
 use wrack_runs::group::Group;
@@ -161,12 +161,13 @@ impl Trial {
             }
         }
         let group = tally.conclusion();
-        if group.standing == Standing::AsExpected {
+        if group.standing() == Standing::AsExpected {
             return Ok(());
         }
         let mut message = headline(&self.path, &group, &failed);
         let reasons = group.objectives().into_iter().filter_map(|objective| objective.reason);
         message.extend(reasons.chain(tally.missing()).map(|reason| reason + "\n"));
+        message.extend(account::line(&group.account()).map(|line| line + "\n"));
         Err(message + &explanation(plan.case.get(), example.expect("at least one seed ran")))
     }
 
@@ -277,14 +278,14 @@ fn not_valid(judgement: &Judgement) -> Option<String> {
 
 /// The first line of the message of a failed test.
 fn headline(path: &str, group: &Group, failed: &[u64]) -> String {
-    let Group { variant, expected, found, seeds, standing, .. } = group;
+    let Group { variant, expected, found, seeds, .. } = group;
     let expected = text::code_and_name(expected);
     let subject = match variant.as_str() {
         text::REFERENCE => path.to_owned(),
         variant => format!("{path}: {variant}"),
     };
     match failed.len() {
-        0 if group.expected == "valid" => format!("{subject}: {standing}\n"),
+        0 if group.expected == "valid" => format!("{subject}: {}\n", group.standing()),
         0 => format!("{subject} violated {expected} in only {found} of {seeds} seeds\n"),
         count => {
             let few = failed.iter().take(SEEDS_NAMED_MAX).map(u64::to_string);

@@ -45,6 +45,7 @@ pub fn standard(run: &Run) -> Document {
     let mut report = opening(run, Severity::Info);
     report.extend(evidence(run));
     report.extend(passed(run));
+    report.extend(checks(run));
     report.section("staleness", sections::staleness(run));
     for (heading, lines) in sections::observations(run, false) {
         report.section(heading, lines);
@@ -66,6 +67,7 @@ pub fn verbose(run: &Run) -> Document {
     let mut report = opening(run, Severity::Detail);
     report.extend(evidence(run));
     report.extend(passed(run));
+    report.extend(checks(run));
     report.section("proof", proof(run));
     let comparison = cause::leading(run).and_then(|account| account.comparison);
     report.section("compared with the correct design", comparison);
@@ -188,6 +190,10 @@ fn passed(run: &Run) -> Option<Line> {
         names += " (later writes can hide a lost write)";
     }
     Some(note(Line::from("guarantees ").toned(Tone::Good, "passed").text(": ").text(names)))
+}
+
+fn checks(run: &Run) -> Option<Line> {
+    crate::account::line(&run.account).map(note)
 }
 
 /// The names of the guarantees with this verdict, if there are any.

@@ -2,6 +2,7 @@
 //!
 //! HTML pages and exports use the same texts. This crate is separate so that tests need no plotting.
 
+pub mod account;
 pub mod asserted;
 pub mod calls;
 pub mod capacity;

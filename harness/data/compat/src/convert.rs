@@ -75,6 +75,7 @@ impl From<released::Run> for Run {
             expected_misses: Vec::new(),
             slo_terms: Default::default(),
             is_barely_tested: false,
+            account: Default::default(),
             overrides: Vec::new(),
             had_overtime: false,
             refusal: None,

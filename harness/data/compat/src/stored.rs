@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use wrack_history::account::Account;
 use wrack_history::action::outcome::ActionOutcome;
 use wrack_history::capacity::Usage;
 use wrack_history::cluster::Cluster;
@@ -58,6 +59,8 @@ struct TypedResult {
     slo_terms: SloTerms,
     #[serde(default)]
     is_barely_tested: bool,
+    #[serde(default)]
+    account: Account,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     set: Vec<String>,
     had_overtime: bool,
@@ -101,6 +104,7 @@ pub fn result_json(run: &mut Run) -> String {
         expected_misses: bare.expected_misses.clone(),
         slo_terms: bare.slo_terms.clone(),
         is_barely_tested: bare.is_barely_tested,
+        account: bare.account.clone(),
         set: bare.overrides.clone(),
         had_overtime: bare.had_overtime,
         refusal: bare.refusal.clone(),
@@ -144,6 +148,7 @@ pub fn read_result(text: &str) -> serde_json::Result<Run> {
         expected_misses: typed.expected_misses,
         slo_terms: typed.slo_terms,
         is_barely_tested: typed.is_barely_tested,
+        account: typed.account,
         overrides: typed.set,
         had_overtime: typed.had_overtime,
         refusal: typed.refusal,

@@ -5,6 +5,7 @@
 //!
 //! The types that `wrack::history` lists are released, and get no further field or variant. All others can grow.
 
+pub mod account;
 pub mod action;
 pub mod alert;
 pub mod answer;

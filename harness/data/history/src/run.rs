@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::account::Account;
 use crate::action::outcome::ActionOutcome;
 use crate::alert::Alert;
 use crate::call_graph::CallGraph;
@@ -101,6 +102,8 @@ pub struct Run {
     pub not_deterministic: bool,
     /// `valid`, or the code of the anomaly that is expected.
     pub expected: String,
+    /// What became of each thing that the scenario asks for.
+    pub account: Account,
     /// The verdict over all judgements and guards.
     pub verdict: Verdict,
     /// The reasons for an unknown verdict, one line each.

@@ -86,18 +86,13 @@ pub(crate) fn outcomes(scenario: &Scenario, record: &mut Record) -> Vec<ActionOu
 }
 
 /// A run does not pass if a step of its runbook did not work, unless that step is optional.
-pub(crate) fn doubts(
-    scenario: &Scenario,
-    faults: &[ResolvedFault],
-    outcomes: &[ActionOutcome],
-) -> Vec<String> {
-    let unfinished = outcomes.iter().filter(|outcome| outcome.is_unfinished());
-    let doubt = |ending: &ActionOutcome| {
-        let (entry, action) = with_entries(scenario, faults)
-            .find(|(_, action)| action.id == ending.id && action.occurrence == ending.occurrence)?;
-        (entry.min_effect > 0 && !is_autoscaler(entry)).then(|| outcome::doubt(action, ending))
-    };
-    unfinished.filter_map(doubt).collect()
+pub(crate) fn doubt(
+    entry: &ScheduledFault,
+    action: &ResolvedFault,
+    ending: &ActionOutcome,
+) -> Option<String> {
+    let is_required = entry.min_effect > 0 && !is_autoscaler(entry);
+    (is_required && ending.is_unfinished()).then(|| outcome::doubt(action, ending))
 }
 
 struct Ending {

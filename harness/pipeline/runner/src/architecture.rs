@@ -5,6 +5,7 @@
 
 pub(crate) mod clients;
 mod endpoint_names;
+mod idle;
 mod invariants;
 pub(crate) mod measures;
 mod orphans;
@@ -19,8 +20,9 @@ use wrack_history::function::{Access, Functions};
 use wrack_history::service_map::ServiceMap;
 use wrack_scenario::Scenario;
 
+pub(crate) use idle::discount_idle_faults;
 pub(crate) use invariants::of_stores;
-pub(crate) use promises::judge;
+pub(crate) use promises::{judge, untested_promises};
 #[cfg(feature = "designs")]
 pub(crate) use start::execute;
 pub use view::{View, views};

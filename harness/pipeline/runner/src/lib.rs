@@ -7,6 +7,7 @@
 //! This crate starts designs and tokio services. `wrack-system-launcher` adds real programs, as entries
 //! of the [`Catalogue`].
 
+mod account;
 mod actions;
 pub mod architecture;
 mod budget;

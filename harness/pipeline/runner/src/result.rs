@@ -10,28 +10,22 @@ use wrack_history::figure::Figure;
 use wrack_history::gameday::Standing;
 use wrack_history::run::{ChartData, RESULT_FORMAT, Run, Slo};
 use wrack_history::slo_terms::SloTerms;
-use wrack_history::{Fact, FactRecord, Judgement, Seed, SmolStr, Verdict, shell};
-use wrack_scenario::Objective;
-use wrack_scenario::regression::Notice;
+use wrack_history::{Fact, FactRecord, Judgement, Seed, SmolStr, shell};
+use wrack_scenario::{Expectation, Objective};
 use wrack_sim::TraceLevel;
 
 use crate::judge::JudgedRecord;
 use crate::record::Record;
 use crate::request::RunRequest;
 use crate::timing::derived;
-use crate::vacuity::Vacuity;
 use crate::watch::Samples;
 use crate::{
-    Case, actions, architecture, demand, determinism, excerpt, functions, unsent, vacuity,
+    Case, account, actions, architecture, demand, determinism, excerpt, functions, unsent, vacuity,
 };
 
 /// A line for each guarantee that is unknown.
 pub fn undecided_lines(judgements: &[Judgement]) -> impl Iterator<Item = String> {
-    let unknown = judgements.iter().filter(|judgement| judgement.verdict == Verdict::Unknown);
-    unknown.map(|Judgement { code, reason, .. }| {
-        let name = wrack_plain_text::text::name_of(code);
-        format!("{name}: {}", reason.as_deref().unwrap_or("a limit was reached"))
-    })
+    judgements.iter().filter_map(|judgement| account::promise(judgement).reason)
 }
 
 /// Creates the result of a run from its record.
@@ -53,24 +47,12 @@ pub(crate) fn describe_with_figures(
     let derived_timers = derived::of_run(request, &record, extended_bounds);
     let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
     vacuity::count_open_operations(&recording.history, &mut faults, phases.end_ns);
+    if let Some(graph) = &record.call_graph {
+        architecture::discount_idle_faults(graph, &names, &mut faults);
+    }
     // A stall concerns only the guarantees about time, which name it.
     let doubts = doubts.iter().filter(|doubt| !matches!(doubt, Doubt::Stalled(_)));
     let recorded_doubts: Vec<String> = doubts.map(Doubt::to_string).collect();
-    let mut doubts = recorded_doubts.clone();
-    doubts.extend(undecided_lines(&judgements));
-    let vacuity = if is_whole {
-        vacuity::assess(scenario, &recording.history, &faults, &recording.sometimes)
-    } else {
-        Vacuity::default()
-    };
-    if is_whole {
-        doubts.extend(actions::doubts(scenario, &faults, &actions));
-    }
-    doubts.extend(vacuity.doubts);
-    let untested = scenario.notices.iter().filter(|notice| matches!(notice, Notice::Doubt(_)));
-    doubts.extend(untested.map(|notice| notice.text().to_owned()));
-    let judged = judgements.iter().map(|judgement| judgement.verdict).max().unwrap_or_default();
-    let verdict = if doubts.is_empty() { judged } else { judged.max(Verdict::Unknown) };
     let mut run = Run {
         format: RESULT_FORMAT,
         wrack_version: env!("CARGO_PKG_VERSION").into(),
@@ -92,8 +74,6 @@ pub(crate) fn describe_with_figures(
         engine: design.engine.name.into(),
         not_deterministic: !design.engine.deterministic,
         expected: variant.expected().into(),
-        verdict,
-        doubts,
         recorded_doubts: Some(recorded_doubts),
         left_out: scenario.subject.iter().flat_map(|one| one.left_out.clone()).collect(),
         counts: recording.history.counts(),
@@ -128,9 +108,10 @@ pub(crate) fn describe_with_figures(
         refusal,
         slo_terms: scenario.slo_terms(variant, design.info),
         call_graph: record.call_graph.map(Arc::new),
-        is_barely_tested: vacuity.is_barely_tested || has_untested,
+        is_barely_tested: has_untested,
         ..Run::default()
     };
+    account::open(scenario, &mut run, is_whole);
     // A costly run can bring a trace unasked. Its cause would otherwise need one more run.
     if request.trace > TraceLevel::Hash || !recording.trace.events.is_empty() {
         run.trace = Some(recording.trace);
@@ -164,7 +145,8 @@ pub(crate) fn describe_with_figures(
         run.facts.retain(is_for_the_report);
         run.facts.shrink_to_fit();
     }
-    compare(&mut run, request);
+    compare(&mut run, variant);
+    account::close(&mut run, request);
     (run, figures)
 }
 
@@ -229,7 +211,8 @@ pub fn command(Case { scenario, design, variant }: Case<'_>, seed: Option<&Seed>
     }
 }
 
-fn compare(run: &mut Run, RunRequest { variant, design, .. }: &RunRequest<'_>) {
+/// Lists the anomalies that the variant does not expect, and the misses that it does.
+fn compare(run: &mut Run, variant: &Expectation) {
     let consequences = variant.consequences();
     let mut foreign: Vec<SmolStr> = run
         .anomalies()
@@ -238,12 +221,6 @@ fn compare(run: &mut Run, RunRequest { variant, design, .. }: &RunRequest<'_>) {
         .collect();
     foreign.sort();
     foreign.dedup();
-    let good = variant.anomaly.is_some() || run.verdict == Verdict::Valid;
-    let judged = run.slo_terms.exemption.is_none() && design.abilities.objectives_decide;
-    let standing =
-        |slo: &Slo| objective_standing(slo, &run.slo_terms, variant.misses.contains(&slo.name));
-    let slos = !judged || run.slos.iter().all(|slo| standing(slo) == Standing::AsExpected);
-    run.as_expected = foreign.is_empty() && good && slos;
     run.foreign = foreign;
     let expected = run.slos.iter().filter(|slo| variant.misses.contains(&slo.name));
     run.expected_misses = expected.map(|slo| slo.name.clone()).collect();

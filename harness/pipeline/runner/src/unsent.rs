@@ -1,13 +1,15 @@
 //! Names the load that a scenario asks for and its clients did not send, and withdraws the results that depend on it.
 
+use wrack_history::account::{Entry, Subject};
 use wrack_history::run::Slo;
 use wrack_history::served::{Demand, Pacing};
-use wrack_history::{Run, ScenarioKind, Verdict};
+use wrack_history::{Run, ScenarioKind};
 use wrack_plain_text::text::{count, short_duration};
 use wrack_plain_text::traffic::too_fast;
 use wrack_scenario::Scenario;
 use wrack_scenario::slo::selection::keys_of;
 
+use crate::account::LOAD;
 use crate::demand::load;
 
 /// A run must send at least one in this many of the offered requests.
@@ -50,8 +52,7 @@ fn judge_rate(scenario: &Scenario, run: &mut Run) {
     let may_wait = is_closed || scenario.sessions.is_some() || scenario.subject.is_some();
     let is_too_little = !may_wait || sent * WAITING_ONE_IN < offered;
     if is_too_little && !is_closed && !follows_maelstrom(scenario) {
-        run.doubts.push(why);
-        run.verdict = run.verdict.max(Verdict::Unknown);
+        run.account.entries.push(Entry::not_tested(Subject::Run, LOAD, why));
         return;
     }
     if is_too_little {

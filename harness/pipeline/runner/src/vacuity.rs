@@ -5,13 +5,14 @@ use std::ops::Range;
 
 use wrack_checkers::guards;
 use wrack_history::action::{ActionKind, RollingPace};
-use wrack_history::duration::MILLISECOND;
+use wrack_history::duration::{self, MILLISECOND};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, NodeEffect, Obstacle};
 use wrack_history::{
-    FaultKind, History, Judgement, ScenarioKind, ScheduledFault, SmolStr, Verdict,
+    FaultKind, History, Judgement, ScenarioKind, ScheduledFault, SmolStr, Verdict, When,
 };
 use wrack_plain_text::fault::detail;
+use wrack_plain_text::text::short_duration;
 use wrack_scenario::system::{CONNECTED, DuringFaults};
 use wrack_scenario::{Minimum, Scenario, System};
 use wrack_sequential::{is_acknowledged_change, observes, only_observes};
@@ -32,39 +33,112 @@ pub fn doubts(
     faults: &[ResolvedFault],
     reached: &Situations,
 ) -> Vec<String> {
-    doubts_below(minimum(scenario, faults), scenario, history, faults, reached)
+    Vacuity::new(scenario, history, faults, reached).doubts()
 }
 
-/// What a run lacks for a meaningful result.
-#[derive(Default)]
-pub(crate) struct Vacuity {
-    /// The reasons why a valid verdict becomes unknown.
-    pub doubts: Vec<String>,
-    /// Whether it only lacks what a test of consistency needs, and the scenario does not ask for that test.
+/// Finds what a run lacks for a meaningful result.
+#[derive(Clone, Copy)]
+pub(crate) struct Vacuity<'a> {
+    scenario: &'a Scenario,
+    history: &'a History,
+    faults: &'a [ResolvedFault],
+    reached: &'a Situations,
+    minimum: Minimum,
+    /// Whether the run lacks what a test of consistency needs, but the scenario does not ask for that test.
     pub is_barely_tested: bool,
 }
 
-/// Like [`doubts`], but a scenario that only asks about SLOs is exempt from the default minimums that serve consistency checks.
-pub(crate) fn assess(
-    scenario: &Scenario,
-    history: &History,
-    faults: &[ResolvedFault],
-    reached: &Situations,
-) -> Vacuity {
-    let all = doubts(scenario, history, faults, reached);
-    if all.is_empty() || !scenario.asks_only_about_slos() {
-        return Vacuity { doubts: all, is_barely_tested: false };
+impl<'a> Vacuity<'a> {
+    fn new(
+        scenario: &'a Scenario,
+        history: &'a History,
+        faults: &'a [ResolvedFault],
+        reached: &'a Situations,
+    ) -> Self {
+        let minimum = minimum(scenario, faults);
+        Self { scenario, history, faults, reached, minimum, is_barely_tested: false }
     }
-    let usual = minimum(scenario, faults);
-    let if_stated = |path: &str, least: u64| if scenario.is_default(path) { 0 } else { least };
-    let for_slos = Minimum {
-        reads: if_stated("minimum.reads", usual.reads),
-        overlapping_pairs: if_stated("minimum.overlapping_pairs", usual.overlapping_pairs),
-        open_in_fault: if_stated("minimum.open_in_fault", usual.open_in_fault),
-        ..usual
-    };
-    let doubts = doubts_below(for_slos, scenario, history, faults, reached);
-    Vacuity { is_barely_tested: doubts.len() < all.len(), doubts }
+
+    /// A scenario that only asks about SLOs is exempt from the default minimums that serve consistency checks.
+    pub fn assess(
+        scenario: &'a Scenario,
+        history: &'a History,
+        faults: &'a [ResolvedFault],
+        reached: &'a Situations,
+    ) -> Self {
+        let strict = Self::new(scenario, history, faults, reached);
+        if !scenario.asks_only_about_slos() {
+            return strict;
+        }
+        let all = strict.doubts();
+        if all.is_empty() {
+            return strict;
+        }
+        let usual = strict.minimum;
+        let if_stated = |path: &str, least: u64| if scenario.is_default(path) { 0 } else { least };
+        let minimum = Minimum {
+            reads: if_stated("minimum.reads", usual.reads),
+            overlapping_pairs: if_stated("minimum.overlapping_pairs", usual.overlapping_pairs),
+            open_in_fault: if_stated("minimum.open_in_fault", usual.open_in_fault),
+            ..usual
+        };
+        let lenient = Self { minimum, ..strict };
+        Self { is_barely_tested: lenient.doubts().len() < all.len(), ..lenient }
+    }
+
+    fn doubts(&self) -> Vec<String> {
+        let mut doubts = self.too_little();
+        let faults = with_entries(self.scenario, self.faults);
+        doubts.extend(faults.filter_map(|(entry, fault)| self.weakness(entry, fault)));
+        doubts
+    }
+
+    /// Why the load was too small or too short, one line each.
+    pub fn too_little(&self) -> Vec<String> {
+        let mut doubts = too_little(self.scenario, self.minimum, self.history);
+        doubts.extend(self.faults.iter().find_map(|fault| unfinished_deploy(self.scenario, fault)));
+        doubts
+    }
+
+    /// Why an occurrence of a fault or an action tested nothing, if it did not.
+    pub fn weakness(&self, entry: &ScheduledFault, fault: &ResolvedFault) -> Option<String> {
+        let Self { scenario, history, faults, reached, minimum, .. } = *self;
+        let is_explained = changed_clock(scenario, entry).is_some() && is_unread(fault);
+        if is_explained || was_mended(fault, faults) || cannot_matter(scenario, entry, reached) {
+            return None;
+        }
+        too_weak((scenario, minimum), entry, fault, history)
+    }
+
+    /// The doubt if the end of the fault phase cut every occurrence of a fault short of its `for`.
+    pub fn cut_short(
+        &self,
+        entry: &ScheduledFault,
+        occurrences: &[&ResolvedFault],
+    ) -> Option<String> {
+        let phase_ns = self.scenario.phases.faults_ns;
+        let first = occurrences.iter().find(|fault| fault.injected_ns.is_some())?;
+        let start_ns = match entry.when {
+            When::At(at_ns) => at_ns,
+            _ => first.injected_ns?,
+        };
+        let lasts_ns = entry.lasts_ns?;
+        let end_ns = start_ns.saturating_add(lasts_ns);
+        // An operator can end a fault earlier, and a deploy can outlast the phase.
+        let has_own_end = first.healed_ns.is_some_and(|ns| ns < phase_ns || ns >= end_ns);
+        let is_generated = self.scenario.kind != ScenarioKind::File;
+        if end_ns <= phase_ns || has_own_end || is_generated {
+            return None;
+        }
+        Some(format!(
+            "fault {} was to last {}, but the fault phase ended it after {}: set `phases.faults` to at least {}, or \
+             shorten its `for`",
+            first.kind,
+            short_duration(lasts_ns),
+            short_duration(phase_ns.saturating_sub(start_ns)),
+            duration::format(end_ns.div_ceil(duration::SECOND).saturating_mul(duration::SECOND)),
+        ))
+    }
 }
 
 /// Removes the guarantees that a load without writes cannot test, if the scenario only asks about SLOs. Returns whether there
@@ -85,24 +159,6 @@ pub(crate) fn drop_untestable(scenario: &Scenario, judgements: &mut Vec<Judgemen
         *verdict != Verdict::Unknown || is_asked_for
     });
     judgements.len() < before
-}
-
-fn doubts_below(
-    minimum: Minimum,
-    scenario: &Scenario,
-    history: &History,
-    faults: &[ResolvedFault],
-    reached: &Situations,
-) -> Vec<String> {
-    let mut doubts = too_little(scenario, minimum, history);
-    for (entry, fault) in with_entries(scenario, faults) {
-        let is_explained = changed_clock(scenario, entry).is_some() && is_unread(fault);
-        if !is_explained && !was_mended(fault, faults) && !cannot_matter(scenario, entry, reached) {
-            doubts.extend(too_weak((scenario, minimum), entry, fault, history));
-        }
-    }
-    doubts.extend(faults.iter().find_map(|fault| unfinished_deploy(scenario, fault)));
-    doubts
 }
 
 /// Restarts after the end of the load cost no requests, so the run has not measured the whole deploy.

@@ -1,5 +1,6 @@
 //! The runs of one scenario and variant with many seeds, and the expected result. All commands take their answer from here.
 
+mod account;
 pub mod objective;
 mod share;
 #[cfg(test)]
@@ -8,6 +9,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
+use wrack_history::account::{Account, Conclusion, Subject};
 use wrack_history::action::outcome::ActionStatus;
 use wrack_history::gameday::Standing;
 use wrack_history::run::{Pooled, Slo};
@@ -18,6 +20,7 @@ use wrack_plain_text::objective::terms;
 use wrack_plain_text::text;
 use wrack_runner::result::objective_standing;
 
+use self::account::Ledger;
 use self::objective::Demand;
 pub use self::objective::ObjectiveSummary;
 use crate::tally::RunRecord;
@@ -37,8 +40,6 @@ pub struct Group {
     pub verdicts: u64,
     /// The total number of seeds.
     pub seeds: u64,
-    /// The result of the group.
-    pub standing: Standing,
     /// Unexpected anomalies, and the number of seeds that show them.
     pub foreign: BTreeMap<SmolStr, u64>,
     /// The names of the objectives that must be missed.
@@ -54,8 +55,12 @@ pub struct Group {
     /// The measurements of the first objective that is judged over all seeds together.
     pub pooled: Option<Pooled>,
     required_per_million: u64,
-    worst: Standing,
+    ledger: Ledger,
     unknown: Seeds,
+    /// The number of unknown seeds that only missed something by chance, such as a fault that dropped no message.
+    unknown_by_chance: u64,
+    /// The invalid seeds without an unexpected anomaly, if the variant must be valid.
+    invalid: Seeds,
     missed: Seeds,
     /// The seeds in which an action failed or stayed pending, by its id, kind and status.
     unsuccessful_actions: BTreeMap<(u32, SmolStr, ActionStatus), Seeds>,
@@ -133,7 +138,6 @@ impl Group {
             found: 0,
             verdicts: 0,
             seeds: 0,
-            standing: Standing::Unknown,
             foreign: BTreeMap::new(),
             misses: BTreeSet::new(),
             objectives_decide: true,
@@ -142,8 +146,10 @@ impl Group {
             barely_tested: 0,
             pooled: None,
             required_per_million,
-            worst: Standing::AsExpected,
+            ledger: Ledger::default(),
             unknown: Seeds::default(),
+            unknown_by_chance: 0,
+            invalid: Seeds::default(),
             missed: Seeds::default(),
             unsuccessful_actions: BTreeMap::new(),
             absent: 0,
@@ -171,10 +177,7 @@ impl Group {
         for code in &run.foreign {
             *self.foreign.entry(code.clone()).or_default() += 1;
         }
-        if standing != Standing::Unknown {
-            self.worst = self.worst.max(standing);
-        }
-        self.standing = self.worst.max(self.standing_of_all_seeds());
+        self.ledger.add(run);
         standing
     }
 
@@ -185,8 +188,16 @@ impl Group {
                 self.verdicts += 1;
                 Standing::AsExpected
             }
-            Verdict::Unknown => self.add_unknown(run),
-            Verdict::Invalid => Standing::NotAsExpected,
+            Verdict::Unknown => {
+                self.unknown_by_chance += u64::from(run.is_unknown_by_chance);
+                self.add_unknown(run)
+            }
+            Verdict::Invalid => {
+                if run.foreign.is_empty() {
+                    self.invalid.add(&run.seed, "a checker reports a violation without an anomaly");
+                }
+                Standing::NotAsExpected
+            }
         }
     }
 
@@ -202,8 +213,7 @@ impl Group {
     }
 
     fn add_unknown(&mut self, run: &RunRecord) -> Standing {
-        self.unknown
-            .add(&run.seed, run.doubts.first().map_or("a limit was reached", String::as_str));
+        self.unknown.add(&run.seed, run.first_doubt());
         Standing::Unknown
     }
 
@@ -241,14 +251,6 @@ impl Group {
         self.objectives_decide && run.slos.iter().any(is_met)
     }
 
-    /// The result of what no single run decides: shares of seeds, and pooled objectives.
-    fn standing_of_all_seeds(&self) -> Standing {
-        let objectives = self.objectives.iter().filter(|_| self.objectives_decide);
-        let objectives = objectives.map(|one| one.standing(self.quota()));
-        let verdicts = (!self.has_enough_verdicts()).then_some(Standing::Unknown);
-        objectives.chain(verdicts).fold(self.share_standing(), Standing::max)
-    }
-
     fn quota(&self) -> Quota {
         Quota {
             seeds: self.seeds,
@@ -276,9 +278,6 @@ impl Group {
     /// that is not as expected decides it: shares and pooled objectives need all seeds.
     pub(crate) fn end(&mut self, planned: u64) {
         self.absent = planned.saturating_sub(self.seeds);
-        if self.absent > 0 {
-            self.standing = self.worst.max(Standing::Unknown);
-        }
     }
 
     /// Whether the anomaly was found in enough seeds. The result is unknown if it was not found and
@@ -296,9 +295,19 @@ impl Group {
 
     /// Whether the required share of seeds is reached without the inconclusive ones.
     pub fn has_enough_verdicts(&self) -> bool {
-        let conclusive =
-            if self.requires_anomaly() { self.found } else { self.seeds - self.unknown.count };
-        self.unknown.count == 0 || self.quota().is_reached_by(conclusive)
+        if self.requires_anomaly() {
+            return self.unknown.count == 0 || self.quota().is_reached_by(self.found);
+        }
+        let unknown = self.unexcused(self.unknown.count);
+        unknown == 0 || self.quota().is_reached_by(self.seeds - unknown)
+    }
+
+    /// This number of unknown seeds, without those that only missed something that other seeds have tested.
+    pub(crate) fn unexcused(&self, unknown: u64) -> u64 {
+        if self.ledger.has_made_up_for_chance(self.seeds) {
+            return unknown.saturating_sub(self.unknown_by_chance);
+        }
+        unknown
     }
 
     /// Whether a valid variant's `share` leaves room for this number of inconclusive seeds.
@@ -306,12 +315,12 @@ impl Group {
         count == 0 || self.expected == "valid" && self.quota().is_reached_by(self.seeds - count)
     }
 
-    /// What falls short of the expected result, besides unexpected anomalies, one line each.
-    pub fn reasons(&self) -> Vec<String> {
+    /// Why the expected anomaly does not count as found, if it does not.
+    fn share_shortfall(&self) -> Option<String> {
         let Self { found, seeds, .. } = self;
         let expected = format!("the violation of {}", text::name_of(&self.expected));
         let required = percent(self.required_per_million as u32);
-        let share = match self.share_standing() {
+        match self.share_standing() {
             Standing::NotAsExpected => Some(format!(
                 "{expected} was found in {found} of {seeds} seeds, but the scenario requires it in \
                  {required} (`share`)"
@@ -321,8 +330,26 @@ impl Group {
                 self.quota().seeds_min()
             )),
             Standing::AsExpected | Standing::Open => None,
-        };
-        let lines = [self.unknown.line("had no verdict"), self.missed.line("missed an SLO"), share];
+        }
+    }
+
+    /// A variant that expects an anomaly has no unknown seeds, so nothing else would name a promise that it left untested.
+    fn unreachable_promise(&self) -> Option<String> {
+        if self.expected == "valid" {
+            return None;
+        }
+        let mut entries = self.account().entries.into_iter();
+        entries.find(|entry| entry.kind == Subject::Promise && entry.is_open())?.reason
+    }
+
+    /// What falls short of the expected result, besides unexpected anomalies, one line each.
+    pub fn reasons(&self) -> Vec<String> {
+        let lines = [
+            self.unknown.line("had no verdict"),
+            self.missed.line("missed an SLO"),
+            self.share_shortfall(),
+            self.unreachable_promise(),
+        ];
         let objectives =
             self.objectives.iter().filter_map(|one| Some(one.shortfall(self.quota())?.1));
         let warning = if self.objectives_decide { "" } else { "warning: " };
@@ -418,6 +445,8 @@ pub struct GroupSummary {
     pub share: f64,
     /// Whether the group is as expected.
     pub as_expected: bool,
+    /// What became of each thing that the scenario asks for.
+    pub account: Account,
     /// Unexpected anomalies, and the number of seeds that show them.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub foreign: BTreeMap<SmolStr, u64>,
@@ -437,6 +466,7 @@ pub struct GroupSummary {
 
 impl From<&Group> for GroupSummary {
     fn from(group: &Group) -> Self {
+        let account = group.account();
         Self {
             scenario: group.scenario.clone(),
             variant: group.variant.clone(),
@@ -446,7 +476,8 @@ impl From<&Group> for GroupSummary {
             unknown: group.unknown(),
             seeds: group.seeds,
             share: group.share(),
-            as_expected: group.standing == Standing::AsExpected,
+            as_expected: account.conclusion() == Conclusion::Pass,
+            account,
             foreign: group.foreign.clone(),
             pooled: group.pooled,
             objectives: group.objectives(),

@@ -327,7 +327,6 @@ impl Tally {
     /// The final result, which includes what is [missing](Self::missing).
     pub fn conclusion(&self) -> Group {
         let mut group = self.group.clone();
-        group.standing = self.standing();
         group.missing = self.missing();
         group
     }
@@ -418,12 +417,6 @@ impl Tally {
         self.intends_faults && self.failures.is_empty() && !self.faults.iter().any(is_tested)
     }
 
-    fn standing(&self) -> Standing {
-        let vacuous =
-            if self.missing().is_empty() { Standing::AsExpected } else { Standing::Unknown };
-        self.group.standing.max(vacuous)
-    }
-
     /// Runs so far.
     pub fn seeds(&self) -> u64 {
         self.group.seeds
@@ -458,16 +451,15 @@ pub fn report(tallies: &[Tally]) -> Report {
         seeds
     };
     let groups = tallies.iter().map(|tally| {
-        let group = &tally.group;
-        let is_valid = group.expected == "valid" && group.standing == Standing::AsExpected;
+        let group = &tally.conclusion();
+        let standing = group.standing();
+        let is_valid = group.expected == "valid" && tally.group.standing() == Standing::AsExpected;
         let is_fair_sample = !group.is_guided && tally.outages.iter().all(|cell| cell.seeds > 0);
-        let summary = GroupSummary::from(group);
+        let summary = GroupSummary { reasons: tally.group.reasons(), ..GroupSummary::from(group) };
         // A failure rate would seem to cover tolerated misses, and guarantees that were barely tested.
         let has_tolerated_misses =
             summary.objectives.iter().any(|slo| slo.over_seeds.is_some() && slo.missed > 0);
         let is_flawless = is_valid && !has_tolerated_misses && group.barely_tested().is_none();
-        let standing = tally.standing();
-        let as_expected = standing == Standing::AsExpected;
         let ineffective = tally.faults.iter().filter(|(_, had_effect)| !**had_effect);
         let effective = tally.faults.iter().filter(|(_, had_effect)| **had_effect);
         GroupReport {
@@ -476,7 +468,7 @@ pub fn report(tallies: &[Tally]) -> Report {
             findings: tally.sightings.findings(),
             effective: effective.map(|(kind, _)| kind.clone()).collect(),
             ineffective: ineffective.map(|(kind, _)| kind.clone()).collect(),
-            summary: GroupSummary { as_expected, ..summary },
+            summary,
             standing,
             failures: sorted(&tally.failures),
             unknown: sorted(&tally.unknown),
@@ -508,12 +500,13 @@ pub fn report(tallies: &[Tally]) -> Report {
             }
         })
     });
+    let groups = Vec::from_iter(groups);
     Report {
-        groups: groups.collect(),
+        standing: groups.iter().map(|group| group.standing).max().unwrap_or(Standing::Unknown),
+        groups,
         signatures: signatures.collect(),
         comparison: None,
         functions: Summary::default(),
-        standing: tallies.iter().map(Tally::standing).max().unwrap_or(Standing::Unknown),
     }
 }
 

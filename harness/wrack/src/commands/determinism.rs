@@ -18,7 +18,7 @@ use wrack_sim::TraceLevel;
 
 use super::system;
 use super::work::{self, SharedCase, Terms, Work};
-use super::{PROGRAM, files, require_deterministic, run, with_engine};
+use super::{PROGRAM, files, random_faults, require_deterministic, run, with_engine};
 use crate::cli::VerifyDeterminism;
 use crate::exit::{Exit, Failure};
 use crate::output::print;
@@ -34,7 +34,8 @@ pub fn verify(designs: &Catalogue, options: &VerifyDeterminism) -> Result<Exit, 
     let designs = &with_engine(designs, options.on.engine)?;
     let (names, overrides) = (designs.names(), options.set.single()?);
     let sources = files::find_some(&options.scenarios.paths, &names)?;
-    let scenarios = files::read_for(sources, &names, Given::default(), &overrides)?;
+    let mut scenarios = files::read_for(sources.clone(), &names, Given::default(), &overrides)?;
+    random_faults::add(&mut scenarios, &sources, &overrides, &names)?;
     let (of_systems, mut scenarios): (Vec<_>, Vec<_>) =
         scenarios.into_iter().partition(|scenario| scenario.system().is_some());
     if options.print.is_some() || options.trace.is_some() {

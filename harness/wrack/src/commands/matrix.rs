@@ -89,7 +89,7 @@ fn cell(
     let group = tally.conclusion();
     // The `share` of an anomaly depends on the timing of an engine, so one seed is enough here.
     let is_shown = is_broken && group.found > 0 && group.foreign.is_empty();
-    let standing = if is_shown { Standing::AsExpected } else { group.standing };
+    let standing = if is_shown { Standing::AsExpected } else { group.standing() };
     let agrees = standing == Standing::AsExpected;
     let mut against = Vec::from_iter(group.foreign.keys().map(ToString::to_string));
     if !agrees && (!is_broken || standing == Standing::Unknown) {

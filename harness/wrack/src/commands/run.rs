@@ -82,7 +82,7 @@ pub fn run(designs: &Catalogue, options: &cli::Run) -> Result<Exit, Failure> {
         let group = tally.conclusion();
         store.finish(&mut summary)?;
         summary.groups.push(GroupSummary::from(&group));
-        standings.push(group.standing);
+        standings.push(group.standing());
         if options.format == Format::Human && group.seeds > 0 {
             show(store.text_of(&group, &tally.system_notes()))?;
         }
@@ -287,18 +287,19 @@ impl<'a> ResultStore<'a> {
         if self.case.design.abilities.is_black_box {
             let system = self.case.design.info.name;
             let result = format!(" {} on {system}: {}", group.scenario, outcome(&summary, "runs"));
-            document.push(Line::from(group.standing).text(result).hang_at(2));
+            document.push(Line::from(group.standing()).text(result).hang_at(2));
             document.extend(summary.reasons.iter().map(|reason| format!("  {reason}")));
         } else {
-            document.push(headline(&summary, group.standing));
+            document.push(headline(&summary, group.standing()));
             document.append(shortfalls(&summary));
         }
-        if group.standing == Standing::NotAsExpected && !self.options.verbose {
+        if group.standing() == Standing::NotAsExpected && !self.options.verbose {
             summary.objectives.retain(|slo| slo.met < group.seeds || slo.miss_expected);
         }
         // The text of a single run has the same notes.
         if self.is_single {
             summary.notes.clear();
+            summary.account.entries.clear();
         }
         document.append(objectives(&summary));
         document
@@ -310,7 +311,7 @@ impl<'a> ResultStore<'a> {
         let mut text = self.text.unwrap_or_default();
         if !self.is_single {
             summary.append(self.too_fast.unwrap_or_default() + &self.design_notes + system_notes);
-            if group.standing != Standing::AsExpected {
+            if group.standing() != Standing::AsExpected {
                 summary.append(text);
             }
             return summary;
@@ -318,7 +319,7 @@ impl<'a> ResultStore<'a> {
         let is_cut_short = self.case.variant.anomaly.is_some() && group.unknown() > 0;
         let needs_more_seeds = group.share_standing() != Standing::AsExpected;
         // The text of a run does not know what only all seeds together can show.
-        if is_cut_short || needs_more_seeds || group.standing != self.worst.0 {
+        if is_cut_short || needs_more_seeds || group.standing() != self.worst.0 {
             text.blank();
             text.append(summary);
         }
@@ -336,9 +337,9 @@ fn too_fast(run: &Run) -> Option<String> {
 
 /// Prints why a group is not as expected, for commands whose tables do not show it.
 pub(super) fn explain(group: &Group) {
-    if group.standing != Standing::AsExpected {
+    if group.standing() != Standing::AsExpected {
         let summary = GroupSummary::from(group);
-        show_diagnostic(headline(&summary, group.standing));
+        show_diagnostic(headline(&summary, group.standing()));
         show_diagnostic(shortfalls(&summary));
     }
 }

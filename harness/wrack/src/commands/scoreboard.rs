@@ -79,7 +79,7 @@ pub fn scoreboard(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit
         let names = untested.join(", ");
         errln!("{worst}: no scenario that ran expects an anomaly of {names}");
     }
-    Ok(groups.iter().map(|group| group.standing).fold(worst, Standing::max).into())
+    Ok(groups.iter().map(|group| group.standing()).fold(worst, Standing::max).into())
 }
 
 fn print_unaided(designs: &Catalogue, options: &cli::Scoreboard) -> Result<Exit, Failure> {

@@ -230,19 +230,8 @@ fn scenarios(
     let placement =
         Placement::for_search(designs, &options.running, (paths, Path::new("")), |_| true)?;
     let sources = placement.sources(paths, designs)?;
-    let mut settings = Settings::new(options, &sources)?;
+    let settings = Settings::new(options, &sources)?;
     let mut placed = settings.read(&placement, &sources, designs)?;
-    if let Some(search) = settings.for_search_of_architecture(&placed) {
-        errln!(
-            "the file has no faults, so each seed draws its own, and only the promises are judged"
-        );
-        placed = search.read(&placement, &sources, designs)?;
-        // Under the file's own name, the gate would compare these runs with runs without faults.
-        for scenario in placed.iter_mut().flat_map(|(_, scenarios)| scenarios) {
-            scenario.name += "/random-faults";
-        }
-        settings = search;
-    }
     for (designs, scenarios) in &mut placed {
         if let Some(scenario) = scenarios.iter().find(|one| designs.of(one).abilities.runs_alone) {
             let message = "a sweep of a running system needs --time virtual";
@@ -255,7 +244,11 @@ fn scenarios(
 
 /// Checks that every scenario has a swarm, which draws the faults of branches.
 fn verify_guided(cases: &[Case<'_>]) -> Result<(), Failure> {
-    let without = cases.iter().filter(|case| case.scenario.swarm.is_none());
+    // An architecture without faults brings its own scenario with random faults.
+    let has_swarm = |path: &String| {
+        cases.iter().any(|case| case.scenario.path == *path && case.scenario.swarm.is_some())
+    };
+    let without = cases.iter().filter(|case| !has_swarm(&case.scenario.path));
     let without: Vec<&str> = without.map(|case| case.scenario.name.as_str()).collect();
     if !without.is_empty() {
         let names = without.join(", ");

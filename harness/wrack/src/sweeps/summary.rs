@@ -115,6 +115,7 @@ fn group_data(group: &GroupReport, plan: &Plan) -> SweepGroup {
     let system = plan.systems.get(&summary.scenario);
     let kinds = system.iter().flat_map(|system| &system.faults);
     let never_injected = kinds.filter(|kind| !group.has_injected(kind));
+    let checks = wrack_plain_text::account::line(&summary.account);
     SweepGroup {
         scenario: summary.scenario.clone(),
         variant: summary.variant.clone(),
@@ -133,7 +134,7 @@ fn group_data(group: &GroupReport, plan: &Plan) -> SweepGroup {
         never_injected: never_injected.map(SmolStr::to_string).collect(),
         search_gaps: system.map(|system| system.gaps(summary.seeds)).unwrap_or_default(),
         unreached_cells: never(cells).filter(had_effect).collect(),
-        reasons: [&summary.reasons[..], &group.missing, &summary.notes].concat(),
+        reasons: [&summary.reasons[..], &group.missing, &summary.notes, checks.as_slice()].concat(),
         objectives: summary.objectives.iter().map(objective_data).collect(),
         metrics: group.metrics.clone(),
         caveats: group.caveats.iter().cloned().chain(group.late_recoveries.line()).collect(),

@@ -52,26 +52,27 @@ fn a_sweep_draws_faults_for_an_architecture_that_has_none() {
 }
 
 #[test]
-fn the_gate_does_not_compare_random_faults_with_the_file_as_written() {
+fn a_sweep_and_a_live_gate_share_a_baseline() {
     let folder = tempfile::tempdir().unwrap();
     write(&folder, "a.toml", "workload.rate = '20/s'\nservice.api = { time = '5ms' }");
     let run = |line: &str| run_in(&folder, &Vec::from_iter(line.split(' ')));
     run("sweep a.toml --seeds 0..3 --out swept").exits(0).prints("a/random-faults");
     run("gate swept --out g1 --write-baseline swept.json").exits(0);
-    run("gate swept --out g2 --baseline swept.json").exits(0);
-    run("gate a.toml --seeds 0..3 --out g3 --write-baseline live.json").exits(0);
-    run("gate a.toml --seeds 0..3 --out g4 --baseline swept.json").exits(2);
-    run("gate swept --out g5 --baseline live.json").exits(2);
+    run("gate a.toml --seeds 0..3 --out g2 --write-baseline live.json").exits(0);
+    run("gate a.toml --seeds 0..3 --out g3 --baseline swept.json").exits(0);
+    run("gate swept --out g4 --baseline live.json").exits(0);
 }
 
 #[test]
-fn a_promise_that_the_mix_cannot_test_is_named() {
+fn a_promise_that_the_mix_cannot_test_is_unknown() {
     let folder = tempfile::tempdir().unwrap();
     write(folder.path(), "shop.toml", STALE_SHOP.replace("put = 1", "put = 0"));
     let ran = run_in(&folder, &["run", "shop.toml"]);
-    let words = Vec::from_iter(ran.out.split_whitespace()).join(" ");
+    let words = Vec::from_iter(ran.exits(2).out.split_whitespace()).join(" ");
     assert!(
-        words.contains("read-your-writes of `get`, because no request of the mix writes `db`"),
+        words.contains(
+            "read-your-writes of `get` was not tested, because no request of the mix writes `db`"
+        ),
         "{ran}"
     );
 }

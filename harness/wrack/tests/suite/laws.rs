@@ -2,6 +2,7 @@
 //!
 //! `WRACK_CASES=0..200` chooses other cases, and `WRACK` another program. The quick tests set `WRACK_CASES=quarter`.
 
+mod account;
 mod actions;
 mod architectures;
 mod causes;

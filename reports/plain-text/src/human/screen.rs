@@ -6,7 +6,7 @@
 use wrack_history::event::Severity;
 use wrack_history::{Run, Verdict};
 
-use super::{evidence, note, opening, passed, proof, sections};
+use super::{checks, evidence, note, opening, passed, proof, sections};
 use crate::document::{Document, Line, Tone};
 use crate::{cause, objective, story, test_suite, text};
 
@@ -75,7 +75,7 @@ pub(super) fn of_failure(run: &Run) -> Document {
             screen.omitted.retain(|name| *name != LOG);
         });
     }
-    for line in evidence(run).into_iter().chain(passed(run)) {
+    for line in evidence(run).into_iter().chain(passed(run)).chain(checks(run)) {
         screen.add_if_room(|screen| screen.opening.push(line));
     }
     screen.document()

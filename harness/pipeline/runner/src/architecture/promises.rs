@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_architecture::{Architecture, Part};
 use wrack_checkers::profile::End;
 use wrack_checkers::{ANOMALIES_MAX, Evidence, Judge, conflicts, explanation};
-use wrack_history::{Exhibit, Judgement, Verdict};
+use wrack_history::account::{Entry, Subject};
+use wrack_history::{Exhibit, Judgement, ScenarioKind, Verdict};
 use wrack_scenario::Scenario;
 
 use super::endpoint_names::name_endpoints;
 use super::orphans;
-use super::view::{View, outside, views};
+use super::view::{View, all_views, outside, views};
 use crate::judge::{OVERLAPPED, PENDING, undecided};
 use crate::record::{Observed, Record};
 use crate::vacuity;
@@ -42,6 +43,28 @@ pub(crate) fn judge(scenario: &Scenario, code: &str, record: &Record) -> Option<
         (name.to_string(), judgement)
     });
     Some(merge(code, judgements.collect()))
+}
+
+/// The promises that the load cannot test. A regression keeps only the requests that show its bug.
+pub(crate) fn untested_promises(scenario: &Scenario) -> Vec<Entry> {
+    if scenario.kind == ScenarioKind::Regression {
+        return Vec::new();
+    }
+    let entry = |view: View<'_>| {
+        let guarantee = wrack_checkers::profile(view.code).name;
+        let endpoint = &view.endpoints.first()?.name;
+        let reason = format!(
+            "{guarantee} of `{endpoint}` was not tested, because {}: change `workload.mix`, or set \
+             `promises.{guarantee} = false` for this scenario",
+            view.missing_load()?
+        );
+        let name = format!("{guarantee} of {endpoint}");
+        // A swarm can pick another mix for each seed.
+        Some(Entry { depends_on_seed: true, ..Entry::not_tested(Subject::Promise, name, reason) })
+    };
+    let mut entries = Vec::from_iter(all_views(scenario).into_iter().filter_map(entry));
+    entries.dedup_by(|one, other| one.name == other.name);
+    entries
 }
 
 pub(super) fn judge_view(

@@ -10,10 +10,9 @@ use wrack_history::call_graph::CallGraph;
 use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, Note};
 use wrack_parts::{Deployment, Member, Site};
-use wrack_scenario::Scenario;
 use wrack_sim::{NodeId, World};
 
-use super::view::{View, all_views, views};
+use super::view::views;
 use crate::clients::{ClientSet, keys};
 use crate::drive::drive_on;
 use crate::record::Record;
@@ -32,29 +31,10 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> Record {
         Ok(start_nodes(request, architecture, &deployment, start))
     });
     let (call_graph, usage) = deployment.finish(record.phases.end_ns);
-    let notes = [unchecked_promises(scenario), default_timeouts(&call_graph)];
-    record.note(notes.into_iter().flatten().map(EventKind::Note));
+    record.note(default_timeouts(&call_graph).map(EventKind::Note));
     record.call_graph = Some(call_graph);
     record.recording.usage = usage;
     record
-}
-
-/// Names the promises that the load of the scenario cannot test.
-fn unchecked_promises(scenario: &Scenario) -> Option<Note> {
-    let line = |view: View<'_>| {
-        let name = wrack_checkers::profile(view.code).name;
-        Some(
-            format!(
-                "{name} of `{}`, because {}",
-                view.endpoints.first()?.name,
-                view.missing_load()?
-            )
-            .into(),
-        )
-    };
-    let mut promises = Vec::from_iter(all_views(scenario).into_iter().filter_map(line));
-    promises.dedup();
-    (!promises.is_empty()).then_some(Note::PromisesNotChecked { promises })
 }
 
 /// Names the calls that ran into a timeout which the file does not state.

@@ -124,14 +124,6 @@ impl Tally {
         }
     }
 
-    /// The result alone, which is cheap enough to compute after every seed.
-    pub(super) fn standing(&self, quota: Quota) -> Standing {
-        let Some(sample) = self.sample() else {
-            return self.shortfall(quota).map_or(Standing::AsExpected, |(standing, _)| standing);
-        };
-        self.standing_of(sample)
-    }
-
     fn sample(&self) -> Option<Sample> {
         Some(Sample {
             seeds: self.met + self.missed.count + self.unknown.count,

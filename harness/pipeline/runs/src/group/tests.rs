@@ -24,7 +24,7 @@ fn group_of(seeds: &str, percent: u64, prepare: fn(&mut Group)) -> Group {
 #[test]
 fn an_objective_passes_if_no_seed_misses_it_and_enough_seeds_can_judge_it() {
     let check = |seeds, percent, expected| {
-        assert_eq!(group_of(seeds, percent, |_| ()).standing, expected, "{seeds}")
+        assert_eq!(group_of(seeds, percent, |_| ()).standing(), expected, "{seeds}")
     };
     check("++", 100, Standing::AsExpected);
     check("+?", 100, Standing::Unknown);
@@ -39,7 +39,7 @@ fn an_objective_passes_if_no_seed_misses_it_and_enough_seeds_can_judge_it() {
 fn an_expected_miss_must_show_in_the_required_share_of_seeds() {
     let check = |seeds, percent, expected| {
         let group = group_of(seeds, percent, |group| group.misses = ["recovery".into()].into());
-        assert_eq!(group.standing, expected, "{seeds}");
+        assert_eq!(group.standing(), expected, "{seeds}");
         assert_eq!(group.reasons().is_empty(), expected == Standing::AsExpected, "{seeds}");
     };
     check("--", 100, Standing::AsExpected);
@@ -55,7 +55,7 @@ fn an_expected_miss_must_show_in_the_required_share_of_seeds() {
 fn objectives_that_do_not_decide_are_warnings() {
     for seeds in ["-", "?"] {
         let group = group_of(seeds, 100, |group| group.objectives_decide = false);
-        assert_eq!((group.standing, group.found), (Standing::AsExpected, 1));
+        assert_eq!((group.standing(), group.found), (Standing::AsExpected, 1));
         assert!(group.reasons()[0].starts_with("warning: "));
     }
 }
@@ -64,7 +64,7 @@ fn objectives_that_do_not_decide_are_warnings() {
 fn a_missed_objective_outweighs_an_unknown_verdict() {
     let mut group = group_of("", 100, |_| ());
     group.add(&RunRecord { verdict: Verdict::Unknown, ..with_objective(Some(false), None) });
-    assert_eq!(group.standing, Standing::NotAsExpected);
+    assert_eq!(group.standing(), Standing::NotAsExpected);
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn an_expected_anomaly_counts_as_found_beside_an_unexpected_one() {
     let foreign = vec!["LIN".into()];
     group.add(&RunRecord { verdict, found, foreign, ..RunRecord::default() });
     assert_eq!((group.found, group.share_standing()), (1, Standing::AsExpected));
-    assert_eq!(group.standing, Standing::NotAsExpected);
+    assert_eq!(group.standing(), Standing::NotAsExpected);
 }
 
 #[test]
@@ -82,13 +82,13 @@ fn the_share_of_valid_seeds_limits_the_inconclusive_ones() {
     let mut group = Group::new("s", "reference", "valid", 900_000);
     let outcome = |verdict| RunRecord { verdict, ..RunRecord::default() };
     assert_eq!(group.add(&outcome(Verdict::Unknown)), Standing::Unknown);
-    assert_eq!(group.standing, Standing::Unknown);
+    assert_eq!(group.standing(), Standing::Unknown);
     for _ in 0..9 {
         group.add(&outcome(Verdict::Valid));
     }
-    assert_eq!(group.standing, Standing::AsExpected);
+    assert_eq!(group.standing(), Standing::AsExpected);
     group.add(&outcome(Verdict::Unknown));
-    assert_eq!(group.standing, Standing::Unknown);
+    assert_eq!(group.standing(), Standing::Unknown);
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn a_group_that_is_not_as_expected_says_why() {
             let mut group = Group::new("s", "v", expected, required);
             pair.into_iter().for_each(|one| _ = group.add(one));
             let says_why = !group.reasons().is_empty() || !group.foreign.is_empty();
-            assert!(says_why || group.standing == Standing::AsExpected, "{group:?}");
+            assert!(says_why || group.standing() == Standing::AsExpected, "{group:?}");
         }
     }
 }
@@ -131,7 +131,7 @@ fn duplicates_of_all_seeds_are_judged_together() {
     let mut add = |duplicates| {
         let pooled = Pooled { duplicates, effects: 15_000, at_most_per_million: 100 };
         group.add(&with_objective(None, Some(pooled)));
-        (group.standing, group.pooled.and_then(|pooled| pooled.met()))
+        (group.standing(), group.pooled.and_then(|pooled| pooled.met()))
     };
     assert_eq!(add(3), (Standing::Unknown, None), "15,000 effects are too few");
     assert_eq!(add(0), (Standing::AsExpected, Some(true)), "3 duplicates in 30,000 are allowed");

@@ -242,8 +242,9 @@ fn doubts(tally: &Tally, metrics: &[MetricSummary]) -> Vec<String> {
     }
     let mut doubts = tally.missing();
     let Verdicts { unknown, first_unknown, .. } = &tally.verdicts;
-    if let Some((seed, why)) =
-        first_unknown.as_ref().filter(|_| !tally.group.permits_unknown(*unknown))
+    if let Some((seed, why)) = first_unknown
+        .as_ref()
+        .filter(|_| !tally.group.permits_unknown(tally.group.unexcused(*unknown)))
     {
         doubts.push(format!(
             "no verdict in {}, first in seed {seed}: {why}",

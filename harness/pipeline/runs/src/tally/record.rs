@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use wrack_checkers::explanation::{headline, is_excess};
 use wrack_checkers::{LOST_WRITES, UNLISTED_ANOMALIES};
 use wrack_coverage::FunctionCoverage;
+use wrack_history::account::{Entry, Subject};
 use wrack_history::action::outcome::ActionStatus;
 use wrack_history::event::late_recovery_ns;
 use wrack_history::fault::ResolvedFault;
@@ -72,6 +73,12 @@ pub struct RunRecord {
     /// Why the verdict is unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub doubts: Vec<String>,
+    /// Whether it is unknown only because it missed something that other seeds can test.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub is_unknown_by_chance: bool,
+    /// The entries of its account that `guarantees`, `slos` and `doubts` do not cover.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub entries: Vec<Entry>,
     /// Its objectives. Records of earlier versions have only `missed` and `pooled`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub slos: Vec<Slo>,
@@ -241,6 +248,10 @@ fn slos(run: &Run) -> Vec<Slo> {
     run.slo_terms.targets.iter().map(unknown).collect()
 }
 
+fn is_recorded(entry: &&Entry) -> bool {
+    matches!(entry.kind, Subject::Fault | Subject::Action) || entry.is_unreachable_promise()
+}
+
 fn is_false(flag: &bool) -> bool {
     !flag
 }
@@ -314,6 +325,9 @@ impl RunRecord {
             only_collapsed: only_collapsed(run),
             foreign: run.foreign.clone(),
             doubts: run.doubts.clone(),
+            is_unknown_by_chance: run.verdict == Verdict::Unknown
+                && run.account.doubts().all(|entry| entry.depends_on_seed),
+            entries: run.account.entries.iter().filter(is_recorded).cloned().collect(),
             barely_tested: run.is_barely_tested,
             unsuccessful_actions: UnsuccessfulAction::all_of(run),
             slos: slos(run),
@@ -339,6 +353,11 @@ impl RunRecord {
             trace_hash: run.trace_hash.clone(),
             ..Self::default()
         }
+    }
+
+    /// The first reason why its verdict is unknown.
+    pub(crate) fn first_doubt(&self) -> &str {
+        self.doubts.first().map_or("a limit was reached", String::as_str)
     }
 
     /// Its sightings, also if an earlier version wrote it.

@@ -25,7 +25,7 @@ use crate::suggestion::position;
 use crate::target::{extent, includes, is_fixed};
 use settings::Baseline;
 
-const TAKES: ParameterInfo = ParameterInfo::duration(
+pub(crate) const TAKES: ParameterInfo = ParameterInfo::duration(
     action::TAKES,
     0,
     "The time from the operator's decision until the action takes effect.",

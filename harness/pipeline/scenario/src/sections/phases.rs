@@ -13,12 +13,18 @@ use crate::parameters;
 use crate::parse_error::ParseError;
 use crate::scenario::PhaseLengths;
 use crate::scope::Scope;
+use crate::sections::{action, fault, timing, trigger};
 use crate::value;
+
+const USUAL_FAULTS_NS: u64 = 50 * SECOND;
+/// The time that the default fault phase allows for the fact that triggers a fault.
+const TRIGGER_NS: u64 = 10 * SECOND;
 
 pub(crate) const FAULTS: ParameterInfo = ParameterInfo::duration(
     "faults",
-    50 * SECOND,
-    "The length of the fault phase: clients run operations and faults are injected. Then everything is healed.",
+    USUAL_FAULTS_NS,
+    "The length of the fault phase: clients run operations and faults are injected. Then everything is healed. \
+     The default grows to cover each fault that has a `for`.",
 );
 pub(crate) const QUIET: ParameterInfo = ParameterInfo::duration(
     "quiet",
@@ -69,8 +75,10 @@ pub(crate) struct Phases {
 
 /// Reads the section, and stores the phase lengths and `beyond_model` in `scope`.
 pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Phases {
+    let mut keys = KEYS.to_vec();
+    keys[0] = ParameterInfo::duration(FAULTS.name, default_faults_ns(root), FAULTS.doc);
     let mut fields = root.section(SECTION.name);
-    let given = parameters::read(&mut fields, KEYS, scope);
+    let given = parameters::read(&mut fields, &keys, scope);
     given.positive(&fields, &[FAULTS.name, QUIET.name]);
     let lengths = PhaseLengths {
         faults_ns: given.duration(FAULTS.name),
@@ -95,6 +103,30 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Phases {
     fields.finish();
     let longer = if lengths.faults_ns >= lengths.quiet_ns { FAULTS.name } else { QUIET.name };
     Phases { lengths, stays_down, follows_recovery, stalls_per_million, longer: given.span(longer) }
+}
+
+/// The usual length of the fault phase, or the time at which the last fault or action ends. Their own sections are read later,
+/// and report any mistakes.
+fn default_faults_ns(root: &mut Fields) -> u64 {
+    let sections = [fault::SECTION.name, action::SECTION.name].map(|name| root.get(name));
+    let lists = sections.into_iter().flatten().filter_map(|item| item.get_ref().as_array());
+    let ends = lists.flat_map(|list| list.iter()).filter_map(stated_end_ns);
+    ends.fold(USUAL_FAULTS_NS, u64::max)
+}
+
+fn stated_end_ns(entry: &Item) -> Option<u64> {
+    let duration = |table: &Item, key: &str| value::duration(table.get_ref().get(key)?).ok();
+    let start_ns = match entry.get_ref().get(trigger::ON.name) {
+        Some(on) => duration(on, trigger::AFTER.name).unwrap_or(0).saturating_add(TRIGGER_NS),
+        None => duration(entry, trigger::AT.name)?,
+    };
+    let times = entry.get_ref().get(timing::TIMES.name);
+    let times = times.and_then(|item| value::whole(item, 1, i64::MAX).ok()).unwrap_or(1) as u64;
+    let later_ns = duration(entry, timing::EVERY.name).unwrap_or(0).saturating_mul(times - 1);
+    let shifts = [timing::JITTER.name, action::TAKES.name].map(|key| duration(entry, key));
+    let ends_ns =
+        start_ns.saturating_add(later_ns).saturating_add(duration(entry, timing::FOR.name)?);
+    Some(shifts.into_iter().flatten().fold(ends_ns, u64::saturating_add))
 }
 
 fn stays_down(item: &Item, fields: &Fields, scope: &Scope) -> Vec<SmolStr> {

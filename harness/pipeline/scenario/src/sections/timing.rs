@@ -224,20 +224,21 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_starts_in_the_fault_phase_and_may_end_after_it() {
+    fn a_fault_starts_in_the_fault_phase_whose_default_covers_its_end() {
         crash(
             "at = «\"50s\"»",
             "the fault starts at 50s, after the fault phase\nthe fault phase ends at 50s\n`phases.faults`",
         );
         crash(
-            "at = \"5s\"\nfor = \"1s\"\nevery = \"15s\"\ntimes = «4»",
+            "at = \"5s\"\nfor = \"1s\"\nevery = \"15s\"\ntimes = «4»\n[phases]\nfaults = \"50s\"",
             "the last occurrence starts at 50s, after the fault phase",
         );
         crash(
             "at = \"49s\"\njitter = «\"1s\"»",
             "jitter can shift a start to 50s, after the fault phase",
         );
-        read_good("[[fault]]\nkind = \"crash\"\ntarget = \"n1\"\nat = \"49s\"\nfor = \"1h\"");
+        let long = "[[fault]]\nkind = \"crash\"\ntarget = \"n1\"\nat = \"49s\"\nfor = \"5m\"";
+        assert_eq!(read_good(long).phases.faults_ns, 349 * super::SECOND);
     }
 
     #[test]

@@ -123,7 +123,7 @@ impl DayRun<'_> {
             let (standing, found) = match &check.plan {
                 None => (Standing::Open, "the team checks this".into()),
                 Some(plan) => match self.run_unless_interrupted(plan, &[])? {
-                    Some(PlanRuns { group, .. }) => (group.standing, group_line(&group)),
+                    Some(PlanRuns { group, .. }) => (group.standing(), group_line(&group)),
                     None => (Standing::Unknown, "not run".into()),
                 },
             };
@@ -184,7 +184,7 @@ impl DayRun<'_> {
             let seen = signals(step, &runs, example);
             let of_signals = seen.iter().map(|signal| signal.standing);
             let of_signals = of_signals.filter(|standing| *standing != Standing::Open).max();
-            let standing = group.standing.max(of_signals.unwrap_or_default());
+            let standing = group.standing().max(of_signals.unwrap_or_default());
             let folder = self.write_result(&mut example_run)?;
             let done = StepDone {
                 found: group.found,
@@ -384,7 +384,7 @@ fn group_line(group: &Group) -> String {
     let summary = GroupSummary::from(group);
     let line = format!("{}: {}", case(&group.scenario, &group.variant), outcome(&summary, "seeds"));
     let shortfalls = shortfalls(&summary);
-    match shortfalls.lines().next().filter(|_| group.standing != Standing::AsExpected) {
+    match shortfalls.lines().next().filter(|_| group.standing() != Standing::AsExpected) {
         Some(why) => format!("{line}; {}", why.trim_start()),
         None => line,
     }

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{SEARCH, Scenario, System};
 
-use crate::commands::files;
 use crate::commands::system::Placement;
+use crate::commands::{files, random_faults};
 use crate::exit::Failure;
 use crate::source::Source;
 use crate::{cli, sweeps};
@@ -99,7 +99,9 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     fn place(&self, mut placement: Placement<'_>, sources: Vec<Source>) -> Result<Placed, Failure> {
-        let scenarios = placement.scenarios(sources, &self.options.set.single()?, self.designs)?;
+        let overrides = self.options.set.single()?;
+        let mut scenarios = placement.scenarios(sources.clone(), &overrides, self.designs)?;
+        random_faults::add(&mut scenarios, &sources, &overrides, &self.designs.names())?;
         placement.place(self.designs, scenarios)
     }
 

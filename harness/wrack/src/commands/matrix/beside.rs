@@ -87,7 +87,7 @@ fn side(
     }
     let group = tally.conclusion();
     run::explain(&group);
-    *worst = group.standing.max(*worst);
+    *worst = group.standing().max(*worst);
     side.latency_in_faults_ns = Latencies::counted(latencies).map(|all| all.at(99));
     Ok(side)
 }

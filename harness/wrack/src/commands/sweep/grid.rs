@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use toml::de::DeTable;
 use wrack_history::comparison::ComparedKey;
 use wrack_plain_text::text;
 use wrack_runner::{Case, Catalogue};
@@ -10,8 +9,8 @@ use wrack_runs::tally::comparison::{Grid, GridPoint};
 use wrack_scenario::{ALTERNATIVE, Axis, Override, Scenario, axes_in};
 
 use crate::cli;
-use crate::commands::files;
 use crate::commands::system::Placement;
+use crate::commands::{files, random_faults};
 use crate::exit::Failure;
 use crate::source::Source;
 
@@ -52,31 +51,6 @@ impl Settings {
         Ok(Self { fixed: fixed.iter().flat_map(Axis::values).cloned().collect(), axes })
     }
 
-    /// The settings that search an architecture with random faults, if these scenarios are one that has no faults of its own.
-    pub fn for_search_of_architecture(&self, placed: &[Placed]) -> Option<Self> {
-        let [(_, scenarios)] = placed else { return None };
-        let [scenario] = &scenarios[..] else { return None };
-        let has_faults = !scenario.faults.is_empty()
-            || scenario.swarm.is_some()
-            || DeTable::parse_recoverable(&scenario.source).0.get_ref().get("fault").is_some()
-            || self.fixed.iter().any(|one| one.section() == "fault");
-        if scenario.architecture.is_none() || has_faults || scenario.seed.is_some() {
-            return None;
-        }
-        let settings = [
-            ("swarm.absent=70%", true),
-            ("slo=[]", !scenario.slos.is_empty()),
-            ("phases.faults=20s", scenario.is_default("phases.faults")),
-            ("phases.quiet=40s", scenario.is_default("phases.quiet")),
-        ];
-        let mut fixed = self.fixed.clone();
-        for (setting, _) in settings.into_iter().filter(|(_, applies)| *applies) {
-            let axis: Axis = setting.parse().expect("it has a key and a value");
-            fixed.extend_from_slice(axis.values());
-        }
-        Some(Self { fixed, axes: Vec::new() })
-    }
-
     /// Reads the scenarios of all points. Without a comparison there is one point.
     ///
     /// Errors: the mistakes of the first point that has any.
@@ -91,7 +65,9 @@ impl Settings {
             let mut placement = placement.clone();
             let scenarios = placement.scenarios(sources.to_vec(), &overrides, designs)?;
             let (designs, mut scenarios) = placement.place(designs, scenarios)?;
-            if let ([scenario], false) = (&mut scenarios[..], self.axes.is_empty()) {
+            if self.axes.is_empty() {
+                random_faults::add(&mut scenarios, sources, &overrides, &designs.names())?;
+            } else if let [scenario] = &mut scenarios[..] {
                 let name = distinct_name(self.compared(scenario), &mut names);
                 scenario.name += &format!("/{name}");
             }

@@ -47,7 +47,7 @@ fn judge(plan: &Plan, records: &[RunRecord]) -> Standing {
         observer.add(&stored);
     }
     observer.tally.compare_with(2);
-    let standing = observer.tally.conclusion().standing;
+    let standing = observer.tally.conclusion().standing();
     let today = Date { year: 2027, month: 1, day: 1 };
     let known =
         Known { policy: &Policy::default(), baseline: None, seeds: (0, 2), today, revision: 1 };

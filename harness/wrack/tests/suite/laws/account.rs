@@ -1,0 +1,158 @@
+//! Green means tested: an input that asks for something which no run tests does not pass, whichever command runs it.
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::check_law;
+use super::operated::Choices;
+use crate::program::{Ran, run_in, write};
+
+const SHOP: &str = "
+    workload = { rate = '60/s', keys = 5, mix = { look = 3, buy = 1 } }
+    phases = { faults = '4s', quiet = '3s' }
+    service.api.timeout = '1s'
+    service.api.idempotency_key = true
+    service.api.endpoint.look.calls = [{ read = 'db' }]
+    service.api.endpoint.buy = { calls = [{ write = 'db' }], promises.no-lost-writes = true }
+    service.api.endpoint.refund.calls = ['bank']
+    store.db.time = '2ms'
+    external.bank = { time = '5ms', effects = true }
+";
+const BUSY_FAULT: &str = "[[fault]]\nkind = 'pause'\ntarget = 'db'\nat = '1s'\nfor = '500ms'\n";
+
+fn wrack(folder: &Path, line: &str) -> Ran {
+    run_in(folder, &Vec::from_iter(line.split(' ')))
+}
+
+/// The lines that ask for one more thing, with the kind and the outcome of its entry.
+fn addition(number: u64) -> (String, &'static str, &'static str) {
+    let choices = &mut Choices::new(number);
+    let stop = choices.one_of(&["crash", "pause", "power-failure", "graceful-stop"]);
+    let fault = |target: &str, lasts: &str| {
+        format!("[[fault]]\nkind = '{stop}'\ntarget = '{target}'\nat = '2s'\nfor = '{lasts}'")
+    };
+    let slo = |keys: &str| format!("[[slo]]\nmetric = 'latency'\nquantile = 'p50'\n{keys}");
+    match number % 6 {
+        0 => (fault("bank", "1s"), "fault", "not_tested"),
+        1 => (fault("api", choices.one_of(&["3s", "1m"])), "fault", "not_tested"),
+        2 => (fault("api", "1s"), "fault", "held"),
+        3 => (slo("at_most = '1ms'"), "slo", "broken"),
+        4 => (slo("at_most = '1s'\nservice = 'bank'"), "slo", "not_tested"),
+        _ => {
+            let promise = choices.one_of(&["no-duplicate-effects", "no-missing-effects"]);
+            let line = format!("service.api.endpoint.refund.promises.{promise} = true");
+            (line, "promise", "not_tested")
+        }
+    }
+}
+
+/// The exit code that the manual gives for an account.
+fn exit_code(account: &Value) -> i32 {
+    let has = |outcome: &str| {
+        let mut entries = account.as_array().unwrap().iter();
+        entries.any(|entry| entry["outcome"] == outcome && entry["accepted_by"].is_null())
+    };
+    match () {
+        () if has("broken") => 1,
+        () if has("not_tested") => 2,
+        () => 0,
+    }
+}
+
+#[test]
+fn every_command_exits_as_its_account_says() {
+    check_law(0..12, |number, folder| {
+        let (lines, kind, outcome) = addition(number);
+        write(folder, "shop.toml", format!("{SHOP}{lines}\n{BUSY_FAULT}"));
+        let wanted = match outcome {
+            "held" => 0,
+            "broken" => 1,
+            _ => 2,
+        };
+        for line in [
+            "run shop.toml --seeds 0..2 --keep none --format json",
+            "sweep shop.toml --seeds 0..2 --out swept --format json",
+            "merge swept --out merged --format json",
+        ] {
+            let ran = wrack(folder, line);
+            let account = &ran.json()["groups"][0]["account"];
+            let mut entries = account.as_array().unwrap().iter();
+            let is_listed =
+                entries.any(|entry| entry["kind"] == kind && entry["outcome"] == outcome);
+            if ran.code != wanted || exit_code(account) != wanted || !is_listed {
+                return Err(format!("expected a {kind} that is {outcome}: {ran}"));
+            }
+        }
+        for line in ["gate shop.toml --seeds 0..2 --out live", "gate swept --out stored"] {
+            let ran = wrack(folder, line);
+            if ran.code != wanted {
+                return Err(format!("expected {wanted}: {ran}"));
+            }
+        }
+        let outcome = wrack::scenario(folder.join("shop.toml").display().to_string()).outcome();
+        if outcome.is_ok() != (wanted == 0) {
+            return Err(format!("the library disagrees: {outcome:?}"));
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn a_file_can_accept_a_fault_that_tests_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let idle = "[[fault]]\nkind = 'crash'\ntarget = 'bank'\nat = '1s'\nfor = '1s'\nmin_effect = 0";
+    write(&folder, "shop.toml", format!("{SHOP}{idle}"));
+    wrack(folder.path(), "run shop.toml").exits(0).prints("1 not tested: fault crash (min_effect");
+}
+
+#[test]
+fn the_default_fault_phase_covers_a_long_fault() {
+    let folder = tempfile::tempdir().unwrap();
+    let text = "title = 't'\nstory = 's'\nhypothesis = 'h'
+        design.name = 'outbox'
+        workload = { name = 'append-set', rate = '3/s' }
+        fault = [{ kind = 'bus-outage', at = '5s', for = '90s' }]
+        slo = [{ metric = 'event-lag', at_most = '70s' }]";
+    write(&folder, "broker.toml", text);
+    wrack(folder.path(), "run broker.toml --keep none").exits(1).prints("MISSED: event-lag");
+    let cut = wrack(folder.path(), "run broker.toml --keep none --set phases.faults=50s");
+    cut.exits(2).prints("phases.faults");
+}
+
+/// The loss hits one in `share` of about a hundred messages.
+#[test]
+fn a_fault_that_misses_in_some_seeds_is_tested_unless_it_misses_in_most() {
+    let folder = tempfile::tempdir().unwrap();
+    for (share, code) in [("2%", 0), ("0.1%", 2)] {
+        let loss = format!(
+            "kind = 'loss'\ncall = 'api -> db'\nshare = '{share}'\nat = '1s'\nfor = '800ms'"
+        );
+        write(&folder, "shop.toml", format!("{SHOP}[[fault]]\n{loss}"));
+        let ran = wrack(folder.path(), "run shop.toml --seeds 0..40 --keep none --format json");
+        let runs = ran.exits(code).json()["runs"].as_array().unwrap().clone();
+        assert!(runs.iter().any(|run| run["verdict"] == "unknown"), "no seed missed");
+        assert!(runs.iter().any(|run| run["verdict"] == "valid"), "no seed hit");
+        wrack(folder.path(), "gate shop.toml --seeds 0..40").exits(code);
+    }
+}
+
+#[test]
+fn gate_and_sweep_test_the_slos_and_the_promises_of_an_architecture_without_faults() {
+    let folder = tempfile::tempdir().unwrap();
+    let slow = format!("{SHOP}[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nat_most = '1ms'");
+    let retries = "workload.rate = '30/s'
+        phases = { faults = '10s', quiet = '10s' }
+        service.api.calls = [{ call = 'bank', timeout = '100ms', attempts = 3 }]
+        service.api.promises.no-duplicate-effects = true
+        external.bank = { time = '20ms', effects = true }";
+    write(&folder, "slow.toml", slow);
+    write(&folder, "retries.toml", retries);
+    for command in ["gate", "sweep"] {
+        let slow =
+            wrack(folder.path(), &format!("{command} slow.toml --seeds 0..2 --out {command}-1"));
+        slow.exits(1).prints("FAIL slow: ");
+        let line = format!("{command} retries.toml --seeds 0..12 --out {command}-2");
+        wrack(folder.path(), &line).exits(1).prints("FAIL retries/random-faults: ");
+    }
+}
