@@ -175,7 +175,7 @@ enum Mode {
     /// Those of this design.
     Design,
     /// Those of a [`primary_replica`] store.
-    PrimaryReplica { has_monitor: bool, is_first_boot: bool, lag_ns: u64 },
+    PrimaryReplica { has_monitor: bool, is_first_boot: bool, send_lag_ns: u64, replay_lag_ns: u64 },
 }
 
 impl Rules {

@@ -85,13 +85,13 @@ impl Process<'_> {
                 let worker =
                     if needs_worker { self.worker(served).await.map(drop) } else { Ok(()) };
                 let reply = worker.map_or_else(Reply::Fail, |()| wrack_design_kit::DONE);
-                self.respond(&call.request, reply);
+                self.reply(call, reply);
                 return None;
             }
             Command::Execute { work_ns } => self.begin(served, cost, work_ns, deadline_ns).await,
             _ => self.begin(served, cost, None, deadline_ns).await,
         };
-        admitted.map_err(|reason| self.respond(&call.request, Reply::Fail(reason))).ok()
+        admitted.map_err(|reason| self.reply(call, Reply::Fail(reason))).ok()
     }
 
     /// Takes a worker for a request, an event or a job, and does the part's own work for it.
@@ -134,9 +134,10 @@ impl Process<'_> {
     pub fn answer(&self, call: &Call, reply: Reply) {
         let share = self.control(UNRELIABLE.name).and_then(|fault| fault.per_million("timeout"));
         if self.chance(share.unwrap_or(0)) {
+            self.withheld.borrow_mut().extend(call.connection.clone());
             return self.touched(UNRELIABLE.name, 1);
         }
-        self.respond(&call.request, reply);
+        self.reply(call, reply);
     }
 
     async fn worker(&self, served: RequestId) -> Result<Slot<'_>, SmolStr> {

@@ -9,7 +9,7 @@ use std::task::Poll;
 use wrack_architecture::{Cache, Part};
 use wrack_design_kit::cache::{EVICT, evict, make_room};
 use wrack_design_kit::{DONE, ExpiringMap};
-use wrack_history::{Fact, SmolStr, Value};
+use wrack_history::{Fact, FaultKind, SmolStr, Target, Value};
 use wrack_sim::client::jittered_ns;
 use wrack_sim::{NodeId, Reply, Request};
 
@@ -22,6 +22,15 @@ type EntryKey = (SmolStr, u64);
 
 /// The namespace of the entries that a warm cache starts with. Such an entry has the initial value of every source.
 const WARM: u64 = u64::MAX;
+
+/// The control that makes a cache confirm deletes without carrying them out.
+const LOST_INVALIDATION: &str = FaultKind::LostInvalidation.name();
+
+/// What that control does to one delete.
+enum Invalidation {
+    Lost,
+    Late { by_ns: u64 },
+}
 
 struct CacheNode<'a> {
     process: &'a Process<'a>,
@@ -37,8 +46,19 @@ pub async fn run(process: &Process<'_>, settings: &Cache, is_first_boot: bool) {
         cache.warm_up();
     }
     let serve = async |call: Call| {
-        if process.admit(&call, &process.part.cost).await.is_some() {
-            process.answer(&call, cache.execute(&call));
+        if process.admit(&call, &process.part.cost).await.is_none() {
+            return;
+        }
+        let Some(invalidation) = cache.spoil_invalidation(&call) else {
+            return process.answer(&call, cache.execute(&call));
+        };
+        process.answer(&call, DONE);
+        let key = call.request.key.clone();
+        // The connection must not outlive the answer.
+        drop(call);
+        if let Invalidation::Late { by_ns } = invalidation {
+            process.sleep(by_ns).await;
+            cache.invalidate(&key);
         }
     };
     process.run(vec![Box::pin(cache.evict_under_faults())], serve, || 0).await;
@@ -139,6 +159,23 @@ impl CacheNode<'_> {
         let ttl_ns = jittered_ns(usual_ns, self.settings.jitter_per_million, pick);
         let until_ns = self.process.now().saturating_add(ttl_ns);
         entries.insert(key, request.argument.clone(), until_ns, self.next_use());
+    }
+
+    /// What a fault does to this call, if it is a delete. Its caller notices nothing.
+    fn spoil_invalidation(&self, call: &Call) -> Option<Invalidation> {
+        let process = self.process;
+        if !matches!(call.command, Command::Invalidate) {
+            return None;
+        }
+        let fault = process.control(LOST_INVALIDATION)?;
+        let caller = &process.architecture().nodes[call.request.client.index()];
+        let is_spared = matches!(fault.target("senders"), Some(Target::Nodes(names)) if !names.contains(caller));
+        if is_spared || !process.chance(fault.per_million("share")?) {
+            return None;
+        }
+        process.touched(LOST_INVALIDATION, 1);
+        let Some(delay) = fault.delay("delay") else { return Some(Invalidation::Lost) };
+        Some(Invalidation::Late { by_ns: process.random(|stream| stream.delay(&delay)) })
     }
 
     fn invalidate(&self, key: &SmolStr) {

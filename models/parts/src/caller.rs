@@ -17,17 +17,16 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::task::Poll;
 
-use wrack_architecture::{CallPolicy, Link, PartId};
+use wrack_architecture::{CallPolicy, GuessedKey, Link, PartId};
 use wrack_history::call_graph::{CallError, CallSample};
-use wrack_history::duration::SECOND;
-use wrack_history::load::RetryPolicy;
+use wrack_history::digest::Digest;
 use wrack_history::waterfall::WaitKind;
 use wrack_history::{NodeIndex, SmolStr};
 use wrack_sim::client::backoff_ns;
 use wrack_sim::wire::{OVERLOADED, REFUSED, RESET};
 use wrack_sim::{NodeId, Reply};
 
-use crate::process::{Answer, Outgoing, Process};
+use crate::process::{Answer, InProgress, Outgoing, Process};
 use crate::spans::OpenSpan;
 pub use link::shard_weight;
 use link::{LinkState, Tried};
@@ -54,6 +53,10 @@ pub struct CallContext<'a> {
     pub deadline_ns: Option<u64>,
     /// Counts the attempts that have had an effect, or may have. Absent if the call can have none.
     pub possible_effects: Option<&'a Cell<u32>>,
+    /// Counts the attempts in flight that decide whether a circuit breaker closes.
+    pub trials: Option<&'a Cell<usize>>,
+    /// Present if that request is applied only once, but this call has no idempotency key of its own.
+    pub once: Option<u64>,
 }
 
 /// A call that is under way.
@@ -65,6 +68,24 @@ struct OpenCall<'a> {
     /// The nodes that its attempts went to.
     tried: Tried,
     attempts_sent: Cell<u32>,
+    /// The number of its attempts that have had an effect, or may have.
+    possible_effects: Cell<u32>,
+}
+
+impl<'a> OpenCall<'a> {
+    /// Whether its attempts have a time limit, which can be the deadline of its request.
+    fn has_timeout(&self) -> bool {
+        self.policy.timeout_ns().is_some() || self.context.deadline_ns.is_some()
+    }
+
+    fn count_trial(&self, is_trial: bool) -> Option<InProgress<'a>> {
+        if is_trial { self.context.trials.map(InProgress::new) } else { None }
+    }
+
+    fn count_effects(&self, change: fn(u32) -> u32) {
+        self.possible_effects.update(change);
+        self.context.possible_effects.inspect(|count| count.update(change));
+    }
 }
 
 /// Counts a call that is dropped before it ends: its node crashed, a parallel step failed, or the run is over.
@@ -102,20 +123,10 @@ impl Drop for AbandonWatch<'_, '_> {
     }
 }
 
-/// One attempt with a timeout of two seconds, for the calls of relays, whose policy a file cannot set.
-pub fn housekeeping_policy() -> CallPolicy {
-    CallPolicy {
-        retries: RetryPolicy::single_attempt(2 * SECOND),
-        has_default_timeout: false,
-        hedge_after_ns: None,
-        passes_deadline: false,
-        has_idempotency_key: false,
-    }
-}
-
 impl<'a> Caller<'a> {
     pub fn new(process: &'a Process<'a>, links: &'a [Link]) -> Self {
-        let links = links.iter().map(|link| LinkState::new(process, link)).collect();
+        let links = links.iter().enumerate();
+        let links = links.map(|(position, link)| LinkState::new(process, link, position)).collect();
         Self { process, links, health: health::Health::default() }
     }
 
@@ -147,7 +158,15 @@ impl<'a> Caller<'a> {
         let start_ns = deployment.true_ns.get();
         let link = &self.links[link];
         let tried = Tried::default();
-        let call = OpenCall { link, policy, outgoing, context, tried, attempts_sent: Cell::new(0) };
+        let call = OpenCall {
+            link,
+            policy,
+            outgoing,
+            context,
+            tried,
+            attempts_sent: Cell::new(0),
+            possible_effects: Cell::new(0),
+        };
         let mut watch = AbandonWatch { caller: self, call: &call, start_ns, has_ended: false };
         let result = self.retry(&call).await;
         watch.has_ended = true;
@@ -175,6 +194,7 @@ impl<'a> Caller<'a> {
             if !can_retry || !call.link.pay_for_retry() {
                 break;
             }
+            self.process.rely_on(GuessedKey::Backoff, call.link.position);
             let pick = |most| self.process.random(|stream| stream.between(0, most));
             self.back_off(call, backoff_ns(retries, attempts, pick)).await;
             self.process.log(|| {
@@ -231,6 +251,7 @@ impl<'a> Caller<'a> {
             return Err(fail(CallError::Deadline));
         }
         let pass = link.breaker.admit(process).ok_or_else(|| fail(CallError::BreakerOpen))?;
+        let _trial = call.count_trial(pass.is_trial);
         let _slot = match link.slots.try_take() {
             Some(slot) => slot,
             None => {
@@ -241,14 +262,20 @@ impl<'a> Caller<'a> {
             }
         };
         let timeout_ns = policy.retries.timeout_ns.min(remaining_ns());
-        if policy.passes_deadline || call.context.deadline_ns.is_some() {
+        if policy.passes_deadline && call.has_timeout() || call.context.deadline_ns.is_some() {
             call.outgoing.deadline_ns.set(Some(process.now().saturating_add(timeout_ns)));
         }
         let result = match process.architecture().part(link.settings.to[0]).store() {
             Some(store) => Box::pin(self.ask_store(call, store, timeout_ns)).await,
             None => self.ask_replica(call, timeout_ns).await,
         };
+        if result.is_err() {
+            process.rely_on(GuessedKey::BreakerFailures, link.position);
+            process.rely_on(GuessedKey::EjectionFailures, link.position);
+            process.rely_on(GuessedKey::EjectionTime, link.position);
+        }
         if link.breaker.record(process, pass, result.is_ok()) {
+            process.rely_on(GuessedKey::BreakerTime, link.position);
             let callee = &process.architecture().part(self.last_callee(call)).name;
             process.log(|| format!("WARN the circuit breaker for {callee} has opened"));
         }
@@ -260,34 +287,37 @@ impl<'a> Caller<'a> {
         let replica = picked.ok_or_else(|| self.failure(call, CallError::NoReplica))?;
         call.attempts_sent.update(|attempts| attempts + 1);
         let request = replica.begin(self.process);
+        let _trial = call.count_trial(request.is_trial());
         let answer = self.process.within(timeout_ns, self.send(call, replica.id)).await;
-        let result = self.interpret(call, answer, timeout_ns);
+        let result = self.interpret(call, answer);
         request.end(self.process, result.is_ok());
         result
     }
 
-    /// Sends an attempt to one node, and waits for its answer for ever.
+    /// Sends an attempt to one node, and waits for its answer.
     async fn send(&self, call: &OpenCall<'_>, node: NodeId) -> Answer {
-        let possible_effects = call.context.possible_effects;
         let responsible = call.tried.responsible.get();
         call.tried.add(node);
-        possible_effects.inspect(|count| count.update(|count| count + 1));
-        let answer = self.process.exchange(node, &call.outgoing).await;
+        if let Some(once) = call.context.once {
+            // A repeated request repeats these numbers, but this node's own retry of a change that may have happened gets a new one.
+            call.outgoing.once.set(Some(Digest::of(&(once, call.possible_effects.get()))));
+        }
+        call.count_effects(|count| count + 1);
+        let answer = if call.has_timeout() {
+            self.process.exchange(node, &call.outgoing).await
+        } else {
+            self.process.exchange_without_timeout(node, &call.outgoing).await
+        };
         let is_redirect = matches!(answer, Answer::Reply(Reply::Redirect(_)));
         call.tried.responsible.set(if is_redirect { responsible } else { Some(node) });
         if matches!(answer, Answer::Reply(Reply::Fail(_) | Reply::Redirect(_))) {
-            possible_effects.inspect(|count| count.update(|count| count - 1));
+            call.count_effects(|count| count - 1);
         }
         answer
     }
 
-    /// The result of an attempt that got this answer, or none within this time.
-    fn interpret(
-        &self,
-        call: &OpenCall<'_>,
-        answer: Option<Answer>,
-        timeout_ns: u64,
-    ) -> Result<Answer, Failure> {
+    /// The result of an attempt that got this answer, or none in time.
+    fn interpret(&self, call: &OpenCall<'_>, answer: Option<Answer>) -> Result<Answer, Failure> {
         let failure = match answer {
             Some(Answer::Reply(Reply::Fail(reason) | Reply::Unknown(reason))) => {
                 match reason.as_str() {
@@ -301,13 +331,7 @@ impl<'a> Caller<'a> {
                 }
             }
             Some(answer) => return Ok(answer),
-            None => {
-                if call.policy.has_default_timeout && timeout_ns == call.policy.retries.timeout_ns {
-                    let (from, to) = (self.process.part_id, self.last_callee(call));
-                    self.process.deployment.record_default_timeout(from, to, timeout_ns);
-                }
-                self.failure(call, CallError::Timeout)
-            }
+            None => self.failure(call, CallError::Timeout),
         };
         Err(failure)
     }

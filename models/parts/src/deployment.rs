@@ -3,10 +3,10 @@
 mod platform;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use wrack_architecture::{Architecture, Part, PartId, PartKind};
+use wrack_architecture::{Architecture, GuessPlace, Part, PartId, PartKind};
 use wrack_history::SmolStr;
 use wrack_history::call_graph::{CallGraph, CallLog, CallSample, PartSummary, PartType, TaskSpan};
 use wrack_history::capacity::NodeUsage;
@@ -42,6 +42,8 @@ pub struct Deployment {
     degraded_ns: RefCell<BTreeMap<u64, u64>>,
     /// What each external dependency has done. It is somebody else's system, and forgets nothing in a crash.
     pub(crate) external_effects: RefCell<BTreeMap<PartId, Effects>>,
+    /// The keys that have had an effect, among those that Wrack may have guessed.
+    relied_on: RefCell<BTreeSet<GuessPlace>>,
 }
 
 struct DeployedNode {
@@ -50,6 +52,8 @@ struct DeployedNode {
     meter: Option<RefCell<Meter>>,
     /// The number of requests and events that it has yet to finish.
     unfinished: Cell<usize>,
+    /// The number of outbox rows that it has as a primary.
+    outbox_rows: Cell<usize>,
     /// The number of its workers; unlimited if absent.
     workers: Cell<Option<u32>>,
     /// When it joins the rotation of its callers.
@@ -70,6 +74,7 @@ impl Deployment {
                 part,
                 meter,
                 unfinished: Cell::new(0),
+                outbox_rows: Cell::new(0),
                 workers: Cell::new(workers),
                 joins_ns: Cell::new(0),
                 drains: Cell::new(0),
@@ -82,13 +87,8 @@ impl Deployment {
         };
         let nodes = (0..architecture.nodes.len() as u16).map(deployed).collect();
         let calls = architecture.calls().into_iter().map(|(from, to)| {
-            let log = CallLog {
-                from: from.0,
-                to: to.0,
-                samples: Vec::new(),
-                abandoned_ns: Vec::new(),
-                default_timeout_ns: None,
-            };
+            let log =
+                CallLog { from: from.0, to: to.0, samples: Vec::new(), abandoned_ns: Vec::new() };
             ((from, to), log)
         });
         Self {
@@ -101,12 +101,13 @@ impl Deployment {
             spans: RefCell::default(),
             degraded_ns: RefCell::default(),
             external_effects: RefCell::default(),
+            relied_on: RefCell::default(),
         }
     }
 
     /// The number of requests, events and outbox rows that running nodes have yet to finish.
     pub fn unfinished(&self) -> usize {
-        self.nodes.iter().map(|node| node.unfinished.get()).sum()
+        self.nodes.iter().map(|node| node.unfinished.get() + node.outbox_rows.get()).sum()
     }
 
     /// Says that the run is over, before its nodes are dropped.
@@ -127,7 +128,11 @@ impl Deployment {
             nodes: part.nodes.clone(),
             is_public: self.architecture.entries.contains(&PartId(index)),
         };
+        let relied_on = self.relied_on.take();
+        let guesses = self.architecture.guesses.iter().zip(0..);
+        let guesses = guesses.filter(|(guess, _)| relied_on.contains(&guess.place));
         let graph = CallGraph {
+            guesses: guesses.map(|(_, position)| position).collect(),
             parts: self.architecture.parts.iter().enumerate().map(summary).collect(),
             calls: self.calls.take().into_values().collect(),
             spans: self.spans.take(),
@@ -161,6 +166,10 @@ impl Deployment {
         }
     }
 
+    pub(crate) fn set_outbox_rows(&self, node: NodeId, count: usize) {
+        self.nodes[node.index()].outbox_rows.set(count);
+    }
+
     pub(crate) fn set_unfinished(&self, node: NodeId, count: usize) {
         self.nodes[node.index()].unfinished.set(count);
     }
@@ -180,9 +189,9 @@ impl Deployment {
         self.with_log(from, to, |log| log.abandoned_ns.push(start_ns));
     }
 
-    /// Records that a call has run into a timeout that the file does not state.
-    pub(crate) fn record_default_timeout(&self, from: PartId, to: PartId, timeout_ns: u64) {
-        self.with_log(from, to, |log| log.default_timeout_ns = Some(timeout_ns));
+    /// Records that a key has had an effect on the run.
+    pub(crate) fn rely_on(&self, place: GuessPlace) {
+        self.relied_on.borrow_mut().insert(place);
     }
 
     fn with_log(&self, from: PartId, to: PartId, change: impl FnOnce(&mut CallLog)) {

@@ -100,6 +100,7 @@ impl Drop for PartNode {
     fn drop(&mut self) {
         self.deployment.measure_workers(self.id, 0, 0);
         self.deployment.set_unfinished(self.id, 0);
+        self.deployment.set_outbox_rows(self.id, 0);
     }
 }
 

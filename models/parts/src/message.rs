@@ -8,6 +8,7 @@ use wrack_history::typed_trace::MessageContent;
 use wrack_history::{NodeIndex, SmolStr, TracedMessage, Value};
 use wrack_sim::{MessageClass, Request, Tag, Wire};
 
+use crate::process::Connection;
 use crate::store::DesignMessage;
 
 /// The tag of the calls that belong to no request and no job, such as health checks.
@@ -35,6 +36,14 @@ pub enum Peer {
         /// The events, each with the position by which the caller acknowledges it.
         events: Vec<(u64, Event)>,
     },
+    /// The answer to a call without a timeout.
+    Answer {
+        /// A response, or events.
+        answer: Box<Message>,
+        /// The connection of that call.
+        #[serde(skip)]
+        connection: Connection,
+    },
     /// A message inside a store.
     Design {
         /// The first node of the store, which the design knows as node 0.
@@ -55,6 +64,11 @@ pub struct Call {
     pub remaining_ns: Option<u64>,
     /// The same for all calls that repeat one step of one request.
     pub origin: u64,
+    /// The callee applies the changes of all calls with this number only once.
+    pub once: Option<u64>,
+    /// Present if the caller has no timeout.
+    #[serde(skip)]
+    pub connection: Option<Connection>,
 }
 
 /// What a call asks for.
@@ -62,7 +76,7 @@ pub struct Call {
 pub enum Command {
     /// Serves the request, as an endpoint or an external dependency does.
     Serve,
-    /// Answers a shallow health check.
+    /// Answers a shallow health check, or the probe of a connection.
     Health { needs_worker: bool },
     /// Executes the request in a store, with this amount of work in the place of the usual one.
     Execute { work_ns: Option<u64> },
@@ -96,7 +110,14 @@ impl Call {
     /// The request of a user, as a call.
     pub fn from_user(request: Arc<Request>) -> Self {
         let origin = request.tag.operation();
-        Self { request, command: Command::Serve, remaining_ns: None, origin }
+        Self {
+            request,
+            command: Command::Serve,
+            remaining_ns: None,
+            origin,
+            once: None,
+            connection: None,
+        }
     }
 }
 
@@ -114,7 +135,9 @@ pub fn class(message: &Message) -> MessageClass {
             MessageClass::Peer("invalidation")
         }
         Wire::Request(_) | Wire::Peer(Peer::Call(_)) => MessageClass::Request,
-        Wire::Response(_) | Wire::Peer(Peer::Events { .. }) => MessageClass::Response,
+        Wire::Response(_) | Wire::Peer(Peer::Events { .. } | Peer::Answer { .. }) => {
+            MessageClass::Response
+        }
         Wire::Peer(Peer::Design { message, .. }) => MessageClass::Peer(message.kind()),
     }
 }
@@ -136,6 +159,7 @@ impl Peer {
                 kind: "Events".into(),
                 operations: events.iter().map(|(_, event)| event.tag.operation()).collect(),
             },
+            Self::Answer { answer, .. } => answer.describe(Self::describe),
             Self::Design { message, .. } => message.describe(),
         };
         traced.operations.retain(|operation| is_of_user(*operation));
@@ -147,6 +171,7 @@ impl Peer {
         match self {
             Self::Call(call) => call.request.content(),
             Self::Events { .. } => MessageContent::from_value(self),
+            Self::Answer { answer, .. } => answer.content(Self::content),
             Self::Design { first_node, message } => {
                 let mut content = message.content();
                 if let MessageContent::Data(packed) | MessageContent::Call { term: packed, .. } =

@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_architecture::{Link, Relay};
-use wrack_history::call_graph::NO_REQUEST;
+use wrack_architecture::{CallPolicy, GuessedKey, Link, PartKind, Relay};
+use wrack_history::call_graph::{CallError, NO_REQUEST};
 use wrack_history::digest::Digest;
+use wrack_history::load::RetryPolicy;
 use wrack_history::{SmolStr, Value};
 use wrack_sim::Tag;
 
-use crate::caller::{Caller, housekeeping_policy};
+use crate::caller::Caller;
 use crate::message::{Command, Event, HOUSEKEEPING};
 use crate::process::{Answer, Outgoing, Process};
 
@@ -95,21 +96,36 @@ pub async fn relay(process: &Process<'_>, relay: &Relay) {
 async fn relay_batch(process: &Process<'_>, caller: &Caller<'_>) -> Option<usize> {
     const STORE: usize = 0;
     const QUEUE: usize = 1;
-    let policy = &housekeeping_policy();
+    let PartKind::Relay(relay) = &process.part.kind else { unreachable!("only relays poll") };
+    let policy = CallPolicy {
+        retries: RetryPolicy::single_attempt(relay.timeout_ns),
+        has_default_backoff: false,
+        hedge_after_ns: None,
+        passes_deadline: false,
+        has_idempotency_key: false,
+    };
+    let call = async |link, outgoing| {
+        let result = caller.call_alone(link, &policy, outgoing).await;
+        if result.as_ref().is_err_and(|failure| failure.error == CallError::Timeout) {
+            process.rely_on(GuessedKey::RelayTimeout, 0);
+        }
+        result.ok()
+    };
     let poll = Outgoing::housekeeping("poll-outbox", Command::PollOutbox);
-    let Answer::Events(rows) = caller.call_alone(STORE, policy, poll).await.ok()? else {
+    let Answer::Events(rows) = call(STORE, poll).await? else {
         return None;
     };
     if rows.is_empty() {
         return Some(0);
     }
+    process.rely_on(GuessedKey::Poll, 0);
     let _worker = process.begin(NO_REQUEST, &process.part.cost, None, None).await.ok()?;
     let events = rows.iter().map(|(_, row)| row.clone()).collect();
     let publish = Outgoing::housekeeping("publish", Command::Publish { events });
-    caller.call_alone(QUEUE, policy, publish).await.ok()?;
+    call(QUEUE, publish).await?;
     let mut write = Outgoing::housekeeping("write", Command::Execute { work_ns: None });
     write.request.key = MARKS.into();
     write.request.argument = Value::list(rows.iter().map(mark));
-    caller.call_alone(STORE, policy, write).await.ok()?;
+    call(STORE, write).await?;
     Some(rows.len())
 }

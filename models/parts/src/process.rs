@@ -1,29 +1,32 @@
 //! The process that runs on every node: it gives each incoming call a task, and lets tasks sleep and call other nodes.
 
+mod connection;
 mod open_calls;
 mod timers;
 
-use std::cell::Cell;
-use std::future::poll_fn;
+use std::cell::{Cell, RefCell};
+use std::future::{pending, poll_fn};
 use std::ops::Deref;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
 
-use wrack_architecture::{Architecture, Latency, Part, PartId};
-use wrack_design_kit::Executor;
+use wrack_architecture::{Architecture, CallPolicy, GuessPlace, GuessedKey, Latency, Part, PartId};
 use wrack_design_kit::declare::Task;
+use wrack_design_kit::external::UNRELIABLE;
+use wrack_design_kit::{Executor, own_key};
 use wrack_history::call_graph::{NO_REQUEST, RequestId};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::Reported;
 use wrack_history::waterfall::WaitKind;
 use wrack_history::{Fact, FaultKind, Settings};
-use wrack_sim::wire::REFUSED;
+use wrack_sim::wire::{REFUSED, Response};
 use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use crate::Deployment;
 use crate::admission::Admission;
 use crate::message::{Call, Command, HOUSEKEEPING, Message, Peer};
+pub use connection::Connection;
 pub use open_calls::{Answer, OpenCalls};
 use timers::{Alarms, Timers};
 
@@ -47,10 +50,19 @@ pub struct Process<'a> {
     pub next_number: Cell<u64>,
     /// The requests, events and jobs that it is working on.
     in_progress: Cell<usize>,
+    /// The connections whose answers a fault has withheld. They stay open until that fault ends.
+    pub withheld: RefCell<Vec<Connection>>,
 }
 
 /// Counts as work in progress until it is dropped.
 pub struct InProgress<'a>(&'a Cell<usize>);
+
+impl<'a> InProgress<'a> {
+    pub fn new(count: &'a Cell<usize>) -> Self {
+        count.update(|count| count + 1);
+        Self(count)
+    }
+}
 
 impl Drop for InProgress<'_> {
     fn drop(&mut self) {
@@ -88,6 +100,7 @@ impl<'a> Process<'a> {
             // An answer to a call from before a crash must not match a new call.
             next_number: Cell::new(u64::from(boots) << 40),
             in_progress: Cell::new(0),
+            withheld: RefCell::default(),
             cx,
         }
     }
@@ -123,6 +136,9 @@ impl<'a> Process<'a> {
                 }
             }
             tasks.poll();
+            if !self.withheld.borrow().is_empty() && self.control(UNRELIABLE.name).is_none() {
+                self.withheld.take();
+            }
             alarms.set_next(&self.timers);
             self.admission.measure(self);
             self.deployment.set_unfinished(self.id(), self.in_progress.get() + backlog());
@@ -148,10 +164,14 @@ impl<'a> Process<'a> {
                 self.open_calls.answer(number, Answer::Events(events));
                 return None;
             }
+            Wire::Peer(Peer::Answer { answer, connection }) => {
+                drop(connection);
+                return self.receive(*answer);
+            }
             Wire::Peer(Peer::Design { .. }) => return None,
         };
         if self.is_stopping() || self.ready_ns > 0 && self.now() < self.ready_ns {
-            self.respond(&call.request, Reply::Fail(REFUSED.into()));
+            self.reply(&call, Reply::Fail(REFUSED.into()));
             return None;
         }
         Some(call)
@@ -175,21 +195,54 @@ impl<'a> Process<'a> {
     }
 
     pub fn begin_work(&self) -> InProgress<'_> {
-        self.in_progress.update(|count| count + 1);
-        InProgress(&self.in_progress)
+        InProgress::new(&self.in_progress)
     }
 
-    /// Sends a call, and waits for its answer for ever. The request gets its sender and its number here.
-    pub async fn exchange(&self, to: NodeId, outgoing: &Outgoing) -> Answer {
+    /// Sends the response to a call.
+    pub fn reply(&self, call: &Call, reply: Reply) {
+        self.send_back(call, Wire::Response(Response { number: call.request.number, reply }));
+    }
+
+    /// Sends any answer to a call.
+    pub fn send_back(&self, call: &Call, answer: Message) {
+        self.send(call.request.client, Connection::carry(call.connection.clone(), answer));
+    }
+
+    /// Records that a key has had an effect, in case its value is a guess. `position` is that of the link or endpoint.
+    pub fn rely_on(&self, key: GuessedKey, position: usize) {
+        self.deployment.rely_on(GuessPlace { key, part: self.part_id, position });
+    }
+
+    /// Sends a call, and waits for its answer for ever. The caller has to limit that wait.
+    pub fn exchange(&self, to: NodeId, outgoing: &Outgoing) -> impl Future<Output = Answer> {
+        self.exchange_over(None, to, outgoing)
+    }
+
+    /// The request gets its sender and its number here.
+    async fn exchange_over(
+        &self,
+        connection: Option<Connection>,
+        to: NodeId,
+        outgoing: &Outgoing,
+    ) -> Answer {
         let function = &outgoing.request.function;
         let _span = self.span(outgoing.served, to, || WaitKind::Call(function.clone()));
         let number = self.next_number.replace(self.next_number.get() + 1);
-        let request = Request { client: self.id(), number, ..outgoing.request.clone() };
+        let mut request = Request { client: self.id(), number, ..outgoing.request.clone() };
+        let once = outgoing.once.get();
+        // Only services tell this number from the user's key, which they pass on.
+        if let Some(once) = once
+            && self.architecture().part(self.deployment.part_of(to)).service().is_none()
+        {
+            request.idempotency = Some(own_key(once, 0));
+        }
         let call = Call {
             request: Arc::new(request),
             command: outgoing.command.clone(),
             remaining_ns: outgoing.deadline_ns.get().map(|ns| ns.saturating_sub(self.now())),
             origin: outgoing.origin,
+            once,
+            connection,
         };
         self.send(to, Wire::Peer(Peer::Call(call)));
         self.open_calls.wait(number, to).await
@@ -197,7 +250,9 @@ impl<'a> Process<'a> {
 
     /// Waits for this many nanoseconds on the node's monotonic clock.
     pub async fn sleep(&self, ns: u64) {
-        if ns > 0 {
+        if ns == CallPolicy::NO_TIMEOUT {
+            pending().await
+        } else if ns > 0 {
             self.timers.until(self.now().saturating_add(ns)).await;
         }
     }
@@ -248,6 +303,8 @@ pub struct Outgoing {
     /// When the current attempt gives up, on the sender's clock, if the callee is to know.
     pub deadline_ns: Cell<Option<u64>>,
     pub origin: u64,
+    /// The number by which the callee recognises that the current attempt repeats another.
+    pub once: Cell<Option<u64>>,
     /// The request for which the node makes the call.
     pub served: RequestId,
 }
@@ -264,6 +321,13 @@ impl Outgoing {
             function: function.into(),
             argument: wrack_history::Value::Nil,
         };
-        Self { request, command, deadline_ns: Cell::new(None), origin: 0, served: NO_REQUEST }
+        Self {
+            request,
+            command,
+            deadline_ns: Cell::new(None),
+            origin: 0,
+            once: Cell::new(None),
+            served: NO_REQUEST,
+        }
     }
 }

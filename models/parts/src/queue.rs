@@ -1,11 +1,13 @@
 //! A durable queue. Each consumer gets each event until it acknowledges the event, or the event becomes a dead letter.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use wrack_architecture::{Architecture, PartId, PartKind, Queue};
+use wrack_architecture::{Architecture, GuessedKey, PartId, PartKind, Queue};
 use wrack_design_kit::broker::OUTAGE;
 use wrack_design_kit::{DONE, Signal, Subscription, recover};
+use wrack_history::digest::Digest;
 use wrack_history::duration::SECOND;
 use wrack_history::fact::Reported;
 use wrack_history::{Fact, SmolStr};
@@ -22,12 +24,11 @@ enum Record {
     Published {
         first_offset: u64,
         events: Vec<Event>,
+        /// The same for all attempts at a publication with an idempotency key.
+        once: Option<u64>,
     },
     /// It needs no sync: if a crash loses it, the consumer gets the event once more.
-    Removed {
-        consumer: usize,
-        offset: u64,
-    },
+    Removed { consumer: usize, offset: u64 },
 }
 
 struct QueueNode<'a> {
@@ -35,6 +36,8 @@ struct QueueNode<'a> {
     settings: &'a Queue,
     consumers: Vec<Consumer>,
     next_offset: Cell<u64>,
+    /// The publications with an idempotency key that it has accepted.
+    accepted: RefCell<BTreeSet<u64>>,
 }
 
 struct Consumer {
@@ -42,6 +45,8 @@ struct Consumer {
     name: SmolStr,
     subscription: RefCell<Subscription<Event>>,
     has_event: Signal,
+    /// The offsets of the events whose last delivery has been reported as failed.
+    failed: RefCell<BTreeSet<u64>>,
 }
 
 /// The names by which facts refer to the backlog of each consumer of a queue.
@@ -64,11 +69,17 @@ pub async fn run(process: &Process<'_>, settings: &Queue) {
         name,
         subscription: RefCell::new(Subscription::new(settings.is_ordered)),
         has_event: Signal::default(),
+        failed: RefCell::default(),
     };
     let consumers =
         backlog_names(process.architecture(), process.part_id).into_iter().map(consumer);
-    let queue =
-        QueueNode { process, settings, consumers: consumers.collect(), next_offset: Cell::new(0) };
+    let queue = QueueNode {
+        process,
+        settings,
+        consumers: consumers.collect(),
+        next_offset: Cell::new(0),
+        accepted: RefCell::default(),
+    };
     queue.recover();
     let backlog = || queue.consumers.iter().map(|one| one.subscription.borrow().len()).sum();
     process.run(Vec::new(), async |call| queue.serve(call).await, backlog).await;
@@ -78,9 +89,9 @@ impl QueueNode<'_> {
     fn recover(&self) {
         for record in recover(self.process) {
             match record {
-                Record::Published { first_offset, events } => {
+                Record::Published { first_offset, events, once } => {
                     self.next_offset.set(first_offset + events.len() as u64);
-                    self.add(first_offset, &events);
+                    self.add(first_offset, &events, once);
                 }
                 Record::Removed { consumer, offset } => self.remove(consumer, offset),
             }
@@ -95,33 +106,39 @@ impl QueueNode<'_> {
         match &call.command {
             Command::Publish { events } => {
                 if process.admit(&call, &process.part.cost).await.is_some() {
-                    process.answer(&call, self.publish(events).await);
+                    // Two steps of one request publish two events.
+                    let once = call.once.map(|once| Digest::of(&(once, call.origin)));
+                    process.answer(&call, self.publish(events, once).await);
                 }
             }
             Command::Receive { consumer } => {
                 let events = Vec::from_iter(self.receive(*consumer).await);
                 let answer = Peer::Events { number: call.request.number, events };
-                process.send(call.request.client, Wire::Peer(answer));
+                process.send_back(&call, Wire::Peer(answer));
             }
             Command::Report { consumer, offset, is_done } => {
                 self.take_report(*consumer, *offset, *is_done);
-                process.respond(&call.request, DONE);
+                process.reply(&call, DONE);
             }
+            Command::Health { .. } => process.reply(&call, DONE),
             _ => unreachable!("the reader allows no other calls to a queue"),
         }
     }
 
-    async fn publish(&self, events: &[Event]) -> Reply {
+    async fn publish(&self, events: &[Event], once: Option<u64>) -> Reply {
         let first_offset = self.next_offset.replace(self.next_offset.get() + events.len() as u64);
-        self.process.append(&Record::Published { first_offset, events: events.to_vec() });
+        self.process.append(&Record::Published { first_offset, events: events.to_vec(), once });
         if self.process.sync().await.is_err() {
             return Reply::Unknown(format!("{}: disk error", self.process.part.name).into());
         }
-        self.add(first_offset, events);
+        self.add(first_offset, events, once);
         DONE
     }
 
-    fn add(&self, first_offset: u64, events: &[Event]) {
+    fn add(&self, first_offset: u64, events: &[Event], once: Option<u64>) {
+        if once.is_some_and(|once| !self.accepted.borrow_mut().insert(once)) {
+            return;
+        }
         for consumer in &self.consumers {
             for (offset, event) in (first_offset..).zip(events) {
                 let operation = event.tag.operation();
@@ -133,7 +150,7 @@ impl QueueNode<'_> {
     }
 
     fn remove(&self, consumer: usize, offset: u64) {
-        let Consumer { name, subscription, has_event } = &self.consumers[consumer];
+        let Consumer { name, subscription, has_event, .. } = &self.consumers[consumer];
         let Some(event) = subscription.borrow_mut().remove(offset) else { return };
         self.process.note(Fact::Taken { queue: name.clone(), operation: event.tag.operation() });
         // In an ordered queue, the next event of the key may be free now.
@@ -157,6 +174,13 @@ impl QueueNode<'_> {
             }
             let due = subscription.borrow_mut().take(now_ns, self.settings.redelivery_ns);
             if let Some(delivery) = due {
+                let has_failed =
+                    self.consumers[position].failed.borrow_mut().remove(&delivery.offset);
+                if has_failed {
+                    process.rely_on(GuessedKey::QueueBackoff, 0);
+                } else if delivery.attempt > 1 {
+                    process.rely_on(GuessedKey::Redelivery, 0);
+                }
                 if self.settings.attempts_max.is_none_or(|most| delivery.attempt <= most) {
                     if delivery.attempt > 1 {
                         process.log(|| {
@@ -187,6 +211,7 @@ impl QueueNode<'_> {
         if self.settings.attempts_max.is_some_and(|most| failed.attempt >= most) {
             return self.set_aside(consumer, offset, &failed.event);
         }
+        self.consumers[consumer].failed.borrow_mut().insert(offset);
         has_event.notify_first();
     }
 

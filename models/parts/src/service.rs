@@ -38,10 +38,14 @@ struct Job<'a> {
     argument: Value,
     /// The idempotency key that came with it, or that it has made up.
     idempotency: Cell<Option<Idempotency>>,
+    /// Present if its caller expects its changes to be applied only once.
+    once: Option<u64>,
     /// When its caller gives up, if the replica knows.
     deadline_ns: Option<u64>,
     /// The number of its attempts that have had an effect, or may have.
     possible_effects: Cell<u32>,
+    /// The number of its attempts in flight that decide whether a circuit breaker closes.
+    trials: Cell<usize>,
     /// The value that it has read for its response.
     result: RefCell<Option<Value>>,
 }
@@ -72,6 +76,7 @@ impl Replica<'_> {
         let endpoint = endpoint.expect("the reader checks the endpoints that calls name");
         let job = Job {
             idempotency: Cell::new(request.idempotency),
+            once: call.once,
             deadline_ns: admitted.deadline_ns,
             served: id_of(request),
             ..Job::new(endpoint, request.tag, request.key.clone(), request.argument.clone())
@@ -90,8 +95,10 @@ impl<'a> Job<'a> {
             key,
             argument,
             idempotency: Cell::new(None),
+            once: None,
             deadline_ns: None,
             possible_effects: Cell::new(0),
+            trials: Cell::new(0),
             result: RefCell::new(None),
         }
     }

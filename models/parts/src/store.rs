@@ -6,12 +6,17 @@
 mod designs;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use wrack_architecture::store::shift_nodes;
-use wrack_architecture::{Part, Store};
+use wrack_architecture::{GuessPlace, GuessedKey, Part, Store};
+use wrack_design_kit::declare::Task;
+use wrack_designs::failover::primary_replica::READ_REPLICA;
 use wrack_history::action::PROMOTE;
+use wrack_history::call_graph::RequestId;
+use wrack_history::duration::SECOND;
 use wrack_history::fact::{Reported, is_exclusive};
 use wrack_history::{Fact, FaultKind, Setting, SmolStr};
 use wrack_sim::node::guest::Output;
@@ -20,20 +25,42 @@ use wrack_sim::{Context, Control, DiskError, NodeId, Reply, Request, Wire};
 use crate::Deployment;
 use crate::message::{Call, Command, Message, Peer, is_of_user};
 use crate::outbox::Outbox;
-use crate::process::Process;
+use crate::process::{Connection, Process};
 use crate::queue::backlog_names;
+use crate::spans::id_of;
 pub use designs::DesignMessage;
 use designs::{DesignNode, Input};
 
 type Cx<'a> = Context<'a, Message, u64>;
+
+/// The reference designs drop a request that they cannot complete, and count on their callers' timeouts. Their nodes close such a
+/// connection after this time, which is etcd's own limit for a request. A `primary-replica` store has no limit, like PostgreSQL.
+const REQUEST_NS_MAX: u64 = 7 * SECOND;
 
 /// What the process of a store's node shares with the design behind it.
 #[derive(Default)]
 pub struct Handover {
     /// The requests that the process has admitted, and the design has not got yet.
     admitted: RefCell<Vec<Arc<Request>>>,
+    /// The connections of the requests that the design has yet to answer, each with the time when it got the request.
+    connections: RefCell<BTreeMap<RequestId, (Connection, u64)>>,
     is_leader: Cell<bool>,
     outbox: RefCell<Outbox>,
+}
+
+impl Handover {
+    /// The outbox rows that a relay can still get from this node.
+    fn backlog(&self) -> usize {
+        if self.is_leader.get() { self.outbox.borrow().len() } else { 0 }
+    }
+
+    async fn close_old_connections(&self, process: &Process<'_>) {
+        loop {
+            process.sleep(SECOND).await;
+            let now_ns = process.deployment.true_ns.get();
+            self.connections.borrow_mut().retain(|_, (_, ns)| now_ns < *ns + REQUEST_NS_MAX);
+        }
+    }
 }
 
 /// The process of a store's node.
@@ -42,20 +69,27 @@ pub async fn run(process: &Process<'_>, handover: &Handover) {
         let Call { request, command, .. } = &call;
         let is_poll = matches!(command, Command::PollOutbox);
         if is_poll && !handover.is_leader.get() {
-            return process.respond(request, Reply::Redirect(None));
+            return process.reply(&call, Reply::Redirect(None));
         }
         if process.admit(&call, &process.part.cost).await.is_none() {
             return;
         }
         if !is_poll {
+            if let Some(connection) = call.connection {
+                let entry = (connection, process.deployment.true_ns.get());
+                handover.connections.borrow_mut().insert(id_of(&call.request), entry);
+            }
             return handover.admitted.borrow_mut().push(call.request);
         }
         let answer =
             Peer::Events { number: request.number, events: handover.outbox.borrow().oldest() };
-        process.send(request.client, Wire::Peer(answer));
+        process.send_back(&call, Wire::Peer(answer));
     };
-    let backlog = || if handover.is_leader.get() { handover.outbox.borrow().len() } else { 0 };
-    process.run(Vec::new(), serve, backlog).await;
+    let mut background = Vec::<Task<'_>>::new();
+    if process.part.store().is_some_and(|store| !store.is_primary_replica()) {
+        background.push(Box::pin(handover.close_old_connections(process)));
+    }
+    process.run(background, serve, || 0).await;
 }
 
 /// The design's node.
@@ -111,6 +145,9 @@ impl StoreNode {
         if self.host.backlogs.is_some() && request.function == self.host.store().write_function() {
             self.host.handover.outbox.borrow_mut().expect(request.tag.operation());
         }
+        if request.function == READ_REPLICA {
+            self.host.rely_on_lag();
+        }
         let client = self.host.inside(request.client);
         self.call(Input::Request(Arc::new(Request { client, ..request.clone() })), cx);
     }
@@ -155,6 +192,8 @@ impl StoreNode {
             Output::Send(to, message) => self.host.send(to, message, cx),
             Output::Note(fact) => self.host.note(fact, cx),
         });
+        // The design changes the outbox and the node's role without any event for the process.
+        self.host.deployment.set_outbox_rows(self.host.id, self.host.handover.backlog());
     }
 }
 
@@ -165,6 +204,11 @@ impl Host {
 
     fn store(&self) -> &Store {
         self.part().store().expect("the node belongs to a store")
+    }
+
+    fn rely_on_lag(&self) {
+        let part = self.deployment.part_of(self.id);
+        self.deployment.rely_on(GuessPlace { key: GuessedKey::Lag, part, position: 0 });
     }
 
     fn inside(&self, node: NodeId) -> NodeId {
@@ -184,7 +228,9 @@ impl Host {
                 if let Reply::Redirect(Some(node)) = &mut response.reply {
                     *node = self.outside(*node);
                 }
-                Wire::Response(response)
+                let request = (self.outside(to).0, response.number);
+                let open = self.handover.connections.borrow_mut().remove(&request);
+                Connection::carry(open.map(|(connection, _)| connection), Wire::Response(response))
             }
             Wire::Request(_) => unreachable!("no design of a store forwards a request as it is"),
         };
@@ -195,7 +241,12 @@ impl Host {
         self.follow_outbox(&fact, cx);
         match &mut fact {
             Fact::Role { role, .. } => {
+                // A database that changes its role closes its connections.
+                self.handover.connections.take();
                 self.handover.is_leader.set(is_exclusive(role));
+                if is_exclusive(role) && self.id.0 != self.first_node {
+                    self.rely_on_lag();
+                }
                 if self.part().roles().is_empty() {
                     return;
                 }

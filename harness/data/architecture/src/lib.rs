@@ -4,6 +4,7 @@
 //! promises of its [public endpoints](PublicEndpoint). This crate only has the data that they share.
 
 mod flow;
+mod guess;
 mod latency;
 mod part;
 mod policy;
@@ -15,6 +16,7 @@ use wrack_history::catalogue::{DesignInfo, WorkloadInfo};
 use wrack_history::{NodeIndex, SmolStr};
 
 pub use flow::{Change, Cycle, DataFlow, EndpointId, Flows};
+pub use guess::{Guess, GuessPlace, GuessedKey};
 pub use latency::{Cost, Latency};
 pub use part::{Admission, Cache, Part, PartId, PartKind, Queue, Relay};
 pub use policy::{Balancing, Breaker, CallPolicy, HealthCheck, Link};
@@ -45,6 +47,8 @@ pub struct Architecture {
     pub entries: Vec<PartId>,
     /// The endpoints that users call.
     pub endpoints: Vec<PublicEndpoint>,
+    /// The values that Wrack has guessed.
+    pub guesses: Vec<Guess>,
     /// Its roles, controls and failpoints, and the faults that a search injects, in the form that designs use.
     pub info: &'static DesignInfo,
     /// Its sections as TOML, with all overrides applied.

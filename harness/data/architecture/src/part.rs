@@ -97,6 +97,8 @@ pub struct Relay {
     pub queue: PartId,
     /// The pause between two polls that found no backlog.
     pub poll_ns: u64,
+    /// The timeout of its calls to the store and the queue.
+    pub timeout_ns: u64,
 }
 
 impl Part {

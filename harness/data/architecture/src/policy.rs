@@ -1,6 +1,7 @@
 //! How a service calls another part: timeouts, retries, and what protects each side from the other.
 
 use wrack_history::SmolStr;
+use wrack_history::duration::SECOND;
 use wrack_history::load::RetryPolicy;
 
 use crate::PartId;
@@ -8,16 +9,28 @@ use crate::PartId;
 /// The rules that apply to each call by itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CallPolicy {
-    /// The timeout of an attempt, and the number and spacing of attempts.
+    /// The timeout of an attempt, which can be [`Self::NO_TIMEOUT`], and the number and spacing of attempts.
     pub retries: RetryPolicy,
-    /// Whether the file leaves the timeout to Wrack.
-    pub has_default_timeout: bool,
+    /// Whether the file leaves the back-off to Wrack.
+    pub has_default_backoff: bool,
     /// How long the first attempt may take before a copy goes to another replica.
     pub hedge_after_ns: Option<u64>,
     /// Whether the callee learns when the caller gives up.
     pub passes_deadline: bool,
     /// Whether the callee can recognise a retry.
     pub has_idempotency_key: bool,
+}
+
+impl CallPolicy {
+    /// The timeout of a call that waits for as long as its connection lasts.
+    pub const NO_TIMEOUT: u64 = u64::MAX;
+    /// How often such a call checks its connection. This is TCP's first retransmission timeout (RFC 6298).
+    pub const KEEP_ALIVE_NS: u64 = SECOND;
+
+    /// The timeout of an attempt, if it has one.
+    pub fn timeout_ns(&self) -> Option<u64> {
+        Some(self.retries.timeout_ns).filter(|ns| *ns != Self::NO_TIMEOUT)
+    }
 }
 
 /// What the calls of one replica to one callee have in common. Each replica keeps its own state for each of its links.

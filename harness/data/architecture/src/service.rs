@@ -181,11 +181,13 @@ impl Service {
 }
 
 impl Call {
-    /// How long all its attempts can take.
+    /// How long all its attempts can take after a fault has ended.
     fn longest_ns(&self) -> u64 {
         let retries = &self.policy.retries;
         let waits = (1..retries.attempts_max).map(|attempts| retries.backoff_after(attempts));
-        let timeouts_ns = retries.timeout_ns.saturating_mul(retries.attempts_max.into());
+        // A check of the connection may have just been lost, and the next one follows after a pause.
+        let attempt_ns = self.policy.timeout_ns().unwrap_or(2 * CallPolicy::KEEP_ALIVE_NS);
+        let timeouts_ns = attempt_ns.saturating_mul(retries.attempts_max.into());
         waits.fold(timeouts_ns, u64::saturating_add)
     }
 }

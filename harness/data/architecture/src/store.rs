@@ -5,7 +5,7 @@
 
 use wrack_history::catalogue::{DesignInfo, NamedDoc, ParameterInfo, ParameterKind, Tolerance};
 use wrack_history::derived_timer::DerivedTimer;
-use wrack_history::duration::MILLISECOND;
+use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::{Fact, NodeIndex, Settings, SmolStr, Value};
 
 use crate::PartId;
@@ -24,8 +24,23 @@ pub const REPLICATION: ParameterInfo = ParameterInfo::choice(
     "Whether a commit waits for a majority of the nodes.",
 );
 /// How far its replicas are behind.
-pub const LAG: ParameterInfo =
-    ParameterInfo::duration("lag", 0, "How far the replicas are behind.");
+pub const LAG: ParameterInfo = ParameterInfo::duration(
+    "lag",
+    0,
+    "How far the replicas are behind: `send_lag` with asynchronous replication, and `replay_lag` with synchronous replication.",
+);
+/// How long a change waits at its primary.
+pub const SEND_LAG: ParameterInfo = ParameterInfo::optional(
+    "send_lag",
+    ParameterKind::Duration,
+    "How long a change takes to reach the replicas. A synchronous commit waits for it, and a failover loses what was not sent.",
+);
+/// How long a change waits at a replica.
+pub const REPLAY_LAG: ParameterInfo = ParameterInfo::optional(
+    "replay_lag",
+    ParameterKind::Duration,
+    "How long a replica takes to show a change that it has received. Only its reads are affected.",
+);
 /// When its monitor promotes a replica.
 pub const FAILOVER_AFTER: ParameterInfo = ParameterInfo::optional(
     "failover_after",
@@ -35,13 +50,19 @@ pub const FAILOVER_AFTER: ParameterInfo = ParameterInfo::optional(
 /// How often its relay polls the outbox.
 pub const POLL: ParameterInfo =
     ParameterInfo::duration("poll", 100 * MILLISECOND, "How often the relay polls the outbox.");
+/// How long its relay waits for an answer.
+pub const RELAY_TIMEOUT: ParameterInfo = ParameterInfo::duration(
+    "relay_timeout",
+    2 * SECOND,
+    "How long the relay waits for the store or the queue before it starts over.",
+);
 
 /// A primary with streaming replicas, as in PostgreSQL. It runs the nodes of the design `failover` with other rules.
 pub const PRIMARY_REPLICA: DesignInfo = DesignInfo {
     name: "primary-replica",
     roles: &["leader", "follower"],
     messages: &[NamedDoc::new("replication", "the log on its way to a replica")],
-    parameters: &[REPLICAS, REPLICATION, LAG, FAILOVER_AFTER],
+    parameters: &[REPLICAS, REPLICATION, LAG, SEND_LAG, REPLAY_LAG, FAILOVER_AFTER],
     tolerates: &Tolerance::any(["disk-error", "disk-full"]),
     nodes: primary_and_replicas,
     ..DesignInfo::BLANK
@@ -107,9 +128,21 @@ impl Store {
         self.is_primary_replica() || self.design.name == "failover"
     }
 
-    /// How far its replicas are behind without a fault.
-    pub fn lag_ns(&self) -> u64 {
-        self.settings.duration(LAG.name).filter(|_| self.is_primary_replica()).unwrap_or(0)
+    /// Whether the commits of a [`PRIMARY_REPLICA`] store wait for replicas.
+    pub fn is_synchronous(&self) -> bool {
+        self.settings.choice(REPLICATION.name).is_some_and(|mode| mode == "sync")
+    }
+
+    /// How long the primary of a [`PRIMARY_REPLICA`] store holds a change back.
+    pub fn send_lag_ns(&self) -> u64 {
+        let lag_ns = self.settings.duration(LAG.name).filter(|_| !self.is_synchronous());
+        self.settings.duration(SEND_LAG.name).or(lag_ns).unwrap_or(0)
+    }
+
+    /// How long its replicas take to apply a change. A synchronous replica has every commit, so it can only lag in this way.
+    pub fn replay_lag_ns(&self) -> u64 {
+        let lag_ns = self.settings.duration(LAG.name).filter(|_| self.is_synchronous());
+        self.settings.duration(REPLAY_LAG.name).or(lag_ns).unwrap_or(0)
     }
 }
 

@@ -16,6 +16,8 @@ pub struct CallGraph {
     pub parts: Vec<PartSummary>,
     /// One entry for each pair of parts of which the first can call the second.
     pub calls: Vec<CallLog>,
+    /// The guessed values that had an effect, by their positions among the architecture's guesses.
+    pub guesses: Vec<usize>,
     /// What nodes waited for within the time windows of the trace, in the order in which the waits ended.
     pub spans: Vec<TaskSpan>,
     /// The operations that went on after a failed step, which was optional or had a fallback, and when each first did.
@@ -91,8 +93,6 @@ pub struct CallLog {
     pub samples: Vec<CallSample>,
     /// When each of those abandoned calls started.
     pub abandoned_ns: Vec<u64>,
-    /// Wrack's default timeout, if the file sets none and an attempt ran into it.
-    pub default_timeout_ns: Option<u64>,
 }
 
 /// One call with all its attempts, as its caller saw it.

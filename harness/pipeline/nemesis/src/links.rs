@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::{DefaultSetting, ParameterInfo, ParameterKind};
 use wrack_history::fault_detail::{Direction, FaultDetail, LinkEffect, LinkSet, MessageFilter};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Settings, Target};
-use wrack_sim::NodeId;
+use wrack_history::{Setting, Settings, Target};
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet, RuleId};
+use wrack_sim::{Control, NodeId};
 
 use crate::FaultBehaviour;
 use crate::context::{FaultContext, Injected, NoTarget};
@@ -116,6 +116,26 @@ impl Links {
         Self(links)
     }
 
+    /// Sends a control to the receiving servers of these links, and returns them. Its `senders` are the other ends.
+    fn control_receivers(&self, control: &Control, context: &mut FaultContext<'_>) -> Vec<NodeId> {
+        let servers = context.servers();
+        let mut receivers = Vec::new();
+        for (from, to) in &self.0 {
+            let mut control = control.clone();
+            if !servers.iter().all(|server| from.contains(*server)) {
+                let senders = servers.iter().filter(|server| from.contains(**server));
+                let names = senders.map(|sender| context.world.names()[sender.index()].clone());
+                let senders = Setting::Target(Target::Nodes(names.collect()));
+                control.settings = control.settings.with("senders", senders);
+            }
+            for receiver in servers.iter().copied().filter(|server| to.contains(*server)) {
+                context.world.control(context.handle, receiver, control.clone());
+                receivers.push(receiver);
+            }
+        }
+        receivers
+    }
+
     /// Adds a rule to these links.
     pub fn add_rule(
         &self,
@@ -149,6 +169,9 @@ pub(crate) struct OnLinks {
     actions: Vec<LinkAction>,
     effect: LinkEffect,
     rules: Vec<RuleId>,
+    /// What the receivers get instead of the rules, if they are parts of an architecture.
+    control: Option<Control>,
+    controlled: Vec<NodeId>,
 }
 
 impl OnLinks {
@@ -163,12 +186,20 @@ impl OnLinks {
             actions: vec![action],
             effect,
             rules: Vec::new(),
+            control: None,
+            controlled: Vec::new(),
         }
     }
 
     /// Adds another effect on the same messages.
     pub fn and(mut self, action: LinkAction) -> Self {
         self.actions.push(action);
+        self
+    }
+
+    /// In an architecture, the receivers of the links carry out the fault themselves, as this control tells them.
+    pub fn in_architectures(mut self, control: Control) -> Self {
+        self.control = Some(control);
         self
     }
 
@@ -199,8 +230,12 @@ impl FaultBehaviour for OnLinks {
         let links = Links::among(&members, ends_of, |from, to| {
             self.direction.allows(to.is_target && from.is_other, from.is_target && to.is_other)
         });
-        for action in &self.actions {
-            self.rules.extend(links.add_rule(&self.messages, self.port, action, context));
+        if let (Some(control), Some(_)) = (&self.control, context.platform) {
+            self.controlled = links.control_receivers(control, context);
+        } else {
+            for action in &self.actions {
+                self.rules.extend(links.add_rule(&self.messages, self.port, action, context));
+            }
         }
         let links = LinkSet {
             target: (self.target != Target::All).then(|| context.member_set(&target)),
@@ -218,6 +253,9 @@ impl FaultBehaviour for OnLinks {
     fn heal(&mut self, context: &mut FaultContext<'_>) {
         for rule in self.rules.drain(..) {
             context.world.remove_rule(rule);
+        }
+        for node in self.controlled.drain(..) {
+            context.world.end_control(context.handle, node);
         }
     }
 }

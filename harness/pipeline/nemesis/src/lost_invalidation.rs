@@ -3,6 +3,7 @@
 use wrack_history::catalogue::{FaultInfo, Lasting, Needs, ParameterInfo, ParameterKind};
 use wrack_history::fault_detail::LinkEffect;
 use wrack_history::{FaultKind, Settings};
+use wrack_sim::Control;
 use wrack_sim::network::{LinkAction, Messages};
 
 use crate::links::{DIRECTION, OnLinks, TARGET, TOWARDS};
@@ -61,7 +62,10 @@ fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
         Some(delay) => LinkAction::Delay { delay, per_million },
         None => LinkAction::Lose { per_million },
     };
-    Box::new(OnLinks::new(settings, action, effect).only(Messages::Kind(KIND.into())))
+    // An architecture's deletes are calls, whose callers would notice a lost message.
+    let control = Control { name: INFO.name, settings: settings.clone(), is_over: false };
+    let fault = OnLinks::new(settings, action, effect).only(Messages::Kind(KIND.into()));
+    Box::new(fault.in_architectures(control))
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 
 pub(crate) mod clients;
 mod endpoint_names;
+pub(crate) mod guesses;
 mod idle;
 mod invariants;
 pub(crate) mod measures;

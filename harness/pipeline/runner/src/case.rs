@@ -117,6 +117,10 @@ impl Case<'_> {
                 Purpose::Result | Purpose::Gate | Purpose::Trace(_) | Purpose::Observation
             ),
             is_trial: purpose == Purpose::Trial,
+            tests_guesses: !matches!(
+                purpose,
+                Purpose::Trial | Purpose::Finding | Purpose::Observation | Purpose::Search
+            ),
             early: matches!(purpose, Purpose::Finding | Purpose::EarlySweep)
                 && looked_for
                 && !needs_slos

@@ -168,6 +168,7 @@ fn add_options(
         is_never_duplicated: is_design && !has_duplicates,
         has_foreign_errors: scenario.system().is_some_and(|system| system.programs.is_none()),
         retries_failures: scenario.architecture.is_some(),
+        reads: scenario.architecture.as_deref().map(architecture::clients::reads),
         needs_no_values: scenario.subject.is_none()
             && wrack_workloads::entry(&scenario.workload.name).is_some()
             && scenario

@@ -48,6 +48,8 @@ pub struct RunRequest<'a> {
     pub until_ns: Option<u64>,
     /// Whether to judge no guarantee, because only the SLOs are wanted.
     pub skips_guarantees: bool,
+    /// Whether to repeat the run of an architecture if one of Wrack's guesses may have decided its result.
+    pub tests_guesses: bool,
     /// What the TCP connections of a service do not do in this run.
     pub omitted_tcp: &'static [TcpBehaviour],
 }
@@ -94,6 +96,7 @@ impl<'a> RunRequest<'a> {
             has_overtime: false,
             until_ns: None,
             skips_guarantees: false,
+            tests_guesses: false,
             omitted_tcp: &[],
         }
     }

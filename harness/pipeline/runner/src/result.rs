@@ -132,6 +132,9 @@ pub(crate) fn describe_with_figures(
     if is_cut_short {
         withdraw_objectives(&mut run);
     }
+    if is_whole && !is_cut_short && request.tests_guesses {
+        architecture::guesses::withdraw_results(request, &mut run);
+    }
     let figures = match is_whole && !is_cut_short && request.figures {
         true => wrack_metrics::figures::of_run(scenario, design.info, &run),
         false => Vec::new(),

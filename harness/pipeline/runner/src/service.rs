@@ -94,6 +94,7 @@ fn run_watched(
         has_overtime,
         until_ns,
         skips_guarantees,
+        tests_guesses,
         omitted_tcp,
     } = *request;
     let scenario = scenario.clone();
@@ -119,6 +120,7 @@ fn run_watched(
             has_overtime,
             until_ns,
             skips_guarantees,
+            tests_guesses,
             omitted_tcp,
         };
         drive(&request, clients, |request, start| {

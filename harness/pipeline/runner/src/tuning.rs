@@ -183,7 +183,8 @@ impl CallKnob {
                 let (Action::Call(call) | Action::Cached(call, _)) = &mut step.action else {
                     return;
                 };
-                if call.link != position {
+                let has_no_timeout = self == Self::Timeout && call.policy.timeout_ns().is_none();
+                if call.link != position || has_no_timeout {
                     return;
                 }
                 let retries = &mut call.policy.retries;

@@ -334,7 +334,8 @@ impl<P: Payload> Client<P> {
             complete: Moment::NEVER,
             details: None,
         });
-        self.sessions.begin(session, Open::new(id, request, placement, choice.server));
+        let is_read = self.plan.operations.options().is_read(&request.function);
+        self.sessions.begin(session, Open::new(id, request, is_read, placement, choice.server));
         let is_shed = self.is_shed(number, cx);
         if !is_shed {
             self.attempt(session, cx);

@@ -49,6 +49,10 @@ struct Database<'a> {
     /// The result of the committed entries, and their number.
     machine: RefCell<Machine>,
     committed: Cell<usize>,
+    /// The committed positions that a replica has yet to apply, each with the time when it does.
+    unreplayed: RefCell<VecDeque<(u64, usize)>>,
+    /// The number of entries that it had when it started.
+    recovered: usize,
     /// The primary of the epoch, if it is known.
     leader: Cell<Option<NodeId>>,
     /// The last epoch that it has led, if there is no monitor.
@@ -74,6 +78,7 @@ pub(super) async fn run_in(mode: Mode, node: &Node, rules: Rules) {
     let log = GroupCommit::recover(node, Log::default());
     let (epoch, reported) = (Cell::new(log.get().epoch), Cell::new((0, 0)));
     let (machine, committed, leader, busy) = Default::default();
+    let recovered = log.get().entries.len();
     let this = Database {
         node,
         rules,
@@ -84,6 +89,8 @@ pub(super) async fn run_in(mode: Mode, node: &Node, rules: Rules) {
         fenced_by: Cell::new(None),
         machine,
         committed,
+        unreplayed: RefCell::default(),
+        recovered,
         leader,
         led: Cell::new(None),
         busy,
@@ -91,6 +98,7 @@ pub(super) async fn run_in(mode: Mode, node: &Node, rules: Rules) {
     node.note(Reported::Reset.into());
     join!(
         this.lead_without_monitor(),
+        this.replay_after_lag(),
         node.on(async |Fence { epoch }, caller| this.accept_fence(epoch, caller).await),
         node.on(async |Fetch { epoch, history }, _| {
             this.join(epoch).await?;
@@ -271,8 +279,36 @@ impl Database<'_> {
         self.leader.set(Some(primary));
         let end = after + entries.len();
         self.copy(epoch, after, entries).await?;
-        self.apply(committed.min(end), usize::MAX);
+        self.replay(committed.min(end));
         Some(history(&self.log.get().entries))
+    }
+
+    /// Applies the entries up to a position on a replica, at once or after the store's lag.
+    fn replay(&self, committed: usize) {
+        let Mode::PrimaryReplica { replay_lag_ns: lag_ns @ 1.., .. } = self.mode else {
+            return self.apply(committed, usize::MAX);
+        };
+        // A replica that has restarted must not go back behind what its reads have shown.
+        self.apply(committed.min(self.recovered), usize::MAX);
+        let mut unreplayed = self.unreplayed.borrow_mut();
+        let known = unreplayed.back().map_or(self.committed.get(), |(_, position)| *position);
+        if committed > known {
+            unreplayed.push_back((self.node.now() + lag_ns, committed));
+        }
+    }
+
+    async fn replay_after_lag(&self) {
+        let Mode::PrimaryReplica { replay_lag_ns: 1.., .. } = self.mode else { return };
+        let next_ns = || self.unreplayed.borrow().front().map(|(due_ns, _)| *due_ns);
+        loop {
+            self.node.until(|| next_ns().is_some()).await;
+            let due_ns = next_ns().expect("an entry waits");
+            self.node.sleep(due_ns.saturating_sub(self.node.now())).await;
+            let due = self.unreplayed.borrow_mut().pop_front_if(|(ns, _)| *ns <= due_ns);
+            if let Some((_, committed)) = due {
+                self.apply(committed, usize::MAX);
+            }
+        }
     }
 
     /// Writes the entries of another log that follow a position, and discards its own entries that differ.
@@ -284,6 +320,9 @@ impl Database<'_> {
         let first = after + known;
         if first < self.log.get().entries.len() {
             self.node.sometimes("a former primary discards what was never acknowledged");
+            for (_, position) in self.unreplayed.borrow_mut().iter_mut() {
+                *position = first.min(*position);
+            }
         }
         // Only a broken variant discards committed entries.
         if first < self.committed.get() {
@@ -321,7 +360,7 @@ impl Database<'_> {
 
     /// Releases each entry to the replicas once it is as old as the store's lag.
     async fn release_after_lag(&self, primary: &Primary) {
-        let Mode::PrimaryReplica { lag_ns: lag_ns @ 1.., .. } = self.mode else { return };
+        let Mode::PrimaryReplica { send_lag_ns: lag_ns @ 1.., .. } = self.mode else { return };
         let length = || self.log.get().entries.len();
         let mut known = length();
         primary.released.set(Some(known));

@@ -4,7 +4,8 @@
 //! |---|---|
 //! | the primary and the replicas answer reads from their own copies | a read does not go through the log |
 //! | a failover waits briefly for every database | a switchover loses nothing, even with asynchronous replication |
-//! | the primary sends an entry only after the store's `lag` | a slow link would delay a switchover's messages too |
+//! | the primary sends an entry only after `send_lag` | a slow link would delay a switchover's messages too |
+//! | a replica confirms an entry at once, and applies it after `replay_lag` | a synchronous commit waits for the flush, not for the replay |
 //! | one database of a pair is enough to begin an epoch | a pair has no majority without both |
 //! | without a monitor, a primary that restarts is the primary again | nothing else would promote it |
 
@@ -31,7 +32,9 @@ pub struct PrimaryReplica {
     /// How long the monitor waits for a silent primary; `None` if there is no monitor.
     pub patience_ns: Option<u64>,
     /// For how long the primary holds an entry back before it sends it to the replicas.
-    pub lag_ns: u64,
+    pub send_lag_ns: u64,
+    /// For how long a replica has an entry before its reads show it. A promotion ends that wait.
+    pub replay_lag_ns: u64,
     /// Whether the node has never run before.
     pub is_first_boot: bool,
 }
@@ -49,7 +52,8 @@ impl PrimaryReplica {
         let mode = Mode::PrimaryReplica {
             has_monitor: self.patience_ns.is_some(),
             is_first_boot: self.is_first_boot,
-            lag_ns: self.lag_ns,
+            send_lag_ns: self.send_lag_ns,
+            replay_lag_ns: self.replay_lag_ns,
         };
         let mains: &[Main] = &[
             |node, (rules, mode)| Box::pin(database::run_in(mode, node, rules)),

@@ -23,7 +23,7 @@ pub struct BreakerState {
 #[derive(Clone, Copy)]
 pub struct Pass {
     /// Whether the attempt decides if an open breaker closes.
-    is_trial: bool,
+    pub is_trial: bool,
 }
 
 impl BreakerState {

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use wrack_architecture::HealthCheck;
+use wrack_architecture::{GuessedKey, HealthCheck};
 use wrack_design_kit::declare::Task;
 use wrack_sim::{NodeId, Reply};
 
@@ -27,13 +27,15 @@ impl Caller<'_> {
         let mut checked = BTreeMap::new();
         for link in &self.links {
             let Some(check) = &link.settings.health else { continue };
-            checked.extend(link.replicas.iter().map(|replica| (replica.id, check)));
+            checked
+                .extend(link.replicas.iter().map(|replica| (replica.id, (check, link.position))));
         }
-        let task = |(node, check)| -> Task<'_> { Box::pin(self.keep_checking(node, check)) };
+        let task =
+            |(node, (check, link))| -> Task<'_> { Box::pin(self.keep_checking(node, check, link)) };
         checked.into_iter().map(task).collect()
     }
 
-    async fn keep_checking(&self, node: NodeId, check: &HealthCheck) {
+    async fn keep_checking(&self, node: NodeId, check: &HealthCheck, link: usize) {
         let process = self.process;
         let name = &process.architecture().nodes[node.index()];
         // The number of checks in a row that contradict the node's current state.
@@ -49,10 +51,15 @@ impl Caller<'_> {
             }
             let start_ns = process.now();
             let is_healthy = self.health.is_healthy(node);
-            let has_passed = self.check(node, check).await;
+            let has_passed = self.check(node, check, link).await;
+            if !has_passed {
+                process.rely_on(GuessedKey::HealthInterval, link);
+                process.rely_on(GuessedKey::HealthFailures, link);
+            }
             contradictions = if has_passed == is_healthy { 0 } else { contradictions + 1 };
             if is_healthy && contradictions == check.failures {
                 process.log(|| format!("WARN {name} is out of rotation: its health checks fail"));
+                process.rely_on(GuessedKey::HealthSuccesses, link);
                 self.health.0.borrow_mut().insert(node);
                 contradictions = 0;
             } else if !is_healthy && contradictions == check.successes {
@@ -65,7 +72,7 @@ impl Caller<'_> {
         }
     }
 
-    async fn check(&self, node: NodeId, check: &HealthCheck) -> bool {
+    async fn check(&self, node: NodeId, check: &HealthCheck, link: usize) -> bool {
         let outgoing = match &check.endpoint {
             Some(endpoint) => {
                 let mut outgoing = Outgoing::housekeeping(endpoint, Command::Serve);
@@ -79,6 +86,10 @@ impl Caller<'_> {
             ),
         };
         let answer = self.process.within(check.timeout_ns, self.process.exchange(node, &outgoing));
-        matches!(answer.await, Some(Answer::Reply(Reply::Ok(_))))
+        let answer = answer.await;
+        if answer.is_none() {
+            self.process.rely_on(GuessedKey::HealthTimeout, link);
+        }
+        matches!(answer, Some(Answer::Reply(Reply::Ok(_))))
     }
 }

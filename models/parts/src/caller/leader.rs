@@ -1,19 +1,24 @@
 //! Finds the node of a store that serves a request, as a database driver does.
 
+use std::pin::pin;
+
 use smallvec::SmallVec;
-use wrack_architecture::Store;
+use wrack_architecture::{CallPolicy, Store};
 use wrack_design_kit::is_read;
 use wrack_designs::failover::primary_replica::READ_REPLICA;
 use wrack_history::call_graph::CallError;
 use wrack_history::duration::MILLISECOND;
-use wrack_sim::wire::REFUSED;
+use wrack_sim::wire::{REFUSED, RESET};
 use wrack_sim::{NodeId, Reply};
 
+use super::link::InFlight;
 use super::{Caller, Failure, OpenCall};
 use crate::process::Answer;
 
 /// How long a driver waits after no node has accepted a request.
 const ELECTION_WAIT_NS: u64 = 20 * MILLISECOND;
+/// In a long outage, it waits for this fraction of the time that it has waited so far.
+const ELECTION_WAIT_DIVISOR: u64 = 50;
 
 impl Caller<'_> {
     /// One attempt at a call to a store. Redirects and refused connections do not count as further attempts.
@@ -35,11 +40,21 @@ impl Caller<'_> {
             request = Some(replica.begin(self.process));
         }
         call.attempts_sent.update(|attempts| attempts + 1);
-        let answer = self.process.within(timeout_ns, self.try_nodes(call, store, first)).await;
-        if needs_leader && answer.is_none() && call.tried.last() == Some(leader.get()) {
-            leader.set(next_node(store, leader.get()));
+        let _trial = call.count_trial(request.as_ref().is_some_and(InFlight::is_trial));
+        let mut asking = pin!(self.try_nodes(call, store, first));
+        let patience_ns = if call.has_timeout() { timeout_ns } else { CallPolicy::KEEP_ALIVE_NS };
+        let mut answer = self.process.within(patience_ns, asking.as_mut()).await;
+        let silent = leader.get();
+        if needs_leader && answer.is_none() && call.tried.last() == Some(silent) {
+            // A call without a timeout goes on waiting, but later calls avoid a host that is gone.
+            if call.has_timeout() || !Box::pin(self.process.reaches(silent)).await {
+                leader.set(next_node(store, silent));
+            }
         }
-        let result = self.interpret(call, answer, timeout_ns);
+        if answer.is_none() && !call.has_timeout() {
+            answer = Some(asking.await);
+        }
+        let result = self.interpret(call, answer);
         request.into_iter().for_each(|request| request.end(self.process, result.is_ok()));
         result
     }
@@ -47,6 +62,7 @@ impl Caller<'_> {
     /// Asks one node after the other until one accepts the request, or until it is clear that none can.
     async fn try_nodes(&self, call: &OpenCall<'_>, store: &Store, mut node: NodeId) -> Answer {
         let needs_leader = needs_leader(store, &call.outgoing.request.function);
+        let start_ns = self.process.deployment.true_ns.get();
         loop {
             let mut asked = SmallVec::<NodeId, 8>::new();
             let mut refusals = 0;
@@ -56,6 +72,9 @@ impl Caller<'_> {
                     Answer::Reply(Reply::Fail(reason)) if reason == REFUSED => {
                         refusals += 1;
                         None
+                    }
+                    Answer::Reply(Reply::Unknown(reason)) if reason == RESET => {
+                        return Answer::Reply(Reply::Unknown(reason));
                     }
                     answer => {
                         if needs_leader {
@@ -75,7 +94,8 @@ impl Caller<'_> {
             if refusals == store.entries.len() || refusals > 0 && store.is_primary_replica() {
                 return Answer::Reply(Reply::Fail(REFUSED.into()));
             }
-            self.back_off(call, ELECTION_WAIT_NS).await;
+            let waited_ns = self.process.deployment.true_ns.get() - start_ns;
+            self.back_off(call, ELECTION_WAIT_NS.max(waited_ns / ELECTION_WAIT_DIVISOR)).await;
         }
     }
 }

@@ -17,6 +17,8 @@ use crate::slots::Slots;
 /// The state of a link on one node.
 pub struct LinkState<'a> {
     pub settings: &'a Link,
+    /// Its position among the links of its service.
+    pub position: usize,
     pub slots: Slots,
     pub breaker: BreakerState,
     /// The nodes that take calls.
@@ -72,7 +74,7 @@ impl Tried {
 }
 
 impl<'a> LinkState<'a> {
-    pub fn new(process: &Process<'_>, settings: &'a Link) -> Self {
+    pub fn new(process: &Process<'_>, settings: &'a Link, position: usize) -> Self {
         let parts = || settings.to.iter().map(|part| process.architecture().part(*part));
         let nodes = parts()
             .flat_map(|part| part.store().map_or(&part.nodes, |store| &store.entries).clone());
@@ -85,6 +87,7 @@ impl<'a> LinkState<'a> {
         let replicas = Vec::from_iter(nodes.map(NodeId).map(replica));
         Self {
             settings,
+            position,
             slots: Slots::new(settings.limit),
             breaker: BreakerState::new(settings.breaker),
             leader: Cell::new(replicas[0].id),
@@ -132,6 +135,11 @@ impl Replica {
 }
 
 impl InFlight<'_> {
+    /// Whether it decides if an ejected replica returns.
+    pub fn is_trial(&self) -> bool {
+        self.pass.is_some_and(|pass| pass.is_trial)
+    }
+
     pub fn end(self, process: &Process<'_>, is_ok: bool) {
         let Replica { id, ejection, .. } = self.replica;
         if self.pass.is_some_and(|pass| ejection.record(process, pass, is_ok)) {

@@ -1,8 +1,9 @@
 //! The work of a replica that no request starts: it consumes events, and runs jobs.
 
 use std::cell::Cell;
+use std::rc::Rc;
 
-use wrack_architecture::{Call, Endpoint, EndpointId, PartKind, Trigger};
+use wrack_architecture::{Call, Endpoint, EndpointId, GuessedKey, PartKind, Trigger};
 use wrack_design_kit::declare::Task;
 use wrack_design_kit::own_key;
 use wrack_history::Value;
@@ -13,7 +14,7 @@ use wrack_sim::{NodeId, Tag};
 
 use super::{Job, Replica};
 use crate::message::{Command, Event, FIRST_JOB};
-use crate::process::{Answer, Outgoing};
+use crate::process::{Answer, InProgress, Outgoing};
 use crate::queue::LONG_POLL_NS;
 
 /// How long a consumer waits before it connects to its queue again.
@@ -35,8 +36,10 @@ impl Replica<'_> {
                     tasks.push(Box::pin(self.run_job(endpoint, *pause_ns)))
                 }
                 Trigger::Event { queue, concurrency } => {
+                    let busy = Rc::new(Cell::new(0));
                     for _ in 0..*concurrency {
-                        tasks.push(Box::pin(self.consume(index, queue)));
+                        let consuming = self.consume(index, queue, *concurrency, Rc::clone(&busy));
+                        tasks.push(Box::pin(consuming));
                     }
                 }
             }
@@ -79,8 +82,8 @@ impl Replica<'_> {
         }
     }
 
-    /// Processes one event after the other, for ever.
-    async fn consume(&self, index: usize, call: &Call) {
+    /// Processes one event after the other, for ever. `busy` counts the endpoint's consumers that have an event.
+    async fn consume(&self, index: usize, call: &Call, concurrency: u32, busy: Rc<Cell<usize>>) {
         let process = self.process;
         let queue = process.architecture().part(self.caller.callee(call.link));
         let PartKind::Queue(settings) = &queue.kind else {
@@ -90,22 +93,27 @@ impl Replica<'_> {
         let consumer = settings.consumers.iter().position(|other| *other == id);
         let consumer = consumer.expect("the queue lists its consumers");
         let broker = NodeId(queue.nodes.start);
-        let timeout_ns = call.policy.retries.timeout_ns;
+        let ask = async |outgoing: &Outgoing, poll_ns: u64| match call.policy.timeout_ns() {
+            Some(ns) => process.within(poll_ns + ns, process.exchange(broker, outgoing)).await,
+            None => Some(process.exchange_without_timeout(broker, outgoing).await),
+        };
         let receive = Outgoing::housekeeping("receive", Command::Receive { consumer });
         loop {
             self.until_active().await;
-            let answer =
-                process.within(LONG_POLL_NS + timeout_ns, process.exchange(broker, &receive));
-            let Some(Answer::Events(events)) = answer.await else {
+            let Some(Answer::Events(events)) = ask(&receive, LONG_POLL_NS).await else {
                 process.sleep(RECONNECT_NS).await;
                 continue;
             };
             for (offset, event) in events {
                 let _in_progress = process.begin_work();
+                let _busy = InProgress::new(&busy);
+                if busy.get() == concurrency as usize {
+                    process.rely_on(GuessedKey::Concurrency, index);
+                }
                 let is_done = self.process_event(index, call, event).await;
                 let report =
                     Outgoing::housekeeping("report", Command::Report { consumer, offset, is_done });
-                process.within(timeout_ns, process.exchange(broker, &report)).await;
+                ask(&report, 0).await;
             }
         }
     }

@@ -12,7 +12,7 @@ use wrack_design_kit::{Signal, own_key};
 use wrack_designs::failover::primary_replica::READ_REPLICA;
 use wrack_history::digest::Digest;
 use wrack_history::{SmolStr, Value};
-use wrack_sim::{Idempotency, NodeId, Reply, Request};
+use wrack_sim::{NodeId, Reply, Request};
 
 use super::{Job, Replica};
 use crate::caller::{CallContext, Failure};
@@ -86,7 +86,8 @@ impl Replica<'_> {
             if step.fan_out == 1 {
                 act(0).await?;
             } else {
-                all((0..step.fan_out).map(|copy| Box::pin(act(copy)) as RunningStep<'_>)).await?;
+                let copies = (0..step.fan_out).map(|copy| Box::pin(act(copy)) as RunningStep<'_>);
+                all(copies, &job.trials).await?;
             }
         }
         Ok(())
@@ -100,7 +101,8 @@ impl Replica<'_> {
             }
             Action::Sequence(steps) => return self.take_steps(job, steps, origin).await,
             Action::Parallel(steps) => {
-                return all(steps.iter().map(|step| self.take_step(job, step, origin))).await;
+                let steps = steps.iter().map(|step| self.take_step(job, step, origin));
+                return all(steps, &job.trials).await;
             }
         };
         let returns_value = matches!(call.verb, Verb::Endpoint(_) | Verb::Read | Verb::ReadReplica);
@@ -119,7 +121,13 @@ impl Replica<'_> {
             (Verb::Endpoint(name), _) => (name.as_str(), Command::Serve),
             (Verb::External, _) => ("call", Command::Serve),
             (Verb::Read, PartKind::Cache(_)) => {
-                return Ok(self.look_up(job, call, namespace, origin).await?.unwrap_or_default());
+                // A miss says nothing about the store behind the cache.
+                let miss = if self.holds_copies(call) {
+                    PublicEndpoint::NO_VALUE.into()
+                } else {
+                    Value::Nil
+                };
+                return Ok(self.look_up(job, call, namespace, origin).await?.unwrap_or(miss));
             }
             (Verb::Read, _) => ("read", Command::Execute { work_ns }),
             (Verb::ReadReplica, _) => (READ_REPLICA, Command::Execute { work_ns }),
@@ -134,12 +142,25 @@ impl Replica<'_> {
         };
         let is_read = matches!(call.verb, Verb::Read | Verb::ReadReplica | Verb::Invalidate);
         let mut argument = if is_read { Value::Nil } else { job.argument.clone() };
-        // A request that only reads has no value of its own, so it stores the one that it has read.
-        if matches!(command, Command::Fill { .. }) && argument.is_nil() {
-            let Some(result) = job.result.borrow().clone() else { return Ok(Value::Nil) };
+        // A request that only reads has no value of its own, and one element is not a set. Both store the value that they have read.
+        if matches!(command, Command::Fill { .. })
+            && (argument.is_nil() || self.is_about_sets(call))
+        {
+            let result = job.result.borrow().clone().filter(|_| call.data == job.endpoint.returns);
+            let Some(result) = result else { return Ok(Value::Nil) };
             argument = result;
         }
         self.send(job, call, self.outgoing(job, call, function, argument, command, origin)).await
+    }
+
+    /// Whether the cache that a call goes to stands in front of another part.
+    fn holds_copies(&self, call: &Call) -> bool {
+        call.data != Some(self.caller.callee(call.link))
+    }
+
+    fn is_about_sets(&self, call: &Call) -> bool {
+        let store = call.data.and_then(|part| self.process.architecture().part(part).store());
+        store.is_some_and(|store| store.has_sets)
     }
 
     fn outgoing(
@@ -151,22 +172,33 @@ impl Replica<'_> {
         command: Command,
         origin: u64,
     ) -> Outgoing {
+        let once = Cell::new(self.once(job, call));
         let request = Request {
             tag: job.tag,
             client: NodeId::default(),
             number: 0,
-            idempotency: self.idempotency_key(job, call),
+            // Services always pass the user's key on. Other parts get a key only through `once`.
+            idempotency: job.idempotency.get().filter(|_| matches!(call.verb, Verb::Endpoint(_))),
             key: job.key.clone(),
             function: function.into(),
             argument,
         };
-        Outgoing { request, command, deadline_ns: Cell::new(None), origin, served: job.served }
+        Outgoing {
+            request,
+            command,
+            deadline_ns: Cell::new(None),
+            origin,
+            once,
+            served: job.served,
+        }
     }
 
     async fn send(&self, job: &Job<'_>, call: &Call, outgoing: Outgoing) -> Result<Value, Failure> {
         let context = CallContext {
             deadline_ns: job.deadline_ns,
             possible_effects: call.has_effects.then_some(&job.possible_effects),
+            trials: Some(&job.trials),
+            once: job.once.filter(|_| call.has_effects && outgoing.once.get().is_none()),
         };
         match self.caller.call(call.link, &call.policy, outgoing, context).await? {
             Answer::Reply(Reply::Ok(value)) => Ok(value),
@@ -174,23 +206,23 @@ impl Replica<'_> {
         }
     }
 
-    /// The idempotency key of a call. Services always pass the job's key on, but other parts get it only if the policy says so.
-    fn idempotency_key(&self, job: &Job<'_>, call: &Call) -> Option<Idempotency> {
-        let wants_key = call.policy.has_idempotency_key && call.has_effects;
-        if wants_key && job.idempotency.get().is_none() {
-            job.idempotency.set(Some(own_key(self.process.random(|stream| stream.word()), 0)));
+    /// The number that all attempts at a call share, if its callee is to apply them only once.
+    fn once(&self, job: &Job<'_>, call: &Call) -> Option<u64> {
+        if !call.policy.has_idempotency_key || !call.has_effects {
+            // A balancer forwards a request with all its headers.
+            let is_balancer = matches!(self.process.part.kind, PartKind::Balancer(_));
+            return if is_balancer { job.once } else { None };
         }
-        let key = job.idempotency.get()?;
-        if matches!(call.verb, Verb::Endpoint(_)) {
-            return Some(key);
-        }
+        let new_key = || own_key(self.process.random(|stream| stream.word()), 0);
+        let key = job.idempotency.get().unwrap_or_else(new_key);
+        job.idempotency.set(Some(key));
         // A store ignores a command once it has seen a later one of the same session, so each request gets its own session.
-        wants_key.then(|| own_key(Digest::of(&key), 0))
+        Some(Digest::of(&key))
     }
 
     fn event(&self, job: &Job<'_>, call: &Call) -> Event {
         let random = || self.process.random(|stream| stream.word());
-        let id = self.idempotency_key(job, call).map_or_else(random, |key| key.session);
+        let id = self.once(job, call).unwrap_or_else(random);
         Event { id, tag: job.tag, key: job.key.clone(), value: job.argument.clone() }
     }
 
@@ -275,17 +307,29 @@ fn has_value(result: &Value) -> bool {
 }
 
 /// Runs steps at the same time until all have succeeded. The first failure cancels the others.
-async fn all<'a>(steps: impl Iterator<Item = RunningStep<'a>>) -> StepResult {
+///
+/// It waits for the trial calls of circuit breakers, though. An open breaker refuses the siblings of its trial, so it would
+/// otherwise never learn that the callee works again.
+async fn all<'a>(steps: impl Iterator<Item = RunningStep<'a>>, trials: &Cell<usize>) -> StepResult {
     let mut running = Vec::from_iter(steps);
+    let mut failure = None;
     poll_fn(|task| {
         let mut position = 0;
         while let Some(step) = running.get_mut(position) {
-            match step.as_mut().poll(task)? {
-                Poll::Ready(()) => drop(running.remove(position)),
-                Poll::Pending => position += 1,
+            let Poll::Ready(result) = step.as_mut().poll(task) else {
+                position += 1;
+                continue;
+            };
+            drop(running.remove(position));
+            failure = failure.take().or(result.err());
+            if failure.is_some() && trials.get() == 0 {
+                running.clear();
             }
         }
-        if running.is_empty() { Poll::Ready(Ok(())) } else { Poll::Pending }
+        if running.is_empty() || failure.is_some() && trials.get() == 0 {
+            return Poll::Ready(failure.take().map_or(Ok(()), Err));
+        }
+        Poll::Pending
     })
     .await
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_architecture::Store;
-use wrack_architecture::store::{FAILOVER_AFTER, REPLICATION};
+use wrack_architecture::store::FAILOVER_AFTER;
 use wrack_designs::crdt::Crdt;
 use wrack_designs::failover::Failover;
 use wrack_designs::failover::primary_replica::PrimaryReplica;
@@ -100,9 +100,10 @@ pub fn boot(store: &Store, id: NodeId, is_first_boot: bool) -> Box<dyn DesignNod
     }
     let design = PrimaryReplica {
         databases: store.entries.len(),
-        is_synchronous: store.settings.choice(REPLICATION.name).is_some_and(|mode| mode == "sync"),
+        is_synchronous: store.is_synchronous(),
         patience_ns: store.settings.duration(FAILOVER_AFTER.name),
-        lag_ns: store.lag_ns(),
+        send_lag_ns: store.send_lag_ns(),
+        replay_lag_ns: store.replay_lag_ns(),
         is_first_boot,
     };
     Hosted::<Failover>::boxed(design.boot(&cluster, id), id)

@@ -48,7 +48,7 @@ pub enum Note {
         /// Each server or region, with its number of clients.
         clients: Vec<(SmolStr, u32)>,
     },
-    /// Calls in an architecture ran into a timeout that its file does not state, so the result rests on a guess.
+    /// Calls in an architecture ran into a timeout that its file does not state. Only results from before release 0.6 have it.
     DefaultTimeout {
         /// The callers and callees.
         calls: Vec<(SmolStr, SmolStr)>,

@@ -10,13 +10,7 @@ fn measure(end_ns: u64, logs: Vec<Vec<CallSample>>) -> ServiceMap {
     run.phases.end_ns = end_ns + SECOND;
     let part =
         PartSummary { name: "api".into(), kind: PartType::Service, nodes: 0..1, is_public: true };
-    let log = |samples| CallLog {
-        from: 0,
-        to: 0,
-        samples,
-        abandoned_ns: Vec::new(),
-        default_timeout_ns: None,
-    };
+    let log = |samples| CallLog { from: 0, to: 0, samples, abandoned_ns: Vec::new() };
     let graph = CallGraph {
         parts: vec![part],
         calls: logs.into_iter().map(log).collect(),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use wrack_architecture::{Architecture, PartId, WORKLOAD};
-use wrack_history::Value;
+use wrack_history::{SmolStr, Value};
 use wrack_scenario::Scenario;
 use wrack_sim::NodeId;
 use wrack_workloads::{Entry, Planner};
@@ -20,6 +20,12 @@ pub(crate) fn with_values(planner: Planner, architecture: Arc<Architecture>) -> 
         let only_reads = architecture.endpoint(question.function)?.only_reads();
         Some(if only_reads { Value::Nil } else { question.unique.into() })
     }))
+}
+
+/// The public endpoints that only read.
+pub(crate) fn reads(architecture: &Architecture) -> Arc<[SmolStr]> {
+    let reads = architecture.endpoints.iter().filter(|endpoint| endpoint.only_reads());
+    reads.map(|endpoint| endpoint.name.clone()).collect()
 }
 
 /// Each final reader's store, and the nodes that it asks. These readers go straight to the stores whose final state a promise

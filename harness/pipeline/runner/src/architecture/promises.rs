@@ -26,11 +26,15 @@ pub(crate) fn judge(scenario: &Scenario, code: &str, record: &Record) -> Option<
     let observed = record.observed();
     let judgements = views.iter().map(|view| {
         let check = || {
-            if view.needs_the_end() && !record.is_settled {
+            let is_pending = view.needs_the_end() && !record.is_settled;
+            if is_pending && !view.is_broken_for_good() {
                 return undecided(code, PENDING);
             }
             view.examine(&observed, |evidence| {
                 let mut judgement = judge_view(scenario, view, &observed, evidence);
+                if is_pending && judgement.verdict != Verdict::Invalid {
+                    return undecided(code, PENDING);
+                }
                 name_endpoints(&mut judgement, evidence.history, observed.history);
                 judgement
             })
@@ -96,7 +100,7 @@ fn too_little(scenario: &Scenario, view: &View<'_>, evidence: &Evidence<'_>) -> 
         return None;
     }
     let operations = &evidence.history.operations;
-    let is_read = |function: &str| function == "read" && !matches!(view.code, "DUP" | "ORPH");
+    let is_read = |function: &str| function == "read";
     let mut written = BTreeMap::new();
     for write in operations.iter().filter(|one| !is_read(&one.function) && one.is_ok()) {
         written.entry(&write.key).or_insert(write.complete);

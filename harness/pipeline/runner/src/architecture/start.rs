@@ -6,9 +6,7 @@ use std::sync::Arc;
 use wrack_architecture::Architecture;
 use wrack_driver::{Doubt, Driver, Pending, Simulator, Start, Stopped};
 use wrack_engines::engines::{self, Members};
-use wrack_history::call_graph::CallGraph;
 use wrack_history::duration::SECOND;
-use wrack_history::event::{EventKind, Note};
 use wrack_parts::{Deployment, Member, Site};
 use wrack_sim::{NodeId, World};
 
@@ -31,19 +29,9 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> Record {
         Ok(start_nodes(request, architecture, &deployment, start))
     });
     let (call_graph, usage) = deployment.finish(record.phases.end_ns);
-    record.note(default_timeouts(&call_graph).map(EventKind::Note));
     record.call_graph = Some(call_graph);
     record.recording.usage = usage;
     record
-}
-
-/// Names the calls that ran into a timeout which the file does not state.
-fn default_timeouts(graph: &CallGraph) -> Option<Note> {
-    let timeout_ns = graph.calls.iter().find_map(|call| call.default_timeout_ns)?;
-    let expired = graph.calls.iter().filter(|call| call.default_timeout_ns.is_some());
-    let calls = expired
-        .map(|call| (graph.parts[call.from].name.clone(), graph.parts[call.to].name.clone()));
-    Some(Note::DefaultTimeout { calls: calls.collect(), timeout_ns })
 }
 
 fn site(request: &RunRequest<'_>) -> Site {

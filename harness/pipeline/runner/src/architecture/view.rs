@@ -117,6 +117,12 @@ impl<'a> View<'a> {
         matches!(self.code, "CONV" | "LOST" | "MISS" | "ORPH")
     }
 
+    /// Whether a violation is certain even if work is still pending. No backlog brings back a write that a failover has lost.
+    pub(super) fn is_broken_for_good(&self) -> bool {
+        let has_failovers = self.subject().store().is_some_and(Store::can_undo_effects);
+        self.code == "LOST" && has_failovers && !self.is_only_read_in_the_end()
+    }
+
     pub(super) fn has_final_reads(&self) -> bool {
         matches!(self.code, "CONV" | "LOST")
     }
@@ -218,13 +224,8 @@ impl<'a> View<'a> {
         }
         let is_relied_on = change.is_certain && (is_promised || self.is_about_reads());
         let is_open = operation.is_ok() && !is_relied_on && !matches!(self.code, "DUP" | "ORPH");
-        // Explanations use the endpoint's name where the checker does not depend on the function.
-        let function = match self.code {
-            "DUP" | "ORPH" => endpoint.name.clone(),
-            _ => self.subject().store().map_or("write", Store::write_function).into(),
-        };
         Some(Operation {
-            function,
+            function: self.subject().store().map_or("write", Store::write_function).into(),
             outcome: if is_open { Outcome::Info } else { operation.outcome },
             result: Value::Nil,
             ..operation.clone()

@@ -146,8 +146,8 @@ fn architecture(root: &mut Fields, scope: &Scope) -> Option<Architecture> {
         drafts.push(match declared.kind {
             PartType::Balancer => service::balancer(fields, id, &outline, &mut notes, scope),
             PartType::Service => service::service(fields, id, &outline, &mut notes, scope),
-            PartType::Store => store::read(fields, id, &outline, &mut relays, scope),
-            _ => backends::read(fields, declared, scope),
+            PartType::Store => store::read(fields, id, &outline, &mut relays, &mut notes, scope),
+            _ => backends::read(fields, id, declared, &mut notes, scope),
         });
     }
     let drafts = drafts.into_iter().collect::<Option<Vec<_>>>().filter(|_| is_sound())?;
@@ -164,7 +164,8 @@ fn architecture(root: &mut Fields, scope: &Scope) -> Option<Architecture> {
     let endpoints = public::endpoints(&parts, &entries, &notes, findings);
     let info = info::describe(&parts, &endpoints);
     let source = source(root);
-    is_sound().then_some(Architecture { parts, nodes, entries, endpoints, info, source })
+    let guesses = notes.guesses;
+    is_sound().then_some(Architecture { parts, nodes, entries, endpoints, guesses, info, source })
 }
 
 /// Gives each part its range of nodes, the stores first, and returns the parts with the names of all nodes.

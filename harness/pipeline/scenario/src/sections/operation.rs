@@ -97,7 +97,7 @@ fn draft(mut fields: Fields, scope: &Scope) -> Option<Draft> {
     let node = |name: SmolStr, span| scope.node(&name, span).map(|()| name);
     let to = fields.get(TO.name).and_then(|_| fields.look_up(TO.name, node));
     let function = fields.look_up(FUNCTION.name, |name, span| known_function(name, span, scope));
-    let names_objects = function.as_deref() == Some("txn");
+    let names_objects = function.as_deref() == Some("txn") && !scope.has_architecture;
     // In earlier releases, each `delete` was an own operation, and kept runs have its placeholders.
     let has_names = fields.get(VALUE.name).is_some_and(|item| item.get_ref().is_array());
     let is_old_delete = has_names && function.as_deref() == scope.delete();
@@ -124,6 +124,7 @@ fn draft(mut fields: Fields, scope: &Scope) -> Option<Draft> {
     let value = |name| value_of(&given, name);
     let function = function?;
     let argument = match function.as_str() {
+        _ if scope.has_architecture => value(VALUE.name),
         "cas" => Value::pair(value(EXPECTED.name), value(VALUE.name)),
         "txn" => transaction(&value(VALUE.name)),
         _ if is_old_delete => {

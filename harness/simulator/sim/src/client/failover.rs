@@ -29,7 +29,12 @@ impl<P: Payload> Client<P> {
         let mut choice = Choice { server: pool.target, rank: 0 };
         if let Some(home) = &mut pool.home {
             let can_connect = |server| Self::can_connect(self.plan.entries[server], cx);
-            choice = home.choose(placement, planned.function == "read", cx.now(), can_connect);
+            choice = home.choose(
+                placement,
+                self.plan.operations.options().is_read(&planned.function),
+                cx.now(),
+                can_connect,
+            );
         }
         choice.server = planned.to.and_then(|named| self.entry(named)).unwrap_or(choice.server);
         pool.target = choice.server;
@@ -56,13 +61,13 @@ impl<P: Payload> Client<P> {
         self.turn_to(session, server);
         let open = &self.sessions[session];
         let mut pool = self.pools.lock(open.placement);
-        pool.note_served(server, open.is_read(), open.last_attempt);
+        pool.note_served(server, open.is_read, open.last_attempt);
         let Some(home) = &mut pool.home else { return };
         home.trust(server);
         if open.was_redirected {
-            home.begin_detour(server, open.is_read());
+            home.begin_detour(server, open.is_read);
         } else {
-            home.end_detour(server, open.is_read());
+            home.end_detour(server, open.is_read);
         }
     }
 
@@ -85,7 +90,7 @@ impl<P: Payload> Client<P> {
         let mut untried = in_turn.filter(|server| !open.refused_by.contains(server));
         let pool = self.pools.lock(open.placement);
         let preferred = pool.home.as_ref().and_then(|home| {
-            home.alternative_for(open.placement, open.target, open.is_read())
+            home.alternative_for(open.placement, open.target, open.is_read)
                 .filter(|server| !open.refused_by.contains(server))
                 .or_else(|| {
                     untried.clone().find(|server| Self::can_connect(self.plan.entries[*server], cx))
@@ -98,7 +103,7 @@ impl<P: Payload> Client<P> {
     pub(super) fn fail_over(&mut self, session: usize, cx: &Cx<'_, Self>) {
         let open = &self.sessions[session];
         let mut pool = self.pools.lock(open.placement);
-        if !pool.has_served_since(open.target, open.is_read(), open.last_attempt)
+        if !pool.has_served_since(open.target, open.is_read, open.last_attempt)
             && let Some(home) = &mut pool.home
         {
             home.avoid(open.target, cx.now());
@@ -135,7 +140,7 @@ impl<P: Payload> Client<P> {
             if named.is_some() {
                 home.trust(open.target);
             }
-            named = named.or(home.detour(open.is_read()));
+            named = named.or(home.detour(open.is_read));
         }
         let is_last = open.attempts >= self.plan.policy.attempts_max;
         let goes_on =

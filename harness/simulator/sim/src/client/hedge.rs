@@ -27,7 +27,7 @@ impl<P: Payload> Client<P> {
         let Some(after_ns) = self.plan.operations.options().hedge_after_ns else { return };
         let policy = &self.plan.policy;
         let open = &mut self.sessions[session];
-        if open.is_read() || (policy.attempts_max > 1 && policy.key == RetryKey::Unique) {
+        if open.is_read || (policy.attempts_max > 1 && policy.key == RetryKey::Unique) {
             open.hedge = Hedge::Planned;
             self.backoffs.set(session, after_ns, cx);
         }

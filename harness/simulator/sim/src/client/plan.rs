@@ -71,6 +71,14 @@ pub struct ClientOptions {
     pub retries_failures: bool,
     /// Whether no operation depends on a value that the client has seen, so that it need not remember any.
     pub needs_no_values: bool,
+    /// The functions that only read, if they have names of the user's choice.
+    pub reads: Option<Arc<[SmolStr]>>,
+}
+
+impl ClientOptions {
+    pub(super) fn is_read(&self, function: &SmolStr) -> bool {
+        self.reads.as_ref().map_or(function == "read", |reads| reads.contains(function))
+    }
 }
 
 /// Number of operations generated at once, which keeps the generating code in the cache.

@@ -20,6 +20,7 @@ use crate::wire::Request;
 pub(super) struct Open {
     pub id: u64,
     pub request: Arc<Request>,
+    pub is_read: bool,
     pub placement: Placement,
     /// Position in `entries` of the server that receives the next attempt.
     pub target: usize,
@@ -40,10 +41,17 @@ pub(super) struct Open {
 }
 
 impl Open {
-    pub fn new(id: u64, request: Request, placement: Placement, target: usize) -> Self {
+    pub fn new(
+        id: u64,
+        request: Request,
+        is_read: bool,
+        placement: Placement,
+        target: usize,
+    ) -> Self {
         Self {
             id,
             request: Arc::new(request),
+            is_read,
             placement,
             target,
             attempts: 0,
@@ -57,10 +65,6 @@ impl Open {
             doubt: false,
             why: SmolStr::default(),
         }
-    }
-
-    pub fn is_read(&self) -> bool {
-        self.request.function == "read"
     }
 
     /// Whether it expects an answer from the server at this position in `entries`.

@@ -1,11 +1,12 @@
 //! `[cache.NAME]`, `[queue.NAME]` and `[external.NAME]`: the parts that call nothing and hold no reference design.
 
-use wrack_architecture::{Cache, Cost, Part, PartKind, Queue};
+use wrack_architecture::{Cache, Cost, GuessPlace, GuessedKey, Part, PartId, PartKind, Queue};
 use wrack_history::call_graph::PartType;
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 use wrack_history::duration::SECOND;
 
 use super::outline::Declared;
+use super::service::Notes;
 use super::{Draft, NODES_MAX, cost, numbered};
 use crate::fields::Fields;
 use crate::key::Table;
@@ -65,7 +66,13 @@ const EFFECTS: ParameterInfo = ParameterInfo::flag(
 );
 pub(super) const EXTERNAL: Table = Table::of_parameters(&[EFFECTS]).including(&[cost::TABLE]);
 
-pub(super) fn read(mut fields: Fields, declared: &Declared, scope: &Scope) -> Option<Draft> {
+pub(super) fn read(
+    mut fields: Fields,
+    id: PartId,
+    declared: &Declared,
+    notes: &mut Notes,
+    scope: &Scope,
+) -> Option<Draft> {
     let (table, kind): (_, fn(&Given) -> PartKind) = match declared.kind {
         PartType::Cache => (CACHE, cache),
         PartType::Queue => (QUEUE, queue),
@@ -73,6 +80,17 @@ pub(super) fn read(mut fields: Fields, declared: &Declared, scope: &Scope) -> Op
     };
     let given = parameters::read(&mut fields, table.parameters, scope);
     given.positive(&fields, &[TTL.name, REDELIVER_AFTER.name]);
+    if declared.kind == PartType::Queue {
+        for (info, key) in
+            [(REDELIVER_AFTER, GuessedKey::Redelivery), (BACKOFF, GuessedKey::QueueBackoff)]
+        {
+            notes.guess_unless_stated(
+                &mut fields,
+                info.name,
+                GuessPlace { key, part: id, position: 0 },
+            );
+        }
+    }
     let admission = cost::admission(&mut fields, scope);
     let cost = cost::cost(&mut fields, &Cost::FREE);
     fields.finish();

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use wrack_architecture::{Balancing, Breaker, CallPolicy, HealthCheck, Link, PartId};
-use wrack_history::Settings;
+use wrack_architecture::{Balancing, Breaker, CallPolicy, GuessedKey, HealthCheck, Link, PartId};
 use wrack_history::catalogue::{ParameterInfo, ParameterKind, defaults};
 use wrack_history::duration::SECOND;
 use wrack_history::load::RetryPolicy;
+use wrack_history::{Setting, Settings};
 
 use crate::diagnostic::Span;
-use crate::fields::Fields;
-use crate::form::Form;
+use crate::fields::{Fields, Item};
+use crate::form::{self, Form};
 use crate::key::{Key, Table};
 use crate::parameters;
 use crate::parse_error::ParseError;
@@ -20,8 +20,13 @@ use crate::value;
 
 const COUNT: (i64, i64) = (1, 100_000);
 
-pub(super) const TIMEOUT: ParameterInfo =
-    ParameterInfo::duration("timeout", 5 * SECOND, "How long an attempt at a call waits.");
+/// The value of `timeout` for a call that has none.
+pub(super) const NONE: &str = "none";
+pub(super) const TIMEOUT: Key = Key::optional(
+    "timeout",
+    Form::AnyOf(&[form::DURATION, Form::Choice(&[NONE])]),
+    "How long an attempt at a call waits. Default: `none`.",
+);
 const ATTEMPTS: ParameterInfo =
     ParameterInfo::integer("attempts", (1, 1_000), 1, "The maximum number of attempts at a call.");
 const HEDGE: ParameterInfo = ParameterInfo::optional(
@@ -55,7 +60,6 @@ const POLICY: ParameterInfo = ParameterInfo::choice(
     "How a call picks a replica.",
 );
 const KEYS: &[ParameterInfo] = &[
-    TIMEOUT,
     ATTEMPTS,
     BACKOFF,
     BACKOFF_MAX,
@@ -125,7 +129,20 @@ pub(super) const HEALTH: Key = Key::optional(
     "Health checks of the callee's replicas.",
 );
 
-pub(super) const TABLE: Table = Table::of(&[BREAKER, EJECT, HEALTH]).with_parameters(KEYS);
+pub(super) const TABLE: Table = Table::of(&[TIMEOUT, BREAKER, EJECT, HEALTH]).with_parameters(KEYS);
+
+/// The defaults of a table that are guesses, each with the keys that can state it.
+type Guesses = &'static [(GuessedKey, &'static [&'static str])];
+const BREAKER_GUESSES: Guesses =
+    &[(GuessedKey::BreakerFailures, &[FAILURES.name]), (GuessedKey::BreakerTime, &[FOR.name])];
+const EJECT_GUESSES: Guesses =
+    &[(GuessedKey::EjectionFailures, &[FAILURES.name]), (GuessedKey::EjectionTime, &[FOR.name])];
+const HEALTH_GUESSES: Guesses = &[
+    (GuessedKey::HealthInterval, &[EVERY.name, PAUSE.name]),
+    (GuessedKey::HealthTimeout, &[CHECK_TIMEOUT.name]),
+    (GuessedKey::HealthFailures, &[CHECK_FAILURES.name]),
+    (GuessedKey::HealthSuccesses, &[SUCCESSES.name]),
+];
 
 /// The keys of a policy that one table sets, or several on top of each other.
 #[derive(Clone, Default)]
@@ -143,7 +160,8 @@ enum Switch<T> {
     #[default]
     Unset,
     Off,
-    On(T),
+    /// Its value, and the keys that it leaves to Wrack with their paths.
+    On(T, Vec<(GuessedKey, String)>),
 }
 
 impl<T: Clone> Switch<T> {
@@ -152,18 +170,24 @@ impl<T: Clone> Switch<T> {
     }
 
     fn value(&self) -> Option<T> {
-        if let Self::On(value) = self { Some(value.clone()) } else { None }
+        if let Self::On(value, _) = self { Some(value.clone()) } else { None }
+    }
+
+    fn guesses(&self) -> &[(GuessedKey, String)] {
+        if let Self::On(_, guesses) = self { guesses } else { &[] }
     }
 }
 
 impl PolicyKeys {
     pub fn read(fields: &mut Fields, scope: &Scope) -> Self {
-        let given = parameters::read_given(fields, KEYS, scope);
-        given.positive(fields, &[TIMEOUT.name]);
+        let mut given = parameters::read_given(fields, KEYS, scope);
+        if let Some(ns) = fields.parse(TIMEOUT, timeout) {
+            given.settings.0.insert(TIMEOUT.name.into(), Setting::Duration(ns));
+        }
         let mut keys = Self {
-            breaker: switch(fields, BREAKER, |fields| breaker(fields, scope)),
-            ejection: switch(fields, EJECT, |fields| breaker(fields, scope)),
-            health: switch(fields, HEALTH, |fields| health(fields, scope)),
+            breaker: switch(fields, BREAKER, BREAKER_GUESSES, |fields| breaker(fields, scope)),
+            ejection: switch(fields, EJECT, EJECT_GUESSES, |fields| breaker(fields, scope)),
+            health: switch(fields, HEALTH, HEALTH_GUESSES, |fields| health(fields, scope)),
             settings: given.settings,
             spans: given.spans,
         };
@@ -203,9 +227,13 @@ impl PolicyKeys {
 
     /// Whether it sets a key whose state calls would otherwise share.
     pub fn needs_own_link(&self) -> bool {
-        let mut keys =
-            OF_LINK.iter().map(|info| info.name).chain(TABLE.keys.iter().map(|key| key.name));
-        keys.any(|key| self.spans.contains_key(key))
+        let tables = [BREAKER.name, EJECT.name, HEALTH.name];
+        OF_LINK.iter().map(|info| info.name).chain(tables).any(|key| self.spans.contains_key(key))
+    }
+
+    /// The keys of its breakers and health checks that it leaves to Wrack, with their paths.
+    pub fn guesses(&self) -> Vec<(GuessedKey, String)> {
+        [self.breaker.guesses(), self.ejection.guesses(), self.health.guesses()].concat()
     }
 
     /// The keys that contradict each other, or have no effect beside the others.
@@ -229,7 +257,7 @@ impl PolicyKeys {
         let has_own_maximum = self.spans.contains_key(BACKOFF_MAX.name);
         CallPolicy {
             retries: RetryPolicy {
-                timeout_ns: duration(TIMEOUT),
+                timeout_ns: settings.duration(TIMEOUT.name).expect("it has a default"),
                 attempts_max: settings.integer(ATTEMPTS.name).expect("it has a default") as u32,
                 backoff_ns,
                 // The default maximum must not shorten a longer back-off that the file states.
@@ -241,7 +269,7 @@ impl PolicyKeys {
                 jitter_per_million: settings.per_million(JITTER.name).expect("it has a default"),
                 ..RetryPolicy::single_attempt(0)
             },
-            has_default_timeout: !self.spans.contains_key(TIMEOUT.name),
+            has_default_backoff: !self.spans.contains_key(BACKOFF.name),
             hedge_after_ns: settings.duration(HEDGE.name),
             passes_deadline: settings.flag(DEADLINE.name) == Some(true),
             has_idempotency_key: settings.flag(IDEMPOTENCY_KEY.name) == Some(true),
@@ -265,14 +293,35 @@ impl PolicyKeys {
     }
 
     fn with_defaults(&self) -> Settings {
-        let mut settings = defaults(KEYS);
+        let mut settings =
+            defaults(KEYS).with(TIMEOUT.name, Setting::Duration(CallPolicy::NO_TIMEOUT));
         settings.0.extend(self.settings.0.clone());
         settings
     }
 }
 
+fn timeout(item: &Item) -> Result<u64, ParseError> {
+    if value::text(item).is_ok_and(|text| text == NONE) {
+        return Ok(CallPolicy::NO_TIMEOUT);
+    }
+    let help = "for a call without a timeout, write \"none\"";
+    match value::duration(item) {
+        Ok(0) => {
+            Err(ParseError::new(item.span(), "must be longer than zero", "is zero").help(help))
+        }
+        // A bare number only lacks its unit.
+        Err(mistake) if value::text(item).is_ok() => Err(mistake.help(help)),
+        other => other,
+    }
+}
+
 /// Reads a key that is a table, `true` for that table's defaults, or `false`.
-fn switch<T>(fields: &mut Fields, key: Key, read: impl FnOnce(&mut Fields) -> T) -> Switch<T> {
+fn switch<T>(
+    fields: &mut Fields,
+    key: Key,
+    guesses: Guesses,
+    read: impl FnOnce(&mut Fields) -> T,
+) -> Switch<T> {
     let Some(item) = fields.get(key.name) else { return Switch::Unset };
     let mut table = match item.get_ref().as_bool() {
         Some(false) => return Switch::Off,
@@ -280,8 +329,14 @@ fn switch<T>(fields: &mut Fields, key: Key, read: impl FnOnce(&mut Fields) -> T)
         None => fields.section(key.name),
     };
     let value = read(&mut table);
+    let mut unstated = Vec::new();
+    for (guessed, names) in guesses {
+        if names.iter().all(|name| table.get(name).is_none()) {
+            unstated.push((*guessed, table.path_of(names[0])));
+        }
+    }
     table.finish();
-    Switch::On(value)
+    Switch::On(value, unstated)
 }
 
 fn breaker(fields: &mut Fields, scope: &Scope) -> Breaker {

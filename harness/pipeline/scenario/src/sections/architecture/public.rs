@@ -205,10 +205,13 @@ fn public_names(parts: &[Part], part: PartId, notes: &Notes) -> Vec<SmolStr> {
     let names = endpoints
         .filter(|endpoint| endpoint.trigger == Trigger::Request)
         .map(|endpoint| &endpoint.name);
-    names
-        .filter(|name| notes.health_checks.iter().all(|(_, check, _)| check != *name))
-        .cloned()
-        .collect()
+    // Another service can check an endpoint of its own that has the same name.
+    let is_checked = |name: &SmolStr| {
+        let served = behind_balancers(parts, &[part], name);
+        let mut checks = notes.health_checks.iter().filter(|(_, check, _)| check == name);
+        checks.any(|(checked, ..)| !behind_balancers(parts, &[*checked], name).is_disjoint(&served))
+    };
+    names.filter(|name| !is_checked(name)).cloned().collect()
 }
 
 /// The public endpoints with their promises. Promises that cannot be checked are reported.

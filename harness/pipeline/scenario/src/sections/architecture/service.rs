@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::{
-    Action, Admission, Cost, Endpoint, EndpointId, Lease, Part, PartId, PartKind, Scaling, Service,
-    Step, Trigger, Verb,
+    Action, Admission, Cost, Endpoint, EndpointId, Guess, GuessPlace, GuessedKey, Lease, Part,
+    PartId, PartKind, Scaling, Service, Step, Trigger, Verb,
 };
 use wrack_history::SmolStr;
 use wrack_history::call_graph::PartType;
@@ -122,6 +122,21 @@ pub(super) struct Notes {
     pub leases: BTreeMap<PartId, Span>,
     /// The endpoints that deep health checks call, each with the position of that check.
     pub health_checks: Vec<(PartId, SmolStr, Span)>,
+    /// The values that the file leaves to Wrack, in any part.
+    pub guesses: Vec<Guess>,
+}
+
+impl Notes {
+    pub fn guess_unless_stated(
+        &mut self,
+        fields: &mut Fields,
+        key: &'static str,
+        place: GuessPlace,
+    ) {
+        if fields.get(key).is_none() {
+            self.guesses.push(Guess { place, path: fields.path_of(key) });
+        }
+    }
 }
 
 pub(super) struct EndpointNote {
@@ -337,7 +352,7 @@ fn endpoint(
     service: &Common,
     calls: &mut Calls,
 ) -> Endpoint {
-    let trigger = trigger(fields, service, calls);
+    let trigger = trigger(fields, heading.index, service, calls);
     let items = fields.get(CALLS.name);
     let steps = items.map(|item| calls.sequence(item, &fields.path_of(CALLS.name), &heading.name));
     let kinds = &[PartType::Store, PartType::Cache];
@@ -353,7 +368,7 @@ fn endpoint(
     Endpoint { name: heading.name, trigger, cost, steps: steps.unwrap_or_default(), returns }
 }
 
-fn trigger(fields: &mut Fields, service: &Common, calls: &mut Calls) -> Trigger {
+fn trigger(fields: &mut Fields, position: usize, service: &Common, calls: &mut Calls) -> Trigger {
     let given = parameters::read(fields, BEHAVIOUR.parameters, calls.scope);
     given.positive(fields, &[EVERY.name]);
     if fields.get(CONSUMES.name).is_none() {
@@ -370,6 +385,10 @@ fn trigger(fields: &mut Fields, service: &Common, calls: &mut Calls) -> Trigger 
     let concurrency = stated.or(service.admission.workers).unwrap_or(CONSUMERS_BY_DEFAULT);
     if stated.is_none() {
         fields.default(CONCURRENCY.name, concurrency);
+    }
+    if service.admission.workers.is_none() {
+        let place = GuessPlace { key: GuessedKey::Concurrency, part: calls.caller, position };
+        calls.notes.guess_unless_stated(fields, CONCURRENCY.name, place);
     }
     Trigger::Event {
         queue: calls.call(vec![queue], Verb::Read, &PolicyKeys::default()),
@@ -394,6 +413,7 @@ fn lease(mut fields: Fields, calls: &mut Calls) -> Option<Lease> {
         );
     }
     fields.finish();
-    let store = calls.call(vec![store?], Verb::Write, &PolicyKeys::default());
+    // This is the timeout that client-go gives the calls of a leader election.
+    let store = calls.call_with_timeout(store?, Verb::Write, (renew_within_ns / 2).max(SECOND));
     Some(Lease { store, duration_ns: given.duration(DURATION.name), renew_within_ns, every_ns })
 }

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use toml::de::DeValue;
-use wrack_architecture::{Action, CacheUse, Call, Link, PartId, Step, Verb};
+use wrack_architecture::{
+    Action, CacheUse, Call, Guess, GuessPlace, GuessedKey, Link, PartId, Step, Verb,
+};
 use wrack_history::SmolStr;
 use wrack_history::call_graph::PartType;
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
@@ -11,7 +13,7 @@ use wrack_history::duration;
 
 use super::latency;
 use super::outline::{Outline, noun};
-use super::policy::{self, HEALTH, PolicyKeys};
+use super::policy::{self, HEALTH, PolicyKeys, TIMEOUT};
 use super::service::{Notes, is_removed};
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item, key_path};
@@ -21,6 +23,7 @@ use crate::key::{Key, Table};
 use crate::parameters;
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
+use crate::sections::client::BACKOFF;
 use crate::suggestion::{position, quoted};
 use crate::value;
 
@@ -106,8 +109,8 @@ pub(super) struct Calls<'a> {
     shared: BTreeMap<Vec<PartId>, usize>,
     /// Where mistakes about policies were reported. Many calls can have the same policy.
     reported: BTreeSet<usize>,
-    /// The callees of the calls that leave their timeout to Wrack.
-    with_default_timeout: BTreeSet<PartId>,
+    /// The callees of the calls that state no timeout, each with its default.
+    with_default_timeout: BTreeMap<PartId, String>,
 }
 
 impl<'a> Calls<'a> {
@@ -131,7 +134,7 @@ impl<'a> Calls<'a> {
             links: Vec::new(),
             shared: BTreeMap::new(),
             reported: BTreeSet::new(),
-            with_default_timeout: BTreeSet::new(),
+            with_default_timeout: BTreeMap::new(),
         }
     }
 
@@ -152,13 +155,8 @@ impl<'a> Calls<'a> {
     /// Returns the links, and reports the policies that no call uses.
     pub fn finish(self) -> Vec<Link> {
         let caller = self.outline.part(self.caller);
-        for callee in &self.with_default_timeout {
-            let path = match caller.kind {
-                PartType::Balancer => format!("{}.timeout", caller.path),
-                _ => format!("{}.to.{}.timeout", caller.path, self.outline.part(*callee).name),
-            };
-            let policy = PolicyKeys::default().call_policy();
-            self.findings.fill_in(path, duration::format(policy.retries.timeout_ns));
+        for (callee, timeout) in &self.with_default_timeout {
+            self.findings.fill_in(self.path_of(*callee, TIMEOUT.name), timeout.clone());
         }
         // A step with a mistake may have been meant for one of these policies.
         if self.findings.count() > self.mistakes_before {
@@ -188,6 +186,15 @@ impl<'a> Calls<'a> {
         self.links
     }
 
+    /// The dotted path of a key in the policy for this callee.
+    fn path_of(&self, callee: PartId, key: &str) -> String {
+        let caller = self.outline.part(self.caller);
+        match caller.kind {
+            PartType::Balancer => format!("{}.{key}", caller.path),
+            _ => format!("{}.to.{}.{key}", caller.path, self.outline.part(callee).name),
+        }
+    }
+
     /// Reserves the id of a step at this position.
     pub fn step_id(&mut self, span: Span) -> u32 {
         self.notes.steps.push(span);
@@ -207,8 +214,12 @@ impl<'a> Calls<'a> {
         let keys = own.over(&shared);
         let mut mistakes = keys.contradictions();
         let policy = keys.call_policy();
-        if policy.has_default_timeout {
-            self.with_default_timeout.insert(callees[0]);
+        if keys.span(TIMEOUT.name).is_none() {
+            self.with_default_timeout.insert(callees[0], policy::NONE.into());
+        }
+        let mut guesses = keys.guesses();
+        if policy.retries.attempts_max > 1 && policy.has_default_backoff {
+            guesses.push((GuessedKey::Backoff, self.path_of(callees[0], BACKOFF.name)));
         }
         let known = self.shared.get(&callees).copied().filter(|_| !own.needs_own_link());
         let link = known.unwrap_or(self.links.len());
@@ -221,9 +232,27 @@ impl<'a> Calls<'a> {
                 keys.span(HEALTH.name).and_then(|span| self.check_health(link, span).err()),
             );
         }
+        for (key, path) in guesses {
+            let guess =
+                Guess { place: GuessPlace { key, part: self.caller, position: link }, path };
+            if !self.notes.guesses.contains(&guess) {
+                self.notes.guesses.push(guess);
+            }
+        }
         mistakes.retain(|mistake| self.reported.insert(mistake.span.start));
         self.findings.report_all(mistakes);
         Call { link, verb, policy, time: None, ttl_ns: None, data: None, has_effects: false }
+    }
+
+    /// A call that has this timeout unless the file states another.
+    pub fn call_with_timeout(&mut self, callee: PartId, verb: Verb, timeout_ns: u64) -> Call {
+        let mut call = self.call(vec![callee], verb, &PolicyKeys::default());
+        let own = self.by_callee.get(&callee).map(|(keys, _)| keys);
+        if own.into_iter().chain([&self.general]).all(|keys| keys.span(TIMEOUT.name).is_none()) {
+            call.policy.retries.timeout_ns = timeout_ns;
+            self.with_default_timeout.insert(callee, duration::format(timeout_ns));
+        }
+        call
     }
 
     fn check_health(&mut self, link: usize, span: Span) -> Result<(), ParseError> {

@@ -1,14 +1,18 @@
 //! `[store.NAME]`: a reference design that holds data, with its variant and its parameters.
 
 use wrack_architecture::store::{
-    DESIGNS, FAILOVER_AFTER, LAG, POLL, PRIMARY_REPLICA, REPLICAS, REPLICATION,
+    DESIGNS, FAILOVER_AFTER, LAG, POLL, PRIMARY_REPLICA, RELAY_TIMEOUT, REPLAY_LAG, REPLICAS,
+    REPLICATION, SEND_LAG,
 };
-use wrack_architecture::{Admission, Cost, Part, PartId, PartKind, Relay, Store};
+use wrack_architecture::{
+    Admission, Cost, GuessPlace, GuessedKey, Part, PartId, PartKind, Relay, Store,
+};
 use wrack_history::call_graph::PartType;
 use wrack_history::catalogue::{DefaultSetting, DesignInfo, ParameterInfo, ParameterKind};
 use wrack_history::{Setting, Settings, SmolStr, Target};
 
 use super::outline::{Declared, Outline};
+use super::service::Notes;
 use super::{Draft, cost};
 use crate::fields::Fields;
 use crate::form::Form;
@@ -32,7 +36,16 @@ const OUTBOX: Key =
     Key::optional("outbox", Form::Text, "The queue that gets an event for each write.");
 /// The parameters of other designs are not declared here.
 pub(super) const TABLE: Table = Table::of(&[DESIGN, VARIANT, DATA, OUTBOX])
-    .with_parameters(&[REPLICAS, REPLICATION, LAG, FAILOVER_AFTER, POLL])
+    .with_parameters(&[
+        REPLICAS,
+        REPLICATION,
+        LAG,
+        SEND_LAG,
+        REPLAY_LAG,
+        FAILOVER_AFTER,
+        POLL,
+        RELAY_TIMEOUT,
+    ])
     .including(&[cost::TABLE])
     .with_others(&Form::Any);
 
@@ -45,6 +58,7 @@ pub(super) fn read(
     id: PartId,
     outline: &Outline,
     relays: &mut Vec<Draft>,
+    notes: &mut Notes,
     scope: &Scope,
 ) -> Option<Draft> {
     let declared = outline.part(id);
@@ -58,6 +72,21 @@ pub(super) fn read(
     read_node_parameters(&mut fields, design, &nodes, &own_names, &mut given, scope);
     check_replication(&mut fields, design, &given);
     let relay = relay(&mut fields, id, design, outline, scope);
+    if relay.is_some() {
+        // The relays follow the parts that the file declares.
+        let part = PartId(outline.parts().count() + relays.len());
+        for (info, key) in [(POLL, GuessedKey::Poll), (RELAY_TIMEOUT, GuessedKey::RelayTimeout)] {
+            notes.guess_unless_stated(
+                &mut fields,
+                info.name,
+                GuessPlace { key, part, position: 0 },
+            );
+        }
+    }
+    if design.name == PRIMARY_REPLICA.name && !states_delays(&given) {
+        let place = GuessPlace { key: GuessedKey::Lag, part: id, position: 0 };
+        notes.guess_unless_stated(&mut fields, LAG.name, place);
+    }
     let admission = cost::admission(&mut fields, scope);
     let cost = cost::cost(&mut fields, &Cost::FREE);
     fields.finish();
@@ -184,10 +213,19 @@ fn check_replication(fields: &mut Fields, design: &DesignInfo, given: &Given) {
     }
     given.positive(fields, &[FAILOVER_AFTER.name]);
     if !has_replicas(&given.settings) {
-        for key in [REPLICATION, LAG, FAILOVER_AFTER] {
+        for key in [REPLICATION, LAG, SEND_LAG, REPLAY_LAG, FAILOVER_AFTER] {
             fields.refuse(key.name, "has no effect without `replicas`");
         }
+    } else if states_delays(given) {
+        fields.refuse(
+            LAG.name,
+            "cannot be combined with `send_lag` or `replay_lag`, because it stands for one of them",
+        );
     }
+}
+
+fn states_delays(given: &Given) -> bool {
+    [SEND_LAG, REPLAY_LAG].iter().any(|key| given.span(key.name).is_some())
 }
 
 fn has_replicas(settings: &Settings) -> bool {
@@ -206,15 +244,22 @@ fn relay(
         return None;
     }
     if fields.get(OUTBOX.name).is_none() {
-        fields.refuse(POLL.name, "has no effect without `outbox`");
+        for key in [POLL, RELAY_TIMEOUT] {
+            fields.refuse(key.name, "has no effect without `outbox`");
+        }
         return None;
     }
     let queue = fields.parse(OUTBOX, |item| {
         outline.find_item(item, &[PartType::Queue], "an outbox is published to")
     });
-    let given = parameters::read(fields, &[POLL], scope);
-    given.positive(fields, &[POLL.name]);
-    Some(Relay { store, queue: queue?, poll_ns: given.duration(POLL.name) })
+    let given = parameters::read(fields, &[POLL, RELAY_TIMEOUT], scope);
+    given.positive(fields, &[POLL.name, RELAY_TIMEOUT.name]);
+    Some(Relay {
+        store,
+        queue: queue?,
+        poll_ns: given.duration(POLL.name),
+        timeout_ns: given.duration(RELAY_TIMEOUT.name),
+    })
 }
 
 fn relay_part(store: &Declared, relay: Relay) -> Draft {

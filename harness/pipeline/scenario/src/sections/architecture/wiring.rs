@@ -53,6 +53,7 @@ pub(super) fn connect(parts: &mut [Part], notes: &Notes, findings: &Findings) {
     findings.report_all(check_leases(parts, notes));
     findings.report_all(check_health_checks(parts, notes));
     findings.report_all(fill_in_returns(parts, notes));
+    findings.report_all(check_cached_sets(parts, notes));
 }
 
 /// Every endpoint, with its service.
@@ -208,6 +209,44 @@ fn check_steps(parts: &[Part], flows: &BTreeMap<u32, StepFlow>, notes: &Notes) -
         flow.has_copies.then(|| mistake(title, "remove `fan_out` or `repeat`"))
     };
     flows.iter().filter_map(check).collect()
+}
+
+/// A request that adds one element does not know the whole set, so it has nothing to write to a cache.
+fn check_cached_sets(parts: &[Part], notes: &Notes) -> Vec<ParseError> {
+    let mut mistakes = Vec::new();
+    for (id, service) in endpoints(parts) {
+        let endpoint = &service.endpoints[id.index];
+        let mut pending = Vec::from_iter(&endpoint.steps);
+        while let Some(step) = pending.pop() {
+            pending.extend(step.inner_steps());
+            let Action::Call(call @ Call { verb: Verb::Write, data: Some(data), .. }) =
+                &step.action
+            else {
+                continue;
+            };
+            let cache = &parts[service.links[call.link].to[0].0];
+            let has_sets = parts[data.0].store().is_some_and(|store| store.has_sets);
+            if !matches!(cache.kind, PartKind::Cache(_))
+                || !has_sets
+                || endpoint.returns == call.data
+            {
+                continue;
+            }
+            let store = name_of(parts, *data);
+            let title = format!(
+                "`{}` holds the sets of `{store}`, but `{}` does not know the whole set",
+                cache.name,
+                endpoint_name(parts, id)
+            );
+            let help = format!(
+                "use {{ invalidate = \"{}\" }}, or read the set first with {{ read = \"{store}\" }}",
+                cache.name
+            );
+            let span = notes.steps[step.id as usize].clone();
+            mistakes.push(ParseError::new(span, title, "has nothing to write").help(help));
+        }
+    }
+    mistakes
 }
 
 fn check_leases(parts: &[Part], notes: &Notes) -> Vec<ParseError> {

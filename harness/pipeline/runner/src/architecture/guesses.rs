@@ -1,0 +1,261 @@
+//! Keeps Wrack's guesses from deciding a result.
+//!
+//! If a guessed value had an effect, the run is repeated with other values that real systems have. A promise or an SLO that then
+//! has the opposite result was not tested, and its reason names the key.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use wrack_architecture::store::LAG;
+use wrack_architecture::{
+    Action, Breaker, GuessPlace, GuessedKey, Part, PartKind, Service, Trigger,
+};
+use wrack_history::duration::MILLISECOND;
+use wrack_history::{Judgement, Operation, Run, ScenarioKind, Setting, Verdict};
+use wrack_scenario::Scenario;
+
+use crate::judge::undecided;
+use crate::request::RunRequest;
+use crate::{Case, account, result};
+
+/// The lag that is tried for replicas whose lag the file does not state.
+const LAG_NS: u64 = 100 * MILLISECOND;
+
+/// A guessed value that had an effect on the run.
+enum Guessed {
+    UserTimeout,
+    UserBackoff,
+    /// One key in all the places where it had an effect.
+    OfParts(GuessedKey, Vec<GuessPlace>),
+}
+
+/// How a repeated run changes a value.
+#[derive(Clone, Copy)]
+enum Change {
+    Half,
+    Double,
+    Fivefold,
+}
+
+/// A value as Wrack guessed it, and as a repeated run had it.
+type Values = [Setting; 2];
+
+/// Withdraws the results of a run that depend on a guess.
+///
+/// Random faults last for any time, so they find the same bugs whatever a timer's value is. Such runs are not repeated.
+pub(crate) fn withdraw_results(request: &RunRequest<'_>, run: &mut Run) {
+    let scenario = request.scenario;
+    if scenario.is_drawn || scenario.kind != ScenarioKind::File {
+        return;
+    }
+    for (guessed, paths) in with_effect(scenario, run) {
+        for change in guessed.changes() {
+            let mut changed = scenario.clone();
+            let Some([guess, tried]) = guessed.change(&mut changed, *change) else { continue };
+            let case =
+                Case { scenario: &changed, design: request.design, variant: request.variant };
+            let again =
+                RunRequest { observed: request.observed, ..RunRequest::new(case, request.seed) };
+            let other = result::describe(&again, again.execute_and_judge());
+            let keys = format!("`{}`", paths.join("`, `"));
+            let reason = |holds: bool| {
+                let (with, without) = if holds { ("passes", "fails") } else { ("fails", "passes") };
+                format!(
+                    "it {with} with Wrack's guess of {guess} for {keys}, but {without} with {tried}: \
+                     set the real value"
+                )
+            };
+            withdraw_differences(run, &other, &reason);
+        }
+    }
+}
+
+/// `reason` gets the result of `run`.
+fn withdraw_differences(run: &mut Run, other: &Run, reason: &dyn Fn(bool) -> String) {
+    let holds = |one: &Judgement| {
+        (one.verdict != Verdict::Unknown).then_some(one.verdict == Verdict::Valid)
+    };
+    for judgement in &mut run.judgements {
+        let again = other.judgements.iter().find(|one| one.code == judgement.code);
+        if let Some(held) = holds(judgement)
+            && again.and_then(holds) == Some(!held)
+        {
+            let judged = account::promise(judgement);
+            *judgement = undecided(&judgement.code, &reason(held));
+            for entry in run.account.entries.iter_mut().filter(|entry| **entry == judged) {
+                *entry = account::promise(judgement);
+            }
+        }
+    }
+    for (slo, again) in run.slos.iter_mut().zip(&other.slos) {
+        if let Some(is_met) = slo.met
+            && again.met == Some(!is_met)
+        {
+            slo.observed = reason(is_met);
+            (slo.met, slo.measured, slo.pooled) = (None, None, None);
+        }
+    }
+}
+
+/// The guesses that had an effect, each with its paths in the file.
+fn with_effect<'a>(scenario: &'a Scenario, run: &Run) -> Vec<(Guessed, Vec<&'a str>)> {
+    let Some((architecture, graph)) = scenario.architecture.as_ref().zip(run.call_graph.as_ref())
+    else {
+        return Vec::new();
+    };
+    let mut by_key = BTreeMap::<GuessedKey, (Vec<GuessPlace>, Vec<&str>)>::new();
+    for guess in graph.guesses.iter().map(|position| &architecture.guesses[*position]) {
+        let (places, paths) = by_key.entry(guess.place.key).or_default();
+        if !places.contains(&guess.place) {
+            places.push(guess.place);
+        }
+        if !paths.contains(&guess.path.as_str()) {
+            paths.push(&guess.path);
+        }
+    }
+    let of_parts =
+        by_key.into_iter().map(|(key, (places, paths))| (Guessed::OfParts(key, places), paths));
+    let mut guesses = Vec::from_iter(of_parts);
+    let client = &scenario.client;
+    let took_at_least = |ns: u64| {
+        let took_ns =
+            |one: &Operation| one.complete.ns.min(run.phases.end_ns).saturating_sub(one.invoke.ns);
+        let of_users =
+            run.history.operations.iter().filter(|one| one.invoke.ns < run.phases.quiet_end_ns);
+        of_users.map(took_ns).any(|took_ns| took_ns >= ns)
+    };
+    if scenario.is_default("client.timeout") && took_at_least(client.timeout_ns) {
+        guesses.push((Guessed::UserTimeout, vec!["client.timeout"]));
+    }
+    let may_have_retried = client.attempts_max > 1 && took_at_least(client.backoff_ns / 2);
+    if scenario.is_default("client.backoff") && may_have_retried {
+        guesses.push((Guessed::UserBackoff, vec!["client.backoff"]));
+    }
+    guesses
+}
+
+impl Guessed {
+    /// A time limit that nobody has stated can only be expected to be longer.
+    fn changes(&self) -> &'static [Change] {
+        use GuessedKey::{HealthTimeout, Lag, Redelivery, RelayTimeout};
+        match self {
+            Self::UserTimeout
+            | Self::OfParts(HealthTimeout | Lag | Redelivery | RelayTimeout, _) => {
+                &[Change::Fivefold]
+            }
+            _ => &[Change::Half, Change::Double],
+        }
+    }
+
+    fn change(&self, scenario: &mut Scenario, change: Change) -> Option<Values> {
+        match self {
+            Self::UserTimeout => Some(change.duration(&mut scenario.client.timeout_ns)),
+            Self::UserBackoff => Some(change.duration(&mut scenario.client.backoff_ns)),
+            Self::OfParts(_, places) => {
+                let parts = &mut Arc::make_mut(scenario.architecture.as_mut()?).parts;
+                let mut values = None;
+                for place in places {
+                    values = change.in_part(&mut parts[place.part.0], place).or(values);
+                }
+                values
+            }
+        }
+    }
+}
+
+impl Change {
+    fn in_part(self, part: &mut Part, place: &GuessPlace) -> Option<Values> {
+        Some(match (&mut part.kind, place.key) {
+            (PartKind::Balancer(service) | PartKind::Service(service), _) => {
+                self.in_service(service, place)?
+            }
+            (PartKind::Queue(queue), GuessedKey::Redelivery) => {
+                self.duration(&mut queue.redelivery_ns)
+            }
+            (PartKind::Queue(queue), GuessedKey::QueueBackoff) => {
+                self.duration(&mut queue.backoff_ns)
+            }
+            (PartKind::Relay(relay), GuessedKey::Poll) => self.duration(&mut relay.poll_ns),
+            (PartKind::Relay(relay), GuessedKey::RelayTimeout) => {
+                self.duration(&mut relay.timeout_ns)
+            }
+            (PartKind::Store(store), GuessedKey::Lag) => {
+                let guess = store.settings.0.insert(LAG.name.into(), Setting::Duration(LAG_NS));
+                [guess?, Setting::Duration(LAG_NS)]
+            }
+            _ => return None,
+        })
+    }
+
+    fn in_service(self, service: &mut Service, place: &GuessPlace) -> Option<Values> {
+        let GuessPlace { key, position, .. } = *place;
+        if key == GuessedKey::Concurrency {
+            let Trigger::Event { concurrency, .. } = &mut service.endpoints[position].trigger
+            else {
+                return None;
+            };
+            return Some(self.count(concurrency));
+        }
+        let link = &mut service.links[position];
+        Some(match key {
+            GuessedKey::Backoff => self.backoff(service, position)?,
+            GuessedKey::BreakerFailures => self.failures(link.breaker.as_mut()?),
+            GuessedKey::BreakerTime => self.duration(&mut link.breaker.as_mut()?.open_ns),
+            GuessedKey::EjectionFailures => self.failures(link.ejection.as_mut()?),
+            GuessedKey::EjectionTime => self.duration(&mut link.ejection.as_mut()?.open_ns),
+            GuessedKey::HealthInterval => self.duration(&mut link.health.as_mut()?.every_ns),
+            GuessedKey::HealthTimeout => self.duration(&mut link.health.as_mut()?.timeout_ns),
+            GuessedKey::HealthFailures => self.count(&mut link.health.as_mut()?.failures),
+            GuessedKey::HealthSuccesses => self.count(&mut link.health.as_mut()?.successes),
+            _ => return None,
+        })
+    }
+
+    /// Changes the back-off of the calls over this link that do not state one.
+    fn backoff(self, service: &mut Service, link: usize) -> Option<Values> {
+        let mut values = None;
+        for step in service.endpoints.iter_mut().flat_map(|endpoint| &mut endpoint.steps) {
+            step.for_each_step_mut(&mut |step| {
+                let calls = match &mut step.action {
+                    Action::Call(call) => vec![call],
+                    Action::Cached(call, cache) => vec![call, &mut cache.call],
+                    Action::Sequence(_) | Action::Parallel(_) => Vec::new(),
+                };
+                for call in calls
+                    .into_iter()
+                    .filter(|call| call.link == link && call.policy.has_default_backoff)
+                {
+                    values = Some(self.duration(&mut call.policy.retries.backoff_ns));
+                }
+            });
+        }
+        values
+    }
+
+    fn failures(self, breaker: &mut Breaker) -> Values {
+        let are_in_a_row = breaker.window == breaker.failures;
+        let values = self.count(&mut breaker.failures);
+        if are_in_a_row || breaker.window < breaker.failures {
+            breaker.window = breaker.failures;
+        }
+        values
+    }
+
+    fn duration(self, ns: &mut u64) -> Values {
+        let tried_ns = self.apply(*ns);
+        [std::mem::replace(ns, tried_ns), tried_ns].map(Setting::Duration)
+    }
+
+    fn count(self, count: &mut u32) -> Values {
+        let tried = self.apply((*count).into()) as u32;
+        [std::mem::replace(count, tried), tried].map(|count| Setting::Integer(count.into()))
+    }
+
+    fn apply(self, value: u64) -> u64 {
+        match self {
+            Self::Half => value.div_ceil(2),
+            Self::Double => 2 * value,
+            Self::Fivefold => 5 * value,
+        }
+    }
+}

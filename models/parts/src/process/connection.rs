@@ -1,0 +1,56 @@
+//! Calls without a timeout.
+//!
+//! Such a call waits for as long as its callee works on it. If a fault loses its request or its answer, it waits until the callee
+//! can be reached again, and then finds its connection reset, as TCP's retransmissions and keep-alive probes would.
+//!
+//! Messages can overtake each other here, so a probe alone could not tell a lost call from a slow one. The request, the callee and
+//! the answer therefore pass a [`Connection`] along, and the call is lost once none of them has it.
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use wrack_architecture::CallPolicy;
+use wrack_sim::wire::RESET;
+use wrack_sim::{NodeId, Reply, Wire};
+
+use super::{Answer, Outgoing, Process};
+use crate::message::{Command, Message, Peer};
+
+/// Exists for as long as a call without a timeout can still get its answer.
+#[derive(Clone, Debug, Default)]
+pub struct Connection(Arc<()>);
+
+impl Connection {
+    /// The message that carries an answer over the connection of its call, if the call has one.
+    pub fn carry(connection: Option<Self>, answer: Message) -> Message {
+        match connection {
+            Some(connection) => Wire::Peer(Peer::Answer { answer: Box::new(answer), connection }),
+            None => answer,
+        }
+    }
+}
+
+impl Process<'_> {
+    /// Sends a call, and waits for its answer or for the reset of its connection.
+    pub async fn exchange_without_timeout(&self, to: NodeId, outgoing: &Outgoing) -> Answer {
+        let connection = Connection::default();
+        let holders = Arc::downgrade(&connection.0);
+        let mut answer = pin!(self.exchange_over(Some(connection), to, outgoing));
+        loop {
+            if let Some(answer) = self.within(CallPolicy::KEEP_ALIVE_NS, answer.as_mut()).await {
+                return answer;
+            }
+            let is_lost = holders.strong_count() == 0;
+            // TCP gives up on a host that stays down after some minutes. The run does not wait for that.
+            if is_lost && (self.deployment.has_load_ended() || Box::pin(self.reaches(to)).await) {
+                return Answer::Reply(Reply::Unknown(RESET.into()));
+            }
+        }
+    }
+
+    /// Whether a node answers a probe, or at least refuses it.
+    pub async fn reaches(&self, node: NodeId) -> bool {
+        let probe = Outgoing::housekeeping("keep-alive", Command::Health { needs_worker: false });
+        self.within(CallPolicy::KEEP_ALIVE_NS, self.exchange(node, &probe)).await.is_some()
+    }
+}
