@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_guarantees::{LOST_WRITES, UNLISTED_ANOMALIES, explanation};
+use wrack_guarantees::{EXCESSES, LOST_WRITES, UNLISTED_ANOMALIES, VIOLATIONS, explanation};
 use wrack_history::history::Counts;
 use wrack_history::run::{FINAL_READER, TEST_RUNNER};
 use wrack_history::sort::OrderBy;
@@ -79,7 +79,8 @@ fn examined(judgement: &Judgement) -> String {
 /// `1,480 reads on 5 keys`. Keys always come last.
 pub fn examined_counts(judgement: &Judgement) -> String {
     let things = judgement.examined.iter().filter(|(what, _)| {
-        !["keys", BROKEN_KEYS, LOST_WRITES, UNLISTED_ANOMALIES].contains(&what.as_str())
+        !["keys", BROKEN_KEYS, EXCESSES, LOST_WRITES, UNLISTED_ANOMALIES, VIOLATIONS]
+            .contains(&what.as_str())
     });
     let things: Vec<String> = things.map(|(what, number)| text::counted(*number, what)).collect();
     match judgement.examined.get("keys") {

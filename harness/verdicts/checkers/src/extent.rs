@@ -1,23 +1,40 @@
-//! Counts and locates all violations of a guarantee, by running its checker again. Only runs that are shown need this.
+//! Counts all violations of a guarantee. For a run that is shown, it also locates them, by running the checker again.
 
 pub(crate) mod census;
 
-use rustc_hash::FxHashSet;
-pub use wrack_guarantees::extent::{Violated, with_fewer_marks};
+pub use wrack_guarantees::extent::{Violated, excesses, violations, with_fewer_marks};
 use wrack_guarantees::extent::{Violation, end_ns};
 use wrack_history::extent::{Extent, Mark};
 use wrack_history::{Judgement, Operation, Settings};
 
-use crate::consistency::linearizability::violations;
-use crate::{Evidence, LOST_WRITES, UNVERIFIED_WRITES, by_code, level_names, profile};
+use crate::consistency::linearizability::violations as of_linearizability;
+use crate::{
+    EXCESSES, Evidence, LOST_WRITES, UNVERIFIED_WRITES, VIOLATIONS, by_code, level_names, profile,
+};
 
-/// The checkers that make exactly one anomaly for each violation.
-const WITH_ALL_ANOMALIES: [&str; 10] =
-    ["AUD", "AUTHZ", "CONV", "DUP", "EXIT", "MISS", "ORPH", "PHANTOM", "SAGA", "SUM"];
-/// The checkers that report each violation to the census.
-const WITH_ALL_VIOLATIONS: [&str; 5] = ["AGREE", "KST", "MONO", "OVER", "SPLIT"];
 /// A second run of these checkers would find nothing new.
-const WITHOUT_CENSUS: [&str; 5] = ["DRIFT", "QUEUE", "RAFT", "SEC", "SEQ"];
+const WITHOUT_CENSUS: [&str; 2] = ["RAFT", "SEQ"];
+
+/// Runs a checker, and adds the number of all [`violations`] to its judgement.
+pub fn counted(evidence: &Evidence<'_>, check: impl FnOnce() -> Judgement) -> Judgement {
+    let (mut judgement, census) = census::take(check);
+    if judgement.anomalies.is_empty() {
+        return judgement;
+    }
+    let found = if judgement.code == "LIN" {
+        // The search for its other violations is too slow to repeat for every seed.
+        let broken_keys = judgement.examined.get("broken keys").copied().unwrap_or(0);
+        broken_keys.max(of_linearizability::stale_reads(evidence).len() as u64)
+    } else {
+        census.violations.len().max(census.anomalies.len()) as u64
+    };
+    let count = found.max(violations(&judgement));
+    judgement.examined.insert(VIOLATIONS.into(), count);
+    if census.excesses > 0 {
+        judgement.examined.insert(EXCESSES.into(), census.excesses);
+    }
+    judgement
+}
 
 /// Counts all violations in the evidence. If it does not reproduce the judgement, only the anomalies count.
 pub fn count(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Settings) -> Extent {
@@ -26,41 +43,36 @@ pub fn count(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Setting
 
 /// Like [`count`], with one mark for each violation.
 pub fn count_each(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Settings) -> Extent {
-    recount(violated, evidence, settings).unwrap_or_else(|| violated.lower_bound())
+    let known = violations(violated.judgement);
+    let recounted = recount(violated, evidence, settings).filter(|extent| extent.count >= known);
+    recounted.unwrap_or_else(|| violated.lower_bound())
 }
 
 fn recount(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Settings) -> Option<Extent> {
     let code = violated.judgement.code.as_str();
     if code == "LIN" {
-        let ((), census) = census::take(|| violations::note_all(evidence, violated.judgement));
-        let is_better = census.violations.len() >= violated.judgement.anomalies.len();
-        return is_better.then(|| violated.locate(&census.violations));
+        let ((), census) =
+            census::take(|| of_linearizability::note_all(evidence, violated.judgement));
+        return Some(violated.locate(&census.violations));
     }
     let is_level = level_names().any(|(_, level)| level == code);
     if is_level || profile(code).is_liveness || WITHOUT_CENSUS.contains(&code) {
         return None;
     }
     let guarantee = by_code(code)?;
-    let (again, mut census) = census::take(|| guarantee.judge(evidence, settings));
+    let (again, census) = census::take(|| guarantee.judge(evidence, settings));
     if !has_same_anomalies(&again, violated.judgement) {
         return None;
     }
-    let mut seen = FxHashSet::default();
-    census.violations.retain(|violation| violation.operation.is_none_or(|id| seen.insert(id)));
     if code == "LOST" {
         return lost_writes(violated, &census.violations, evidence);
     }
-    let is_decided = again.reason.is_none();
+    let is_complete = Violated { judgement: &again, ..violated }.has_found_all();
     if census.violations.len() >= census.anomalies.len().max(1) {
-        let is_complete = is_decided && WITH_ALL_VIOLATIONS.contains(&code);
         return Some(Extent { is_complete, ..violated.locate(&census.violations) });
     }
-    let has_all = WITH_ALL_ANOMALIES.contains(&code);
-    (census.anomalies.len() >= again.anomalies.len()).then(|| Extent {
-        is_complete: is_decided && has_all,
-        counts_anomalies: !has_all,
-        ..violated.locate(&census.anomalies)
-    })
+    let extent = violated.locate(&census.anomalies);
+    Some(Extent { is_complete, counts_anomalies: !is_complete, ..extent })
 }
 
 /// `None` if the checker cannot name the lost writes, as for a counter.
@@ -83,7 +95,7 @@ fn lost_writes(
 /// A mark at the end of each read that returned outdated data, which linearizability forbids.
 pub fn stale_reads(evidence: &Evidence<'_>) -> Vec<Mark> {
     let mark = |read: &Operation| Mark { ns: end_ns(read), operation: Some(read.id), count: 1 };
-    violations::stale_reads(evidence).into_iter().map(mark).collect()
+    of_linearizability::stale_reads(evidence).into_iter().map(mark).collect()
 }
 
 /// Explanations are ignored, because runners add to them.

@@ -46,8 +46,8 @@ use wrack_history::catalogue::{GuaranteeInfo, defaults};
 use wrack_history::{FactRecord, History, Judgement, Operation, Settings, SmolStr};
 
 pub use wrack_guarantees::{
-    EXIT, LOST_WRITES, UNLISTED_ANOMALIES, UNVERIFIED_WRITES, WATCH, code_of, explanation,
-    is_transactional, judges_siblings, knows_model, names, phrase, profile,
+    EXCESSES, EXIT, LOST_WRITES, UNLISTED_ANOMALIES, UNVERIFIED_WRITES, VIOLATIONS, WATCH, code_of,
+    explanation, is_transactional, judges_siblings, knows_model, names, phrase, profile,
 };
 
 #[cfg(feature = "all")]

@@ -6,10 +6,35 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, History, Judgement, Moment, Operation};
 
-use crate::LOST_WRITES;
+use crate::explanation::is_excess;
+use crate::{EXCESSES, LOST_WRITES, UNLISTED_ANOMALIES, VIOLATIONS};
 
 /// With more violations than this, nearby ones share a mark.
 const MARKS_MAX: u64 = 500;
+
+/// The checkers that find every violation. For the others, one violation can hide another.
+const EXHAUSTIVE: [&str; 26] = [
+    "AGREE", "ATOM", "AUD", "AUTHZ", "BLOCK", "CONS", "CONV", "CRDT", "DRIFT", "DUP", "EXIT",
+    "KST", "LOG", "MISS", "MONO", "ORD", "ORPH", "OVER", "PHANTOM", "RAFT", "SAGA", "SEC",
+    "SETFULL", "SPLIT", "SUM", "UNIQ",
+];
+
+/// How many violations a checker found. Its judgement lists only the first few.
+pub fn violations(judgement: &Judgement) -> u64 {
+    let number = |what: &str| judgement.examined.get(what).copied();
+    let anomalies = judgement.anomalies.len() as u64 + number(UNLISTED_ANOMALIES).unwrap_or(0);
+    number(LOST_WRITES).or(number(VIOLATIONS)).unwrap_or(anomalies)
+}
+
+/// How many of the [`violations`] are an [excess](is_excess).
+pub fn excesses(judgement: &Judgement) -> u64 {
+    let listed = judgement.anomalies.iter().filter(|anomaly| is_excess(anomaly)).count();
+    match listed {
+        0 => 0,
+        _ if listed == judgement.anomalies.len() => violations(judgement),
+        _ => judgement.examined.get(EXCESSES).copied().unwrap_or(listed as u64),
+    }
+}
 
 /// One violation of a guarantee.
 #[derive(Clone, Copy, Debug)]
@@ -41,15 +66,31 @@ pub struct Violated<'a> {
 }
 
 impl Violated<'_> {
-    /// What the judgement alone proves.
+    /// What the judgement alone proves. It has the times of only the listed anomalies.
     pub fn lower_bound(self) -> Extent {
         let anomalies = Vec::from_iter(self.judgement.anomalies.iter().map(Violation::from));
         let extent = with_fewer_marks(self.locate(&anomalies));
         match self.judgement.examined.get(LOST_WRITES) {
             // The anomalies have the times of the final reads, which say nothing about the faults.
             Some(&count) => Extent { count, during_faults: Vec::new(), ..extent },
-            None => Extent { counts_anomalies: true, ..extent },
+            None => Extent {
+                count: violations(self.judgement),
+                is_complete: self.judgement.examined.contains_key(VIOLATIONS)
+                    && self.has_found_all(),
+                counts_anomalies: true,
+                ..extent
+            },
         }
+    }
+
+    /// Whether the run has no violations besides those that the checker found.
+    pub fn has_found_all(self) -> bool {
+        let is_exhaustive = match self.judgement.code.as_str() {
+            // A receive that timed out can hide a loss.
+            "QUEUE" => !self.history.operations.iter().any(Operation::is_info),
+            code => EXHAUSTIVE.contains(&code),
+        };
+        is_exhaustive && self.judgement.reason.is_none()
     }
 
     /// The extent of these violations, with one mark for each.

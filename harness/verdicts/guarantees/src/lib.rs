@@ -23,6 +23,10 @@ pub const WATCH: &str = "WATCH";
 pub const LOST_WRITES: &str = "lost writes";
 /// The number in `examined` of the anomalies that a checker found beyond those it lists; absent if there are none.
 pub const UNLISTED_ANOMALIES: &str = "unlisted anomalies";
+/// The number in `examined` of all violations, listed or not; absent if there are none. Read it with [`extent::violations`].
+pub const VIOLATIONS: &str = "violations";
+/// The number in `examined` of the violations that are an [excess](explanation::is_excess); absent if there are none.
+pub const EXCESSES: &str = "excesses";
 /// The number in `examined` of the acknowledged writes whose loss a run could not have shown; absent if there are none.
 pub const UNVERIFIED_WRITES: &str = "unverified writes";
 

@@ -8,7 +8,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::Part;
-use wrack_checkers::{ANOMALIES_MAX, Evidence, ORPHANS, conflicts, explanation, phrase};
+use wrack_checkers::{
+    ANOMALIES_MAX, Evidence, ORPHANS, VIOLATIONS, conflicts, explanation, phrase,
+};
 use wrack_history::duration::seconds;
 use wrack_history::fact::{Reported, is_exclusive};
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement};
@@ -67,6 +69,9 @@ pub(super) fn judge(
     }
     judgement.examine("operations", evidence.history.operations.len() as u64);
     judgement.examine(ORPHANS, orphans);
+    if orphans > 0 {
+        judgement.examine(VIOLATIONS, orphans);
+    }
     let examined = judgement.examined.get("effects").copied().unwrap_or(0);
     if examined == 0 {
         judgement.doubt("no request had an effect");

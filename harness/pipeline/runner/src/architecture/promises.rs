@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::{Architecture, Part};
 use wrack_checkers::profile::End;
-use wrack_checkers::{ANOMALIES_MAX, Evidence, Judge, conflicts, explanation};
+use wrack_checkers::{ANOMALIES_MAX, Evidence, conflicts, explanation, extent};
 use wrack_history::account::{Entry, Subject};
 use wrack_history::{Exhibit, Judgement, ScenarioKind, Verdict};
 use wrack_scenario::Scenario;
@@ -81,10 +81,11 @@ pub(super) fn judge_view(
     if must_be_still && !vacuity::is_still(evidence.history, &observed.final_sessions()) {
         return undecided(view.code, OVERLAPPED);
     }
-    let mut judgement = match wrack_checkers::by_code(view.code).map(|guarantee| guarantee.judge) {
-        _ if view.code == "ORPH" => orphans::judge(view, observed, evidence),
-        Some(Judge::Evidence(judge)) => judge(evidence, &view.settings),
-        _ => unreachable!("the other invariants are judged during the run"),
+    let guarantee = wrack_checkers::by_code(view.code).expect("promises are built-in guarantees");
+    let mut judgement = if view.code == "ORPH" {
+        orphans::judge(view, observed, evidence)
+    } else {
+        extent::counted(evidence, || guarantee.judge(evidence, &view.settings))
     };
     if let Some(lack) = too_little(scenario, view, evidence) {
         // The checker's own reason would only be a consequence.

@@ -161,6 +161,15 @@ impl<'a> View<'a> {
         })
     }
 
+    /// Judges this promise alone, on the evidence that [`Self::examine`] provides.
+    pub fn judge(
+        &self,
+        observed: &Observed<'_>,
+        evidence: &Evidence<'_>,
+    ) -> wrack_history::Judgement {
+        super::promises::judge_view(self.scenario, self, observed, evidence)
+    }
+
     /// The names of the members, from the part's first node on, which is how its facts number them.
     pub(super) fn names<'o>(&self, observed: &Observed<'o>) -> &'o [SmolStr] {
         &observed.names[self.subject().nodes.start.into()..]

@@ -98,6 +98,9 @@ pub(crate) fn judge(
     evidence: &Evidence<'_>,
     settings: &Settings,
 ) -> (Judgement, Option<DerivedTimer>) {
+    let checker = |evidence: &Evidence<'_>, settings: &Settings| {
+        wrack_checkers::extent::counted(evidence, || checker(evidence, settings))
+    };
     let judgement = checker(evidence, settings);
     let code = judgement.code.as_str();
     let Some(&Setting::Duration(default_ns)) = settings.0.get("within") else {

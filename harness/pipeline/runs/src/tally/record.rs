@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wrack_checkers::explanation::{headline, is_excess};
-use wrack_checkers::{LOST_WRITES, UNLISTED_ANOMALIES};
+use wrack_checkers::extent;
 use wrack_coverage::FunctionCoverage;
 use wrack_history::account::{Entry, Subject};
 use wrack_history::action::outcome::ActionStatus;
@@ -215,15 +215,10 @@ impl Unexpected {
     }
 }
 
-/// The number of excesses, or else of the other violations. Unlisted anomalies are taken to be like the listed ones.
+/// The number of excesses, or else of the other violations.
 fn violations(judgement: &Judgement, too_many: bool) -> u64 {
-    let Judgement { anomalies, examined, .. } = judgement;
-    if let Some(lost) = examined.get(LOST_WRITES).filter(|_| !too_many) {
-        return *lost;
-    }
-    let listed = anomalies.iter().filter(|anomaly| is_excess(anomaly) == too_many).count() as u64;
-    let unlisted = examined.get(UNLISTED_ANOMALIES).copied().unwrap_or(0);
-    listed + unlisted * listed / anomalies.len().max(1) as u64
+    let excesses = extent::excesses(judgement);
+    if too_many { excesses } else { extent::violations(judgement).saturating_sub(excesses) }
 }
 
 fn only_collapsed(run: &Run) -> bool {

@@ -25,6 +25,7 @@ use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, 
 use wrack_sequential::counter::is_increment;
 
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::phrase::binding;
 use crate::support::anomaly::{anomaly_of, named_key};
 use crate::support::effects::by_operation;
@@ -98,6 +99,7 @@ fn delta(operation: &Operation) -> Option<i64> {
 /// Two ok updates of one key that started from one version.
 fn same_base(operations: &[&Operation], initial: &Value) -> Option<(Anomaly, Conflict)> {
     let mut bases = BTreeMap::<Value, &Operation>::new();
+    let mut first = None;
     let one_way = is_one_way(operations);
     let mut times = times_left(operations);
     *times.entry(initial).or_default() += 1;
@@ -115,6 +117,10 @@ fn same_base(operations: &[&Operation], initial: &Value) -> Option<(Anomaly, Con
             continue;
         };
         if let Some(other) = bases.insert(base.clone(), update) {
+            census::note_operation(update);
+            if first.is_some() {
+                continue;
+            }
             let anomaly = Anomaly {
                 explanation: format!(
                     "Lost update: {} and {} both started from {}, so one overwrote the \
@@ -130,10 +136,10 @@ fn same_base(operations: &[&Operation], initial: &Value) -> Option<(Anomaly, Con
                 at_ns: Some(other.complete.ns.max(update.complete.ns)),
                 ..Anomaly::default()
             };
-            return Some((anomaly, Conflict::of_rivals(other, update)));
+            first = Some((anomaly, Conflict::of_rivals(other, update)));
         }
     }
-    None
+    first
 }
 
 /// Whether all adds that may have taken effect have the same sign, and none is 0.

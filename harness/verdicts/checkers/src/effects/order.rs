@@ -27,6 +27,7 @@ use wrack_history::{
 use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::phrase::place;
+use crate::support::tally::KeepFirst;
 use crate::support::words::{node, request_of};
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
 
@@ -99,6 +100,8 @@ struct Order {
     steps: u64,
     ambiguous: u64,
     violations: Vec<Violation>,
+    /// The number of all violations, which includes those that repeat an earlier one.
+    violation_count: u64,
 }
 
 impl Invariant for Order {
@@ -144,6 +147,7 @@ impl Invariant for Order {
         }
         let (broken, all) = (self.violations.len(), self.furthest.len());
         judgement.observed = Some(format!("{broken} of {all} keys of consumers out of order"));
+        judgement.count_violations(self.violation_count);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             let conflict = Conflict::between(&violation.after.record, &violation.before.record);
             conflicts::contradict(&mut judgement, violation.anomaly(nodes, history), conflict);
@@ -166,6 +170,7 @@ impl Order {
             return;
         }
         census::note_at(after.record.ns);
+        self.violation_count += 1;
         if !std::mem::replace(broken, true) {
             let (key, before) = (key.clone(), furthest.clone());
             self.violations.push(Violation { node, key, before, after });

@@ -1,10 +1,12 @@
 //! Collects the violations that a checker finds but does not describe.
 //!
 //! `Judgement` and `Invariant` are released and have no room for them. Checkers therefore report each violation here, as they
-//! would to a log. Nothing is kept outside [`take`], so a sweep pays nothing, and no verdict depends on this module.
+//! would to a log. Nothing is kept outside [`take`], and no verdict depends on this module.
 
 use std::cell::RefCell;
 
+use rustc_hash::FxHashSet;
+use wrack_guarantees::explanation::is_excess;
 use wrack_guarantees::extent::Violation;
 use wrack_history::{Anomaly, Operation};
 
@@ -14,18 +16,23 @@ thread_local! {
 
 /// What a checker reported.
 #[derive(Default)]
-pub(super) struct Census {
+pub(crate) struct Census {
     /// All its anomalies, including those that the judgement dropped.
     pub anomalies: Vec<Violation>,
+    /// How many of the anomalies are an excess.
+    pub excesses: u64,
     /// Single violations, from a checker whose anomalies stand for several.
     pub violations: Vec<Violation>,
 }
 
 /// Runs a checker, and returns what it reported on this thread.
-pub(super) fn take<T>(check: impl FnOnce() -> T) -> (T, Census) {
+pub(crate) fn take<T>(check: impl FnOnce() -> T) -> (T, Census) {
     let outer = CENSUS.replace(Some(Census::default()));
     let result = check();
-    (result, CENSUS.replace(outer).unwrap_or_default())
+    let mut census = CENSUS.replace(outer).unwrap_or_default();
+    let mut seen = FxHashSet::default();
+    census.violations.retain(|violation| violation.operation.is_none_or(|id| seen.insert(id)));
+    (result, census)
 }
 
 /// Whether violations are being collected.
@@ -34,7 +41,10 @@ pub(crate) fn is_open() -> bool {
 }
 
 pub(crate) fn note_anomaly(anomaly: &Anomaly) {
-    with_census(|census| census.anomalies.push(anomaly.into()));
+    with_census(|census| {
+        census.anomalies.push(anomaly.into());
+        census.excesses += u64::from(is_excess(anomaly));
+    });
 }
 
 /// Reports an operation that violates the guarantee. It counts once, however often it is reported.
@@ -47,7 +57,7 @@ pub(crate) fn note_stale_read(read: &Operation) {
     note(Violation { ns: None, operation: Some(read.id), is_stale_read: true });
 }
 
-/// Reports a violation by a node.
+/// Reports a violation by its time.
 pub(crate) fn note_at(ns: u64) {
     note(Violation { ns: Some(ns), operation: None, is_stale_read: false });
 }

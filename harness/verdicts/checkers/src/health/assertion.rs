@@ -17,8 +17,9 @@ use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, S
 
 use crate::explanation::{ASSERTION_EXCESS, EXCESS_PREFIX};
 use crate::extent::census;
+use crate::support::tally::KeepFirst;
 use crate::support::words::node;
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
+use crate::{ANOMALIES_MAX, EXCESSES, Guarantee, Invariant, Judge, conflicts};
 use across_nodes::AcrossNodes;
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -43,6 +44,8 @@ struct Assertions {
     /// The node and name of each failure, and whether it found too much.
     seen: BTreeSet<(NodeIndex, SmolStr, bool)>,
     failed: Vec<FactRecord>,
+    failures: u64,
+    excesses: u64,
     across_nodes: AcrossNodes,
 }
 
@@ -52,7 +55,10 @@ impl Invariant for Assertions {
         self.across_nodes.observe(record);
         let Fact::AssertionFailed { name, message } = &record.fact else { return };
         census::note_at(record.ns);
-        let failure = (record.node, name.clone(), message.starts_with(EXCESS_PREFIX));
+        let is_excess = message.starts_with(EXCESS_PREFIX);
+        self.failures += 1;
+        self.excesses += u64::from(is_excess);
+        let failure = (record.node, name.clone(), is_excess);
         if self.failed.len() < ANOMALIES_MAX && self.seen.insert(failure) {
             self.failed.push(record.clone());
         }
@@ -61,6 +67,10 @@ impl Invariant for Assertions {
     fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement {
         let mut judgement = Judgement::new(GUARANTEE.info.code);
         judgement.examine("facts", self.facts);
+        judgement.count_violations(self.failures + self.across_nodes.clashes);
+        if self.excesses > 0 {
+            judgement.examine(EXCESSES, self.excesses);
+        }
         self.across_nodes.judge(&mut judgement, nodes);
         for record in &self.failed {
             let Fact::AssertionFailed { name, message } = &record.fact else {

@@ -21,6 +21,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, History, Judgement, SmolStr, duration};
 
 use crate::extent::census;
+use crate::support::tally::KeepFirst;
 use crate::support::words::{node, request_of};
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
 
@@ -91,6 +92,7 @@ impl Invariant for Agreement {
         if self.learned == 0 {
             judgement.doubt("no node recorded a chosen change");
         }
+        judgement.count_violations(self.violations.len() as u64);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             let conflict = Conflict::between(&violation.other.record, &violation.first.record);
             conflicts::contradict(&mut judgement, violation.anomaly(nodes, history), conflict);

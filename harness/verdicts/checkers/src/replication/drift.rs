@@ -27,9 +27,10 @@ use wrack_history::{
 
 use crate::explanation::PROOF;
 use crate::support::effects::{Effect, by_key};
+use crate::support::tally::KeepFirst;
 use crate::support::tally::Sizes;
 use crate::support::words::{node, short};
-use crate::{Evidence, Guarantee, Judge, conflicts};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -64,7 +65,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 copy.derive(&base, (*offset, key, value), record.ns);
                 if let Some(drift) = copy.drift(&base, record) {
                     let conflict = Conflict::new(record, drift.right.as_ref());
-                    conflicts::contradict(&mut judgement, drift.anomaly(evidence.nodes), conflict);
+                    judgement.keep_first(drift.anomaly(evidence.nodes), conflict);
                 }
             }
             Fact::Booted { .. } => {

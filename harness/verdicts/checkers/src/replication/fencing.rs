@@ -20,6 +20,7 @@ use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, S
 
 use crate::explanation::PROOF;
 use crate::extent::census;
+use crate::support::tally::KeepFirst;
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
 
@@ -69,6 +70,8 @@ struct Violation {
 struct Fencing {
     resources: BTreeMap<SmolStr, Resource>,
     violations: Vec<Violation>,
+    /// The number of all violations, which includes those that repeat an earlier one.
+    violation_count: u64,
 }
 
 impl Invariant for Fencing {
@@ -87,6 +90,7 @@ impl Invariant for Fencing {
         };
         let Some(earlier) = earlier else { return };
         census::note_at(record.ns);
+        self.violation_count += 1;
         if !std::mem::replace(&mut known.broken, true) {
             self.violations.push(Violation { resource: resource.clone(), earlier, later });
         }
@@ -100,6 +104,7 @@ impl Invariant for Fencing {
         if self.resources.is_empty() {
             judgement.doubt("no fenced resource accepted a write");
         }
+        judgement.count_violations(self.violation_count);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             conflicts::contradict(&mut judgement, violation.anomaly(nodes), violation.conflict());
         }

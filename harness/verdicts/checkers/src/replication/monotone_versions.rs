@@ -16,6 +16,7 @@ use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
 use crate::extent::census;
+use crate::support::tally::KeepFirst;
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
 
@@ -55,6 +56,8 @@ struct Monotone {
     known: BTreeMap<(NodeIndex, SmolStr), (Durable, bool)>,
     versions: u64,
     violations: Vec<Violation>,
+    /// The number of all violations, which includes those that repeat an earlier one.
+    violation_count: u64,
 }
 
 impl Invariant for Monotone {
@@ -71,6 +74,7 @@ impl Invariant for Monotone {
             return;
         }
         census::note_at(after.ns);
+        self.violation_count += 1;
         if !std::mem::replace(broken, true) {
             let (node, resource, before) = (record.node, resource.clone(), *highest);
             self.violations.push(Violation { node, resource, before, after });
@@ -89,6 +93,7 @@ impl Invariant for Monotone {
             self.violations.len(),
             self.known.len()
         ));
+        judgement.count_violations(self.violation_count);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             conflicts::contradict(&mut judgement, violation.anomaly(nodes), violation.conflict());
         }

@@ -22,8 +22,9 @@ use crate::replication::deliveries::{Deliveries, Updates};
 use crate::replication::replica_value::value_behind;
 use crate::support::anomaly::named_key;
 use crate::support::contrast::contrast;
+use crate::support::tally::KeepFirst;
 use crate::support::words::{count, node, short};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, conflicts};
+use crate::{Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -62,13 +63,9 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         };
         compared += 1;
         let differs = digest(earlier) != digest(record);
-        if differs && broken.insert(key) && judgement.anomalies.len() < ANOMALIES_MAX {
+        if differs && broken.insert(key) {
             let anomaly = anomaly(evidence, has.count() as usize, [earlier, record]);
-            conflicts::contradict(
-                &mut judgement,
-                anomaly,
-                Conflict::between(record, *earlier).mutual(),
-            );
+            judgement.keep_first(anomaly, Conflict::between(record, *earlier).mutual());
         }
     }
     judgement.examine("equal sets compared", compared);

@@ -10,12 +10,15 @@ use crate::explanation::is_excess;
 use crate::extent::census;
 pub(crate) use crate::support::anomaly::some_ids;
 use crate::support::words::list;
-use crate::{ANOMALIES_MAX, UNLISTED_ANOMALIES, conflicts};
+use crate::{ANOMALIES_MAX, UNLISTED_ANOMALIES, VIOLATIONS, conflicts};
 
 pub(crate) trait KeepFirst {
     /// Adds an anomaly, and keeps the first [`ANOMALIES_MAX`] in time, in whatever order they are found.
     /// The only [excess](is_excess) is always kept, and so is the only anomaly that is not one.
     fn keep_first(&mut self, anomaly: Anomaly, conflict: Conflict);
+
+    /// Records the number of all violations, for a checker that watches the run and so cannot use the census.
+    fn count_violations(&mut self, count: u64);
 }
 
 impl KeepFirst for Judgement {
@@ -31,6 +34,12 @@ impl KeepFirst for Judgement {
             self.anomalies.remove(ANOMALIES_MAX - 1);
         }
         self.anomalies.truncate(ANOMALIES_MAX);
+    }
+
+    fn count_violations(&mut self, count: u64) {
+        if count > 0 {
+            self.examine(VIOLATIONS, count);
+        }
     }
 }
 

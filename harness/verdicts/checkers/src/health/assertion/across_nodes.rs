@@ -19,6 +19,8 @@ pub(super) struct AcrossNodes {
     /// The first clash of each kind. Later ones mostly have the same cause.
     two_holders: Option<Clash>,
     two_values: Option<(Clash, Value, Value)>,
+    /// The number of all clashes. Only the first of each kind is kept.
+    pub clashes: u64,
 }
 
 struct Clash {
@@ -32,8 +34,9 @@ impl AcrossNodes {
         if matches!(record.fact, Fact::Crashed) {
             self.claims.retain(|_, claim| claim.node != record.node);
         }
-        let clash = |what, earlier: &FactRecord| {
+        let mut clash = |what, earlier: &FactRecord| {
             census::note_at(record.ns);
+            self.clashes += 1;
             Clash { what, earlier: earlier.clone(), later: record.clone() }
         };
         match Reported::of(&record.fact) {

@@ -6,6 +6,7 @@ use wrack_history::{Conflict, Operation};
 use super::messages::Queue;
 use super::violations::Finding;
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::support::words::{done_at, short, within};
 
 /// The publish and the receive of one message.
@@ -20,8 +21,10 @@ impl<'a> Queue<'a> {
             let taker = self.unknown.get(if self.conventions.has_batches { 0 } else { at });
             taker.is_some_and(|taker| !by.precedes(taker))
         };
-        let left = (0..overtaken.len()).find(|at| !is_taken(*at, overtaken[*at][1].1))?;
-        let [(publish, receive), (later, earlier)] = overtaken[left];
+        let proven = (0..overtaken.len()).filter(|at| !is_taken(*at, overtaken[*at][1].1));
+        let proven = Vec::from_iter(proven.map(|at| overtaken[at]));
+        proven.iter().for_each(|[(_, receive), _]| census::note_at(receive.complete.ns));
+        let [(publish, receive), (later, earlier)] = *proven.first()?;
         let (first, second) = (short(&publish.argument), short(&later.argument));
         let explanation = format!(
             "Reordered messages: {first}{} was published before {second} but delivered after \

@@ -5,6 +5,7 @@ use wrack_history::{Anomaly, Conflict, Operation, Value};
 
 use super::messages::{DeliveryOutcome, Message, Queue, Receipt};
 use crate::explanation::PROOF;
+use crate::extent::census;
 use crate::phrase::place;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::some_ids;
@@ -55,6 +56,7 @@ impl<'a> Queue<'a> {
                 publishes.first().is_none_or(|first| receive.precedes(first))
             })
         });
+        let early = early.inspect(|(receive, _)| census::note_at(receive.complete.ns));
         let (receive, value) = early.min_by_key(|(receive, _)| receive.complete)?;
         let (message, key, at) = (short(value), within(receive), done_at(receive));
         let explanation = format!(
@@ -100,6 +102,7 @@ impl<'a> Queue<'a> {
                  QUEUE:redelivery=30s"
             )));
         }
+        missing[takers..].iter().for_each(|(publish, _)| census::note_at(publish.complete.ns));
         Some(loss(&missing, takers, drain))
     }
 
@@ -109,6 +112,7 @@ impl<'a> Queue<'a> {
             let taken = taken(message);
             let least = (message.initial + message.confirmed().count()).max(1);
             let most = (message.initial + message.publishes.len()).max(1);
+            taken.iter().skip(most).for_each(|again| census::note_at(again.complete.ns));
             certain.extend(taken.get(most).map(|again| (value, [*again, taken[0]])));
             doubtful = doubtful.or(taken.get(least).map(|again| Finding::repeated(value, again)));
         }

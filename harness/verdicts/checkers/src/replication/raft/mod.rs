@@ -59,6 +59,7 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Conflict, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
+use crate::support::tally::KeepFirst;
 use crate::{Guarantee, Invariant, Judge, conflicts};
 use elections::{Elections, Leader};
 use entries::{Entries, Known};
@@ -117,7 +118,11 @@ struct Raft {
     highest_commit: u64,
     /// Violations of the current instant that the same step can still refute.
     tentative: Vec<Violation>,
+    /// The first violations of each property.
     violations: Vec<Violation>,
+    harmful_count: u64,
+    /// The number of violations that can be without harm.
+    early_count: u64,
     /// Whether violations that can be without harm count.
     early: bool,
     counts: Counts,
@@ -231,6 +236,8 @@ impl Invariant for Raft {
         if self.elections.count() == 0 && self.counts.appended == 0 {
             judgement.doubt("no node recorded an election or an entry");
         }
+        judgement
+            .count_violations(self.harmful_count + if self.early { self.early_count } else { 0 });
         let counts = |one: &&Violation| self.early || !one.property.can_be_harmless();
         for violation in self.violations.iter().filter(counts) {
             let conflict = Conflict::new(&violation.record, violation.contradicted.as_ref());
@@ -258,6 +265,11 @@ impl Raft {
 
     #[cold]
     fn violate(&mut self, violation: Violation) {
+        if violation.property.can_be_harmless() {
+            self.early_count += 1;
+        } else {
+            self.harmful_count += 1;
+        }
         let same = |known: &&Violation| known.property.section() == violation.property.section();
         if self.violations.iter().filter(same).count() < ANOMALIES_OF_PROPERTY_MAX {
             self.violations.push(violation);
