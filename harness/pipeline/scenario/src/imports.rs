@@ -121,6 +121,16 @@ pub fn architecture_file(text: &str) -> Option<String> {
     Some(document.get_ref().get(ARCHITECTURE.name)?.get_ref().as_str()?.to_owned())
 }
 
+/// The configuration files and histograms from which a scenario reads values, as the scenario gives their paths.
+pub fn value_files(text: &str) -> Vec<String> {
+    let (mut document, _) = DeTable::parse_recoverable(text);
+    let references = reference::all(document.get_mut()).into_iter();
+    let files = references.filter_map(|item| {
+        item.get_ref().get(reference::FILE)?.get_ref().as_str().map(String::from)
+    });
+    files.collect()
+}
+
 fn open_shared(
     root: &DeTable<'_>,
     scenario_bytes: usize,

@@ -40,6 +40,7 @@ mod playlist;
 mod policy;
 mod processors;
 mod reader;
+mod recognition;
 pub mod regression;
 pub mod scenario;
 mod schema;
@@ -68,8 +69,10 @@ pub use compose::{Outline, outline};
 pub use delay::typical_ns;
 pub use diagnostic::{Diagnostic, Diagnostics, Related, Span};
 pub use fault_support::FaultLayer;
+pub use imports::shared::OriginalArchitecture;
 pub use imports::{
-    Complete, ImportKind, architecture_file, bring_in as bring_in_files, without_imports,
+    Complete, ImportKind, architecture_file, bring_in as bring_in_files, value_files,
+    without_imports,
 };
 pub use objective::{metric_of, names as objective_names};
 pub use openslo::{import as bring_in_openslo, read as read_openslo, unused as unused_in_openslo};
@@ -82,6 +85,7 @@ pub use playlist::{
 };
 pub use policy::{Allowance, Date, POLICY_SCHEMA, Policy, Tolerance, read_policy};
 pub use reader::{Given, design_of, read, read_for};
+pub use recognition::{is_other_file, resembles_scenario};
 pub use scenario::{
     Alternative, DiskModel, Expectation, Follow, Load, Minimum, Patience, PhaseLengths, Promise,
     Route, Scenario,

@@ -57,6 +57,10 @@ impl Override {
         format!("[[{SET}]]\n{} = {}\n", self.key(), self.value)
     }
 
+    pub(crate) fn value_mut(&mut self) -> &mut Value {
+        &mut self.value
+    }
+
     fn of(change: &Change<'_>) -> Option<Self> {
         Some(Self { path: change.names(), value: owned(&change.value)? })
     }
@@ -159,9 +163,14 @@ pub fn appended_overrides(text: &str) -> &str {
 
 /// What a scenario's text changes in `[system]`, also by its chosen alternative. A system in a file of its own needs these.
 pub fn overrides_of_system(text: &str) -> Vec<Override> {
+    overrides_in(text, |section| section == "system")
+}
+
+/// What a scenario's text changes in some of its sections, also by its chosen alternative.
+pub(crate) fn overrides_in(text: &str, is_wanted: fn(&str) -> bool) -> Vec<Override> {
     let (document, _) = DeTable::parse_recoverable(text);
     let changes = change::all(document.get_ref(), &Findings::default());
-    changes.iter().filter(|one| one.section() == "system").filter_map(Override::of).collect()
+    changes.iter().filter(|one| is_wanted(one.section())).filter_map(Override::of).collect()
 }
 
 /// The settings in the sections `[[set]]` of a text.

@@ -28,7 +28,7 @@ use crate::sections::{
     rate, swarm, system, timing, trigger, variants, workload,
 };
 use crate::system::{Programs, System, TOPOLOGIES, Time, path_between};
-use crate::{DiskModel, KeyDistribution, Override, Pace};
+use crate::{DiskModel, KeyDistribution, OriginalArchitecture, Override, Pace};
 pub(crate) use slo::objective;
 use values::{decimal, duration, inline, list, quoted, setting, target, value};
 
@@ -46,7 +46,7 @@ pub struct Remarks {
     /// The file to name in the place of a copy of the system, and the settings with which the system differs from it.
     pub system: Option<(PathBuf, Vec<Override>)>,
     /// The file to name in the place of a copy of the architecture.
-    pub architecture: Option<PathBuf>,
+    pub architecture: Option<OriginalArchitecture>,
 }
 
 /// Writes `scenario` as a file. [`read`](crate::read) turns it into the same scenario again, except
@@ -161,7 +161,7 @@ impl Writer<'_> {
             false => quoted(&seed.to_string()),
         });
         let system_file = self.remarks.system.as_ref().map(|(file, _)| file);
-        let architecture_file = self.remarks.architecture.as_ref();
+        let architecture_file = self.remarks.architecture.as_ref().map(|original| &original.file);
         lines
             .optional(heading::SEED.name, seed)
             .optional(heading::REVISION.name, scenario.revision)
@@ -172,10 +172,13 @@ impl Writer<'_> {
 
     /// The quoted path of another file, from the folder of this one.
     fn path_to(&self, other: &Path) -> Option<String> {
+        Some(quoted(&self.relative(other)?.display().to_string()))
+    }
+
+    fn relative(&self, other: &Path) -> Option<PathBuf> {
         let relative =
             self.remarks.file.as_ref().and_then(|file| path_between(file.parent()?, other));
-        let path = relative.or_else(|| std::path::absolute(other).ok())?;
-        Some(quoted(&path.display().to_string()))
+        relative.or_else(|| std::path::absolute(other).ok())
     }
 
     fn operations(&self) -> String {
@@ -199,8 +202,10 @@ impl Writer<'_> {
             return settings.iter().map(Override::as_section).collect();
         }
         if let Some(architecture) = &self.scenario.architecture {
-            let is_copied = self.remarks.architecture.is_none();
-            return if is_copied { architecture.source.clone() } else { String::new() };
+            return match &self.remarks.architecture {
+                Some(original) => original.sections(&|file| self.relative(file)),
+                None => architecture.source.clone(),
+            };
         }
         if let Some(one) = self.scenario.system() {
             let source = if one.source.is_empty() { &self.scenario.source } else { &one.source };

@@ -8,7 +8,8 @@ use wrack_history::{Catalogue as Names, shell};
 use wrack_runner::Catalogue;
 use wrack_scenario::{
     ALTERNATIVE, Given, ImportKind, Override, Scenario, bring_in_files, bring_in_openslo,
-    bring_in_system, design_of, is_playlist, read_openslo, system_file, with_overrides,
+    bring_in_system, design_of, is_other_file, is_playlist, read_openslo, resembles_scenario,
+    system_file, value_files, with_overrides,
 };
 use wrack_search::regression;
 
@@ -34,7 +35,7 @@ pub fn all_scenarios(catalogue: &Names) -> Result<Vec<Scenario>, Failure> {
             sources.push(source);
         }
     }
-    read(sources, catalogue)
+    read(without_named_files(sources), catalogue)
 }
 
 /// All scenarios and game days that can be named.
@@ -62,7 +63,31 @@ pub fn find_all(words: &[PathBuf], catalogue: &Names) -> Result<Vec<Source>, Fai
         print_used(word, &sources);
         sources.into_iter().try_for_each(|source| find(source, &mut found))?;
     }
-    Ok(found)
+    Ok(without_named_files(found))
+}
+
+/// Leaves out the configuration and system files that scenarios beside them use.
+fn without_named_files(mut sources: Vec<Source>) -> Vec<Source> {
+    let mut users = BTreeMap::new();
+    for source in sources.iter().filter(|source| matches!(source, Source::File(_))) {
+        let text = source.text().unwrap_or_default();
+        for file in value_files(&text).into_iter().chain(system_file(&text)) {
+            let named = source.beside(&file).path().canonicalize();
+            users.extend(named.map(|named| (named, source.path().to_owned())));
+        }
+    }
+    sources.retain(|source| {
+        let user = source.path().canonicalize().ok().and_then(|path| users.get(&path));
+        let Some(user) = user else { return true };
+        let text = source.text().unwrap_or_default();
+        let is_scenario = resembles_scenario(&text) && !is_system_file(&text);
+        if !is_scenario {
+            let path = source.path().display();
+            remark(format_args!("skipped: {path} is an input of {}", user.display()));
+        }
+        is_scenario
+    });
+    sources
 }
 
 /// The scenario or game day with this path or name.
@@ -227,6 +252,13 @@ fn distinct(scenarios: Vec<Scenario>) -> Result<Vec<Scenario>, Failure> {
 /// The text of a scenario, with the system whose file it names.
 fn text_with_system(source: &Source, catalogue: &Names) -> Result<String, Failure> {
     let (path, text) = (source.path(), text(source)?);
+    if is_other_file(&text) {
+        return Err(Failure::input(format!(
+            "{} is not a scenario, because it has no section such as `[workload]`, `[design]` or \
+             `[service.NAME]`: move it to another folder, or name only the scenarios",
+            path.display()
+        )));
+    }
     let Some(file) = system_file(&text) else { return Ok(text) };
     let file = path.with_file_name(file);
     let description = read_text(&file).map_err(|failure| Failure {

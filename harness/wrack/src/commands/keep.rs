@@ -146,11 +146,21 @@ fn about_system(scenario: &Scenario) -> String {
         None if scenario.system().is_some() => {
             "it has a copy of the system file: to follow a file, replace `[system]` by `system = \"PATH\"`\n".into()
         }
-        None if scenario.architecture.is_some() && scenario.original_of_architecture().is_none() => {
-            "it has a copy of the architecture: to follow a file, replace its parts by `architecture = \"PATH\"`\n".into()
-        }
+        None if scenario.architecture.is_some() => about_architecture(scenario),
         _ => String::new(),
     }
+}
+
+fn about_architecture(scenario: &Scenario) -> String {
+    let Some(original) = scenario.original_of_architecture() else {
+        return "it has a copy of the architecture: to follow a file, replace its parts by `architecture = \"PATH\"`\n".into();
+    };
+    let changed = Vec::from_iter(original.changed_parts());
+    if changed.is_empty() {
+        return String::new();
+    }
+    let file = original.file.display();
+    format!("it follows {file}, and repeats the scenario's changes of {}\n", changed.join(", "))
 }
 
 fn without_number(name: &str) -> &str {

@@ -1,5 +1,6 @@
 //! `architecture = "shop.toml"`: merges the file on which a scenario builds into that scenario.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use toml::de::{DeTable, DeValue};
@@ -8,7 +9,7 @@ use toml::{Table, Value};
 use super::{ARCHITECTURE, NOT_IMPORTED, imported, reference, table, without_imports};
 use crate::fields::Item;
 use crate::findings::Findings;
-use crate::overrides::owned;
+use crate::overrides::{Override, overrides_in, owned};
 use crate::parse_error::ParseError;
 use crate::sections::{
     action, architecture, comparison, fault, heading, regression, route, slo, variants,
@@ -92,23 +93,70 @@ impl Shared {
     }
 }
 
+/// The file in which a user maintains an architecture, and what a scenario changes in it.
+#[derive(Clone, Debug)]
+pub struct OriginalArchitecture {
+    /// The path of that file.
+    pub file: PathBuf,
+    /// The scenario's own sections about parts.
+    parts: Table,
+    /// The changes of parts by `--set` and by the chosen alternative.
+    settings: Vec<Override>,
+    /// The folder to which the paths in these changes are relative.
+    folder: PathBuf,
+}
+
+impl OriginalArchitecture {
+    /// The parts that the scenario changes, such as `store.db`.
+    pub fn changed_parts(&self) -> BTreeSet<String> {
+        let sections = self.parts.iter().filter_map(|(name, it)| Some((name, it.as_table()?)));
+        let parts = sections
+            .flat_map(|(section, parts)| parts.keys().map(move |part| format!("{section}.{part}")));
+        parts.chain(self.settings.iter().map(Override::key)).collect()
+    }
+
+    /// The changes as sections of another file. `path_to` gives the path by which that file can name a third one.
+    pub(crate) fn sections(&self, path_to: &dyn Fn(&Path) -> Option<PathBuf>) -> String {
+        let Self { mut parts, mut settings, .. } = self.clone();
+        let values = parts.iter_mut().map(|(_, value)| value);
+        for value in values.chain(settings.iter_mut().map(Override::value_mut)) {
+            move_references(value, &|file| path_to(&self.folder.join(file)));
+        }
+        let parts = toml::to_string(&parts).expect("it was read from TOML");
+        parts + &String::from_iter(settings.iter().map(Override::as_section))
+    }
+}
+
+fn move_references(value: &mut Value, new_path: &dyn Fn(&str) -> Option<PathBuf>) {
+    match value {
+        Value::Table(table) => {
+            if let Some(Value::String(file)) = table.get_mut(reference::FILE)
+                && let Some(path) = new_path(file)
+            {
+                *file = path.display().to_string();
+            }
+            table.iter_mut().for_each(|(_, inner)| move_references(inner, new_path));
+        }
+        Value::Array(list) => list.iter_mut().for_each(|inner| move_references(inner, new_path)),
+        _ => {}
+    }
+}
+
 impl Scenario {
-    /// The file in which its user maintains its parts, if that exists and the scenario changes none of them.
-    pub fn original_of_architecture(&self) -> Option<PathBuf> {
+    /// The file in which its user maintains its parts, if that exists.
+    pub fn original_of_architecture(&self) -> Option<OriginalArchitecture> {
         self.architecture.as_ref()?;
         let own: Table = without_imports(&self.source).parse().ok()?;
-        let is_changed = self.overrides.iter().any(|one| is_part(one.section()));
-        if is_changed || own.contains_key(comparison::SET.name) || !self.alternatives.is_empty() {
-            return None;
-        }
         let path = Path::new(&self.path);
-        let original = match own.get(ARCHITECTURE.name).and_then(Value::as_str) {
-            Some(_) if own.keys().any(|name| is_part(name)) => return None,
-            Some(file) => path.parent()?.join(file),
+        let folder = path.parent()?.to_owned();
+        let (file, mut parts) = match own.get(ARCHITECTURE.name).and_then(Value::as_str) {
+            Some(file) => (folder.join(file), own.clone()),
             None if own.contains_key(regression::SECTION.name) => return None,
-            None => path.to_owned(),
+            None => (path.to_owned(), Table::new()),
         };
-        original.is_file().then_some(original)
+        parts.retain(|section, _| is_part(section));
+        let settings = overrides_in(&self.source, is_part);
+        file.is_file().then_some(OriginalArchitecture { file, parts, settings, folder })
     }
 }
 
@@ -117,7 +165,7 @@ fn is_part(section: &str) -> bool {
 }
 
 /// Whether a text has a part of an architecture, or builds on a file that may have one.
-pub(super) fn has_parts(text: &str) -> bool {
+pub(crate) fn has_parts(text: &str) -> bool {
     let (document, _) = DeTable::parse_recoverable(text);
     let root = document.get_ref();
     let has_part = |section: &Item<'_>| {
