@@ -7,6 +7,7 @@
 pub mod terminal;
 
 pub mod browser;
+mod checksum;
 mod file;
 pub mod gate;
 pub mod index;
@@ -32,6 +33,11 @@ pub use gate::GateFolder;
 pub use kind::Kind;
 pub use lock::{claim_seeds, lock_folder};
 pub use terminal::{print, print_with, show, show_diagnostic};
+
+/// Writes a scenario that users may edit. It replaces an earlier one only if nobody has.
+pub fn write_scenario(path: &Path, text: &str) -> Result<(), Failure> {
+    write(path, Kind::Scenario, checksum::append(text))
+}
 
 /// Writes a page of an output folder, with its stylesheet beside it.
 pub fn write_page(path: &Path, html: &str, stylesheet: Stylesheet) -> Result<(), Failure> {

@@ -205,17 +205,28 @@ pub fn remove(folder: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Whether a folder contains a result.
+pub fn is_stored(folder: &Path) -> bool {
+    let result = folder.join("result.json");
+    result.is_file() && output::verify_replaceable(&result, Kind::Result).is_ok()
+}
+
 /// Removes a result with the logs of its members. A folder without a result is left alone.
 pub fn remove_with_logs(folder: &Path) -> Result<(), Failure> {
-    let result = folder.join("result.json");
-    if !result.is_file() || output::verify_replaceable(&result, Kind::Result).is_err() {
+    if !is_stored(folder) {
         return Ok(());
     }
+    remove_logs(folder)?;
+    remove(folder)
+}
+
+/// Removes the logs of the members from the folder of a result.
+pub fn remove_logs(folder: &Path) -> Result<(), Failure> {
     let logs = folder.join("members");
     if logs.is_dir() {
         std::fs::remove_dir_all(&logs).map_err(|error| Failure::file(logs.display(), error))?;
     }
-    remove(folder)
+    Ok(())
 }
 
 /// Removes the result of this seed from an output folder, if it is that of another run.

@@ -5,6 +5,7 @@ pub(super) mod names;
 mod parts;
 mod search;
 mod sources;
+mod start;
 mod stored;
 
 use std::collections::BTreeSet;
@@ -46,6 +47,9 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let designs = &with_engine(designs, options.on.engine)?;
     let Parts { scenarios, paths, search, sweeps } = Parts::read(designs, options)?;
     folder.begin()?;
+    if folder.has_earlier_gate() {
+        start::verify(&scenarios, search.as_ref(), options)?;
+    }
     let mut job = Job {
         options,
         folder,

@@ -16,7 +16,7 @@ use super::run::run;
 use super::system::{threads_max, with_programs};
 use crate::cli::{self, Maelstrom, MaelstromTest, TimeKind};
 use crate::exit::{Exit, Failure};
-use crate::output::{self, Kind};
+use crate::output;
 use crate::results;
 use scenario::{Load, scenario};
 
@@ -76,7 +76,7 @@ fn test(
 ) -> Result<Exit, Failure> {
     let path = options.out.join("maelstrom").join(format!("{}.toml", options.workload));
     let text = scenario(options, numbers)?;
-    output::write(&path, Kind::MaelstromScenario, text)?;
+    output::write_scenario(&path, &text)?;
     let outcome = run(designs, &run_options(options, &path));
     if options.log_net_recv {
         print_log(options, "messages.jsonl", "");

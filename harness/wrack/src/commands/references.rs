@@ -26,7 +26,7 @@ use super::work::{Terms, Work, unless_interrupted};
 use super::{files, limit_jobs, run};
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
-use crate::output::{self, Kind, print};
+use crate::output::{self, print};
 
 /// The name of a setting, and how it changes the scenario.
 type Setting = (&'static str, fn(&mut Scenario));
@@ -219,6 +219,6 @@ fn write(
     let head = vec![format!("{} with a changed setting: {setting}.", scenario.name)];
     let remarks = Remarks { head, ..Remarks::default() };
     let text = wrack_scenario::write(scenario, catalogue, &remarks);
-    output::write(&path, Kind::ChangedScenario, text)?;
+    output::write_scenario(&path, &text)?;
     Ok(path)
 }

@@ -31,6 +31,8 @@ pub fn shrink(designs: &Catalogue, options: &cli::Shrink) -> Result<Exit, Failur
         let result = options.result.display();
         return print_failure(options, &format!("{result} has no anomaly: nothing to shrink"));
     };
+    let path = options.out.join(format!("{}-{}.toml", event(&rerun.scenario.name), goal.variant));
+    output::verify_replaceable(&path, Kind::Scenario)?;
     let (design, catalogue) = (rerun.design(), designs.names());
     let default = if design.abilities.is_costly { TIME_LIMIT_IF_COSTLY } else { TIME_LIMIT };
     // With --max-runs alone, the output does not depend on the speed of the machine.
@@ -46,7 +48,6 @@ pub fn shrink(designs: &Catalogue, options: &cli::Shrink) -> Result<Exit, Failur
         Some(Err(why)) => return print_failure(options, &rerun.not_reproduced(&goal, &why)?),
         None => return print_failure(options, "time limit reached before the search could begin"),
     };
-    let path = options.out.join(format!("{}-{}.toml", event(&rerun.scenario.name), goal.variant));
     let origin = Origin {
         scenario: &rerun.scenario,
         path: path.display().to_string(),
@@ -56,7 +57,7 @@ pub fn shrink(designs: &Catalogue, options: &cli::Shrink) -> Result<Exit, Failur
         copies_system: false,
     };
     let text = regression::file(&shrunk.story(), design, &catalogue, &origin);
-    output::write(&path, Kind::ShrunkScenario, text)?;
+    output::write_scenario(&path, &text)?;
     print(match options.format {
         Format::Json => format!("{:#}\n", as_json(&shrunk, &path)),
         Format::Human => human(&shrunk, &goal, &path),

@@ -76,10 +76,10 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     };
     let budget = CauseBudget::new(&terms, parallel::threads() as u32, options.until_found);
     let mut work = Work::begin(terms);
+    smoke_test_all(&cases, options, &mut work)?;
     if options.replace {
         sweeps::replace(&options.out, &plan, options.resume)?;
     }
-    smoke_test_all(&cases, options, &mut work)?;
     let log = Log::open(&options.out, &plan, options.resume)?;
     let plan = log.plan().clone();
     let mut store =

@@ -31,7 +31,8 @@ pub fn json(gate: &Gate) -> String {
 
 pub struct GateFolder<'a> {
     options: &'a cli::Gate,
-    earlier_results: Vec<PathBuf>,
+    /// The results that [`Self::clear`] has deleted. Their logs stay until the end, because runs may be writing there.
+    earlier_results: Option<Vec<PathBuf>>,
     /// One run of each group, by the path of its report.
     samples: BTreeMap<String, Sample>,
     /// A file without a name, in which the reports of the samples wait for the decision. An interrupted gate leaves none.
@@ -47,39 +48,51 @@ struct Sample {
 }
 
 impl<'a> GateFolder<'a> {
-    /// Deletes the reports of an earlier gate, so that CI cannot read them if this one is aborted, and checks all outputs.
+    /// Checks all outputs, and changes nothing. It takes no lock, because Wrack may still start itself again on an isolated network.
     pub fn open(options: &'a cli::Gate) -> Result<Self, Failure> {
         let out = &options.out;
-        let mut earlier_results = Vec::new();
-        if out.is_dir() {
-            lock_folder(out)?;
-        }
-        if let Some(earlier) = read_earlier(out) {
-            earlier_results = results_of(&earlier, out);
-            remove_samples(&earlier, out)?;
-        }
-        remove_page(&index::path_in(out), Stylesheet::Index)?;
-        for (name, kind, _) in REPORTS {
-            file::remove(&out.join(name), kind)?;
-        }
         file::verify_folder(out)?;
         for (name, kind, _) in REPORTS {
             file::verify(&out.join(name), kind)?;
         }
         preflight::file(options.write_baseline.as_deref(), Kind::Baseline)?;
-        Ok(Self { options, earlier_results, samples: BTreeMap::new(), spool: None })
+        Ok(Self { options, earlier_results: None, samples: BTreeMap::new(), spool: None })
     }
 
-    /// Takes the folder over, once the inputs are known to be valid.
+    /// Locks the folder, once the inputs are known to be valid.
     pub fn begin(&mut self) -> Result<(), Failure> {
         let out = &self.options.out;
         lock_folder(out)?;
         self.spool = Some(tempfile::tempfile_in(out).map_err(|error| self.failed(error))?);
-        self.earlier_results.iter().try_for_each(|folder| results::remove_with_logs(folder))
+        Ok(())
+    }
+
+    /// Whether the folder still has the reports of an earlier gate.
+    pub fn has_earlier_gate(&self) -> bool {
+        self.earlier_results.is_none() && self.options.out.join("gate.json").is_file()
+    }
+
+    /// Deletes what an earlier gate wrote, so that CI cannot read it if this one is aborted. Call this once the gate has
+    /// really started. Further calls do nothing.
+    pub fn clear(&mut self) -> Result<(), Failure> {
+        if self.earlier_results.is_some() {
+            return Ok(());
+        }
+        let out = &self.options.out;
+        let earlier_results = self.earlier_results.insert(Vec::new());
+        if let Some(earlier) = read_earlier(out) {
+            *earlier_results = results_of(&earlier, out);
+            earlier_results.retain(|folder| results::is_stored(folder));
+            earlier_results.iter().try_for_each(|folder| results::remove(folder))?;
+            remove_samples(&earlier, out)?;
+        }
+        remove_page(&index::path_in(out), Stylesheet::Index)?;
+        REPORTS.iter().try_for_each(|(name, kind, _)| file::remove(&out.join(name), *kind))
     }
 
     /// Keeps the report of a group's first run, or of its first run with the expected anomaly.
     pub fn offer(&mut self, run: &Run) -> Result<(), Failure> {
+        self.clear()?;
         let path = sample_path(&run.scenario, &run.variant);
         let shows_expected_anomaly = run.found();
         if self
@@ -100,7 +113,14 @@ impl<'a> GateFolder<'a> {
     }
 
     /// Writes the reports for CI systems, and the index.
-    pub fn write(&self, gate: &Gate, locations: &GateLocations) -> Result<(), Failure> {
+    pub fn write(&mut self, gate: &Gate, locations: &GateLocations) -> Result<(), Failure> {
+        self.clear()?;
+        for folder in self.earlier_results.iter().flatten() {
+            if !results::is_stored(folder) {
+                results::remove_logs(folder)?;
+                results::remove(folder)?;
+            }
+        }
         let out = &self.options.out;
         for (name, kind, report) in REPORTS {
             file::write(&out.join(name), kind, report(gate, locations))?;

@@ -3,9 +3,11 @@
 //! The content decides, not a name or a list of written files. So the files of earlier releases are recognised, and so are
 //! files that were copied, committed or restored from a CI cache.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::Path;
+
+use super::checksum;
 
 /// The number of bytes that are read to recognise a file.
 const HEAD_BYTES: u64 = 16 * 1024;
@@ -43,9 +45,8 @@ pub enum Kind {
     CodeQuality,
     Certificate,
     GeneratedHistory,
-    ShrunkScenario,
-    ChangedScenario,
-    MaelstromScenario,
+    /// A generated scenario that nobody has edited.
+    Scenario,
     /// An export in any format, so that a script can reuse one file for several formats.
     Export,
     /// A file that replaces nothing, such as a new scenario.
@@ -55,6 +56,9 @@ pub enum Kind {
 impl Kind {
     /// Whether a regular file is of this kind.
     pub(super) fn describes(self, path: &Path) -> io::Result<bool> {
+        if self == Self::Scenario {
+            return Ok(checksum::is_intact(&String::from_utf8_lossy(&fs::read(path)?)));
+        }
         let mut head = Vec::new();
         File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head)?;
         // Formatters and Git change white space.
@@ -100,11 +104,6 @@ impl Kind {
             Self::CodeQuality => head == "[]" || is_code_quality(head),
             Self::Certificate => starts("{") && has(r#""format":"wrack-certificate-"#),
             Self::GeneratedHistory => Self::History.matches(head) && has(r#","truth":{"model":"#),
-            Self::ShrunkScenario => starts("#Thesmallestknownexample:"),
-            Self::ChangedScenario => starts("#") && has("withachangedsetting:"),
-            Self::MaelstromScenario => {
-                has("story=\"Clientssendrequeststo") && has("hypothesis=\"Thenodeskeepwhat")
-            }
             Self::Export => {
                 let is_openmetrics = starts("#TYPEwrack_");
                 let is_otlp = has_keys(&["resourceSpans"]) && has("\"wrack.scenario\"");
@@ -117,7 +116,7 @@ impl Kind {
                 let is_perfetto = has("\x08\x01\x12") && has(",seed");
                 is_openmetrics || is_otlp || is_grafana || is_openslo || is_csv || is_perfetto
             }
-            Self::New => false,
+            Self::Scenario | Self::New => false,
         }
     }
 
@@ -146,9 +145,7 @@ impl Kind {
             | Self::CodeQuality => "a report from Wrack's gate",
             Self::Certificate => "a Wrack certificate",
             Self::GeneratedHistory => "a generated history",
-            Self::ShrunkScenario | Self::ChangedScenario | Self::MaelstromScenario => {
-                "a scenario that this command generated"
-            }
+            Self::Scenario => "an unedited scenario that Wrack generated",
             Self::Export => "a Wrack export",
             Self::New => "an output of this command",
         }

@@ -31,8 +31,7 @@ pub fn verify_outputs(command: &Command) -> Result<(), Failure> {
         Command::GenerateHistory(generate) => file(generate.out.as_deref(), Kind::GeneratedHistory),
         Command::Report { out, .. } => file(out.as_deref(), Kind::Page),
         Command::Export(export) => file(export.out.as_deref(), Kind::Export),
-        // These two check their outputs themselves: the gate must first delete its old reports, and `check` has usage errors
-        // that say more.
+        // These two check their outputs themselves.
         Command::Gate(_) | Command::Check(_) => Ok(()),
         // These write at once, or not at all.
         Command::Gameday(_)

@@ -140,6 +140,20 @@ pub fn write_scenario(folder: impl AsRef<Path>, name: &str, sections: &str) -> S
     write(folder, name, format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}"))
 }
 
+/// The content of each file below a folder, sorted by path.
+pub fn files_below(folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
+    let mut files = Vec::new();
+    for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() {
+            files.extend(files_below(&path));
+        } else {
+            files.push((path.clone(), std::fs::read(path).unwrap()));
+        }
+    }
+    files.sort();
+    files
+}
+
 /// Reads a JSON file.
 #[track_caller]
 pub fn read_json(path: impl AsRef<Path>) -> serde_json::Value {

@@ -48,6 +48,7 @@ impl Job<'_> {
         }
         let given_scenario = given.map(|given| &given.scenario);
         let unverified = sweeps::verify_current(plan, &folders[0], given_scenario, designs)?;
+        self.folder.clear()?;
         errln!("not checked for a stored sweep: determinism");
         let mut observed = Vec::new();
         let mut examples = examples_of_searches(&union, folders)?;

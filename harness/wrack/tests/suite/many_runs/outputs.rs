@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::program::{BLIND, Ran, TWO_SERVICES, run_in, wrack, write};
+use crate::program::{BLIND, Ran, TWO_SERVICES, files_below, run_in, wrack, write};
 
 const GENERATE: &str = "generate-history register --operations 4";
 const RESULT: &str = "wrack-out/two/reference/0";
@@ -228,4 +228,97 @@ fn a_title_stays_in_its_line() {
     for _ in 0..2 {
         go(&folder, "gameday run day.toml").exits(0).prints("first ::error::second third");
     }
+}
+
+#[test]
+fn shrink_replaces_its_scenario_only_until_somebody_edits_it() {
+    let folder = project();
+    go(&folder, "run two.toml --variant blind_rmw --keep all").exits(0);
+    let shrink = "shrink wrack-out/two/blind_rmw/0 --max-runs 3 --jobs 1 --out .";
+    go(&folder, shrink).exits(0);
+    let text = read(&folder, "two-blind_rmw.toml");
+    write(&folder, "two-blind_rmw.toml", text.replace('\n', "\r\n"));
+    go(&folder, shrink).exits(0);
+    for edited in [format!("{text}# ask Ada\n"), text.replacen("title = \"", "title = \"Ada: ", 1)]
+    {
+        write(&folder, "two-blind_rmw.toml", &edited);
+        go(&folder, shrink).exits(74).eprints("unedited");
+        assert_eq!(read(&folder, "two-blind_rmw.toml"), edited);
+    }
+}
+
+#[test]
+fn a_gate_that_cannot_start_deletes_nothing() {
+    let folder = project();
+    write(
+        &folder,
+        "two.toml",
+        format!("{TWO_SERVICES}\n[[slo]]\nmetric = 'latency'\nat_most = '1us'\n"),
+    );
+    write(&folder, "wrong.toml", "[workload]\nrate = 'fast'\n");
+    write(&folder, "sweep/sweep.json", "{");
+    go(&folder, "gate two.toml --seeds 0..1").exits(1);
+    let before = files_below(&folder.path().join("wrack-gate"));
+    for arguments in [
+        "wrong.toml",
+        "absent.toml",
+        "sweep",
+        "two.toml --policy wrong.toml",
+        "two.toml --baseline wrong.toml",
+        "two.toml --write-baseline wrong.toml",
+        "two.toml --system wrong.toml",
+        "two.toml --time-limit 1s",
+    ] {
+        let ran = go(&folder, &format!("gate {arguments}"));
+        assert!(
+            ran.code >= 64 && files_below(&folder.path().join("wrack-gate")) == before,
+            "{ran}"
+        );
+    }
+}
+
+#[test]
+fn a_gate_skips_the_configuration_that_a_scenario_reads_and_quotes_no_other_file() {
+    const PRIVATE: &str = "only-for-the-pager";
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = "workload.rate = '30/s'\nphases = { faults = '3s', quiet = '2s' }\n\
+                    [service.api]\nworkers = { file = 'etc/app.toml', key = 'service.workers' }\n";
+    write(&folder, "tests/api.toml", scenario);
+    let configuration = format!("title = 'shop'\npager = '{PRIVATE}'\n[service]\nworkers = 4\n");
+    write(&folder, "tests/etc/app.toml", &configuration);
+    go(&folder, "gate tests --seeds 0..1").exits(0).eprints("app.toml is an input of");
+    for other in [configuration, format!("pager: {PRIVATE}\n")] {
+        write(&folder, "tests/other.toml", other);
+        let ran = go(&folder, "gate tests --seeds 0..1");
+        assert!(!ran.exits(65).eprints("other.toml is not a scenario").err.contains(PRIVATE));
+    }
+}
+
+#[test]
+fn a_regression_that_changes_a_part_still_follows_its_architecture() {
+    const SHOP: &str = r#"workload = { rate = "20/s", keys = 10 }
+phases = { faults = "4s", quiet = "4s" }
+client = { attempts = 3, timeout = "500ms" }
+[service.api]
+calls = [{ call = "bank", timeout = "3s" }, { write = "db", idempotency_key = true }]
+promises.no-duplicate-effects = true
+[store.db]
+[external.bank]
+effects = true
+"#;
+    const SLOW: &str = r#"architecture = "shop.toml"
+fault = [{ kind = "slow-worker", target = "bank", delay = "1s", at = "1s", for = "1s" }]
+store.db.time = { file = "db.yaml", key = "latency" }
+"#;
+    let folder = tempfile::tempdir().unwrap();
+    for (name, text) in [("shop.toml", SHOP), ("slow.toml", SLOW), ("db.yaml", "latency: 4ms")] {
+        write(&folder, name, text);
+    }
+    go(&folder, "run slow.toml --set external.bank.time=7ms").exits(1);
+    go(&folder, "keep wrack-out/slow/reference/0 --max-runs 2 --jobs 1")
+        .exits(0)
+        .prints("changes of external.bank.time, store.db");
+    go(&folder, "gate scenarios/regressions --jobs 1").exits(1);
+    write(&folder, "shop.toml", SHOP.replace("\"3s\" }", "\"3s\", idempotency_key = true }"));
+    go(&folder, "gate scenarios/regressions --jobs 1").exits(0);
 }
