@@ -146,7 +146,7 @@ fn without_scheme(value: &str) -> &str {
 }
 
 /// The quote at the beginning of a text, with the backslashes of the strings around it.
-fn quote_at(text: &str) -> Option<&str> {
+pub(crate) fn quote_at(text: &str) -> Option<&str> {
     let entities = ["&quot;", "&#34;", "&#39;", "&#x27;"];
     match text.trim_start_matches('\\').strip_prefix(['"', '\'']) {
         Some(rest) => Some(&text[..text.len() - rest.len()]),
@@ -243,7 +243,7 @@ fn ends_line(rest: &str) -> bool {
 }
 
 /// The size of a value without quotes. It can contain `&`, `;` and `,` unless a field follows them.
-fn word_size(text: &str) -> usize {
+pub(crate) fn word_size(text: &str) -> usize {
     let ends = |rest: &str| {
         ends_line(rest)
             || rest.starts_with(char::is_whitespace)

@@ -1,7 +1,8 @@
 //! Finds the secrets that their format gives away.
 
-use crate::Span;
 use crate::assignments::quoted_size;
+use crate::values::looks_generated;
+use crate::{Span, commands};
 
 /// The beginning of a JSON Web Token, and of any other object of JSON in Base64.
 const JWT: &str = "eyJ";
@@ -18,10 +19,14 @@ const PREFIXES: [&str; 10] = [
     "whsec_",
     "xoxb-",
 ];
+const WEBHOOKS: [&str; 2] = ["hooks.slack.com/services/", "discord.com/api/webhooks/"];
 const KEY_BYTES_MIN: usize = 14;
 
 pub(crate) fn find(text: &str) -> Vec<Span> {
     let mut spans = Vec::from_iter(url_passwords(text));
+    spans.extend(url_tokens(text));
+    spans.extend(webhooks(text));
+    spans.extend(commands::find(text));
     spans.extend(driver_passwords(text));
     spans.extend(mysql_passwords(text));
     spans.extend(private_keys(text));
@@ -36,6 +41,27 @@ pub fn url_passwords(text: &str) -> impl Iterator<Item = Span> {
         let (user, _) = text[start..].split(ends).next()?.rsplit_once('@')?;
         let (name, password) = user.split_once(':')?;
         (!password.is_empty()).then(|| start + name.len() + 1..start + user.len())
+    })
+}
+
+/// A token in the place of a URL's user, as Git hosts and Sentry have it.
+fn url_tokens(text: &str) -> impl Iterator<Item = Span> {
+    ends_of(text, "://").filter_map(|start| {
+        let is_outside = |c: char| !c.is_ascii_alphanumeric() && !"_-".contains(c);
+        let user = text[start..].split(is_outside).next()?;
+        let end = start + user.len();
+        let is_token = user.len() >= KEY_BYTES_MIN && looks_generated(user);
+        (is_token && text[end..].starts_with('@')).then_some(start..end)
+    })
+}
+
+/// Anybody who knows the path of a webhook can post to it.
+fn webhooks(text: &str) -> impl Iterator<Item = Span> {
+    let starts = WEBHOOKS.iter().flat_map(move |prefix| ends_of(text, prefix));
+    starts.filter_map(|start| {
+        let is_outside = |c: char| !c.is_ascii_alphanumeric() && !"_-/".contains(c);
+        let path = text[start..].split(is_outside).next()?;
+        (!path.is_empty()).then(|| start..start + path.len())
     })
 }
 

@@ -4,7 +4,9 @@
 //! Only the secret is replaced, and masking a text again changes nothing. A secret that is neither
 //! known nor recognised stays visible.
 
+mod aliases;
 mod assignments;
+mod commands;
 mod formats;
 mod known;
 mod messages;
@@ -12,10 +14,11 @@ mod names;
 mod redactor;
 mod values;
 
+pub use aliases::Aliases;
 pub use formats::url_passwords;
 pub use messages::mentions_secret;
-pub use names::is_secret_variable;
-pub use redactor::{HIDDEN, Redactor, recognise, secrets_of_variable};
+pub use names::{is_secret_header, is_secret_variable};
+pub use redactor::{HIDDEN, Redactor, locate, recognise, secrets_of_variable};
 pub use values::{is_ordinary, is_searchable, is_word};
 
 /// A range of bytes in a text.

@@ -1,7 +1,7 @@
 //! The names of variables, fields and options that announce a secret.
 
 use crate::Span;
-use crate::values::is_digits;
+use crate::values::{is_digits, is_ordinary};
 
 /// These also count as the ends of longer words, as in `PGPASSWORD`, and in the plural.
 const SECRET_ENDINGS: &str = "credential passcode passphrase passwd password pwd secret";
@@ -20,6 +20,10 @@ const PROPERTIES: &str = "algorithm at audience count dir enabled encryption end
     exception expiry field file format host issuer length lifetime method mode name namespace path \
     pattern policy port prefix provider required serializer service size suffix timeout ttl type \
     uri url user username version";
+
+/// A header whose name has one of these words is part of HTTP or of tracing.
+const PUBLIC_HEADER_WORDS: &str = "accept agent cache connection content correlation forwarded \
+    idempotency if origin prefer range referer request requested target trace traceparent upgrade";
 
 /// How surely the value of a name is a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,6 +58,15 @@ pub fn is_secret_variable(name: &str) -> bool {
     secrecy_of_variable(name).is_some()
 }
 
+/// Whether a header that a user has added to requests may be a credential. Such headers have all kinds of names.
+pub fn is_secret_header(name: &str, value: &str) -> bool {
+    let words = words(name);
+    let is_public = words.iter().any(|word| has(PUBLIC_HEADER_WORDS, word))
+        || words.last().is_some_and(|last| has(PROPERTIES, last));
+    // `Authorization: Bearer …` has its own rule, which keeps the scheme.
+    !is_public && !is_ordinary(value) && !name.eq_ignore_ascii_case("authorization")
+}
+
 pub(crate) fn secrecy_of_variable(name: &str) -> Option<Secrecy> {
     secrecy(name, Some(Secrecy::Possible))
 }
@@ -81,7 +94,9 @@ pub(crate) fn find(text: &str) -> Vec<SecretName<'_>> {
         let name = &text[start..at];
         // Most keys in a text are those of a store. `STRIPE_KEY` and Azure's `AccountKey` are not.
         let is_variable = name.contains("_KEY");
-        let of_keys = (is_variable || name.ends_with("AccountKey")).then_some(Secrecy::Possible);
+        let is_header = name.starts_with("X-") || name.starts_with("x-");
+        let of_keys =
+            (is_variable || is_header || name.ends_with("AccountKey")).then_some(Secrecy::Possible);
         if let Some(secrecy) = secrecy(name, of_keys) {
             found.push(SecretName { before: &text[..start], name, after: &text[at..], secrecy });
         }

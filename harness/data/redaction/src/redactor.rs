@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::assignments::value_of;
 use crate::names::{self, Secrecy, secrecy_of_variable};
-use crate::values::{is_constant, is_searchable, is_word, is_word_in_any_case};
+use crate::values::{is_constant, is_searchable, is_word, is_word_in_any_case, long_part};
 use crate::{Span, formats, known, messages};
 
 /// Stands for a secret that has no placeholder.
@@ -20,8 +20,12 @@ pub const HIDDEN: &str = "***";
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Redactor {
     /// The placeholder of each known secret.
-    known: BTreeMap<String, String>,
+    known: Placeholders,
+    /// The same for values that only their length makes suspect. They can be ordinary settings.
+    suspected: Placeholders,
 }
+
+type Placeholders = BTreeMap<String, String>;
 
 struct Replacement {
     span: Span,
@@ -47,8 +51,20 @@ impl Redactor {
         }
     }
 
+    /// Like [`hide_variable`](Self::hide_variable), for an environment file. Such a file is where secrets are kept, so
+    /// long values are hidden under any name.
+    pub fn hide_variable_of_file(&mut self, name: &str, value: &str) {
+        self.hide_variable(name, value);
+        if secrets_of_variable(name, value).is_empty()
+            && let Some(part) = long_part(value.trim())
+        {
+            self.suspected.entry(part.into()).or_insert_with(|| format!("${name}"));
+        }
+    }
+
     /// Adds the known secrets of another redactor.
     pub fn merge(&mut self, other: &Self) {
+        self.suspected.extend(other.suspected.clone());
         for (secret, placeholder) in &other.known {
             self.known.entry(secret.clone()).or_insert_with(|| placeholder.clone());
         }
@@ -61,7 +77,7 @@ impl Redactor {
 
     /// Masks only the known secrets, for a text of Wrack that can have examples of others.
     pub fn mask_known(&self, text: &str) -> String {
-        replace(text, &merged(self.known_in(text)))
+        replace(text, &merged(occurrences(&self.known, text)))
     }
 
     /// Masks a message between hosts. It ends at the name of a secret whose value can be anywhere.
@@ -113,21 +129,22 @@ impl Redactor {
     }
 
     fn replacements(&self, text: &str) -> Vec<Replacement> {
-        let mut all = self.known_in(text);
+        let mut all = occurrences(&self.known, text);
+        all.extend(occurrences(&self.suspected, text));
         all.extend(recognised(text, &all));
         merged(all)
     }
+}
 
-    fn known_in(&self, text: &str) -> Vec<Replacement> {
-        let mut all = Vec::new();
-        for (secret, placeholder) in &self.known {
-            // A placeholder replaces itself, so that it survives a second pass.
-            let own = formats::ends_of(text, placeholder).map(|end| end - placeholder.len()..end);
-            let spans = known::find(text, secret).into_iter().chain(own);
-            all.extend(spans.map(|span| Replacement { span, text: placeholder.clone() }));
-        }
-        all
+fn occurrences(secrets: &Placeholders, text: &str) -> Vec<Replacement> {
+    let mut all = Vec::new();
+    for (secret, placeholder) in secrets {
+        // A placeholder replaces itself, so that it survives a second pass.
+        let own = formats::ends_of(text, placeholder).map(|end| end - placeholder.len()..end);
+        let spans = known::find(text, secret).into_iter().chain(own);
+        all.extend(spans.map(|span| Replacement { span, text: placeholder.clone() }));
     }
+    all
 }
 
 impl fmt::Debug for Redactor {
@@ -138,8 +155,13 @@ impl fmt::Debug for Redactor {
 
 /// The secrets in a text that a name or their format gives away, except words with other meanings.
 pub fn recognise(text: &str) -> Vec<&str> {
-    let secrets = merged(recognised(text, &[])).into_iter().map(|it| &text[it.span]);
+    let secrets = locate(text).into_iter().map(|span| &text[span]);
     secrets.filter(|secret| is_searchable(secret) && !is_word(secret)).collect()
+}
+
+/// Where a text has secrets, including those that are ordinary words.
+pub fn locate(text: &str) -> Vec<Span> {
+    merged(recognised(text, &[])).into_iter().map(|it| it.span).collect()
 }
 
 /// The secrets that are [recognised](recognise) in a variable, and its value if its name suggests one.

@@ -3,7 +3,7 @@ use proptest::prelude::{Strategy, proptest};
 use proptest::sample::select;
 use serde_json::{Value as Json, json};
 
-use crate::{HIDDEN, Redactor, mentions_secret, secrets_of_variable};
+use crate::{Aliases, HIDDEN, Redactor, mentions_secret, secrets_of_variable};
 
 const NAMES: &str = "password Password PGPASSWORD MYSQL_PWD Pwd db.pass Jwt__ClientSecret api_key \
     apiKey X-API-Key client_secret token accessToken SECRET_KEY_BASE STRIPE_KEY DB_PASSWORD_2 \
@@ -38,6 +38,17 @@ const FORMS: &[&str] = &[
     "open user:¤@tcp(db:3306)/a",
     "jdbc:oracle:thin:user/¤@db",
     "CREATE USER a IDENTIFIED BY '¤'; ALTER ROLE a PASSWORD '¤'",
+    "mysqldump -uroot -p¤ shop",
+    "mariadb -p'¤' -e 'SELECT 1'",
+    "Command '['mysql', '-p¤', 'shop']' failed",
+    r#"["redis-cli", "-h", "db", "-a", "¤", "ping"]"#,
+    "sshpass -p ¤ ssh -p 22 db",
+    "/opt/tools/sqlcmd -U sa -P '¤' -Q go",
+    "curl -sf -u ada:¤ http://web/",
+    "etcdctl --user=root:¤ get k",
+    "curl -H 'X-Partner: ¤' -H 'Accept: application/json' http://web/",
+    "rabbitmqctl add_user ada ¤ && true",
+    "migrate -p¤ --all",
     "-----BEGIN PRIVATE KEY-----¤-----END PRIVATE KEY-----",
 ];
 
@@ -68,6 +79,9 @@ fn ordinary_text_stays() {
         "cannot read secret: connection refused\nauthorization: denied for order 7",
         "--- PASS: TestOrders (0.1s) Unexpected token: IDENTIFIER_EXPECTED",
         "user=a password= host=db value=eyJvcmRlciI6NzAwMH0=",
+        "mysql -p shop && mkdir -p /data/db1; redis-cli -p 6379 ping | grep -a PONG",
+        "docker run -p8080:80 -u 1000:1000 app -parallel=4 -pthread",
+        "X-Idempotency-Key: 5f0c2a7e-91 X-Request-Id: 5f0c2a7e-91",
     ] {
         assert_eq!(mask(text), text);
     }
@@ -119,7 +133,40 @@ fn a_common_value_does_not_hide_other_words() {
     assert_eq!(redactor.mask_json("[1234]"), "\"[{pin}]\"");
 }
 
+#[test]
+fn a_long_value_of_an_environment_file_is_hidden_under_any_name() {
+    for (value, masked) in [
+        ("q8Zr41LmXw0pTt7b", "$A"),
+        ("9f86d081884c7d659a2feaa0c55ad015", "$A"),
+        ("several words that nobody guesses", "$A"),
+        ("/x1Kd9+Qe7Vb2Lp0Zs4=", "$A"),
+        ("https://alerts.example/made-up-private-path", "https://alerts.example/$A"),
+        ("kafka-1:9092,kafka-2:9092", "kafka-1:9092,kafka-2:9092"),
+        ("http://payments:8080/api/v1/charges/all", "http://payments:8080/api/v1/charges/all"),
+        ("/var/lib/shop/uploads", "/var/lib/shop/uploads"),
+        ("production", "production"),
+    ] {
+        let mut redactor = Redactor::default();
+        redactor.hide_variable_of_file("A", value);
+        assert_eq!(redactor.mask(value), masked);
+        // The hash of a system must still notice when such a setting changes.
+        assert_eq!(redactor.mask_known(value), value);
+    }
+}
+
 proptest! {
+    #[test]
+    fn aliases_are_equal_if_and_only_if_their_texts_are(
+        texts in proptest::collection::vec(r"password=(Zq[1-3]|\*\*\*)( #[1-3])?", 1..12),
+    ) {
+        let mut aliases = Aliases::default();
+        let mut alias = |text: &str| aliases.get(text, mask).to_owned();
+        for one in &texts {
+            assert!(!alias(one).contains("Zq"));
+            texts.iter().for_each(|other| assert_eq!(alias(one) == alias(other), one == other));
+        }
+    }
+
     #[test]
     fn only_the_secret_is_replaced_also_in_a_text_that_was_cut(
         name in name(),
@@ -164,7 +211,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_can_be_masked(text in r#"(password|token|AUTH|://|Bearer|a1b2|[ ="':\\{\[\]};&@<>é\n]){0,24}"#) {
+    fn any_text_can_be_masked(text in r#"(password|token|AUTH|curl -H|mysql -p| -u|ctl add_user |://|Bearer|a1b2|[ ="':\\{\[\]};&@<>é\n]){0,24}"#) {
         let mut redactor = Redactor::default();
         redactor.hide("é\\a1b2", "{word}");
         redactor.mask_message(&text);

@@ -4,6 +4,7 @@ const SEARCHABLE_CHARS_MIN: usize = 4;
 const WORD_BYTES_MAX: usize = 11;
 /// The digits of the largest `u64`.
 const NUMBER_BYTES_MAX: usize = 20;
+const LONG_BYTES_MIN: usize = 16;
 const CONSTANTS: &str = "true false yes no on off null nil none undefined";
 
 /// Whether a secret is long enough not to appear in other texts by chance.
@@ -24,6 +25,34 @@ pub fn is_ordinary(value: &str) -> bool {
         return parts.all(|part| part.len() <= 3 || is_number(part) || is_word_in_any_case(part));
     }
     value.len() <= NUMBER_BYTES_MAX && parts.all(is_number)
+}
+
+/// The part of a value from an environment file that is long enough to be a secret, whatever its name.
+///
+/// Paths, options and addresses are what a reader needs to understand a failure, so they stay.
+pub(crate) fn long_part(value: &str) -> Option<&str> {
+    let has_upper_case = value.contains(char::is_uppercase);
+    let part = match value.split_once("://") {
+        Some((scheme, rest)) => {
+            let (_, path) = rest.split_once('/')?;
+            let has_token = path.split(['/', '?', '&', '=']).any(looks_generated);
+            Some(path).filter(|_| scheme == "https" || has_token && !path.contains('.'))?
+        }
+        None if value.starts_with('-') || value.starts_with("./") => return None,
+        None if value.starts_with('/') && (value.contains('.') || !has_upper_case) => return None,
+        None if is_address(value) => return None,
+        None => value,
+    };
+    (part.len() >= LONG_BYTES_MIN).then_some(part)
+}
+
+/// `kafka-1:9092,kafka-2:9092`, `shop.settings.test`
+fn is_address(value: &str) -> bool {
+    let is_name = |name: &str| {
+        name.len() < LONG_BYTES_MIN
+            && name.bytes().all(|it| it.is_ascii_lowercase() || it.is_ascii_digit())
+    };
+    value.contains(['.', ':']) && value.split(['.', ':', ',', '-', '_', '/', '=', '@']).all(is_name)
 }
 
 /// Like [`is_word`], also for `Order` and `ORDER`.

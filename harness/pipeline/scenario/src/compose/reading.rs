@@ -166,6 +166,9 @@ impl Reading {
         let result = file.read(&text);
         self.left_out.borrow_mut().unset.extend(file.unset);
         *earlier = file.variables;
+        for (name, value) in &*earlier {
+            self.secrets.borrow_mut().hide_variable_of_file(name, value);
+        }
         result.map_err(|mistake| {
             let file = self.add(File {
                 path: path.into(),
@@ -191,7 +194,7 @@ impl Reading {
         let of_user = std::env::var(name).ok().filter(|_| name != "PWD");
         self.left_out.borrow_mut().of_user.extend(of_user.as_ref().map(|_| name.to_owned()));
         let value = of_user.or_else(|| project.get(name).cloned())?;
-        self.secrets.borrow_mut().hide_variable(name, &value);
+        self.secrets.borrow_mut().hide_variable_of_file(name, &value);
         Some(value)
     }
 }

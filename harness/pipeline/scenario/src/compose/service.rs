@@ -186,8 +186,10 @@ fn read_file<'a>(
     }
     let text = reading.text(path, &file.place)?;
     let lines = text.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
-    let pairs = lines.filter_map(|line| line.split_once('='));
-    variables.extend(pairs.map(|(name, value)| (name.into(), value.into())));
+    for (name, value) in lines.filter_map(|line| line.split_once('=')) {
+        reading.secrets.borrow_mut().hide_variable_of_file(name, value);
+        variables.insert(name.into(), value.into());
+    }
     Ok(())
 }
 

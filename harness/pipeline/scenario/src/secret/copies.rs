@@ -10,7 +10,10 @@ use std::path::{Path, PathBuf};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use wrack_history::sort::OrderBy;
-use wrack_redaction::{HIDDEN, Redactor, recognise, secrets_of_variable, url_passwords};
+use wrack_redaction::{
+    HIDDEN, Redactor, is_secret_header, is_word, locate, recognise, secrets_of_variable,
+    url_passwords,
+};
 
 use super::{KEY, PLACEHOLDER, is_placeholder, redact};
 use crate::diagnostic::Span;
@@ -73,6 +76,9 @@ impl Literal {
 
     fn secrets(&self) -> Vec<&str> {
         let mut secrets = match self.variable() {
+            Some(name) if self.is_below("headers") && is_secret_header(name, &self.text) => {
+                [vec![self.text.as_str()], secrets_of_variable(name, &self.text)].concat()
+            }
             Some(name) => secrets_of_variable(name, &self.text),
             None if self.is_below("forbidden") => Vec::new(),
             None => recognise(&self.text),
@@ -81,6 +87,20 @@ impl Literal {
         let is_reference = |text: &str| text.starts_with('$') || text.contains('{');
         secrets.retain(|text| !is_reference(text) && !is_placeholder(text));
         secrets
+    }
+
+    /// Its text without the passwords that are ordinary words. They are omitted only where a command gives them as such.
+    fn without_words(&self) -> String {
+        let mut text = self.text.clone();
+        if self.variable().is_some() || self.is_below("forbidden") || self.is_below("files") {
+            return text;
+        }
+        for span in locate(&self.text).into_iter().rev() {
+            if is_word(&self.text[span.clone()]) {
+                text.replace_range(span, OMITTED);
+            }
+        }
+        text
     }
 }
 
@@ -152,8 +172,9 @@ pub(crate) fn omit(source: &str) -> String {
     // A password that is also the name of a kind must stay readable as that name.
     secrets.retain(|secret| !literals.iter().flat_map(|it| &it.path).any(|key| key == secret));
     secrets.order_by(|secret| Reverse(secret.len()));
-    replace(source, &literals, |Literal { path, text, .. }| {
-        let omitted = secrets.iter().fold(text.clone(), |text, it| text.replace(it, OMITTED));
+    replace(source, &literals, |literal @ Literal { path, text, .. }| {
+        let omitted =
+            secrets.iter().fold(literal.without_words(), |text, it| text.replace(it, OMITTED));
         let finds_original = ["here", SECRETS_FROM, COPY_OF].iter().any(|key| *path == [*key]);
         (omitted != *text && !finds_original).then(|| toml::Value::from(omitted).to_string())
     })

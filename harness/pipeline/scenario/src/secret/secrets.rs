@@ -95,8 +95,14 @@ impl Secrets {
     }
 
     /// Masks the secrets in a variable from now on.
+    #[cfg(feature = "compose")]
     pub(crate) fn hide_variable(&mut self, name: &str, value: &str) {
         self.redactor.hide_variable(name, value);
+    }
+
+    /// The same for a variable of an environment file, whose long values are masked under any name.
+    pub(crate) fn hide_variable_of_file(&mut self, name: &str, value: &str) {
+        self.redactor.hide_variable_of_file(name, value);
     }
 
     /// Replaces all placeholders by their secrets, in a text that the system receives.

@@ -30,7 +30,7 @@ impl System {
                 })?;
             }
             for (name, value) in &files.variables {
-                self.secrets.hide_variable(name, value);
+                self.secrets.hide_variable_of_file(name, value);
             }
             Ok::<_, Diagnostics>(files.variables)
         };

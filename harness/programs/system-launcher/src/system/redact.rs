@@ -3,13 +3,11 @@
 //! The checks that read texts come before this. Those that follow only compare values, and values
 //! that differ still do. So a stored history has the same verdict as the true one.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use wrack_history::event::{Event, EventKind};
 use wrack_history::fault_detail::FaultDetail;
 use wrack_history::rewrite::Rewrite;
 use wrack_history::{Fact, History, SmolStr, Value};
-use wrack_redaction::Redactor;
+use wrack_redaction::{Aliases, Redactor};
 use wrack_runner::Record;
 use wrack_scenario::System;
 
@@ -51,34 +49,15 @@ fn redact_history(history: &mut History, redactor: &Redactor) {
     // What clients write comes from the workload, and is no secret.
     for operation in &history.operations {
         aliases.get(&operation.key, str::to_owned);
-        map_texts(&operation.argument, &mut |text| aliases.get(text, str::to_owned));
+        map_texts(&operation.argument, &mut |text| aliases.get(text, str::to_owned).into());
     }
     for operation in &mut history.operations {
-        let mut alias = |text: &SmolStr| aliases.get(text, |text| redactor.mask(text));
+        let mut alias =
+            |text: &SmolStr| SmolStr::from(aliases.get(text, |text| redactor.mask(text)));
         operation.result = map_texts(&operation.result, &mut alias);
         if let Some(error) = operation.details.as_mut().and_then(|it| it.error.as_mut()) {
             *error = redactor.mask(error).into();
         }
-    }
-}
-
-/// Gives each text an alias that no other text has: `token=***`, `token=*** #7`.
-#[derive(Default)]
-struct Aliases {
-    by_text: BTreeMap<SmolStr, SmolStr>,
-    taken: BTreeSet<SmolStr>,
-}
-
-impl Aliases {
-    fn get(&mut self, text: &SmolStr, mask: impl Fn(&str) -> String) -> SmolStr {
-        let new = || {
-            let mut alias = SmolStr::from(mask(text));
-            while !self.taken.insert(alias.clone()) {
-                alias = format!("{alias} #{}", self.taken.len()).into();
-            }
-            alias
-        };
-        self.by_text.entry(text.clone()).or_insert_with(new).clone()
     }
 }
 
@@ -90,27 +69,5 @@ fn map_texts(value: &Value, change: &mut dyn FnMut(&SmolStr) -> SmolStr) -> Valu
             Value::list(values.iter().map(|value| map_texts(value, change)))
         }
         other => other.clone(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::collection::vec;
-    use proptest::proptest;
-
-    use super::{Aliases, Redactor};
-
-    proptest! {
-        #[test]
-        fn aliases_are_equal_if_and_only_if_their_texts_are(
-            texts in vec(r"password=(Zq[1-3]|\*\*\*)( #[1-3])?", 1..12),
-        ) {
-            let mut aliases = Aliases::default();
-            let mut alias = |text: &String| aliases.get(&text.into(), |it| Redactor::default().mask(it));
-            for one in &texts {
-                assert!(!alias(one).contains("Zq"));
-                texts.iter().for_each(|other| assert_eq!(alias(one) == alias(other), one == other));
-            }
-        }
     }
 }

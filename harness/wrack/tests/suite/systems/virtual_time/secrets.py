@@ -9,6 +9,7 @@ from urllib.parse import quote_plus
 
 ORDERS = {}
 NAMES = ["MARKED", "NAMED", "DB_PASSWORD", "MYSQL_PWD", "Jwt__ClientSecret", "SHOP", "JDBC", "PQ"]
+NAMES += ["PARTNER", "HOOK"]
 VALUES = [os.environ[name] for name in NAMES] + sys.argv[3:]
 SESSION = "CANARY20"
 

@@ -6,6 +6,7 @@ use std::path::Path;
 use tempfile::TempDir;
 
 use super::{Need, Ran, lacks, program, run};
+use crate::program::files_below;
 use crate::secrets::{CANARY_STEM, search};
 
 const SYSTEM: &str = r#"
@@ -15,13 +16,13 @@ promises = ["no-lost-writes"]
 settles_within = "1s"
 secrets.word = { env = "WORD" }
 environment = ["shop.env", { MARKED = { secret = "CANARY10" }, NAMED = "{word}", DB_PASSWORD = "CANARY11" }]
-kinds.store = { nodes = 1, command = "python3 {here}/shop.py store --password CANARY12" }
+kinds.store = { nodes = 1, command = "python3 {here}/shop.py store --password CANARY12 -pCANARY16x" }
 kinds.web = { nodes = 1, command = "python3 {here}/shop.py web --password CANARY12" }
 
 [system.client]
 to = "web"
 url = "http://ada:CANARY13@{address}:8080"
-headers = { X-Api-Key = "CANARY14" }
+headers = { X-Api-Key = "CANARY14", X-Partner = "CANARY17" }
 login = { request = "POST /login", body = '{"word": {word}}', keep = { grant = "grant" } }
 add = { request = "POST /orders/{grant}", body = '{"order": {value}, "key": {key}}' }
 read = { request = "POST /list?access_token=CANARY15", body = '{"key": {key}}', value = "all" }
@@ -31,6 +32,8 @@ Jwt__ClientSecret=CANARY31
 SHOP=Host=db;Password=CANARY32;Username=a
 JDBC=jdbc:postgresql://db/a?user=a&password=CANARY33
 PQ=\"host=db password='CANARY 34' user=a\"
+PARTNER=CANARY35-has-no-telling-name
+HOOK=https://hooks.example/CANARY36/in-a-path
 PART_PASSWORD=Order
 OTHER_PASSWORD=rderLost
 THIRD_PASSWORD=Refused
@@ -129,6 +132,23 @@ fn a_start_that_fails_shows_no_secret() {
     }
     let folder = project(&SYSTEM.replace("--password", "--refused-password"));
     check(folder.path(), RUN, "Host=db;Password=$SHOP;Username=a");
+}
+
+#[test]
+fn a_gate_in_real_time_replaces_the_last_one_only_if_its_system_starts() {
+    if lacks(&[Need::Namespaces]) {
+        return;
+    }
+    const GATE: &str = "gate ./calm.toml --system system.toml --time real --seeds 0..1 --out out";
+    let folder = project(SYSTEM);
+    for _ in 0..2 {
+        check(folder.path(), GATE, "no-lost-writes").exits(1);
+    }
+    let before = files_below(&folder.path().join("out"));
+    let refused = SYSTEM.replace("--password", "--refused-password");
+    fs::write(folder.path().join("system.toml"), refused).unwrap();
+    check(folder.path(), GATE, "cannot connect").exits(2);
+    assert!(files_below(&folder.path().join("out")) == before);
 }
 
 #[test]
