@@ -102,6 +102,22 @@ fn first_word(micro: &Value) -> Option<&str> {
     }
 }
 
+/// The guarantee that Jepsen or Maelstrom checked, as `--guarantee` names it, if that is weaker than linearizability.
+///
+/// `results` is the text of `results.edn`, in which each checker has keys of its own.
+pub fn guarantee_of_results(results: &str, model: &str) -> Option<&'static str> {
+    let has = |key: &str| results.contains(key);
+    match model {
+        // A stale read is a failure only with the option `:linearizable?`.
+        "g-set" if has(":stable-count") && has(":valid? false") && has(":lost-count 0") => None,
+        "g-set" if has(":stable-count") || has(":recovered-count") => Some("SETFULL"),
+        "counter" if has(":acceptable") => Some("SUM:reads=settled"),
+        "counter" if has(":reads") && has(":errors") => Some("SUM"),
+        "queue" if has(":recovered-count") => Some("QUEUE"),
+        _ => None,
+    }
+}
+
 /// Models of Knossos, and the equivalent models of Wrack.
 const KNOSSOS: [(&str, &str); 7] = [
     ("CASRegister", "cas-register"),

@@ -7,9 +7,8 @@
 //!   nil]`, whereas a read of a single register is invoked with nil. A cas must contain a second
 //!   pair (`[key [expected new]]`), and each result must name the key of its invocation. If one
 //!   operation does not match, all values are plain.
-//! - **Reads of nil.** If objects start at nil, or if an operation writes nil, the read observed an
-//!   absent value. Otherwise the client recorded no result. Such a read constrains nothing and is
-//!   omitted.
+//! - **Reads of nil** observed an absent value. Knossos uses nil for a result that the client did
+//!   not record; with [`Reading::ignores_nil_reads`], such reads are omitted.
 //! - **Failed cas.** [`FailedCas`] defines the meaning. Without that option, the error decides:
 //!   after a failed precondition (code 22 of Maelstrom) or an absent key (code 20), the cas
 //!   observed the object. A read that failed because its key does not exist observed nil, unless
@@ -95,12 +94,15 @@ pub fn interpret(
         (None, None) if functions.iter().any(reads) => format.initial.clone(),
         (None, None) => Value::Nil,
     };
-    let nil_reads = nil_reads(operations, &functions, &initial);
+    let nil_reads = nil_reads(operations, &functions, reading.ignores_nil_reads);
     let mut assumed = first_assumptions(format, reading.model, &initial);
     assumed.extend(forks.then(|| transactions::imply_writes(&mut history)).flatten());
     assumed.extend(failures.assumption(failed_cas));
     let operations = &mut history.operations;
-    assumed.extend(nil_reads.or_else(|| nil_micros(operations, &functions, &initial)));
+    if reading.ignores_nil_reads && nil_reads.is_none() {
+        assumed.extend(nil_micros(operations, &functions, &initial));
+    }
+    assumed.extend(nil_reads);
     assumed.extend(conventions);
     assumed.extend(super::broker::deliveries(&functions));
     assumed.extend(kept);
@@ -292,11 +294,11 @@ fn name_keys(operations: &mut [Operation], keys: Vec<Value>) {
     }
 }
 
-/// Interprets reads of nil, and omits those without a result.
+/// Interprets reads of nil, and omits them if they stand for no result.
 fn nil_reads(
     operations: &mut Vec<Operation>,
     functions: &[&Function],
-    initial: &Value,
+    are_ignored: bool,
 ) -> Option<Assumption> {
     let says_nil = |(operation, function): (&Operation, &&Function)| {
         function.gives == Gives::Read && operation.is_ok() && operation.result.is_nil()
@@ -305,13 +307,8 @@ fn nil_reads(
     if count == 0 {
         return None;
     }
-    let writes_nil = |(operation, function): (&Operation, &&Function)| match function.takes {
-        Takes::Value => operation.argument.is_nil(),
-        Takes::Cas => operation.argument.as_pair().is_some_and(|(_, new)| new.is_nil()),
-        _ => function.name == "delete",
-    };
     let said = |value, words| Some(assume("nil_reads", value, words));
-    if initial.is_nil() || operations.iter().zip(functions).any(writes_nil) {
+    if !are_ignored {
         return said(
             "observed",
             format!("{count} reads returned nil because the object had no value"),

@@ -62,8 +62,9 @@ use wrack_history::codec::CodecError;
 use wrack_history::duration;
 use wrack_history::history::History;
 use wrack_history::value::Value;
+use wrack_redaction::Redactor;
 
-pub use guess::model_of_results;
+pub use guess::{guarantee_of_results, model_of_results};
 use interpret::interpret;
 pub use layout::Layout;
 use parts::Part;
@@ -165,6 +166,8 @@ pub struct Reading<'a> {
     pub initial: Option<Value>,
     /// The meaning of a failed cas; `None`: the default of the format.
     pub failed_cas: Option<FailedCas>,
+    /// Whether a read of nil only says that the client recorded no result, as it does for Knossos.
+    pub ignores_nil_reads: bool,
     /// The format; `None`: recognized from the content.
     pub from: Option<&'static Format>,
 }
@@ -307,10 +310,11 @@ impl Stop {
     }
 }
 
-/// Replaces control characters, which could change the state of a terminal. A long text quotes a long
+/// Masks secrets. Replaces control characters, which could change the state of a terminal. A long text quotes a long
 /// part of the file, and loses its middle.
 fn plain(text: &str) -> String {
     const KEPT: usize = 200;
+    let text = &Redactor::default().mask(text);
     let steers = |c: char| c.is_control() && c != '\t';
     let start = text.char_indices().nth(KEPT).map_or(text.len(), |(at, _)| at);
     let end = text.char_indices().nth_back(KEPT).map_or(0, |(at, _)| at);
@@ -318,11 +322,12 @@ fn plain(text: &str) -> String {
     text.replace(steers, "\u{fffd}")
 }
 
-/// The start of a text that a sentence quotes.
+/// The start of a text that a sentence quotes, without its secrets.
 fn cut(text: &str) -> String {
     const CHARS_MAX: usize = 60;
+    let text = Redactor::default().mask(text);
     let end = text.char_indices().nth(CHARS_MAX);
-    end.map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+    end.map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 /// The first of many names, for a sentence.
@@ -483,7 +488,8 @@ fn recognise(source: &mut Source<'_>) -> Result<&'static Format, Stop> {
             let reason = "the file is empty, so its format cannot be recognised";
             return Stop::at(Place::START, reason).suggest(name);
         };
-        let line: String = String::from_utf8_lossy(line).trim().chars().take(SHOWN_MAX).collect();
+        let line = Redactor::default().mask(String::from_utf8_lossy(line).trim());
+        let line: String = line.chars().take(SHOWN_MAX).collect();
         let reason = format!("unknown file format: the file starts with \"{line}\"");
         let is_row = line.contains([',', ';', '\t']);
         let or = if is_row { "; --field MEANING=NAME names the columns of a table" } else { "" };

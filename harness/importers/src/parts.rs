@@ -129,6 +129,11 @@ impl Recorded {
         guess::fits(model, &self.part.history().operations)
     }
 
+    /// Whether an operation has a function of this name.
+    pub fn has_function(&self, name: &str) -> bool {
+        self.part.history().operations.iter().any(|operation| operation.function == name)
+    }
+
     /// Accepts reads of registers that return lists of concurrent values.
     #[doc(hidden)]
     pub fn allow_siblings(&mut self) {

@@ -161,7 +161,7 @@ fn the_option_or_the_error_decides_the_meaning_of_a_failed_cas() {
 }
 
 #[test]
-fn a_read_of_nil_is_omitted_if_the_object_always_has_a_value() {
+fn a_read_of_nil_found_no_value_whatever_the_initial_value_is() {
     let history = ["invoke 0 read", "ok 0 read", "invoke 1 write 1"];
     let check = |model, initial: Option<i64>, events: &[&str], expected: Option<&str>, count| {
         let reading = Reading { model, initial: initial.map(Value::from), ..Reading::default() };
@@ -170,7 +170,9 @@ fn a_read_of_nil_is_omitted_if_the_object_always_has_a_value() {
         assert_eq!(imported.history.operations.len(), count);
     };
     check("register", None, &history, Some("observed"), 2);
-    check("register", Some(0), &history, Some("unknown"), 1);
+    check("register", Some(0), &history, Some("observed"), 2);
+    let of_knossos = Reading { model: "register", ignores_nil_reads: true, ..Reading::default() };
+    assert_eq!(events(&of_knossos, &history).history.operations.len(), 1);
     check(
         "register",
         Some(0),
@@ -183,9 +185,10 @@ fn a_read_of_nil_is_omitted_if_the_object_always_has_a_value() {
 }
 
 #[test]
-fn a_micro_read_of_nil_is_omitted_if_its_key_starts_with_a_value() {
+fn a_micro_read_of_nil_can_be_omitted_if_its_key_starts_with_a_value() {
     let initial = Some(value("", "{:x 0}").unwrap());
-    let reading = Reading { model: "multi-register", initial, ..Reading::default() };
+    let reading =
+        Reading { model: "multi-register", initial, ignores_nil_reads: true, ..Reading::default() };
     let history = ["invoke 0 txn [[:r :x nil] [:r :y nil]]", "ok 0 txn [[:r :x nil] [:r :y nil]]"];
     let imported = events(&reading, &history);
     assert_eq!(assumed(&imported, "nil_reads"), Some("unknown".into()));

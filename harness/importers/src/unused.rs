@@ -8,6 +8,7 @@
 use wrack_history::check::UNUSED;
 use wrack_history::operation::Operation;
 use wrack_history::value::{Value, short};
+use wrack_redaction::{HIDDEN, secrets_of_variable};
 
 use super::columns::{Column, Columns, Left, option};
 use super::fields::{self, Field, has, words};
@@ -166,10 +167,12 @@ impl Account {
             })
             .collect();
         let Some((column, left, field)) = suspects.first() else { return Ok(()) };
+        let is_secret = !secrets_of_variable(&column.name, left.first.trim_matches('"')).is_empty();
+        let content = if is_secret { HIDDEN } else { left.first.as_str() };
         let reason = format!(
             "the field \"{}\" is not used, but the verdict could depend on its content, such as {}",
             column.name,
-            cut(&left.first)
+            cut(content)
         );
         let others: Vec<&str> = suspects[1..].iter().map(|(one, ..)| one.name.as_str()).collect();
         let others = match others.is_empty() {

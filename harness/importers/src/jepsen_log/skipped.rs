@@ -5,9 +5,9 @@
 use wrack_history::operation::Moment;
 
 use super::is_message;
-use crate::Stop;
 use crate::recorder::Recorder;
 use crate::source::Place;
+use crate::{Stop, assume};
 
 const REPAIR: &str = "restore the line, or delete it to check the rest";
 /// A type and the start of a function, as only events have them.
@@ -38,7 +38,7 @@ impl SkippedLines {
     }
 
     /// Reports a skipped line that follows an operation without a completion. In a console log or
-    /// after an error, the line can be part of a stack trace, so it is only named.
+    /// after an error, the line can be part of a stack trace, so the file is read, but cannot be valid.
     pub fn finish(self, is_console_log: bool, recorder: &mut Recorder) -> Result<(), Stop> {
         let mut operations = recorder.history.operations.iter().zip(&recorder.places);
         let Some((_, open)) = operations.find(|(one, _)| one.complete == Moment::NEVER) else {
@@ -51,6 +51,11 @@ impl SkippedLines {
         };
         let doubt = format!("may be the missing completion of line {}", open.line);
         if is_console_log || unexplained.is_none() {
+            let words = format!(
+                "line {} {doubt}: restore or delete that line, or check history.edn instead",
+                place.line
+            );
+            recorder.assumed.push(assume("damage", "completion", words));
             return recorder.columns.omit(&format!("line {} ({doubt})", place.line), place);
         }
         Err(Stop::at(place, format!("this line is not an event, but {doubt}")).suggest(REPAIR))

@@ -77,6 +77,9 @@ impl Case {
             model: self.model,
             initial: self.initial.clone(),
             failed_cas: self.failed_cas,
+            // These are the two conventions of Knossos.
+            ignores_nil_reads: self.failed_cas == Some(FailedCas::Ignored)
+                || self.model == "multi-register",
             from: self.from.and_then(wrack_importers::by_name),
         }
     }

@@ -5,6 +5,7 @@ pub mod certificate;
 mod clients;
 mod faults;
 mod properties;
+pub mod secrets;
 mod times;
 
 use std::collections::BTreeSet;
@@ -84,8 +85,27 @@ pub fn check(path: &str, recording: Recording, question: &Question<'_>) -> Check
     check_beside(path, recording, question, &CheckOptions::default())
 }
 
-/// Judges a history from the file `path`, with further options.
+/// Judges a history from the file `path`, with further options. The result contains no secrets.
 pub fn check_beside(
+    path: &str,
+    mut recording: Recording,
+    question: &Question<'_>,
+    beside: &CheckOptions<'_>,
+) -> Check {
+    let Some(original) = secrets::mask(&mut recording) else {
+        return check_with_doubts(path, recording, question, beside);
+    };
+    // The true values decide the verdict, and the masked ones explain it.
+    let mut masked =
+        check_with_doubts(path, recording, question, &CheckOptions { watch: None, ..*beside });
+    let truth =
+        check_with_doubts(path, original, question, &CheckOptions { watch: None, ..*beside });
+    secrets::adopt_verdicts(&mut masked, truth);
+    masked
+}
+
+/// Judges a history, and makes each judgement unknown that depends on a doubt about the file.
+fn check_with_doubts(
     path: &str,
     recording: Recording,
     question: &Question<'_>,
@@ -100,8 +120,23 @@ pub fn check_beside(
         times::doubt_unit(&mut check, &other);
     }
     times::doubt_coarse(&mut check, question, model_measures);
+    if let Some(damage) = check.assumed.iter().find(|said| said.name == "damage") {
+        let reason = damage.words.clone();
+        doubt(&mut check, Verdict::Valid, &reason);
+    }
     clients::name(&mut check);
     check
+}
+
+/// Makes each judgement that has this verdict unknown.
+pub fn doubt(check: &mut Check, verdict: Verdict, reason: &str) {
+    for judgement in check.run.judgements.iter_mut().filter(|one| one.verdict == verdict) {
+        if verdict == Verdict::Invalid {
+            *judgement = Judgement::new(&judgement.code);
+        }
+        judgement.doubt(reason);
+    }
+    times::conclude(check);
 }
 
 /// Judges a history under the assumptions with which it was read.

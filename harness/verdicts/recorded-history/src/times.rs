@@ -72,7 +72,7 @@ pub(super) fn doubt_coarse(check: &mut Check, question: &Question<'_>, model_mea
 }
 
 /// Derives the verdict and the levels from the judgements again.
-fn conclude(Check { run, levels, .. }: &mut Check) {
+pub(super) fn conclude(Check { run, levels, .. }: &mut Check) {
     run.verdict = run.judgements.iter().map(|one| one.verdict).max().unwrap_or(run.verdict);
     for (name, code) in wrack_checkers::level_names() {
         let judged = run.judgements.iter().find(|judgement| judgement.code == code);

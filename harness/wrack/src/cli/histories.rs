@@ -25,6 +25,9 @@ pub struct Check {
     /// Merge all files by time into one history
     #[arg(long, help_heading = "Input")]
     pub parts: bool,
+    /// The files are from separate runs, although they look like the clients of one run
+    #[arg(long, conflicts_with = "parts", help_heading = "Input")]
+    pub separate: bool,
     /// Largest error of the clients' clocks: extends each operation by this time at both ends; the order within a
     /// client stays certain
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
@@ -138,6 +141,9 @@ pub struct Layout {
     #[arg(long, value_name = "UNIT", value_parser = ["s", "ms", "us", "ns"])]
     #[arg(help_heading = "Input")]
     pub time_unit: Option<String>,
+    /// A read of null only says that the client recorded no result, as in Knossos; by default it found no value
+    #[arg(long, help_heading = "Input")]
+    pub ignore_null_reads: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

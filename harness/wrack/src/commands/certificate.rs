@@ -6,7 +6,7 @@ use std::io::BufReader;
 use wrack_history::certificate::Certificate;
 use wrack_history::shell;
 use wrack_importers::Reading;
-use wrack_recorded_history::certificate;
+use wrack_recorded_history::{certificate, secrets};
 use wrack_runner::Catalogue;
 
 use super::check::{format, initial, read_history};
@@ -18,7 +18,7 @@ use crate::output::print;
 pub fn verify(designs: &Catalogue, options: &VerifyCertificate) -> Result<Exit, Failure> {
     let path = &options.certificate;
     let file = File::open(path).map_err(|error| Failure::file(path.display(), error))?;
-    let read: Certificate = serde_json::from_reader(BufReader::new(file)).map_err(|error| {
+    let mut read: Certificate = serde_json::from_reader(BufReader::new(file)).map_err(|error| {
         let (line, column) = (error.line(), error.column());
         Failure::input(format!(
             "{}:{line}:{column}: this is not a certificate: {error}: write one with `{} check \
@@ -29,10 +29,18 @@ pub fn verify(designs: &Catalogue, options: &VerifyCertificate) -> Result<Exit, 
     })?;
     let initial = initial(options.initial.as_deref())?;
     let from = options.from.as_deref().map(format).transpose()?;
-    let reading = Reading { model: &read.model, initial, failed_cas: None, from };
+    let reading = Reading {
+        model: &read.model,
+        initial,
+        failed_cas: None,
+        ignores_nil_reads: options.layout.ignore_null_reads,
+        from,
+    };
     let imported = read_history(&options.history, &reading, &options.layout)?;
     let name = options.history.display();
-    match certificate::verify(&read, &imported.into(), designs.own()) {
+    let recording = imported.into();
+    secrets::reveal_keys(&mut read.linearizations, &recording);
+    match certificate::verify(&read, &recording, designs.own()) {
         Ok(levels) if levels.is_empty() => {
             print(format!("{name}: the certificate contains no orders, so it proves nothing\n"))?;
             Ok(Exit::Unknown)
@@ -42,7 +50,7 @@ pub fn verify(designs: &Catalogue, options: &VerifyCertificate) -> Result<Exit, 
             Ok(Exit::AsExpected)
         }
         Err(reason) => {
-            print(format!("{name}: REFUSED: {reason}\n"))?;
+            print(format!("{name}: REFUSED: {}\n", secrets::mask_reason(&reason, recording)))?;
             Ok(Exit::NotAsExpected)
         }
     }

@@ -1,6 +1,7 @@
 //! `wrack check`: checks a history that was recorded elsewhere.
 
 pub mod document;
+mod footprint;
 mod guesses;
 mod outcome;
 mod watch;
@@ -9,7 +10,7 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use wrack_checkers::ANOMALIES;
-use wrack_history::check::Check;
+use wrack_history::check::{Assumption, Check};
 use wrack_history::{Run, Setting, Value, Verdict, duration, shell};
 use wrack_importers::{Reading, Recorded};
 use wrack_recorded_history::{Asked, CheckOptions, Question};
@@ -21,6 +22,7 @@ use crate::commands::parts::{self, Source};
 use crate::exit::{Exit, Failure};
 use crate::memory;
 use crate::output::{Kind, preflight};
+use footprint::Footprint;
 use outcome::Outcome;
 use watch::Watch;
 
@@ -34,13 +36,22 @@ pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure>
     }
     let sources = parts::sources(&options.histories, options.parts)?;
     let watch = Watch::start(options, sources.len());
+    let mut footprints = Vec::new();
     check_each(designs, options, (&sources, &watch), |checked| match checked {
-        Ok((check, options)) => watch.outcome(|outcome| outcome.add(&check, &options)),
+        Ok((check, options)) => {
+            if sources.len() > 1 && !options.separate {
+                footprints.extend(Footprint::of(&check));
+            }
+            watch.outcome(|outcome| outcome.add(&check, &options))
+        }
         Err(failure) => {
             watch.outcome(|outcome| outcome.refuse(failure));
             Ok(())
         }
     })?;
+    if let Err(failure) = footprint::verify_separate(&footprints) {
+        watch.outcome(|outcome| outcome.refuse(failure));
+    }
     watch.outcome(|outcome: &mut Outcome| outcome.tell(options, sources.len()))
 }
 
@@ -122,16 +133,35 @@ fn check_source(
     watch.begin(&source.name);
     let guess = Guess::of(source, options)?;
     let named = guess.as_ref().map_or(options.model.as_str(), |guess| guess.model);
-    let options = cli::Check { model: named.to_owned(), ..options.clone() };
+    let mut options = cli::Check { model: named.to_owned(), ..options.clone() };
+    let is_guessed = guess.is_some();
+    let derived = guess.as_ref().filter(|_| options.guarantees.is_empty());
+    let derived = derived.and_then(|guess| guess.guarantee(source));
+    options.guarantees.extend(derived.iter().map(|(guarantee, _)| (*guarantee).to_owned()));
+    // The tools whose guarantees Wrack derives begin with empty objects.
+    if derived.is_some() {
+        options.initial.get_or_insert_with(|| "null".into());
+    }
     let mut check = judge(designs, &options, source, guess, watch)?;
     check.run.replay = again(&options, source);
+    if let Some((guarantee, known)) = derived {
+        let code = guarantee.split(':').next().unwrap_or(guarantee);
+        let words = format!(
+            "the guarantee is {}, {known} (--guarantee overrides this)",
+            wrack_plain_text::text::name_of(code)
+        );
+        check.assumed.push(Assumption { name: "guarantee", value: guarantee.into(), words });
+    }
+    if is_guessed {
+        guesses::doubt_model(&mut check);
+    }
     if check.run.verdict == Verdict::Invalid
         && let Some(source) = source.again()
     {
         let verdict = |other: &cli::Check| {
             Some(judge(designs, other, &source, None, &Watch::default()).ok()?.run.verdict)
         };
-        check.assumed.extend(guesses::find(&check, &options, verdict));
+        guesses::doubt_anomalies(&mut check, &options, verdict);
     }
     Ok((check, options))
 }
@@ -259,6 +289,7 @@ fn again(options: &cli::Check, source: &Source) -> String {
     if options.max_states != wrack_runner::STATES_MAX {
         say("max-states", &options.max_states.to_string());
     }
+    words.extend(options.layout.ignore_null_reads.then(|| "--ignore-null-reads".to_owned()));
     words.push("--explain".into());
     words.join(" ")
 }
@@ -330,7 +361,8 @@ impl Guess {
         if options.model != cli::BY_FUNCTIONS {
             return Ok(None);
         }
-        if let Some(model) = source.model_of_results() {
+        if let Some(model) = source.results().as_deref().and_then(wrack_importers::model_of_results)
+        {
             return Ok(Some(Self { model, known: BY_RESULTS, recorded: None }));
         }
         let from = options.from.as_deref().map(format).transpose()?;
@@ -346,6 +378,17 @@ impl Guess {
         };
         Ok(Some(Self { model, known: "according to its functions", recorded: Some(recorded) }))
     }
+
+    /// The guarantee that the recording tool checks, if that is not the model's default, and how Wrack knows it.
+    fn guarantee(&self, source: &Source) -> Option<(&'static str, &'static str)> {
+        let recorded = self.recorded.as_ref()?;
+        let results = source.results().unwrap_or_default();
+        if let Some(guarantee) = wrack_importers::guarantee_of_results(&results, self.model) {
+            return Some((guarantee, BY_RESULTS));
+        }
+        let is_broadcast = self.model == "g-set" && recorded.has_function("broadcast");
+        is_broadcast.then_some(("SETFULL", "because a broadcast takes time to spread"))
+    }
 }
 
 /// Reads a history, unless it is `recorded` already. `known` says how the model was derived.
@@ -359,7 +402,13 @@ fn read(
     let from = options.from.as_deref().map(format).transpose()?;
     let failed_cas = options.failed_cas.map(Into::into);
     let model = model(options)?.0;
-    let reading = Reading { model, initial, failed_cas, from };
+    let reading = Reading {
+        model,
+        initial,
+        failed_cas,
+        ignores_nil_reads: options.layout.ignore_null_reads,
+        from,
+    };
     let mut recorded = recorded.map_or_else(|| source.read(&reading, &options.layout), Ok)?;
     let mut codes = options.guarantees.iter().filter_map(|text| text.split(':').next());
     if !options.guarantees.is_empty()
@@ -368,7 +417,7 @@ fn read(
         recorded.allow_siblings();
     }
     let mut imported = recorded.imported(&reading).map_err(parts::failure)?;
-    imported.assumed.extend(source.unused(known == Some(BY_RESULTS)));
+    imported.assumed.extend(source.unused(known.is_some()));
     if let Some(known) = known {
         let said = imported.assumed.iter_mut().filter(|said| said.name == "model");
         said.for_each(|said| said.words = format!("the model is {model}, {known}"));

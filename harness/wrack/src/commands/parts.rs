@@ -233,10 +233,10 @@ impl Source {
         wrack_importers::unused(&others.map(|path| path.display().to_string()).collect::<Vec<_>>())
     }
 
-    /// The model that Jepsen used, if a `results.edn` next to the history names one.
-    pub fn model_of_results(&self) -> Option<&'static str> {
+    /// The text of the `results.edn` next to a history of Jepsen.
+    pub fn results(&self) -> Option<String> {
         let is_of_jepsen = |file: &&PathBuf| OF_JEPSEN.iter().any(|name| file.ends_with(name));
         let results = self.files.first().filter(is_of_jepsen)?.with_file_name(RESULTS);
-        wrack_importers::model_of_results(&String::from_utf8_lossy(&std::fs::read(results).ok()?))
+        Some(String::from_utf8_lossy(&std::fs::read(results).ok()?).into_owned())
     }
 }

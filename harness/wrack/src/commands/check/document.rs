@@ -4,7 +4,7 @@ use serde_json::{Map, Value as Json, json};
 use wrack_history::check::{Check, UNUSED};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{Judgement, Run, Value};
-use wrack_plain_text::summary;
+use wrack_plain_text::{extent, summary};
 
 /// One checked history in the JSON format of `wrack check --format json`.
 pub fn document(check: &Check) -> Json {
@@ -24,7 +24,7 @@ pub fn document(check: &Check) -> Json {
         "unused": unused.collect::<Vec<_>>(),
         "algorithm": run.judgements.iter().find_map(|judgement| judgement.algorithm.as_deref()),
         "operations": run.counts,
-        "judgements": run.judgements.iter().map(judgement).collect::<Vec<_>>(),
+        "judgements": run.judgements.iter().map(|one| judgement(run, one)).collect::<Vec<_>>(),
     });
     if !check.levels.is_empty() {
         let level = |(name, holds): &(&str, Option<bool>)| ((*name).to_owned(), json!(holds));
@@ -53,10 +53,11 @@ fn fault(run: &Run, fault: &ResolvedFault) -> Json {
 }
 
 /// A judgement without the fields that other parts of the document contain.
-fn judgement(judgement: &Judgement) -> Json {
+fn judgement(run: &Run, judgement: &Judgement) -> Json {
     json!({
         "code": judgement.code,
         "verdict": judgement.verdict,
+        "violations": extent::of(run, judgement).map_or(0, |extent| extent.count),
         "examined": judgement.examined,
         "bound": judgement.bound,
         "observed": judgement.observed,

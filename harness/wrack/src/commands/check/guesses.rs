@@ -1,4 +1,4 @@
-//! Finds out whether a history is invalid only under what Wrack guessed: its initial value, or the meaning of a failed cas.
+//! Makes a verdict unknown if it rests on a guess: of the model, of the initial value, or of the meaning of a failed cas.
 //!
 //! The history is checked again with other options, so an option is only named if it removes every anomaly.
 
@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::check::{Assumption, Check};
 use wrack_history::{Operation, Outcome, Value, Verdict, shell};
+use wrack_plain_text::summary;
+use wrack_recorded_history::doubt;
 use wrack_sequential::{is_refused, may_change};
 
 use super::document::plain;
@@ -16,6 +18,8 @@ use crate::cli::{self, FailedCas};
 struct Alternative {
     initial: Option<String>,
     ignores_failed_cas: bool,
+    /// Whether the history itself speaks against these options, so that they are only a hint.
+    is_unlikely: bool,
 }
 
 impl Alternative {
@@ -27,6 +31,15 @@ impl Alternative {
                 .or(self.ignores_failed_cas.then_some(FailedCas::Ignored)),
             certificate: None,
             ..options.clone()
+        }
+    }
+
+    /// The options that confirm what Wrack guessed instead.
+    fn confirmation(&self) -> &'static str {
+        match (self.initial.is_some(), self.ignores_failed_cas) {
+            (true, true) => "--initial null --failed-cas observed",
+            (true, false) => "--initial null",
+            (false, _) => "--failed-cas observed",
         }
     }
 
@@ -57,21 +70,39 @@ impl Alternative {
     }
 }
 
-/// Names the options with which an invalid history has no anomaly, if there are any. `judge` checks it again.
-pub(super) fn find(
-    check: &Check,
+/// Makes a valid verdict unknown if the derived model has no use for results that the history contains.
+pub(super) fn doubt_model(check: &mut Check) {
+    let Some(ignored) = check.assumed.iter().find(|said| said.name == "answers") else { return };
+    let reason = format!("{}; choose or confirm the model with --model", ignored.words);
+    doubt(check, Verdict::Valid, &reason);
+}
+
+/// Names the options with which an invalid history has no anomaly, if there are any. Unless they are unlikely, the verdict
+/// becomes unknown. `judge` checks the history again.
+pub(super) fn doubt_anomalies(
+    check: &mut Check,
     options: &cli::Check,
     judge: impl Fn(&cli::Check) -> Option<Verdict>,
-) -> Option<Assumption> {
-    let mut undecided = None;
+) {
+    let mut found = None;
     for alternative in alternatives(check, options) {
         match judge(&alternative.applied_to(options)) {
-            Some(Verdict::Valid) => return Some(alternative.note(Verdict::Valid)),
-            Some(Verdict::Unknown) => _ = undecided.get_or_insert(alternative),
+            Some(Verdict::Valid) => {
+                found = Some((alternative, Verdict::Valid));
+                break;
+            }
+            Some(Verdict::Unknown) => _ = found.get_or_insert((alternative, Verdict::Unknown)),
             _ => {}
         }
     }
-    undecided.map(|alternative| alternative.note(Verdict::Unknown))
+    let Some((alternative, verdict)) = found else { return };
+    let note = alternative.note(verdict);
+    if !alternative.is_unlikely {
+        let anomaly = summary::first_anomaly(&check.run).map(summary::finding).unwrap_or_default();
+        let confirmation = alternative.confirmation();
+        doubt(check, Verdict::Invalid, &format!("with {confirmation}, it is violated: {anomaly}"));
+    }
+    check.assumed.push(note);
 }
 
 /// What the history suggests for the options that the user has not given, single options first.
@@ -79,22 +110,55 @@ fn alternatives(check: &Check, options: &cli::Check) -> Vec<Alternative> {
     let operations = &check.run.history.operations;
     let assumed = |name: &str| check.assumed.iter().find(|said| said.name == name);
     let mut all = Vec::new();
-    // The settings of a model are its initial value.
+    // The settings of a model are its initial value. A format that has one is no guess.
+    let is_guessed = assumed("initial").is_none_or(|said| said.value.is_nil());
     if options.initial.is_none() && !options.model.contains(':') {
         let mut initials = initial_values(&options.model, operations);
         initials.retain(|value| assumed("initial").is_none_or(|said| said.value != *value));
         let alternative = |value| Alternative {
             initial: Some(plain(value).to_string()),
             ignores_failed_cas: false,
+            is_unlikely: !is_guessed || has_other_source(&options.model, value, operations),
         };
         all.extend(initials.iter().map(alternative));
     }
     let has_refused_cas = operations.iter().any(|one| one.function == "cas" && is_refused(one));
     if options.failed_cas.is_none() && assumed("failed_cas").is_some() && has_refused_cas {
         let with_both = [Alternative::default()].into_iter().chain(all.clone());
-        all.extend(with_both.map(|other| Alternative { ignores_failed_cas: true, ..other }));
+        // An error such as `precondition-failed` says what the failure means.
+        let is_stated = assumed("failed_cas").is_some_and(|said| said.value == "by-error".into());
+        all.extend(with_both.map(|other| Alternative {
+            ignores_failed_cas: true,
+            is_unlikely: other.is_unlikely || is_stated,
+            ..other
+        }));
     }
     all
+}
+
+/// Whether the operations explain a value better than an initial value would. A read that returns the value of a failed
+/// or later write is an anomaly, and so is a sum that is too high after additions.
+fn has_other_source(model: &str, initial: &Value, operations: &[Operation]) -> bool {
+    let mut changes = operations.iter().filter(|one| one.function != "read");
+    match model {
+        "mutex" => true,
+        "counter" => {
+            let first_read = operations.iter().find(|one| one.is_ok() && one.function == "read");
+            first_read
+                .is_none_or(|read| changes.any(|one| one.key == read.key && !read.precedes(one)))
+        }
+        "register" | "cas-register" | "kv" | "rw-register" => {
+            changes.flat_map(accesses).any(|access| access.is_write && access.value == initial)
+        }
+        "multi-register" => changes.flat_map(accesses).any(|access| {
+            let pair = Value::pair(access.register.clone(), access.value.clone());
+            access.is_write && initial.as_list().unwrap_or_default().contains(&pair)
+        }),
+        _ => {
+            let elements = initial.as_list().unwrap_or_default();
+            changes.any(|one| elements.contains(&one.argument))
+        }
+    }
 }
 
 /// The initial values that could explain what the operations found.

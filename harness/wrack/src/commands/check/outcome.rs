@@ -37,7 +37,8 @@ impl Outcome {
                 Ok(serde_json::to_writer(to, &certificate)?)
             })?;
             for missing in &check.uncertified {
-                notice!("warning: the certificate does not cover {missing}");
+                notice!("unknown: the certificate does not cover {missing}");
+                self.verdict = self.verdict.max(Verdict::Unknown);
             }
         }
         match options.format {
@@ -50,6 +51,7 @@ impl Outcome {
     /// Prints the error of an unreadable history. The command continues with the other ones.
     pub fn refuse(&mut self, failure: Failure) {
         failure.print();
+        self.verdict = self.verdict.max(Verdict::Unknown);
         self.refused =
             self.refused.into_iter().chain([failure.exit]).max_by_key(|exit| *exit as u8);
     }

@@ -10,11 +10,12 @@ use wrack_checkers::online::{Online, online};
 use wrack_history::codec::{CodecError, Completion, Event, Reader};
 use wrack_history::history::Counts;
 use wrack_history::text::Plain;
-use wrack_history::{Anomaly, Operation, Settings, Value, Verdict};
+use wrack_history::{Anomaly, Operation, Settings, SmolStr, Value, Verdict};
 use wrack_plain_text::document::Line;
 use wrack_plain_text::headline::Headline;
 use wrack_plain_text::summary;
 use wrack_recorded_history::Asked;
+use wrack_recorded_history::secrets::Masker;
 use wrack_runner::Catalogue;
 use wrack_sequential::Specification;
 
@@ -45,7 +46,9 @@ struct Judge {
 pub struct Stream {
     judges: Vec<Judge>,
     model: String,
-    open: BTreeMap<u64, Operation>,
+    masker: Masker,
+    /// The masked operations in flight, each with its true key.
+    open: BTreeMap<u64, (SmolStr, Operation)>,
     counts: Counts,
     events: u64,
     held_max: usize,
@@ -66,7 +69,9 @@ impl Stream {
     pub fn of(designs: &Catalogue, options: &cli::Check) -> Result<Option<Self>, Failure> {
         let (initial, mut asked) = asked(designs, options)?;
         let model = model(options)?.0;
-        let initial = initial.unwrap_or_default();
+        let mut initial = initial.unwrap_or_default();
+        let mut masker = Masker::default();
+        masker.value("", &mut initial);
         if asked.is_empty() {
             let code = if model == "log" { "LOG" } else { "LIN" };
             let guarantee = wrack_checkers::by_code(code).expect("it is in the catalogue");
@@ -77,8 +82,12 @@ impl Stream {
             Some(Judge { code, checker: online(code, model, &initial, settings)? })
         };
         let judges: Option<Vec<Judge>> = asked.iter().map(judge).collect();
-        let stream =
-            judges.map(|judges| Self { judges, model: model.to_owned(), ..Self::default() });
+        let stream = judges.map(|judges| Self {
+            judges,
+            model: model.to_owned(),
+            masker,
+            ..Self::default()
+        });
         // Several session guarantees need one order of versions, and each checker has its own.
         Ok(stream.filter(|stream| stream.of_sessions() < 2))
     }
@@ -152,9 +161,11 @@ impl Stream {
     fn take(&mut self, event: Event) {
         self.events += 1;
         match event {
-            Event::Invoke(operation) => {
+            Event::Invoke(mut operation) => {
+                let key = operation.key.clone();
+                self.masker.operation(&mut operation);
                 self.judges.iter_mut().for_each(|judge| judge.checker.invoke(&operation));
-                self.open.insert(operation.id, operation);
+                self.open.insert(operation.id, (key, operation));
             }
             Event::Complete(completion) => self.complete(completion),
             Event::Nemesis(_) => (),
@@ -165,8 +176,10 @@ impl Stream {
     }
 
     fn complete(&mut self, completion: Completion) {
-        let Completion { id, at, outcome, result, details } = completion;
-        let open = self.open.remove(&id).expect("the reader knows it as open");
+        let Completion { id, at, outcome, mut result, mut details } = completion;
+        let (key, open) = self.open.remove(&id).expect("the reader knows it as open");
+        self.masker.value(&key, &mut result);
+        self.masker.details(&mut details);
         let details = details.or(open.details);
         let operation = Operation { outcome, result, complete: at, details, ..open };
         self.counts.add(outcome);

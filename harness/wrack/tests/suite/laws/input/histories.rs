@@ -113,7 +113,7 @@ fn initial_option(model: &str, initial: &Value) -> String {
 
 /// Writes the histories, and returns the start of a command that checks them.
 fn check_command(folder: &std::path::Path, model: &str, histories: &[Vec<Call>]) -> String {
-    let mut command = format!("check --model {model} --format json");
+    let mut command = format!("check --separate --model {model} --format json");
     for (index, calls) in histories.iter().enumerate() {
         write(folder, &format!("{index}.json"), recorded(calls, model));
         command += &format!(" {index}.json");
@@ -201,8 +201,8 @@ fn linearizability_agrees_with_brute_force() {
     });
 }
 
-/// If a correct history is invalid because its initial value was not given, the result names an option, and the
-/// history is not invalid with that option.
+/// If a correct history has an anomaly because its initial value was not given, the result names an option with which it
+/// is valid. It is invalid only if a client also wrote that value.
 #[test]
 fn a_verdict_that_rests_on_a_guessed_initial_value_names_the_option() {
     check_law(0..15, |number, folder| {
@@ -215,11 +215,16 @@ fn a_verdict_that_rests_on_a_guessed_initial_value_names_the_option() {
             &format!("{} --guarantee linearizable", check_command(folder, model, &histories)),
         );
         let result = ran.json();
-        for history in result["histories"].as_array().unwrap() {
+        for (history, calls) in result["histories"].as_array().unwrap().iter().zip(&histories) {
             let option =
                 history["assumed"]["guess"].as_str().map(|option| option.replace('\'', ""));
             let file = history["history"].as_str().unwrap();
-            if option.is_some() != (history["verdict"] == "invalid") {
+            let is_invalid = history["verdict"] == "invalid";
+            let is_explained =
+                if option.is_some() { history["verdict"] != "valid" } else { !is_invalid };
+            let mut steps = calls.iter().flat_map(|call| &call.steps);
+            let is_written = steps.any(|step| step.is_write && step.value == initial);
+            if !is_explained || is_invalid && !is_written {
                 return Err(format!(
                     "{file} of the model {model} is {} with the option {option:?}",
                     history["verdict"]
@@ -259,7 +264,7 @@ fn a_verdict_that_rests_on_the_meaning_of_a_failed_cas_names_the_option() {
     let guess = "Wrack's guess";
     for command in ["check guessed.log", "check guessed.log --follow"] {
         wrack(folder.path(), command)
-            .exits(1)
+            .exits(2)
             .prints(guess)
             .prints("valid with --failed-cas ignored");
     }
