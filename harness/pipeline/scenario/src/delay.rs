@@ -12,7 +12,7 @@ use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::value;
 
-const FORMS: &[&str] = &[EXPONENTIAL.name, LOGNORMAL.name];
+pub(crate) const FORMS: &[&str] = &[EXPONENTIAL.name, LOGNORMAL.name];
 
 pub(crate) const EXPONENTIAL: Key =
     Key::required("exponential", form::DURATION, "The mean of the time that is added to `min`.");

@@ -9,6 +9,7 @@
 pub(crate) mod apply;
 mod axis;
 pub(crate) mod change;
+pub(crate) mod merge;
 #[cfg(test)]
 mod tests;
 
@@ -123,19 +124,26 @@ impl Scenario {
         self.overrides.iter().map(flag).collect()
     }
 
-    /// A line for each override over which another setting takes precedence.
+    /// The reason to refuse an override that the scenario's system replaces in every run.
+    pub fn ineffective_override(&self) -> Option<&'static str> {
+        let has_own_timeout = self.system()?.client.timeout_ns.is_some();
+        let sets_timeout = |one: &Override| {
+            one.path == ["client", "timeout"]
+                || one.path == ["client"] && one.value.get("timeout").is_some()
+        };
+        (has_own_timeout && self.overrides.iter().any(sets_timeout)).then_some(
+            "`--set client.timeout` has no effect, because the system has its own: set `system.client.timeout`",
+        )
+    }
+
+    /// A line for each override that the scenario's swarm replaces in some seeds.
     pub fn outranked_overrides(&self) -> Vec<String> {
         const OTHER_LOADS: &str =
             "does not hold in seeds that draw another load: set `swarm.load=[]`";
-        let has_own_timeout =
-            self.system().is_some_and(|system| system.client.timeout_ns.is_some());
         let is_of_a_load =
             |name: &String| self.loads.iter().any(|it| it.parameters.0.contains_key(name.as_str()));
         let line = |one: &Override| {
             let why = match one.section() {
-                "client" if has_own_timeout && one.key() == "client.timeout" => {
-                    "has no effect: set `system.client.timeout`"
-                }
                 "client" | "workload" if !self.loads.is_empty() => OTHER_LOADS,
                 "design" if one.path.last().is_some_and(is_of_a_load) => OTHER_LOADS,
                 "client" | "workload" | "network" | "disk" if self.vary_per_million > 0 => {
@@ -170,7 +178,8 @@ pub fn overrides_of_system(text: &str) -> Vec<Override> {
 pub(crate) fn overrides_in(text: &str, is_wanted: fn(&str) -> bool) -> Vec<Override> {
     let (document, _) = DeTable::parse_recoverable(text);
     let changes = change::all(document.get_ref(), &Findings::default());
-    changes.iter().filter(|one| is_wanted(one.section())).filter_map(Override::of).collect()
+    let wanted = changes.iter().filter(|one| is_wanted(one.section()));
+    wanted.flat_map(Change::as_written).filter_map(|one| Override::of(&one)).collect()
 }
 
 /// The settings in the sections `[[set]]` of a text.

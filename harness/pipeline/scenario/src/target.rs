@@ -16,7 +16,7 @@ use crate::parse_error::ParseError;
 use crate::scope::{Scope, client_number};
 use crate::value;
 
-const FORMS: &[&str] = &[ROLE.name, RANDOM.name, COUNT.name, SOME.name, SOURCE.name];
+pub(crate) const FORMS: &[&str] = &[ROLE.name, RANDOM.name, COUNT.name, SOME.name, SOURCE.name];
 
 /// The values of `some`.
 pub(crate) const GROUPS: &[&str] = &[MINORITY, MAJORITY, ALL, CLIENTS];

@@ -194,7 +194,7 @@ fn figures_that_flatter_a_point_get_a_note_or_are_left_out() {
     let sweep =
         |settings: &str| project.run(&format!("sweep case.toml --seeds 0..2 --set {settings}"));
     sweep("workload.pace=open,closed --out pace").prints("an outage (with pace set to closed)");
-    let raft = "design={name='raft'} --set workload={name='register'} --set client.attempts=1";
+    let raft = "design={name='raft'} --set workload={} --set workload.name=register --set client.attempts=1";
     sweep(&format!("{raft} --out start")).prints("failed before the system first served");
     sweep("budget.events=1000,1000000").exits(2).prints("1 configuration is inconclusive");
     assert_eq!(each(&project.comparison()["points"][0]["metrics"], "/distribution"), json!([null]));

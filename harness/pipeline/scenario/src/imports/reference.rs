@@ -14,7 +14,7 @@ use crate::parse_error::ParseError;
 use crate::sections::{architecture, client, comparison, system, workload};
 use crate::value;
 
-pub(super) const FILE: &str = "file";
+pub(crate) const FILE: &str = "file";
 const KEY: &str = "key";
 const METRIC: &str = "metric";
 const UNIT: &str = "unit";

@@ -9,12 +9,13 @@ use toml::{Table, Value};
 use super::{ARCHITECTURE, NOT_IMPORTED, imported, reference, table, without_imports};
 use crate::fields::Item;
 use crate::findings::Findings;
+use crate::overrides::merge::{self, EmptyTable};
 use crate::overrides::{Override, overrides_in, owned};
 use crate::parse_error::ParseError;
 use crate::sections::{
     action, architecture, comparison, fault, heading, regression, route, slo, variants,
 };
-use crate::{Scenario, delay, secret, syntax, value};
+use crate::{Scenario, syntax, value};
 
 const TEXT: &str = "text";
 /// These keys describe one experiment, and not the system.
@@ -84,7 +85,7 @@ impl Shared {
                 findings.report(ParseError::new(item.span(), title, "remove it").help(help));
             } else if is_part(name) || !is_regression && !NOT_INHERITED.contains(&name) {
                 if let Some(own) = root.remove(name) {
-                    overlay_section(name, &mut item, own);
+                    findings.report_all(overlay_section(name, &mut item, own).err());
                 }
                 root.insert(key, item);
             }
@@ -177,7 +178,11 @@ pub(crate) fn has_parts(text: &str) -> bool {
 }
 
 /// The scenario's own faults, actions and SLOs come first, so `fault.0` is the first fault that its file shows.
-fn overlay_section<'a>(name: &str, shared: &mut Item<'a>, mut own: Item<'a>) {
+fn overlay_section<'a>(
+    name: &str,
+    shared: &mut Item<'a>,
+    mut own: Item<'a>,
+) -> Result<(), ParseError> {
     if let (DeValue::Array(inherited), DeValue::Array(list)) = (shared.get_ref(), own.get_mut()) {
         if name == route::SECTION.name {
             *list = inherited.iter().chain(list.iter()).cloned().collect();
@@ -189,35 +194,7 @@ fn overlay_section<'a>(name: &str, shared: &mut Item<'a>, mut own: Item<'a>) {
             *list = list.iter().chain(inherited.iter()).cloned().collect();
         }
     }
-    overlay(shared, own);
-}
-
-fn overlay<'a>(shared: &mut Item<'a>, own: Item<'a>) {
-    let is_merged = has_independent_keys(shared) && has_independent_keys(&own);
-    let span = own.span();
-    match (shared.get_mut(), own.into_inner()) {
-        (DeValue::Table(inherited), DeValue::Table(changes)) if is_merged => {
-            for (key, change) in changes {
-                match inherited.get_mut(key.get_ref().as_ref()) {
-                    Some(item) => overlay(item, change),
-                    None => _ = inherited.insert(key, change),
-                }
-            }
-        }
-        (_, value) => *shared = Item::new(span, value),
-    }
-}
-
-/// Whether an item is a table, but not one that stands for a single value such as a distribution.
-fn has_independent_keys(item: &Item<'_>) -> bool {
-    let Some(table) = item.get_ref().as_table() else { return false };
-    let marks = [reference::FILE, secret::KEY, delay::EXPONENTIAL.name, delay::LOGNORMAL.name];
-    let has_mark = marks.iter().filter_map(|key| table.get(*key)).any(|it| it.get_ref().is_str());
-    // Parts and endpoints can have names such as `p1`, but their values are tables or weights.
-    let is_duration =
-        |it: &Item<'_>| it.get_ref().is_str() || it.get_ref().get(reference::FILE).is_some();
-    let is_latency = architecture::has_percentiles(table) && table.values().all(is_duration);
-    !has_mark && !is_latency
+    merge::items(shared, own, &[name], EmptyTable::ChangesNothing)
 }
 
 /// An SLO without its target. Two SLOs for which this is equal have the same name.

@@ -1,10 +1,10 @@
 //! Applies changes to a parsed file.
 
-use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::SET;
-use super::change::{self, Change, Key};
+use super::change::{self, Change};
+use super::merge::{self, EmptyTable};
+use super::{SET, owned};
 use crate::fields::Item;
 use crate::findings::Findings;
 use crate::parse_error::ParseError;
@@ -29,7 +29,7 @@ pub(crate) fn all(root: &mut DeTable<'_>, is_system_given: bool, findings: &Find
             section if FIXED.contains(&section) => refused("can only be changed in the file"),
             _ => {
                 remove_conflicts(root, &change);
-                set_in_table(root, &change, 0)
+                merge::tables(root, change.as_table(), &[], EmptyTable::RemovesKeys)
             }
         };
         findings.report_all(result.err());
@@ -38,27 +38,26 @@ pub(crate) fn all(root: &mut DeTable<'_>, is_system_given: bool, findings: &Find
 
 /// Removes what belongs to a replaced design, and what would take precedence over a new parameter.
 fn remove_conflicts(root: &mut DeTable<'_>, change: &Change<'_>) {
-    let name =
-        |design: &Item<'_>| Some(design.get_ref().get("name")?.get_ref().as_str()?.to_owned());
-    match &change.names()[..] {
-        [section]
-            if section == "design" && root.get("design").and_then(name) != name(&change.value) =>
-        {
-            for key in ["variant", "variants", "system"] {
+    for leaf in change.leaves() {
+        let names = leaf.names();
+        let [section, parameter, ..] = &names[..] else { continue };
+        if section != "design" {
+            continue;
+        }
+        let name = root.get("design").and_then(|design| design.get_ref().get("name"));
+        if parameter == "name" && name.and_then(owned) != owned(&leaf.value) {
+            for key in ["design", "variant", "variants", "system"] {
                 root.remove(key);
             }
         }
-        [section, parameter] if section == "design" => {
-            let remove = |owner: &mut DeTable<'_>| {
-                if let Some(parameters) = owner.get_mut("parameters").and_then(as_table) {
-                    parameters.remove(parameter.as_str());
-                }
-            };
-            root.get_mut("swarm").and_then(as_table).into_iter().for_each(remove);
-            let variants = root.get_mut("variants").and_then(as_table).into_iter().flatten();
-            variants.filter_map(|(_, variant)| as_table(variant)).for_each(remove);
-        }
-        _ => {}
+        let remove = |owner: &mut DeTable<'_>| {
+            if let Some(parameters) = owner.get_mut("parameters").and_then(as_table) {
+                parameters.remove(parameter.as_str());
+            }
+        };
+        root.get_mut("swarm").and_then(as_table).into_iter().for_each(remove);
+        let variants = root.get_mut("variants").and_then(as_table).into_iter().flatten();
+        variants.filter_map(|(_, variant)| as_table(variant)).for_each(remove);
     }
 }
 
@@ -67,68 +66,4 @@ fn as_table<'t, 'a>(item: &'t mut Item<'a>) -> Option<&'t mut DeTable<'a>> {
         DeValue::Table(table) => Some(table),
         _ => None,
     }
-}
-
-/// Follows the path of a change from its key at `depth`, and creates the tables that are missing.
-fn set_in_table<'a>(
-    table: &mut DeTable<'a>,
-    change: &Change<'a>,
-    depth: usize,
-) -> Result<(), ParseError> {
-    let key = &change.path[depth];
-    let empty = match change.path.get(depth + 1).and_then(position) {
-        Some(_) => DeValue::Array(Default::default()),
-        None => DeValue::Table(DeTable::new()),
-    };
-    set(table.entry(key.clone()).or_insert(Spanned::new(key.span(), empty)), change, depth + 1)
-}
-
-fn set<'a>(item: &mut Item<'a>, change: &Change<'a>, depth: usize) -> Result<(), ParseError> {
-    let Some(key) = change.path.get(depth) else {
-        *item = change.value.clone();
-        return Ok(());
-    };
-    let names = change.names();
-    let (above, rest) = (names[..depth].join("."), names[depth..].join("."));
-    match (item.get_mut(), position(key)) {
-        (DeValue::Table(table), _) => set_in_table(table, change, depth),
-        (_, None) if names[depth - 1] == "environment" => add_variable(item, change, depth),
-        (DeValue::Array(list), Some(index)) if index < list.len() => {
-            set(&mut list.as_mut()[index], change, depth + 1)
-        }
-        (DeValue::Array(list), Some(index)) if index == list.len() && depth + 1 == names.len() => {
-            list.push(change.value.clone());
-            Ok(())
-        }
-        (DeValue::Array(list), Some(index)) => {
-            let (title, count) = (format!("there is no `{above}.{index}`"), list.len());
-            Err(ParseError::new(key.span(), title, format!("the file has {count}, counted from 0"))
-                .help(format!("to add one, set all of it: `{above}.{count} = {{ … }}`")))
-        }
-        (DeValue::Array(_), None) => {
-            Err(ParseError::new(key.span(), format!("`{above}` is a list"), "expected a position")
-                .help(format!("did you mean `{above}.0.{rest}`?")))
-        }
-        _ => Err(ParseError::new(key.span(), format!("`{above}` is no table"), "it has no keys")
-            .help(format!("set all of it: `{above} = …`"))),
-    }
-}
-
-/// Adds a variable to an environment that comes from files.
-fn add_variable<'a>(
-    item: &mut Item<'a>,
-    change: &Change<'a>,
-    depth: usize,
-) -> Result<(), ParseError> {
-    let mut variables = DeTable::new();
-    set_in_table(&mut variables, change, depth)?;
-    let mut sources =
-        item.get_ref().as_array().map_or_else(|| vec![item.clone()], |all| all.to_vec());
-    sources.push(Spanned::new(change.value.span(), DeValue::Table(variables)));
-    *item.get_mut() = DeValue::Array(sources.into_iter().collect());
-    Ok(())
-}
-
-fn position(key: &Key<'_>) -> Option<usize> {
-    key.get_ref().parse().ok()
 }

@@ -79,7 +79,7 @@ pub fn axes_in(text: &str) -> Vec<Axis> {
     let root = document.get_ref();
     let section = |key| root.get(key)?.get_ref().as_table().filter(|table| !table.is_empty());
     let alternatives = section("alternatives").filter(|_| !root.contains_key(ALTERNATIVE));
-    let lists = section("compare").into_iter().flat_map(|it| change::of_table(it, &[]));
+    let lists = section("compare").into_iter().flat_map(change::leaves);
     let settings = lists.filter_map(|list| match owned(&list.value)? {
         Value::Array(values) if !values.is_empty() => Some(Axis::new(&list.names(), values)),
         _ => None,

@@ -46,7 +46,7 @@ fn a_wrong_setting_is_located_in_its_argument() {
         ("design.hartbeat=1s", ":1:8", "did you mean `heartbeat`?"),
         ("fault.for=1s", ":1:7", "did you mean `fault.0.for`?"),
         ("fault.2.for=1s", ":1:7", "the file has 2, counted from 0"),
-        ("tier.high=1", ":1:6", "`tier` is no table"),
+        ("tier.high=1", ":1:6", "found a table"),
         ("variant=referense", ":1:11", "did you mean `reference`?"),
         ("alternative=other", ":1:15", "there is only `base`"),
     ] {

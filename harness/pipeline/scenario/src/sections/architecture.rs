@@ -42,9 +42,10 @@ use crate::scope::{Scope, client_number};
 use crate::sections::design::Design;
 use crate::sections::{client, design, environment, system, workload};
 pub(crate) use info::workload_info;
-pub(crate) use latency::has_percentiles;
+pub(crate) use latency::{has_percentiles, mean_ns};
 use outline::Outline;
 pub(crate) use outline::call_between;
+pub(crate) use store::is_key_of_every_store;
 
 const PARTS_MAX: usize = 500;
 const NODES_MAX: usize = 5_000;

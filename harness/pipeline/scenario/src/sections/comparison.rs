@@ -48,7 +48,7 @@ fn judge_lists(root: &mut Fields) {
     let Some(table) = item.get_ref().as_table() else {
         return root.report(value::mismatch(item, "a table").of_key(COMPARE.name));
     };
-    for list in change::of_table(table, &[]) {
+    for list in change::leaves(table) {
         if list.value.get_ref().as_array().is_none_or(|values| values.is_empty()) {
             let title = format!("`{}` has no list of values to compare", list.names().join("."));
             let mistake = ParseError::new(list.value.span(), title, "expected a list");

@@ -204,6 +204,9 @@ impl<'a> Placement<'a> {
             let note = wrack_plain_text::capacity::UNLIMITED;
             files::print_once(format_args!("note: in {}, {note}", scenario.name));
         }
+        if let Some(why) = fitted.iter().find_map(Scenario::ineffective_override) {
+            return Err(Failure::input(why));
+        }
         for line in fitted.iter().flat_map(Scenario::outranked_overrides) {
             files::print_once(format_args!("warning: {line}"));
         }

@@ -52,6 +52,11 @@ pub(super) const TABLE: Table = Table::of(&[DESIGN, VARIANT, DATA, OUTBOX])
 /// The parameter that says what a CRDT replicates.
 const OBJECTS: &str = "objects";
 
+/// Whether a key keeps its meaning when a store gets another design.
+pub(crate) fn is_key_of_every_store(name: &str) -> bool {
+    [DATA.name, OUTBOX.name].contains(&name) || cost::TABLE.names().contains(&name)
+}
+
 /// Reads a store. If it has an outbox, its relay is added to `relays`.
 pub(super) fn read(
     mut fields: Fields,
