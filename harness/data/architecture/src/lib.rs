@@ -17,7 +17,7 @@ use wrack_history::{NodeIndex, SmolStr};
 
 pub use flow::{Change, Cycle, DataFlow, EndpointId, Flows};
 pub use guess::{Guess, GuessPlace, GuessedKey};
-pub use latency::{Cost, Latency};
+pub use latency::{Cost, Latency, Quantiles, UnmeasuredTail};
 pub use part::{Admission, Cache, Part, PartId, PartKind, Queue, Relay};
 pub use policy::{Balancing, Breaker, CallPolicy, HealthCheck, Link};
 pub use public::{EndpointPromise, PublicEndpoint};
@@ -120,6 +120,26 @@ impl Architecture {
                 is_direct.then(|| service.links[queue.link].to[0])
             })
         })
+    }
+
+    /// Visits the latency of every part, endpoint and step.
+    pub fn for_each_latency_mut(&mut self, visit: &mut dyn FnMut(&mut Latency)) {
+        for part in &mut self.parts {
+            part.cost.for_each_latency_mut(visit);
+            let PartKind::Service(service) = &mut part.kind else { continue };
+            for endpoint in &mut service.endpoints {
+                endpoint.cost.for_each_latency_mut(visit);
+                for step in &mut endpoint.steps {
+                    step.for_each_step_mut(&mut |step| {
+                        if let Action::Call(call) | Action::Cached(call, _) = &mut step.action
+                            && let Some(time) = &mut call.time
+                        {
+                            visit(time);
+                        }
+                    });
+                }
+            }
+        }
     }
 
     /// The number of nodes that belong to stores. Only the other nodes make calls.

@@ -13,6 +13,7 @@ mod orphans;
 mod promises;
 #[cfg(feature = "designs")]
 mod start;
+pub(crate) mod tails;
 mod view;
 
 use wrack_architecture::{Architecture, PartId, Trigger};

@@ -134,6 +134,7 @@ pub(crate) fn describe_with_figures(
     }
     if is_whole && !is_cut_short && request.tests_guesses {
         architecture::guesses::withdraw_results(request, &mut run);
+        architecture::tails::withdraw_results(request, &mut run);
     }
     let figures = match is_whole && !is_cut_short && request.figures {
         true => wrack_metrics::figures::of_run(scenario, design.info, &run),

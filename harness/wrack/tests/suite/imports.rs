@@ -235,3 +235,29 @@ fn a_histogram_is_the_sum_of_its_selected_series() {
     run(&with("labels.op = 'get'")).exits(65).eprints("has 10% above 100ms");
     run(&with("labels.op = 'list'")).exits(65).eprints("no series with these labels");
 }
+
+#[test]
+fn the_simulated_mean_matches_the_sum_of_a_histogram() {
+    let with = |counts: [u32; 4], mean_ms: f64| {
+        let folder = timed("{ file = 'm.txt', metric = 'db_seconds', labels.op = 'get' }");
+        let mut text =
+            format!("db_seconds_sum{{op=\"get\"}} {mean_ms}\ndb_seconds_sum{{op=\"put\"}} 99\n");
+        for (bound, count) in ["0.005", "0.01", "0.05", "+Inf"].iter().zip(counts) {
+            text += &format!("db_seconds_bucket{{op=\"get\",le=\"{bound}\"}} {count}\n");
+        }
+        write(&folder, "tests/m.txt", &text);
+        folder
+    };
+    let spread = [500, 800, 1_000, 1_000];
+    for (counts, mean_ms) in [([1_000; 4], 0.2), ([1_000; 4], 4.5), (spread, 4.0), (spread, 14.0)] {
+        let folder = with(counts, mean_ms);
+        let shares = counts.map(|count| f64::from(count) / 1_000.0);
+        check_shares(&folder, &[(5.0, shares[0]), (10.0, shares[1]), (50.0, shares[2])]);
+        let latencies = latencies_ms(&folder.path().join(RESULT));
+        let seen_ms = latencies.iter().sum::<f64>() / latencies.len() as f64;
+        assert!((seen_ms / mean_ms - 1.0).abs() < 0.07, "{seen_ms} ms instead of {mean_ms} ms");
+    }
+    for mean_ms in [1.0, 40.0] {
+        run(&with(spread, mean_ms)).exits(65).eprints("which its buckets do not allow");
+    }
+}

@@ -75,16 +75,13 @@ fn withdraw_differences(run: &mut Run, other: &Run, reason: &dyn Fn(bool) -> Str
     let holds = |one: &Judgement| {
         (one.verdict != Verdict::Unknown).then_some(one.verdict == Verdict::Valid)
     };
-    for judgement in &mut run.judgements {
+    for index in 0..run.judgements.len() {
+        let judgement = &run.judgements[index];
         let again = other.judgements.iter().find(|one| one.code == judgement.code);
         if let Some(held) = holds(judgement)
             && again.and_then(holds) == Some(!held)
         {
-            let judged = account::promise(judgement);
-            *judgement = undecided(&judgement.code, &reason(held));
-            for entry in run.account.entries.iter_mut().filter(|entry| **entry == judged) {
-                *entry = account::promise(judgement);
-            }
+            withdraw_promise(run, index, &reason(held));
         }
     }
     for (slo, again) in run.slos.iter_mut().zip(&other.slos) {
@@ -94,6 +91,16 @@ fn withdraw_differences(run: &mut Run, other: &Run, reason: &dyn Fn(bool) -> Str
             slo.observed = reason(is_met);
             (slo.met, slo.measured, slo.pooled) = (None, None, None);
         }
+    }
+}
+
+/// Makes the judgement at this position unknown, in the account as well.
+pub(super) fn withdraw_promise(run: &mut Run, index: usize, reason: &str) {
+    let judgement = &mut run.judgements[index];
+    let judged = account::promise(judgement);
+    *judgement = undecided(&judgement.code, reason);
+    for entry in run.account.entries.iter_mut().filter(|entry| **entry == judged) {
+        *entry = account::promise(judgement);
     }
 }
 

@@ -1,11 +1,14 @@
 //! Converts a histogram in Prometheus's text exposition format into percentiles.
 
+mod shape;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use toml::{Table, Value};
 use wrack_history::duration;
 use wrack_history::setting::percent;
 
+use self::shape::{Bucket, Shape};
 use super::reference::Found;
 use crate::diagnostic::Span;
 use crate::fields::Fields;
@@ -14,6 +17,7 @@ use crate::suggestion::nearest;
 use crate::value;
 
 const BUCKET: &str = "_bucket";
+const SUM: &str = "_sum";
 const BOUND: &str = "le";
 const MILLION: u32 = 1_000_000;
 /// The bound `+Inf`, in nanoseconds.
@@ -32,6 +36,13 @@ const SUFFIXES: [(&str, &str); 5] = [
 type Labels = BTreeMap<String, String>;
 /// Cumulative counts by upper bound in nanoseconds.
 type Buckets = BTreeMap<u64, f64>;
+
+/// The sum of the selected series.
+struct Histogram {
+    buckets: Buckets,
+    /// The total of all observations, if every series states it.
+    sum_ns: Option<f64>,
+}
 
 /// The series to read.
 pub(super) struct Selector {
@@ -54,6 +65,10 @@ impl Selector {
         Self { metric, labels, unit, max_ns: fields.read("max", value::duration) }
     }
 
+    fn selects(&self, labels: &Labels) -> bool {
+        self.labels.iter().all(|(name, text)| labels.get(name) == Some(text))
+    }
+
     /// The nanoseconds in one unit of a bound.
     fn scale(&self) -> Option<u64> {
         let named = SUFFIXES.iter().find(|(suffix, _)| self.metric.ends_with(suffix));
@@ -73,7 +88,7 @@ pub(super) fn read(
     let wrong = |problem: &str| {
         ParseError::new(span.clone(), format!("`{metric}` in {file} {problem}"), "this histogram")
     };
-    let mut buckets = buckets(text, selector, wrong)?;
+    let Histogram { mut buckets, sum_ns } = histogram(text, selector, wrong)?;
     let total = buckets.remove(&INFINITE).ok_or_else(|| wrong("has no bucket `+Inf`"))?;
     let (&highest_ns, &bounded) = buckets.last_key_value().ok_or_else(|| wrong("has no bounds"))?;
     if !buckets.values().chain([&total]).is_sorted() {
@@ -83,22 +98,36 @@ pub(super) fn read(
         return Err(wrong("has no observations"));
     }
     let mut notice = format!("read {total} observations of {metric} from {file}");
-    let mut max_ns = highest_ns;
-    if bounded < total {
-        let unbounded = MILLION - share(bounded, total);
-        let above = format!("{} above {}", percent(unbounded), duration::format(highest_ns));
-        max_ns = match selector.max_ns {
-            Some(max_ns) if max_ns >= highest_ns => max_ns,
-            None if unbounded <= UNBOUNDED_PER_MILLION_MAX => highest_ns,
+    let mut shape = Shape::default();
+    let mut low_ns = 0;
+    for (&high_ns, &count) in &buckets {
+        shape.add(Bucket { share: share(count, total), low_ns, high_ns });
+        low_ns = high_ns;
+    }
+    let unbounded = MILLION - share(bounded, total);
+    if unbounded > 0 {
+        match selector.max_ns {
+            Some(high_ns) if high_ns >= highest_ns => {
+                shape.add(Bucket { share: MILLION, low_ns, high_ns });
+            }
+            None if unbounded <= UNBOUNDED_PER_MILLION_MAX => shape.tail_ns = Some(highest_ns),
             _ => {
+                let above =
+                    format!("{} above {}", percent(unbounded), duration::format(highest_ns));
                 return Err(wrong(&format!("has {above}, its highest bound"))
                     .help("say how long those take at most, with a higher `max` such as \"30s\""));
             }
-        };
-        notice += &format!("; assuming that the {above} take up to {}", duration::format(max_ns));
+        }
     }
-    let points = buckets.iter().map(|(bound_ns, count)| (share(*count, total), *bound_ns));
-    Ok(Found { value: percentiles(points.chain([(MILLION, max_ns)])).into(), notice })
+    if let Some(mean_ns) = sum_ns.map(|ns| ns / total) {
+        let mean = duration::short(mean_ns as u64);
+        shape = shape.with_mean(mean_ns).ok_or_else(|| {
+            wrong(&format!("has a mean of {mean}, which its buckets do not allow"))
+                .help("`_sum` must have the unit of the buckets, and come from the same scrape; also check `max`")
+        })?;
+        notice += &format!(", with a mean of {mean}");
+    }
+    Ok(Found { value: percentiles(&shape.points()).into(), notice })
 }
 
 /// In millionths.
@@ -106,39 +135,24 @@ fn share(count: f64, total: f64) -> u32 {
     (count / total * f64::from(MILLION)).round() as u32
 }
 
-/// The keys of a latency, from rising shares and their bounds. The last share is 100%.
-fn percentiles(points: impl Iterator<Item = (u32, u64)>) -> Table {
-    let text = |ns| Value::from(duration::format(ns));
-    let mut keys = Table::from_iter([("min".to_owned(), text(0))]);
-    let mut last = 0;
-    // The lower bound of the next bucket, if empty buckets precede it.
-    let mut gap_end_ns = None;
-    for (share, bound_ns) in points {
-        if share == 0 {
-            keys.insert("min".into(), text(bound_ns));
-            continue;
-        }
-        if share == last {
-            gap_end_ns = Some(bound_ns);
-            continue;
-        }
-        // A percentile has only one value, so the jump over empty buckets takes a millionth.
-        let jump = gap_end_ns.take().filter(|_| last + 1 < share).map(|ns| (last + 1, ns));
-        for (share, ns) in jump.into_iter().chain([(share, bound_ns)]) {
-            let name = format!("p{}", percent(share).trim_end_matches('%'));
-            keys.insert(if share == MILLION { "max".into() } else { name }, text(ns));
-        }
-        last = share;
-    }
-    keys
+/// The keys of a latency, from rising shares and their times.
+fn percentiles(points: &[(u32, u64)]) -> Table {
+    let key = |&(share, ns): &(u32, u64)| {
+        let name = match share {
+            0 => "min".into(),
+            MILLION => "max".into(),
+            _ => format!("p{}", percent(share).trim_end_matches('%')),
+        };
+        (name, Value::from(duration::format(ns)))
+    };
+    points.iter().map(key).collect()
 }
 
-/// The sum of the selected series.
-fn buckets(
+fn histogram(
     text: &str,
     selector: &Selector,
     wrong: impl Fn(&str) -> ParseError,
-) -> Result<Buckets, ParseError> {
+) -> Result<Histogram, ParseError> {
     let lines = Vec::from_iter((1..).zip(text.lines()).filter_map(|(number, line)| {
         let (name, rest) = line.trim().split_once('{').filter(|_| !line.starts_with('#'))?;
         Some((number, name.trim_end().strip_suffix(BUCKET)?, rest))
@@ -156,13 +170,16 @@ fn buckets(
     let mut series = BTreeMap::<Labels, Buckets>::new();
     for (number, _, rest) in lines.iter().filter(|(_, name, _)| *name == selector.metric) {
         let (labels, bound_ns, count) =
-            sample(rest, scale).ok_or_else(|| wrong(&format!("is invalid in line {number}")))?;
-        let is_selected = selector.labels.iter().all(|(name, text)| labels.get(name) == Some(text));
-        if is_selected && series.entry(labels).or_default().insert(bound_ns, count).is_some() {
+            bucket(rest, scale).ok_or_else(|| wrong(&format!("is invalid in line {number}")))?;
+        if selector.selects(&labels)
+            && series.entry(labels).or_default().insert(bound_ns, count).is_some()
+        {
             return Err(wrong(&format!("repeats a bucket in line {number}"))
                 .help("save one scrape in each file"));
         }
     }
+    let sums = sums(text, &selector.metric);
+    let sum_of_all: Option<f64> = series.keys().map(|labels| sums.get(labels)).sum();
     let mut all = series.into_values();
     let mut sum = all.next().ok_or_else(|| wrong("has no series with these labels"))?;
     for other in all {
@@ -173,11 +190,32 @@ fn buckets(
         }
         sum.values_mut().zip(other.values()).for_each(|(sum, count)| *sum += count);
     }
-    Ok(sum)
+    Ok(Histogram { buckets: sum, sum_ns: sum_of_all.map(|sum| sum * scale as f64) })
 }
 
-/// Reads a line after its `{`: the other labels, the bound in nanoseconds, and the count.
-fn sample(mut rest: &str, scale: u64) -> Option<(Labels, u64, f64)> {
+/// The `_sum` of each series.
+fn sums(text: &str, metric: &str) -> BTreeMap<Labels, f64> {
+    let sum = |line: &str| {
+        let rest = line.trim().strip_prefix(metric)?.strip_prefix(SUM)?;
+        match rest.trim_start().strip_prefix('{') {
+            Some(labelled) => sample(labelled),
+            None => Some((Labels::new(), number(rest.strip_prefix([' ', '\t'])?)?)),
+        }
+    };
+    text.lines().filter_map(sum).collect()
+}
+
+/// Reads a bucket's line after its `{`: the other labels, the bound in nanoseconds, and the count.
+fn bucket(rest: &str, scale: u64) -> Option<(Labels, u64, f64)> {
+    let (mut labels, count) = sample(rest)?;
+    let bound = labels.remove(BOUND)?.parse::<f64>().ok()?;
+    // The cast turns infinity into `INFINITE`.
+    let bound_ns = (bound * scale as f64).round() as u64;
+    (bound >= 0.0).then_some((labels, bound_ns, count))
+}
+
+/// Reads a line after its `{`: the labels and the value.
+fn sample(mut rest: &str) -> Option<(Labels, f64)> {
     let mut labels = Labels::new();
     let values = loop {
         rest = rest.trim_start_matches([',', ' ', '\t']);
@@ -189,11 +227,13 @@ fn sample(mut rest: &str, scale: u64) -> Option<(Labels, u64, f64)> {
         labels.insert(name.trim().into(), text);
         rest = after;
     };
-    let count = values.split_whitespace().next()?.parse::<f64>().ok()?;
-    let bound = labels.remove(BOUND)?.parse::<f64>().ok()?;
-    // The cast turns infinity into `INFINITE`.
-    let bound_ns = (bound * scale as f64).round() as u64;
-    (count.is_finite() && count >= 0.0 && bound >= 0.0).then_some((labels, bound_ns, count))
+    Some((labels, number(values)?))
+}
+
+/// The value at the end of a line, which a timestamp can follow.
+fn number(values: &str) -> Option<f64> {
+    let value = values.split_whitespace().next()?.parse::<f64>().ok()?;
+    (value.is_finite() && value >= 0.0).then_some(value)
 }
 
 /// The text up to the closing quotation mark, and what follows it.

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use toml::de::DeTable;
-use wrack_architecture::Latency;
+use wrack_architecture::{Latency, Quantiles, UnmeasuredTail};
 use wrack_history::duration;
 use wrack_history::sort::OrderBy;
 
@@ -44,7 +44,7 @@ pub(super) fn read(fields: &mut Fields, key: Key) -> Option<Latency> {
     let item = if key.is_required { fields.need(key.name) } else { fields.get(key.name) }?;
     let path = fields.path_of(key.name);
     if item.get_ref().as_table().is_some_and(has_percentiles) {
-        return percentiles(Fields::of(item, path, fields.findings));
+        return percentiles(Fields::of(item, path.clone(), fields.findings), &path);
     }
     delay::delay(item, &path, fields.findings).map(Latency::Delay)
 }
@@ -57,7 +57,7 @@ pub(crate) fn has_percentiles(table: &DeTable<'_>) -> bool {
     })
 }
 
-fn percentiles(mut fields: Fields) -> Option<Latency> {
+fn percentiles(mut fields: Fields, path: &str) -> Option<Latency> {
     let entries = fields.entries().into_iter();
     let points = Vec::from_iter(entries.map(|(name, span, item)| {
         let share = fields.accept(share_of(name, span, item))?;
@@ -69,20 +69,35 @@ fn percentiles(mut fields: Fields) -> Option<Latency> {
     fields.accept(check(&points, &fields.span))?;
     let mut points = Vec::from_iter(points.iter().map(|point| (point.share, point.ns)));
     let (lowest_share, lowest_ns) = points[0];
-    let (highest_share, highest_ns) = points[points.len() - 1];
+    let (highest_share, _) = points[points.len() - 1];
     if lowest_share > 0 {
         fields.default(MIN, duration::format(lowest_ns / 2));
         points.insert(0, (0, lowest_ns / 2));
     }
-    if highest_share < MILLION {
-        fields.default(MAX, duration::format(highest_ns));
-        points.push((MILLION, highest_ns));
-    }
+    let tail = (highest_share < MILLION)
+        .then(|| UnmeasuredTail { key: path.into(), from_share: highest_share });
+    Some(Latency::Quantiles(Quantiles::new(curve(&points), tail).into()))
+}
+
+/// The whole distribution, from rising shares and their times. The first share is 0. Above the last share, the time stays the same.
+fn curve(points: &[(u32, u64)]) -> Vec<(u32, u64)> {
     let mut curve = vec![points[0]];
     for pair in points.windows(2) {
         extend_curve(&mut curve, pair[0], pair[1], HALVINGS);
     }
-    Some(Latency::Quantiles(curve.into()))
+    let (highest_share, highest_ns) = points[points.len() - 1];
+    if highest_share < MILLION {
+        curve.push((MILLION, highest_ns));
+    }
+    curve
+}
+
+/// The mean of the times that a run picks for these points of a [`curve`].
+pub(crate) fn mean_ns(points: &[(u32, u64)]) -> f64 {
+    let area = |pair: &[(u32, u64)]| {
+        f64::from(pair[1].0 - pair[0].0) * (pair[0].1 as f64).midpoint(pair[1].1 as f64)
+    };
+    curve(points).windows(2).map(area).sum::<f64>() / f64::from(MILLION)
 }
 
 /// The share that a key stands for, in millionths.
