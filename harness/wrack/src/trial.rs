@@ -201,9 +201,6 @@ impl Trial {
         let text = complete.map_err(nothing_was_run)?.text;
         let read = source.read(&text, &names, wrack_scenario::Given::default());
         let mut scenario = read.map_err(nothing_was_run)?;
-        for warning in scenario.contradicted_selectors() {
-            _ = writeln!(std::io::stderr(), "{}: warning: {warning}", scenario.path);
-        }
         if !self.overrides_seed {
             let design = self.catalogue.of(&scenario);
             regression::renew(&mut scenario, design, u32::MAX, |_| ());

@@ -8,6 +8,9 @@ use crate::clients::remark;
 /// Adds the SLO's own name. If Wrack measured other requests than its queries select, the SLO is neither met nor missed.
 pub(super) fn qualified(slo: Slo, objective: &Objective, scenario: &Scenario) -> Slo {
     let Some(imported) = &objective.imported else { return slo };
+    if let Some(observed) = scenario.contradicted_selector(objective) {
+        return Slo { met: None, measured: None, pooled: None, observed, ..slo };
+    }
     let name = &imported.name;
     let of_regions = imported.region_selectors.iter().filter(|_| !scenario.regions.is_empty());
     let unapplied =

@@ -159,12 +159,7 @@ pub fn read_for(
             continue;
         }
         match source.read(&text, catalogue, given) {
-            Ok(scenario) => {
-                for warning in scenario.contradicted_selectors() {
-                    remark(format_args!("{}: warning: {warning}", scenario.path));
-                }
-                scenarios.push(scenario);
-            }
+            Ok(scenario) => scenarios.push(scenario),
             Err(_) if !several && is_system_file(&text) => return Err(no_scenario(source.path())),
             Err(diagnostics) => {
                 errln!("{}", diagnostics.render(true));

@@ -1,6 +1,6 @@
 //! Finds annotations that select other requests than the queries of their SLO.
 //!
-//! The words in a selector are only a hint: a search can be a `POST`. So Wrack follows the annotation, and warns.
+//! The words in a selector are only a hint: a search can be a `POST`. So the SLO is unknown, and the file is not refused.
 
 use super::query::says;
 use crate::Scenario;
@@ -14,21 +14,17 @@ const WRITES: &[&str] = &[
 const NEGATIONS: &[&str] = &["!=", "!~", "<>", " not in", " not like"];
 
 impl Scenario {
-    /// One warning for each selector of an imported SLO that an annotation contradicts.
-    pub fn contradicted_selectors(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
-        for slo in &self.slos {
-            let Some(imported) = &slo.imported else { continue };
-            for selector in &imported.annotated_selectors {
-                let Some(annotation) = self.contradicting(slo, selector) else { continue };
-                warnings.push(format!(
-                    "the SLO `{}` counts only {selector}, but Wrack follows its annotation `{annotation}`: correct \
-                     the annotation, or name the label in `wrack-ignore-labels`",
-                    imported.name
-                ));
-            }
-        }
-        warnings
+    /// Why an imported SLO cannot be judged, if an annotation contradicts one of its selectors.
+    pub fn contradicted_selector(&self, slo: &Objective) -> Option<String> {
+        let imported = slo.imported.as_ref()?;
+        imported.annotated_selectors.iter().find_map(|selector| {
+            Some(format!(
+                "the SLO `{}` counts only {selector}, but its annotation is `{}`: correct the annotation, or name \
+                 the label in `wrack-ignore-labels`",
+                imported.name,
+                self.contradicting(slo, selector)?
+            ))
+        })
     }
 
     /// The annotation that contradicts this selector, if one does.

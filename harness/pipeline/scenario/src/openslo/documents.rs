@@ -180,6 +180,9 @@ pub fn read(path: &str, text: &str, catalogue: &Catalogue) -> Result<Vec<Objecti
             }
         }
     }
+    if mistakes.is_empty() && !objectives.is_empty() {
+        mistakes = super::unused::mistakes(text, &objectives);
+    }
     match (mistakes.is_empty(), objectives.is_empty()) {
         (false, _) => Err(failed(mistakes)),
         (true, true) => {

@@ -16,8 +16,8 @@ use crate::sections::slo::{P99, metric};
 use crate::slo::place::Place;
 use crate::slo::selection::{Selection, TimeSpan, keys_of};
 use crate::slo::{
-    Alerting, BUDGET_SPENT, Bound, Imported, Objective, PERIODS, Slices, THROUGHPUT, days_in,
-    has_deadline,
+    Alerting, BUDGET_SPENT, Bound, Imported, Objective, PERIODS, Slices, THROUGHPUT,
+    accepts_deadline, days_in, has_deadline,
 };
 use crate::suggestion::unknown;
 
@@ -261,10 +261,10 @@ impl Reading<'_> {
         info: &MetricInfo,
         target: &Spanned<Target>,
     ) -> Result<Option<u64>, ParseError> {
-        if !has_deadline(info.name) {
+        let deadline = self.annotation("wrack-deadline").filter(|_| accepts_deadline(info.name));
+        if deadline.is_none() && !has_deadline(info.name) {
             return Ok(None);
         }
-        let deadline = self.annotation("wrack-deadline");
         let deadline = deadline.ok_or_else(|| self.lacks(target, "wrack-deadline"))?;
         let deadline_ns = duration::parse(&deadline.value);
         deadline_ns.map(Some).map_err(|reason| self.wrong(deadline, reason, "such as `5s`"))

@@ -1,23 +1,84 @@
-//! Names the settings of an OpenSLO file that have no effect on its objectives.
+//! Finds the settings of an OpenSLO file that have no effect on its objectives. Those that were meant to have one are mistakes.
 
 use serde_json::Value;
 
 use super::documents::parse;
 use super::selector::{Selector, Subject, selectors, texts};
-use crate::slo::{Bound, Objective};
+use crate::parse_error::ParseError;
+use crate::slo::{BUDGET_SPENT, Bound, Objective, PERIODS};
+use crate::suggestion::nearest;
+
+/// The keys of an SLO or its objectives for which Wrack would use a default if they were misspelt.
+const WITH_DEFAULTS: &[&str] = &["budgetingMethod", "target", "targetPercent", "timeWindow"];
+
+/// The unused settings of one document.
+struct Unused {
+    kind: String,
+    name: String,
+    /// The paths of the settings; `None` if nothing in the document is used.
+    paths: Option<Vec<String>>,
+    is_about_a_budget: bool,
+}
 
 /// One line for each document with unused settings. `objectives` are those that were read from
 /// `text`.
 pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
+    let line = |Unused { kind, name, paths, .. }| match paths {
+        Some(paths) => format!("of the SLO `{name}`: {}", paths.join(", ")),
+        None => format!("the {kind} `{name}`, which has no objectives"),
+    };
+    of_documents(text, objectives).into_iter().map(line).collect()
+}
+
+/// The unused settings that could have changed a verdict.
+pub(super) fn mistakes(text: &str, objectives: &[Objective]) -> Vec<ParseError> {
+    let mut mistakes = Vec::new();
+    for Unused { kind, name, paths, is_about_a_budget } in of_documents(text, objectives) {
+        let start = text.find(&name).unwrap_or(0);
+        let Some(paths) = paths else {
+            if kind == "SLO" {
+                let title = format!("the SLO `{name}` has no objectives");
+                let label = "add `spec.objectives`, or remove this SLO";
+                mistakes.push(ParseError::new(start..start + name.len(), title, label));
+            }
+            continue;
+        };
+        for path in &paths {
+            let key = path.rsplit('.').next().unwrap_or_default();
+            let is_in_spec = path.starts_with("spec.") && !key.starts_with("timeSlice");
+            let meant = nearest(key, WITH_DEFAULTS).filter(|meant| is_in_spec && *meant != key);
+            let label = match (key, meant) {
+                ("timeWindow" | "timeWindows", _) if is_about_a_budget => {
+                    format!("an error budget has one of the periods {}", PERIODS.join(", "))
+                }
+                ("timeWindows", _) => continue,
+                (_, Some(meant)) => format!("did you mean `{meant}`?"),
+                _ if path.starts_with("metadata.annotations.wrack-") => {
+                    "it does not apply to this metric: remove it".into()
+                }
+                _ => continue,
+            };
+            let at = text[start..].find(key).map(|at| start + at).or_else(|| text.find(key));
+            let span = at.map_or(0..0, |at| at..at + key.len());
+            let title = format!("Wrack cannot use `{key}` of the SLO `{name}`");
+            mistakes.push(ParseError::new(span, title, label));
+        }
+    }
+    mistakes
+}
+
+fn of_documents(text: &str, objectives: &[Objective]) -> Vec<Unused> {
     let documents = parse::<Value>(text).unwrap_or_default();
     let mut objectives = objectives.iter();
-    let line = |document: &Value| {
+    let of_document = |document: &Value| {
         let word = |pointer| document.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
         let (kind, name) = (word("/kind"), word("/metadata/name"));
+        let mut unused =
+            Unused { kind: kind.into(), name: name.into(), paths: None, is_about_a_budget: false };
         let targets = document["spec"]["objectives"].as_array().filter(|_| kind == "SLO");
         let Some(targets) = targets.filter(|targets| !targets.is_empty()) else {
             let is_used = kind == "SLI" && documents.iter().any(|slo| refers_to(slo, name));
-            return (!is_used).then(|| format!("the {kind} `{name}`, which has no objectives"));
+            return (!is_used).then_some(unused);
         };
         let mut used =
             ["apiVersion", "kind", "metadata.name", "spec.budgetingMethod", "spec.indicator"]
@@ -37,6 +98,7 @@ pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
             if objective.imported.is_none() {
                 labels.clear();
             }
+            unused.is_about_a_budget |= objective.metric == BUDGET_SPENT;
             if objective.period_days.is_some() {
                 used.extend(["spec.timeWindow", "spec.timeWindows"].map(String::from));
             }
@@ -52,9 +114,9 @@ pub fn unused(text: &str, objectives: &[Objective]) -> Vec<String> {
         if !labels.is_empty() {
             paths.push(format!("the selectors {}", texts(&labels).join(", ")));
         }
-        (!paths.is_empty()).then(|| format!("of the SLO `{name}`: {}", paths.join(", ")))
+        (!paths.is_empty()).then_some(Unused { paths: Some(paths), ..unused })
     };
-    documents.iter().filter_map(line).collect()
+    documents.iter().filter_map(of_document).collect()
 }
 
 /// The selectors of all indicators in a document.
@@ -147,11 +209,11 @@ apiVersion: openslo/v1
 kind: SLO
 metadata:
   name: quick
-  annotations: { wrack-metric: latency, wrack-deadline: 1s, team: shop }
+  annotations: { wrack-metric: latency, team: shop }
 spec:
   alertPolicies: [page]
   objectives:
-    - { op: lte, value: 2, targetPercnt: 50, timeSliceWindow: 1m }
+    - { op: lte, value: 2, displayName: quick, timeSliceWindow: 1m }
 ---
 apiVersion: openslo/v1
 kind: SLO
@@ -169,9 +231,8 @@ metadata: { name: page }
         paths.sort_unstable();
         let expected = [
             "metadata.annotations.team",
-            "metadata.annotations.wrack-deadline",
             "spec.alertPolicies",
-            "spec.objectives.0.targetPercnt",
+            "spec.objectives.0.displayName",
             "spec.objectives.0.timeSliceWindow",
         ];
         assert_eq!(paths, expected);

@@ -70,11 +70,9 @@ fn an_slo_on_one_instance_or_on_some_errors_is_unknown_until_its_label_is_ignore
 }
 
 #[test]
-fn an_annotation_that_contradicts_its_query_gets_a_warning_until_the_label_is_ignored() {
-    let warns = |annotations| {
-        judge("method='PUT'", annotations).err.contains("Wrack follows its annotation")
-    };
-    assert!(warns(json!({ "wrack-function": "read" })));
-    assert!(!warns(json!({ "wrack-function": "write" })));
-    assert!(!warns(json!({ "wrack-function": "read", "wrack-ignore-labels": "method" })));
+fn an_annotation_that_contradicts_its_query_makes_the_slo_unknown_until_the_label_is_ignored() {
+    let put = |annotations| judge("method='PUT'", annotations);
+    put(json!({ "wrack-function": "read" })).exits(2).prints("wrack-ignore-labels");
+    put(json!({ "wrack-function": "write" })).exits(1);
+    put(json!({ "wrack-function": "read", "wrack-ignore-labels": "method" })).exits(1);
 }

@@ -28,7 +28,7 @@ fn the_gate_shows_the_openslo_names_of_slos_that_differ_only_by_a_number() {
 }
 
 #[test]
-fn an_annotation_that_contradicts_its_selector_gets_a_warning() {
+fn an_annotation_that_contradicts_its_selector_makes_the_slo_unknown() {
     let folder = tempfile::tempdir().unwrap();
     for (key, selector, is_contradicted) in [
         ("function = 'read'", r#"method="PUT""#, true),
@@ -54,8 +54,10 @@ fn an_annotation_that_contradicts_its_selector_gets_a_warning() {
         );
         write_scenario(&folder, "case.toml", &sections);
         let ran = run_in(&folder, &["run", "case.toml", "--keep", "none"]);
-        ran.exits(0);
-        let warning = format!("warning: the SLO `checkout` counts only {selector}, but");
-        assert_eq!(ran.err.contains(&warning), is_contradicted, "{key}, {selector}: {ran}");
+        if is_contradicted {
+            ran.exits(2).prints("`checkout` counts only");
+        } else {
+            ran.exits(0);
+        }
     }
 }
