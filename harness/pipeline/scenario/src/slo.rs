@@ -37,6 +37,11 @@ pub(crate) fn has_deadline(metric: &str) -> bool {
     matches!(metric, BY_DEADLINE | SLOW_REQUESTS)
 }
 
+/// Whether an SLO on this metric can have a deadline.
+pub(crate) fn accepts_deadline(metric: &str) -> bool {
+    has_deadline(metric) || metric == "recovery"
+}
+
 /// A service level objective.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Objective {
@@ -44,7 +49,8 @@ pub struct Objective {
     pub metric: SmolStr,
     /// The function to measure; all functions if absent.
     pub function: Option<SmolStr>,
-    /// For [`BY_DEADLINE`] and [`SLOW_REQUESTS`]: the deadline after the start, in nanoseconds.
+    /// For [`BY_DEADLINE`] and [`SLOW_REQUESTS`]: the deadline after the start, in nanoseconds. For `recovery`: the
+    /// longest latency that counts as recovered.
     pub deadline_ns: Option<u64>,
     /// For durations that a run measures many times: the quantile, in millionths.
     pub quantile_per_million: u32,
@@ -112,7 +118,7 @@ pub struct Imported {
     pub unsupported_selectors: Vec<String>,
     /// Selectors that restrict a latency SLO to successful requests. Wrack applies these.
     pub success_selectors: Vec<String>,
-    /// Selectors that `wrack-function` or `wrack-region` stands for. Wrack warns if they disagree.
+    /// Selectors that `wrack-function` or `wrack-region` stands for. The SLO is unknown if they disagree.
     pub annotated_selectors: Vec<String>,
 }
 

@@ -356,8 +356,9 @@ pub(super) const DEFINITIONS: &[(Profile, MetricInfo)] = &[
         MetricInfo {
             name: "recovery",
             doc: "The time from the end of a fault until the service is as good as before the first fault and stays so, at \
-                  a quantile over all faults. Only new requests of the workload count. If the service collapses or flaps \
-                  until the load ends, the value is a lower bound.",
+                  a quantile over all faults. Only new requests of the workload count. If the service collapses, flaps or \
+                  stays much slower until the load ends, the value is a lower bound. A `deadline` says which latency \
+                  counts as recovered.",
             higher_is_better: false,
             kind: ParameterKind::Duration,
         },

@@ -72,7 +72,9 @@ pub(super) fn by_deadline(
 /// The events that were left over when the load ended. The end of the run would show none: it waits for them.
 pub(super) fn left_over(delays: &[Delay], load_end_ns: u64) -> Observed {
     let is_left = |delay: &&Delay| {
-        delay.to_ns.is_none_or(|to_ns| to_ns > load_end_ns) && !delay.is_within(ON_ITS_WAY_NS)
+        let is_waiting =
+            delay.from_ns <= load_end_ns && delay.to_ns.is_none_or(|to_ns| to_ns > load_end_ns);
+        is_waiting && !delay.is_within(ON_ITS_WAY_NS)
     };
     Observed::Count {
         count: delays.iter().filter(is_left).count() as u64,

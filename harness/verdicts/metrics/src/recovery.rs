@@ -26,14 +26,29 @@ struct Downtime {
 
 /// The time from the end of each fault until the service is back for good, at a quantile.
 pub(super) fn recovery(run: &Run, objective: &Objective) -> Observed {
-    of_faults(&recoveries(run, objective), objective).unwrap_or(Observed::Nothing(
-        "no fault was healed before the last request; add a fault that ends during the load",
-    ))
+    let measure = |service| of_faults(&downtimes(&service), objective);
+    let Some(observed) = measure(service(run, objective)) else {
+        return Observed::Nothing(
+            "no fault was healed before the last request; add a fault that ends during the load",
+        );
+    };
+    let is_met = |observed: &Observed| observed.meets(objective.bound) == Some(true);
+    // Without a deadline, the SLO is met only if it does not matter where Wrack draws the line for slow requests.
+    if let Observed::Span { ns, .. } = observed
+        && objective.deadline_ns.is_none()
+        && is_met(&observed)
+        && measure(service(run, objective).for_demanding_users()).is_some_and(|one| !is_met(&one))
+    {
+        let beside = "requests stayed more than twice as slow as before the fault: add a `deadline` to this SLO, \
+                      to say which latency counts as recovered";
+        return Observed::Unfinished { ns, beside: beside.into(), events: 1 };
+    }
+    observed
 }
 
 /// The end of each fault with that time.
 pub(super) fn from_heals(run: &Run, objective: &Objective) -> Vec<(u64, Wait)> {
-    waits(&recoveries(run, objective))
+    waits(&downtimes(&service(run, objective)))
 }
 
 /// The longest of these times; `None` if no fault was healed.
@@ -74,14 +89,18 @@ fn can_fail_over(run: &Run) -> bool {
 /// The service of the operations that an SLO selects. Failover time is about writes, unless it names a function.
 fn service<'a>(run: &'a Run, objective: &Objective) -> Service<'a> {
     let is_about_writes = objective.metric == "failover-time";
-    Service::of_run(run, |one: &Operation| match &objective.function {
+    let service = Service::of_run(run, |one: &Operation| match &objective.function {
         Some(function) => one.function == *function,
         None => !(is_about_writes && run.functions.only_reads(one)),
-    })
+    });
+    match objective.deadline_ns {
+        Some(ns) => service.with_deadline(ns),
+        None => service,
+    }
 }
 
-fn recoveries(run: &Run, objective: &Objective) -> Vec<Downtime> {
-    let all = service(run, objective).recoveries().into_iter();
+fn downtimes(service: &Service<'_>) -> Vec<Downtime> {
+    let all = service.recoveries().into_iter();
     Vec::from_iter(all.map(|one| Downtime {
         at_ns: one.healed_ns,
         took_ns: one.took_ns,

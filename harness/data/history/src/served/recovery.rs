@@ -14,7 +14,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
-use super::service::{Fault, Grade, Request, Service, first_success_ns, sent_in};
+use super::service::{
+    Fault, Grade, MEDIAN_SAMPLES_MIN, Request, Service, first_success_ns, sent_in,
+};
 use super::stretch::{Tally, bad_prefix, dispersion, good_rate, stretches};
 use crate::Run;
 use crate::duration::{SECOND, seconds, short};
@@ -44,6 +46,8 @@ const SURGE_FACTOR: f64 = 1.5;
 const CALM_BEFORE_SURGE_NS: u64 = 10 * SECOND;
 /// Latency has not returned if the share of slow requests stays this much higher than before.
 const SLOW_MARGIN: f64 = 0.25;
+/// The service has not recovered while the share of degraded requests stays this much higher than before.
+const DEGRADED_MARGIN: f64 = 0.1;
 
 /// The recovery from one fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -324,18 +328,20 @@ struct Comparison<'a> {
     watched_ns: u64,
 }
 
-impl Comparison<'_> {
+impl<'a> Comparison<'a> {
     /// `waited_ns` is until when earlier requests waited. One of many groups can start with an error by chance, so it
     /// `needs_evidence`.
     fn trouble(&self, waited_ns: Option<u64>, needs_evidence: bool) -> Option<Trouble> {
         let outage = self.outage_length(needs_evidence);
         let relapse_end = self.relapse_end(outage);
-        let (bad, good) = self.after.split_at(relapse_end.unwrap_or(outage));
+        let degraded = self.degraded_length();
+        let (bad, good) = self.after.split_at(relapse_end.unwrap_or(outage).max(degraded));
         let last_ns = bad.iter().map(|one| one.ended_ns).max().max(waited_ns)?;
         let success_ns = first_success_ns(good);
         // The wait for the next arrival does not count, and neither does a timeout that a later request has overtaken.
         let until_ns = last_ns.min(success_ns.unwrap_or(self.until_ns));
-        let stays_up = self.stays_up(bad, relapse_end.is_some());
+        let stays_up =
+            self.stays_up(bad, relapse_end.is_some()) && self.stays_fast(&self.after[..degraded]);
         Some(Trouble { until_ns, proven_ns: success_ns.filter(|_| stays_up) })
     }
 
@@ -349,13 +355,42 @@ impl Comparison<'_> {
             let length = bad_prefix(self.after.iter(), bad, tolerated);
             if needs_evidence && !self.is_worse(&self.after[..length], bad) { 0 } else { length }
         };
-        // Latency that never returns is the new normal, for example with a leader in another region.
+        // A small rise in latency that never ends is the new normal, for example with a leader in another zone.
         let slow = length(Grade::Slow);
         let rest = &self.after[slow..];
         let stays_slow = rest.len() * 10 < self.after.len()
             || Tally::of(rest, Grade::Slow).bad_share()
                 > self.baseline(Grade::Slow).bad_share() + SLOW_MARGIN;
         length(Grade::Stalled).max(if stays_slow { 0 } else { slow })
+    }
+
+    /// The number of requests at the start among which clearly more are degraded than before the fault, as with a cold cache.
+    fn degraded_length(&self) -> usize {
+        let has_degraded = self.after.iter().any(|one| one.grade == Grade::Degraded);
+        if !has_degraded || self.all_before.len() < MEDIAN_SAMPLES_MIN {
+            return 0;
+        }
+        // Errors have rules of their own.
+        let is_served = |one: &&Request<'_>| one.grade != Grade::Failed;
+        let served = |all: &[Request<'a>]| Vec::from_iter(all.iter().filter(is_served).copied());
+        let (before, all_before) = (served(self.before), served(self.all_before));
+        let baseline = Comparison { before: &before, all_before: &all_before, ..*self }
+            .baseline(Grade::Degraded);
+        let share = baseline.bad_share();
+        let tolerated = (share + DEGRADED_MARGIN).min(share.midpoint(1.0));
+        let after = served(self.after);
+        let start = &after[..bad_prefix(after.iter(), Grade::Degraded, tolerated)];
+        // The queue of a busy service grows and shrinks by chance, which slows requests in bursts.
+        let burstiness = dispersion(start, Grade::Degraded);
+        let is_worse = Tally::of(start, Grade::Degraded).is_worse_in_bursts(baseline, burstiness);
+        let Some(last) = start.last().filter(|_| is_worse) else { return 0 };
+        self.after.partition_point(|one| one.sent_ns <= last.sent_ns)
+    }
+
+    /// Whether the run went on for long enough after these degraded requests to show that they were the last.
+    fn stays_fast(&self, degraded: &[Request<'_>]) -> bool {
+        let [first, .., last] = degraded else { return true };
+        self.watched_ns.saturating_sub(last.sent_ns) >= HOLD_NS.min(last.sent_ns - first.sent_ns)
     }
 
     /// The index after the last stretch in which more requests failed or stalled than background errors explain.

@@ -8,16 +8,21 @@ use std::ops::Range;
 
 use crate::action::{ActionKind, is_action_id};
 use crate::answer::{is_served, measurable};
-use crate::duration::SECOND;
+use crate::duration::{MILLISECOND, SECOND};
 use crate::fault::ResolvedFault;
 use crate::{History, Moment, Operation, Run};
 
 /// A request is slow if it takes this many times the median of its function before the first fault.
 const SLOW_FACTOR: u64 = 5;
+/// Users notice a slow request that also takes this much longer than the median.
+const NOTICEABLE_NS: u64 = 100 * MILLISECOND;
+/// A request may be too slow for some users if it takes this many times the median, and [`DOUBTFUL_NS`] more.
+const DOUBTFUL_FACTOR: u64 = 2;
+const DOUBTFUL_NS: u64 = 10 * MILLISECOND;
 /// A slow request has stalled once it has waited this long.
 const STALL_NS: u64 = SECOND;
 /// With fewer requests before the first fault, a function's median comes from the whole run.
-const MEDIAN_SAMPLES_MIN: usize = 10;
+pub(super) const MEDIAN_SAMPLES_MIN: usize = 10;
 
 /// The requests of a run, and the faults that may have affected them.
 pub struct Service<'a> {
@@ -27,6 +32,8 @@ pub struct Service<'a> {
     pub(super) faults: Vec<Fault>,
     /// From the first successful response until the first fault.
     normal: Range<u64>,
+    /// The usual latency of each function.
+    medians_ns: Vec<u64>,
     /// When the load ended.
     pub(super) end_ns: u64,
 }
@@ -47,6 +54,8 @@ pub(super) struct Request<'a> {
 pub(super) enum Grade {
     Prompt,
     Slow,
+    /// So slow that the service has not recovered while this lasts.
+    Degraded,
     Stalled,
     Failed,
 }
@@ -129,10 +138,37 @@ impl<'a> Service<'a> {
         let faults = faults(history);
         let started_ns = first_success_ns(&requests).unwrap_or(end_ns);
         let normal = started_ns..faults.first().map_or(end_ns, |fault| fault.injected_ns);
-        for function in 0..functions.len() as u32 {
-            grade_latencies(&mut requests, function, &normal);
+        let median_ns = |function| median_ns(&requests, function, &normal);
+        let medians_ns = (0..functions.len() as u32).map(median_ns).collect();
+        Self { requests, faults, normal, medians_ns, end_ns }.graded(usual_grade)
+    }
+
+    /// The same service, for users who accept any latency up to a deadline, and none above it.
+    #[must_use]
+    pub fn with_deadline(self, deadline_ns: u64) -> Self {
+        self.graded(
+            |request, _| {
+                if request.took_ns() > deadline_ns { Grade::Stalled } else { Grade::Prompt }
+            },
+        )
+    }
+
+    /// The same service, for demanding users who do not accept twice the usual latency.
+    #[must_use]
+    pub fn for_demanding_users(self) -> Self {
+        self.graded(|request, median_ns| {
+            let limit_ns = median_ns.saturating_mul(DOUBTFUL_FACTOR).saturating_add(DOUBTFUL_NS);
+            let grade = if request.took_ns() > limit_ns { Grade::Degraded } else { Grade::Prompt };
+            grade.max(request.grade)
+        })
+    }
+
+    /// Grades each successful request, given the usual latency of its function.
+    fn graded(mut self, grade: impl Fn(&Request<'_>, u64) -> Grade) -> Self {
+        for request in self.requests.iter_mut().filter(|one| one.grade != Grade::Failed) {
+            request.grade = grade(request, self.medians_ns[request.function as usize]);
         }
-        Self { requests, faults, normal, end_ns }
+        self
     }
 
     /// The requests that show normal service, because they ended before the first fault.
@@ -181,7 +217,8 @@ fn history_end_ns(history: &History) -> u64 {
     moments.filter(|at| *at != Moment::NEVER).map(|at| at.ns.saturating_add(1)).max().unwrap_or(0)
 }
 
-fn grade_latencies(requests: &mut [Request<'_>], function: u32, normal: &Range<u64>) {
+/// The usual latency of a function; 0 if none of its requests succeeded.
+fn median_ns(requests: &[Request<'_>], function: u32, normal: &Range<u64>) -> u64 {
     let counts = |one: &Request<'_>| one.function == function && one.grade != Grade::Failed;
     let latencies = |some: &[Request<'_>]| {
         Vec::from_iter(some.iter().filter(|one| counts(one)).map(Request::took_ns))
@@ -193,12 +230,15 @@ fn grade_latencies(requests: &mut [Request<'_>], function: u32, normal: &Range<u
         usual = latencies(requests);
         rank = usual.len() / 4;
     }
-    if usual.is_empty() {
-        return;
-    }
-    let slow_ns = usual.select_nth_unstable(rank).1.saturating_mul(SLOW_FACTOR);
-    for request in requests.iter_mut().filter(|one| counts(one) && one.took_ns() > slow_ns) {
-        request.grade = if request.took_ns() >= STALL_NS { Grade::Stalled } else { Grade::Slow };
+    if usual.is_empty() { 0 } else { *usual.select_nth_unstable(rank).1 }
+}
+
+fn usual_grade(request: &Request<'_>, median_ns: u64) -> Grade {
+    match request.took_ns() {
+        ns if ns <= median_ns.saturating_mul(SLOW_FACTOR) => Grade::Prompt,
+        STALL_NS.. => Grade::Stalled,
+        ns if ns - median_ns >= NOTICEABLE_NS => Grade::Degraded,
+        _ => Grade::Slow,
     }
 }
 

@@ -257,14 +257,31 @@ fn an_outage_can_begin_before_the_first_fault() {
 }
 
 #[test]
-fn a_backlog_delays_a_recovery_but_a_distant_leader_does_not() {
+fn a_backlog_delays_a_recovery_but_a_slightly_more_distant_leader_does_not() {
     let backlog = |one: &Arrival| match one.ms {
         4_000..10_000 => (Ok, 2 + (10_000 - one.ms) / 3),
         _ => SERVED,
     };
     check(FAULT, backlog, &[(Ending::Recovered, 3_900..=4_100)]);
-    let distant = |one: &Arrival| if one.ms > 4_000 { (Ok, 150) } else { SERVED };
-    check(FAULT, distant, &[(Ending::Recovered, 0..=150)]);
+    let distant = |one: &Arrival| if one.ms > 4_000 { (Ok, 50) } else { SERVED };
+    check(FAULT, distant, &[(Ending::Recovered, 0..=50)]);
+}
+
+#[test]
+fn a_service_that_stays_much_slower_has_not_recovered() {
+    for share in [0.3, 0.6, 1.0] {
+        let cold_until = |end_ms: u64| {
+            move |one: &Arrival| {
+                if (4_000..end_ms).contains(&one.ms) && one.luck <= share {
+                    (Ok, 300)
+                } else {
+                    SERVED
+                }
+            }
+        };
+        check(FAULT, cold_until(END_MS), &[(Ending::NotRecovered, 13_000..=14_300)]);
+        check(FAULT, cold_until(12_000), &[(Ending::Recovered, 5_000..=6_300)]);
+    }
 }
 
 #[test]

@@ -19,7 +19,7 @@ use crate::sections::{alert, fault, swarm};
 use crate::slo::selection::{Selection, keys_of};
 use crate::slo::{
     Alerting, BUDGET_SPENT, Bound, DRAIN_TIME, Imported, Objective, PERIODS, Slices, THROUGHPUT,
-    TIME_TO_ALERT, days_in, has_deadline,
+    TIME_TO_ALERT, accepts_deadline, days_in, has_deadline,
 };
 use crate::suggestion::{position, unknown};
 use crate::value;
@@ -64,7 +64,8 @@ pub(crate) const QUANTILE: Key = Key::optional(
     "The quantile that must meet the target. Default: p99.",
 );
 pub(crate) const DEADLINE: Key =
-    Key::required("deadline", form::DURATION, "The time allowed for a change or a request.");
+    Key::optional("deadline", form::DURATION, "The time allowed for a change or a request.");
+const REQUIRED_DEADLINE: Key = Key { is_required: true, ..DEADLINE };
 pub(crate) const SLICE: Key =
     Key::optional("slice", form::DURATION, "Measures availability in time slices of this length.");
 pub(crate) const GOOD_SLICE: Key =
@@ -120,7 +121,7 @@ pub(crate) fn keys_for(info: &MetricInfo) -> Vec<Key> {
     excluded.extend([AT_LEAST.name, AT_MOST.name]);
     let conditions = [
         (QUANTILE, info.kind == ParameterKind::Duration && has_quantile(info.name)),
-        (DEADLINE, has_deadline(info.name)),
+        (DEADLINE, accepts_deadline(info.name) && !has_deadline(info.name)),
         (SLICE, info.name == "availability"),
         (GOOD_SLICE, info.name == "availability"),
         (PERIOD, has_period(info.name)),
@@ -134,6 +135,7 @@ pub(crate) fn keys_for(info: &MetricInfo) -> Vec<Key> {
     }
     let mut keys = TABLE.all_keys();
     keys.retain(|key| !excluded.contains(&key.name));
+    keys.extend(has_deadline(info.name).then_some(REQUIRED_DEADLINE));
     keys.push(target_key(info));
     keys
 }
@@ -326,9 +328,15 @@ fn not_zero(item: &Item, ns: u64) -> Result<u64, ParseError> {
 /// Reads the deadline, which only some metrics have; `None` if it is missing or wrong.
 fn deadline(fields: &mut Fields, info: &MetricInfo) -> Option<Option<u64>> {
     if has_deadline(info.name) {
-        return fields.parse(DEADLINE, value::duration).map(Some);
+        return fields.parse(REQUIRED_DEADLINE, value::duration).map(Some);
     }
-    fields.refuse(DEADLINE.name, "is only valid for `reconciliation` and `slow-requests`");
+    if accepts_deadline(info.name) {
+        return Some(fields.parse(DEADLINE, value::duration));
+    }
+    fields.refuse(
+        DEADLINE.name,
+        "is only valid for `reconciliation`, `recovery` and `slow-requests`",
+    );
     Some(None)
 }
 

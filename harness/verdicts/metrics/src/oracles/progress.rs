@@ -77,7 +77,8 @@ impl Oracle<'_> {
     pub(super) fn backlog(&self) -> Option<u64> {
         let events = self.queued();
         let left = events.iter().filter(|(_, ns, done)| {
-            done.is_none_or(|at| at > self.run.phases.quiet_end_ns.max(ns + 1_000_000_000))
+            let end_ns = self.run.phases.quiet_end_ns;
+            *ns <= end_ns && done.is_none_or(|at| at > end_ns.max(ns + 1_000_000_000))
         });
         (!events.is_empty()).then(|| left.count() as u64)
     }
