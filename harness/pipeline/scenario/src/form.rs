@@ -123,6 +123,13 @@ pub(crate) const WORDS: Form = Form::Named {
     ]),
 };
 
+/// The law "every key matters" exempts the forms whose names start with `descriptive_`.
+pub(crate) const DESCRIPTIVE_WORDS: Form = Form::Named {
+    name: "descriptive_words",
+    doc: "Text for readers, which no run depends on.",
+    form: &WORDS,
+};
+
 pub(crate) const TEXTS: Form = Form::Named {
     name: "texts",
     doc: "A text, or a list of texts.",

@@ -9,12 +9,23 @@ use crate::parse_error::ParseError;
 use crate::policy::SEED_MAX;
 use crate::value;
 
-pub(crate) const TITLE: Key = Key::required("title", form::WORDS, "The title, in one line.");
-pub(crate) const STORY: Key = Key::required("story", form::WORDS, "What happens, in a paragraph.");
-pub(crate) const HYPOTHESIS: Key = Key::required("hypothesis", form::WORDS, "What should hold.");
-pub(crate) const OWNER: Key =
-    Key::optional("owner", form::WORDS, "The person or team responsible for the scenario.");
-pub(crate) const TIER: Key = Key::optional("tier", Form::Whole(1, 3), "The tier of the data.");
+pub(crate) const TITLE: Key =
+    Key::required("title", form::DESCRIPTIVE_WORDS, "The title, in one line.");
+pub(crate) const STORY: Key =
+    Key::required("story", form::DESCRIPTIVE_WORDS, "What happens, in a paragraph.");
+pub(crate) const HYPOTHESIS: Key =
+    Key::required("hypothesis", form::DESCRIPTIVE_WORDS, "What should hold.");
+pub(crate) const OWNER: Key = Key::optional(
+    "owner",
+    form::DESCRIPTIVE_WORDS,
+    "The person or team responsible for the scenario.",
+);
+pub(crate) const TIER: Key = Key::optional("tier", TIER_FORM, "The tier of the data.");
+const TIER_FORM: Form = Form::Named {
+    name: "descriptive_tier",
+    doc: "A label that no run depends on.",
+    form: &Form::Whole(1, 3),
+};
 pub(crate) const SEED: Key = Key::optional(
     "seed",
     Form::AnyOf(&[Form::Whole(0, SEED_MAX), Form::Pattern("^[0-9]", &["17@12.4s:903"])]),

@@ -26,7 +26,8 @@ const ALWAYS_JUDGED: &str = "ASSERT";
 const EVERY_SEED: u32 = 1_000_000;
 
 pub(crate) const CODE: Key = Key::required("code", form::ANOMALY, "Its code.");
-pub(crate) const BECAUSE: Key = Key::required("because", form::WORDS, "Why it follows.");
+pub(crate) const BECAUSE: Key =
+    Key::required("because", form::DESCRIPTIVE_WORDS, "Why it follows.");
 const FOLLOW_FORM: Form = Form::Named {
     name: "follow",
     doc: "An anomaly that follows from another.",

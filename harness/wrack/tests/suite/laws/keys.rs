@@ -1,0 +1,197 @@
+//! Every key matters: wherever a file can have a key, some scenario runs or ends differently when its value changes.
+//!
+//! The keys come from the schema, which is generated from their declarations. The law sets each key to several values in the
+//! scenarios of `keys/stages.toml` and in the built-in ones, and stops at the first difference. A key that the reader refuses in a
+//! place satisfies the law there. `WRACK_KEYS=TEXT` checks only the places whose names contain that text.
+
+mod places;
+mod stages;
+mod values;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use serde_json::Value;
+use wrack_runner::{Case, Catalogue, Purpose};
+use wrack_scenario::Scenario;
+
+use self::places::{Place, Site};
+use self::stages::Stages;
+
+/// What became of a key in one place, from the least to the most informative.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Finding {
+    Refused,
+    Dead,
+    Matters,
+}
+
+/// The search for a scenario in which a key matters.
+struct Search<'a> {
+    key: &'a str,
+    schema: &'a Value,
+    finding: Finding,
+    runs: usize,
+    refusals: usize,
+    last_refusal: String,
+}
+
+struct Law {
+    catalogue: Catalogue,
+    names: wrack_history::Catalogue,
+    schema: Value,
+    stages: Stages,
+}
+
+impl Law {
+    fn new() -> Self {
+        let catalogue = Catalogue::builtin();
+        let names = catalogue.names();
+        Self { schema: wrack_scenario::schema(&names), stages: Stages::read(), catalogue, names }
+    }
+
+    /// Errors: the title of the first mistake.
+    fn read(&self, file: &Value) -> Result<Scenario, String> {
+        let text = toml::to_string(file).unwrap();
+        wrack_scenario::read("case.toml", &text, &self.names)
+            .map_err(|mistakes| mistakes.list()[0].title.clone())
+    }
+
+    /// A digest of what users see of a run. It leaves out the trace, because a key could change a message that nobody reads.
+    fn outcome(&self, scenario: &Scenario) -> Outcome {
+        let chosen = scenario.variant_for("reference");
+        let variant = scenario.variants.iter().find(|one| one.variant == chosen);
+        let variant = variant.unwrap_or(&scenario.variants[0]);
+        let case = Case { scenario, design: self.catalogue.of(scenario), variant };
+        let (run, _) = case.execute(scenario.seed.unwrap_or(0), Purpose::Observation);
+        let mut hasher = DefaultHasher::new();
+        for one in &run.history.operations {
+            (one.invoke.ns, one.complete.ns, one.session, one.is_ok(), &one.key).hash(&mut hasher);
+            format!("{:?}", (&one.argument, &one.result)).hash(&mut hasher);
+        }
+        let slos = Vec::from_iter(run.slos.iter().map(|slo| (slo.met, slo.measured, slo.pooled)));
+        let effects = Vec::from_iter(run.faults.iter().map(|one| (one.injected_ns, one.effect)));
+        let results = (run.verdict, run.as_expected, &run.judgements, slos, &run.alerts);
+        let measurements = (run.messages, run.writes, effects, &run.service_map);
+        format!("{results:?}{measurements:?}").hash(&mut hasher);
+        let has_values = run.slos.last().is_none_or(|slo| slo.measured.is_some());
+        Outcome { digest: hasher.finish(), has_values }
+    }
+
+    /// Tries the keys of a place at each of its sites, until all of them matter.
+    fn search<'a>(&self, place: &'a Place<'_>) -> Vec<Search<'a>> {
+        let limits = &self.stages;
+        let mut searches = Vec::from_iter(place.keys.iter().map(|(key, schema)| Search {
+            key,
+            schema,
+            finding: Finding::Refused,
+            runs: 0,
+            refusals: 0,
+            last_refusal: String::new(),
+        }));
+        let is_open = |search: &Search<'_>| match search.finding {
+            Finding::Refused => search.refusals < limits.number("refusals_max"),
+            Finding::Dead => search.runs < limits.number("runs_max"),
+            Finding::Matters => false,
+        };
+        let mut sites = place.sites(self);
+        while searches.iter().any(is_open)
+            && let Some(site) = sites.next()
+        {
+            let Ok(scenario) = self.read(&site.file) else { continue };
+            let usual = std::cell::LazyCell::new(|| self.outcome(&scenario));
+            if place.is_an_slo() && !usual.has_values {
+                continue;
+            }
+            for search in searches.iter_mut().filter(|search| is_open(search)) {
+                self.vary(search, &site, &scenario, &|| usual.digest);
+            }
+        }
+        searches
+    }
+
+    fn vary(
+        &self,
+        search: &mut Search<'_>,
+        site: &Site,
+        scenario: &Scenario,
+        usual: &dyn Fn() -> u64,
+    ) {
+        let mut accepted = 0;
+        let mut repeated = 0;
+        for value in values::of_key(self, search.key, search.schema, &site.file, &scenario.nodes) {
+            let Some(file) = site.with(search.key, value) else { continue };
+            match self.read(&file) {
+                Ok(changed) if self.outcome(&changed).digest != usual() => {
+                    search.finding = Finding::Matters;
+                    return;
+                }
+                Ok(_) => accepted += 1,
+                Err(title) if title == search.last_refusal => repeated += 1,
+                Err(title) => (search.last_refusal, repeated) = (title, 0),
+            }
+            // The same mistake for several values concerns the key itself.
+            if accepted == self.stages.number("values_max") || accepted == 0 && repeated == 5 {
+                break;
+            }
+        }
+        search.runs += accepted;
+        if accepted == 0 {
+            search.refusals += 1;
+        } else {
+            search.finding = Finding::Dead;
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Outcome {
+    digest: u64,
+    /// Whether the last SLO has measured something.
+    has_values: bool,
+}
+
+/// Checks one in this many places, and returns whether each declaration matters in at least one of them.
+#[expect(clippy::disallowed_methods, reason = "the variable only chooses the cases")]
+fn check(one_in: usize) -> BTreeMap<String, bool> {
+    let law = Law::new();
+    let chosen = std::env::var("WRACK_KEYS").ok();
+    let is_chosen =
+        |name: &str| chosen.iter().flat_map(|all| all.split(',')).any(|one| name.contains(one));
+    let mut declarations = BTreeMap::<String, bool>::new();
+    let mut counts = BTreeMap::<Finding, usize>::new();
+    let mut dead = BTreeSet::new();
+    for (index, place) in places::all(&law).iter().enumerate() {
+        if if chosen.is_some() { !is_chosen(&place.name) } else { index % one_in != 0 } {
+            continue;
+        }
+        for search in law.search(place) {
+            let name = format!("{}.{}", place.name, search.key);
+            println!("{:?} {name} ({} runs; {})", search.finding, search.runs, search.last_refusal);
+            *counts.entry(search.finding).or_default() += 1;
+            let declaration = format!("{}: {}", search.key, search.schema["description"]);
+            *declarations.entry(declaration).or_default() |= search.finding == Finding::Matters;
+            dead.extend((search.finding == Finding::Dead).then_some(name));
+        }
+    }
+    println!("{counts:?}");
+    assert!(counts.contains_key(&Finding::Matters), "no key was tried");
+    assert!(
+        dead.is_empty(),
+        "implement or refuse these keys, or add a stage in which they matter: {dead:#?}"
+    );
+    declarations.retain(|_, _| chosen.is_none());
+    declarations
+}
+
+#[test]
+fn tier_ci_every_key_matters_in_a_sample_of_places() {
+    check(Stages::read().number("sample_one_in"));
+}
+
+#[test]
+fn tier_all_every_key_matters_in_every_place() {
+    let mut declarations = check(1);
+    declarations.retain(|_, matters| !*matters);
+    assert!(declarations.is_empty(), "no stage accepts these keys: {:#?}", declarations.keys());
+}
