@@ -57,6 +57,7 @@ mod shrink;
 mod sre;
 mod staleness;
 mod stopping;
+mod stored;
 mod studies;
 mod swarm;
 mod sweep;

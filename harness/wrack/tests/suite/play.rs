@@ -5,7 +5,7 @@ mod exercise;
 mod generated;
 mod laws;
 mod sandbox;
-mod server;
+pub(crate) mod server;
 mod team;
 
 use serde_json::{Value, json};

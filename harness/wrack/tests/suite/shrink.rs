@@ -145,41 +145,6 @@ fn a_result_is_repeated_with_its_own_copy_of_the_scenario() {
 }
 
 #[test]
-fn replay_shows_the_stored_history_of_an_older_revision() {
-    let folder = tempfile::tempdir().unwrap();
-    let result = result(folder.path(), "raft/leader-isolated", "stale_local_read", 0);
-    let file = result.join("result.json");
-    let mut older = read_json(&file);
-    // Results of the first revision do not contain the key.
-    let now = older.as_object_mut().unwrap().remove("revision").unwrap();
-    std::fs::write(&file, older.to_string()).unwrap();
-    run(&["report", result.to_str().unwrap()]).exits(0);
-    older["revision"] = 0.into();
-    // The scenario of an older result may no longer be readable.
-    older["scenario_source"] = "title = 3".into();
-    std::fs::write(&file, older.to_string()).unwrap();
-    let shown = run(&["replay", result.to_str().unwrap()]);
-    shown.exits(0);
-    let revisions =
-        format!("revision 0 of the engine wrote the result, and this is revision {now}");
-    for line in [
-        revisions.as_str(),
-        "Stale read: client-",
-        "partition begins: n3 and client-3",
-        ": read(k2)",
-    ] {
-        shown.prints(line);
-    }
-    older["seed"] = 1.into();
-    let other = folder.path().join("other");
-    std::fs::create_dir(&other).unwrap();
-    std::fs::write(other.join("result.json"), older.to_string()).unwrap();
-    std::fs::copy(result.join("history.jsonl"), other.join("history.jsonl")).unwrap();
-    run(&["diff", result.to_str().unwrap(), other.to_str().unwrap()])
-        .prints("cannot repeat at least one of the runs");
-}
-
-#[test]
 fn tier_all_a_regression_repeats_the_original_run() {
     let folder = tempfile::tempdir().unwrap();
     let (scenario, variant) = ("raft/rolling-crashes", "vote_volatile");

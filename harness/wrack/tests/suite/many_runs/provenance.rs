@@ -124,9 +124,6 @@ fn a_change_of_an_imported_module_outdates_a_sweep() {
     write(&project.0, "starts.log", "");
     project.run("merge first second --out merged").exits(0);
     assert!(!project.run("gate merged").exits(0).out.contains(OUT_OF_DATE));
-    project.run("merge first second --out older").exits(0);
-    project.edit_plan("older", |provenance| *provenance = Value::Null);
-    project.run("gate older").exits(2).prints("stored no hashes").prints(OUT_OF_DATE);
 
     project.edit("store.py", "os.fsync(log)", "pass");
     project.run("gate merged").exits(65).eprints("store.py changed");
@@ -148,7 +145,7 @@ fn a_bug_in_a_module_of_a_maelstrom_program_is_found_by_the_next_build() {
 }
 
 #[test]
-fn the_executable_counts_if_it_contains_the_design_and_older_sweeps_still_open() {
+fn the_executable_counts_if_it_contains_the_design() {
     let project = Project::with(&[("short.toml", TWO_SERVICES)]);
     let sweep = "sweep short.toml --seeds 0..2 --jobs 1 --resume --shard";
     project.run(&format!("{sweep} 1/2 --out first")).exits(0);
@@ -158,14 +155,6 @@ fn the_executable_counts_if_it_contains_the_design_and_older_sweeps_still_open()
     project.run("merge first second --out built-in").exits(0);
     project.edit_plan("first", |provenance| provenance["has_own_code"] = true.into());
     project.run("merge first second --out own").exits(65).eprints("the wrack executable");
-
-    project.edit_plan("first", |provenance| *provenance = Value::Null);
-    project.run(&format!("{sweep} 1/2 --out first")).exits(64).eprints("older Wrack");
-    project.run("merge first second --out mixed").exits(65);
-    project.edit_plan("second", |provenance| *provenance = Value::Null);
-    for line in ["merge first second --out older", "gate older", "report older"] {
-        project.run(line).exits(0);
-    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::process::{Child, Stdio};
 
 use crate::program::{inside, run, wrack, write, write_scenario};
 
-struct Server {
+pub(crate) struct Server {
     process: Child,
     host: String,
     /// The team's token, and the facilitator's.
@@ -15,7 +15,7 @@ struct Server {
 }
 
 impl Server {
-    fn start(day: &str, out: &str, more: &[&str]) -> Self {
+    pub fn start(day: &str, out: &str, more: &[&str]) -> Self {
         let mut command = wrack();
         command
             .args(["play", day, "--out", out])
@@ -46,6 +46,11 @@ impl Server {
         // The server may close the connection before it has read a long request.
         let _ = stream.read_to_end(&mut response);
         String::from_utf8(response).unwrap()
+    }
+
+    /// The post-mortem, as the facilitator gets it.
+    pub fn postmortem(&self) -> String {
+        self.ask(&format!("{}/postmortem.md", self.tokens[1]), &self.headers(), "")
     }
 
     fn headers(&self) -> String {
@@ -187,8 +192,7 @@ fn tier_ci_a_released_session_of_a_built_in_day_is_found_by_name_and_opens_whole
     let path = write(&earlier, "session.json", released);
     let server = Server::start("leaders-go-away", &out, &[]);
     assert!(server.tokens.iter().all(|token| released.contains(token)));
-    let postmortem =
-        server.ask(&format!("{}/postmortem.md", server.tokens[1]), &server.headers(), "");
+    let postmortem = server.postmortem();
     let stored: serde_json::Value = serde_json::from_str(released).unwrap();
     for step in stored["game"]["day"]["steps"].as_array().unwrap() {
         for entry in step["journal"]["entries"].as_array().unwrap() {
@@ -239,8 +243,7 @@ fn tier_ci_a_step_on_real_redis_has_its_logs_and_credits_the_repair() {
     let session = std::fs::read_dir(folder.path().join("out")).unwrap().next().unwrap().unwrap();
     let session = crate::program::read_json(session.path().join("session.json"));
     assert_eq!(session["game"]["day"]["steps"][0]["trace_hash"], "");
-    let postmortem =
-        server.ask(&format!("{}/postmortem.md", server.tokens[1]), &server.headers(), "");
+    let postmortem = server.postmortem();
     for words in ["| Diagnosis | correct |", "| Repair the network of n1 | Helped"] {
         assert!(postmortem.contains(words), "{words}: {postmortem}");
     }
