@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use wrack_history::SmolStr;
 use wrack_history::catalogue::NamedDoc;
+use wrack_history::fact::Reported;
 use wrack_sim::Request;
 
 use crate::{Durable, Node, SECOND, State, calls, database};
@@ -54,6 +55,7 @@ impl State for Performed {
 
 /// The node.
 pub async fn run(node: &Node, _rules: impl Sized) {
+    node.note(Reported::External.into());
     let (performed, front) = (Durable::recover(node, Performed::default()), Front::default());
     let booted_ns = node.now();
     let perform = async |commands| front.admit(node, performed.write((commands, booted_ns))).await;

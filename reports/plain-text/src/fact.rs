@@ -154,6 +154,9 @@ fn predicate_with(
         Some(Reported::Decided(what, value)) => {
             return format!("{} {value} for {what}", tense.of("decides on", "decided on"));
         }
+        Some(Reported::External) => {
+            return format!("{} as an external service", tense.of("starts", "started"));
+        }
         Some(Reported::Exited) => {
             return tense
                 .of("finishes its shutdown and exits", "finished its shutdown and exited")

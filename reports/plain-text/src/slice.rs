@@ -921,15 +921,6 @@ impl Words<'_> {
                 );
                 worded(sentence, "")
             }
-            Finding::TwoKindsOfEffect { node, first, operation } => worded(
-                format!(
-                    "{} and {} both report an effect for {} and for other operations, and Wrack cannot tell the two kinds apart. Only one kind of node may report effects: a database whose changes lead to effects elsewhere needs `Commits::AreQueued`",
-                    name(first),
-                    name(node),
-                    what(operation)
-                ),
-                "",
-            ),
             Finding::Lacked { node, change } => worded(
                 format!(
                     "{} had received {}, but lacked that change later",

@@ -295,8 +295,6 @@ pub enum Finding {
     /// It received two calls of this kind for one key and with the same numbers, and perhaps no reply to the first got back.
     /// The calls may differ in a `changed` field, such as an id.
     CalledTwice { node: NodeIndex, kind: SmolStr, has_replied: bool, changed: Option<SmolStr> },
-    /// It and the `first` node are of different kinds, and each reported an effect of the operation.
-    TwoKindsOfEffect { node: NodeIndex, first: NodeIndex, operation: u64 },
     /// It had received the change, and lacked it later.
     Lacked { node: NodeIndex, change: u64 },
     /// It had the change, and none of its messages to the `next` node can be seen to contain that change.

@@ -62,4 +62,5 @@ mod studies;
 mod swarm;
 mod sweep;
 mod systems;
+mod two_reporters;
 mod violation_counts;

@@ -27,6 +27,8 @@ pub enum Reported {
     /// The node starts again from an empty state, and will record an effect for every write that enters that state,
     /// including replayed and replicated ones. This lets `no-lost-writes` count the writes that the state lacks.
     Reset,
+    /// The node is an external service. Its effects are its own work, and never copies of another node's effects.
+    External,
     /// The audit trail has a durable entry for an operation.
     Audited {
         /// The operation's id in the history.
@@ -91,6 +93,7 @@ impl From<Reported> for Fact {
             }
             Reported::Destroyed(resource) => ("destroyed", Value::Text(resource)),
             Reported::Reset => ("reset", Value::Nil),
+            Reported::External => ("external", Value::Nil),
             Reported::Released(owner) => ("released", Value::Text(owner)),
             Reported::Audited { operation, entry } => {
                 ("audited", Value::pair(number(operation), number(entry)))
@@ -132,6 +135,7 @@ impl Reported {
             }
             ("destroyed", [Text(resource)]) => Self::Destroyed(resource.clone()),
             ("reset", _) => Self::Reset,
+            ("external", _) => Self::External,
             ("released", [Text(owner)]) => Self::Released(owner.clone()),
             ("audited", [Integer(operation), Integer(entry)]) => {
                 Self::Audited { operation: operation.cast_unsigned(), entry: entry.cast_unsigned() }
@@ -162,6 +166,7 @@ mod tests {
             Reported::Created { resource: "machine 1".into(), owner: "web".into(), by: 3 },
             Reported::Destroyed("machine 1".into()),
             Reported::Reset,
+            Reported::External,
             Reported::Released("web".into()),
             Reported::Audited { operation: 7, entry: 2 },
             Reported::Purged(2),

@@ -1,7 +1,5 @@
 //! Something happened twice: it follows both occurrences backwards, to where their ways part.
 
-use std::collections::BTreeSet;
-
 use wrack_checkers::explanation::is_excess;
 use wrack_history::fact::Reported;
 use wrack_history::slice::{Finding, Repeat};
@@ -14,8 +12,6 @@ use super::tracer::{Conclude, Conclusion, Tracer};
 
 /// How many messages back the two ways are compared.
 const HOPS_MAX: usize = 8;
-/// Two kinds of nodes that give more operations different positions count their effects separately.
-const APART_MAX: usize = 10;
 
 /// Explains an answer that shows too much by a change that took effect twice.
 pub(super) fn follow_excess<'a>(
@@ -173,10 +169,6 @@ pub(super) fn follow(
         tracer.show_failed_call(operation, first..second);
     }
     let node = flow[second].node;
-    if let Some(operation) = id.filter(|_| both_report_effects(tracer, [first, second])) {
-        let finding = Finding::TwoKindsOfEffect { node, first: flow[first].node, operation };
-        return Some(finding.unverified());
-    }
     let mut steps = [first, second];
     let mut repeat = None;
     let mut repeated = None;
@@ -323,30 +315,6 @@ pub(super) fn follow(
         return Some(finding.without_step());
     }
     Some(finding.blaming(second))
-}
-
-/// Whether the nodes of two steps are of different kinds, and yet both report effects for most operations that have any.
-fn both_report_effects(tracer: &Tracer<'_>, steps: [StepId; 2]) -> bool {
-    let flow = tracer.flow;
-    let nodes = steps.map(|step| flow[step].node);
-    if flow.are_alike(nodes[0], nodes[1]) || flow.timeline.run.service_map.is_some() {
-        return false;
-    }
-    let [one, other] = nodes.map(|node| {
-        let effects = flow.facts_of(node, ..).filter(|(_, it)| matches!(it, Fact::Effect { .. }));
-        BTreeSet::from_iter(effects.filter_map(|(_, effect)| effect.operation()))
-    });
-    let shared = one.intersection(&other).count();
-    let is_replica = |operation: &u64| {
-        let positions = flow.noting(*operation).filter_map(|(_, fact)| match fact {
-            Fact::Effect { position, .. } => Some(*position),
-            _ => None,
-        });
-        BTreeSet::from_iter(positions).len() == 1
-    };
-    // A replica reports the positions of its source, so only single operations get a second position.
-    let apart = one.intersection(&other).filter(|operation| !is_replica(operation)).count();
-    2 * shared > one.len().max(other.len()) && apart > APART_MAX
 }
 
 /// The node of the first effect sent its state of the key to the node of the second one, which applied the change again.

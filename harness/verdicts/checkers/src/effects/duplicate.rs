@@ -17,6 +17,7 @@ use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings};
 use wrack_sequential::may_change;
 
+use super::reporters;
 use crate::explanation::PROOF;
 use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
@@ -52,12 +53,15 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let of_operation = by_operation(evidence.lasting_effects());
     judgement.examine("effects", lasting as u64);
     judgement.examine("operations", of_operation.len() as u64);
+    let ambiguity = reporters::ambiguity(evidence);
     let mut extra = 0;
     for operation in &evidence.history.operations {
         let Some(effects) = of_operation.get(&operation.id) else {
             continue;
         };
         let allowed = u64::from(operation.outcome != Outcome::Fail && may_change(operation));
+        let of_one_kind = ambiguity.as_ref().map(|_| most_of_one_kind(evidence, effects));
+        let effects = of_one_kind.as_deref().unwrap_or(&effects[..]);
         let surplus = (effects.len() as u64).saturating_sub(allowed);
         extra += surplus;
         if surplus > 0 {
@@ -69,7 +73,19 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         }
     }
     judgement.observed = Some(format!("{extra} duplicate effects in {lasting}"));
+    if let Some(reason) = ambiguity.filter(|_| extra == 0) {
+        judgement.doubt(reason);
+    }
     judgement
+}
+
+/// The effects at the kind of node that has the most of them.
+fn most_of_one_kind<'e>(evidence: &Evidence<'_>, effects: &[&'e Effect]) -> Vec<&'e Effect> {
+    let kind = |effect: &Effect| reporters::kind(evidence, effect.node);
+    let alike = |one: &&Effect| {
+        Vec::from_iter(effects.iter().copied().filter(|other| kind(other) == kind(one)))
+    };
+    effects.iter().map(alike).max_by_key(Vec::len).unwrap_or_default()
 }
 
 fn anomaly(operation: &Operation, effects: &[&Effect]) -> Anomaly {

@@ -19,6 +19,7 @@ use wrack_history::{
 };
 use wrack_sequential::is_acknowledged_change;
 
+use super::reporters;
 use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::KeepFirst;
@@ -64,6 +65,12 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     judgement.examine("operations", expected);
     if effects.is_empty() {
         judgement.doubt("the design recorded no effects");
+        return judgement;
+    }
+    if missing == 0
+        && let Some(reason) = reporters::ambiguity(evidence)
+    {
+        judgement.doubt(reason);
         return judgement;
     }
     judgement.observed = Some(format!("{missing} missing of {expected}"));

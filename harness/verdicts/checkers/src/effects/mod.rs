@@ -5,3 +5,4 @@ pub(crate) mod lost;
 pub(crate) mod lost_update;
 pub(crate) mod missing;
 pub(crate) mod order;
+mod reporters;

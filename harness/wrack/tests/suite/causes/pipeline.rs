@@ -48,8 +48,6 @@ design! {
         Discards = "discards",
         /// The sink confirms each late order, and applies none.
         StopsApplying = "stops_applying",
-        /// The source reports an effect for each order as well, which it numbers by itself.
-        SourceReportsEffects = "source_reports_effects",
         /// The source reports a failure if its disk is slow, although it keeps the order.
         FailsIfSlow = "fails_if_slow",
     }
@@ -131,15 +129,6 @@ async fn source(node: &Node, Rules { variant, .. }: Rules) {
             let due = node.now() + 20 * MILLISECOND;
             queue.write(request).await?;
             Some(if node.now() <= due { DONE } else { Reply::Fail("too slow".into()) })
-        });
-        join!(serve, forward(node, &queue, BTreeSet::new(), send));
-        return;
-    }
-    if variant == Variant::SourceReportsEffects {
-        let serve = node.serve(async |order| {
-            queue.write(Arc::clone(&order)).await?;
-            node.effect(order.tag, &order.key, &order.argument, 1000 + order.tag.operation());
-            Some(DONE)
         });
         join!(serve, forward(node, &queue, BTreeSet::new(), send));
         return;
@@ -258,15 +247,6 @@ fn a_request_whose_numbers_are_computed_again_has_no_new_token() {
     let expected = finds!(Finding::Duplicated { .. });
     for failure in check::<Pipeline>(&scenario(LOSS), "no_dedupe", "sink", expected) {
         assert!(expected(&failure), "{}", failure.description);
-    }
-}
-
-#[test]
-fn effects_at_two_kinds_of_nodes_are_not_blamed_on_a_retry() {
-    let expected = finds!(Finding::TwoKindsOfEffect { first: 0, node: 2, .. });
-    for failure in check::<Pipeline>(&scenario(LOSS), "source_reports_effects", "source", expected)
-    {
-        assert!(expected(&failure) && !failure.own.is_cause, "{}", failure.description);
     }
 }
 
