@@ -1,7 +1,7 @@
 //! Sockets and files that are tokio's in production, and simulated under Wrack.
 //!
 //! ```
-//! use wrack_io::tcp::TcpListener;
+//! use wrack_io::net::TcpListener;
 //!
 //! # #[cfg(not(feature = "turmoil"))]
 //! async fn serve() -> std::io::Result<()> {
@@ -47,12 +47,14 @@ pub mod signal {
     pub use crate::simulated::signal::unix;
 }
 
-/// In a simulation, turmoil's own sockets. Their TCP delivers each write as exactly one read, so prefer [`tcp`].
+/// The common types of `tokio::net`. The TCP sockets are those of [`tcp`].
 pub mod net {
     #[cfg(not(feature = "turmoil"))]
-    pub use tokio::net::{TcpListener, TcpStream, UdpSocket, lookup_host};
+    pub use tokio::net::{UdpSocket, lookup_host};
     #[cfg(feature = "turmoil")]
-    pub use turmoil::net::{TcpListener, TcpStream, UdpSocket, lookup_host};
+    pub use turmoil::net::{UdpSocket, lookup_host};
+
+    pub use crate::tcp::{TcpListener, TcpStream};
 }
 
 /// Files. In a simulation, a crash discards what was not synced: contents are synced by

@@ -65,7 +65,9 @@ fn reply(status: StatusCode, text: String) -> Response<Full<Bytes>> {
 async fn ask(mut stream: TcpStream, line: &str) -> io::Result<String> {
     stream.write_all(line.as_bytes()).await?;
     let mut answer = String::new();
-    if BufReader::new(stream).read_line(&mut answer).await? == 0 {
+    BufReader::new(stream).read_line(&mut answer).await?;
+    // The connection can end in the middle of a response.
+    if !answer.ends_with('\n') {
         return Err(io::ErrorKind::UnexpectedEof.into());
     }
     Ok(answer)

@@ -1,13 +1,16 @@
 //! TCP sockets that carry a stream of bytes. turmoil's sockets below them deliver each write as exactly one read.
 
 use std::fmt::{self, Debug};
+use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::task::{Context, Poll, ready};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::task::coop::consume_budget;
 use tokio::time::Sleep;
 use turmoil::ToSocketAddrs;
 use turmoil::net::tcp;
@@ -33,27 +36,45 @@ pub struct TcpStream {
 }
 
 /// The half of a [`TcpStream`] that reads.
-#[non_exhaustive]
 pub struct OwnedReadHalf {
+    direction: Direction,
+    /// `peek` takes a shared reference, as in tokio.
+    state: Mutex<Reader>,
+}
+
+/// The half of a [`TcpStream`] that writes.
+pub struct OwnedWriteHalf {
+    direction: Direction,
+    /// `try_write` takes a shared reference, as in tokio.
+    state: Mutex<Writer>,
+}
+
+struct Reader {
     socket: tcp::OwnedReadHalf,
     connections: Connections,
     direction: Direction,
-    /// The number of bytes that it has returned.
+    /// The number of bytes that it has taken from the socket.
     position: u64,
+    /// The last of these bytes, if only `peek` has returned them so far.
+    peeked: Vec<u8>,
     /// The position at which it last waited, so that it waits only once there.
     waited_at: Option<u64>,
     gap: Option<Pin<Box<Sleep>>>,
 }
 
-/// The half of a [`TcpStream`] that writes.
-#[non_exhaustive]
-pub struct OwnedWriteHalf {
+struct Writer {
     socket: tcp::OwnedWriteHalf,
     connections: Connections,
     direction: Direction,
     /// The number of bytes that it has taken.
     position: u64,
     had_reader: bool,
+    /// Whether `try_write` has failed since `writable` last waited.
+    would_block: bool,
+}
+
+fn lock<T>(state: &Mutex<T>) -> MutexGuard<'_, T> {
+    state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl TcpListener {
@@ -66,7 +87,7 @@ impl TcpListener {
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         let (socket, peer) = self.0.accept().await?;
         let stream = TcpStream::new(socket)?;
-        stream.writer.connections.open(stream.writer.direction, false);
+        Connections::current().open(stream.writer.direction, false);
         Ok((stream, peer))
     }
 
@@ -84,17 +105,32 @@ impl TcpStream {
 
     /// The address of this end.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
-        Ok(self.writer.direction.0)
+        self.writer.local_addr()
     }
 
     /// The address of the other end.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        Ok(self.writer.direction.1)
+        self.writer.peer_addr()
     }
 
     /// Has no effect, because a simulated socket never delays small writes.
     pub fn set_nodelay(&self, _nodelay: bool) -> io::Result<()> {
         Ok(())
+    }
+
+    /// Waits for data, and returns it without removing it from the stream.
+    pub async fn peek(&self, buf: &mut [u8]) -> io::Result<usize> {
+        self.reader.peek(buf).await
+    }
+
+    /// Writes as much of the data as fits without waiting. Fails with `WouldBlock` if nothing fits.
+    pub fn try_write(&self, data: &[u8]) -> io::Result<usize> {
+        self.writer.try_write(data)
+    }
+
+    /// Waits until [`Self::try_write`] is worth calling. That call can still fail with `WouldBlock`.
+    pub async fn writable(&self) -> io::Result<()> {
+        self.writer.writable().await
     }
 
     /// Borrows both halves, to read and write at the same time.
@@ -113,22 +149,76 @@ impl TcpStream {
         let (reading, writing) = socket.into_split();
         let connections = Connections::current();
         connections.open((peer, local), true);
-        let reader = OwnedReadHalf {
+        let reader = Reader {
             socket: reading,
             connections: connections.clone(),
             direction: (peer, local),
             position: 0,
+            peeked: Vec::new(),
             waited_at: None,
             gap: None,
         };
-        let writer = OwnedWriteHalf {
+        let writer = Writer {
             socket: writing,
             connections,
             direction: (local, peer),
             position: 0,
             had_reader: false,
+            would_block: false,
         };
-        Ok(Self { reader, writer })
+        Ok(Self {
+            reader: OwnedReadHalf { direction: reader.direction, state: Mutex::new(reader) },
+            writer: OwnedWriteHalf { direction: writer.direction, state: Mutex::new(writer) },
+        })
+    }
+}
+
+impl OwnedReadHalf {
+    /// The address of this end.
+    pub fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.direction.1)
+    }
+
+    /// The address of the other end.
+    pub fn peer_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.direction.0)
+    }
+
+    /// See [`TcpStream::peek`].
+    pub async fn peek(&self, buf: &mut [u8]) -> io::Result<usize> {
+        // A loop that peeks until a whole header has arrived must let the simulation go on.
+        consume_budget().await;
+        poll_fn(|cx| lock(&self.state).poll_peek(cx, buf)).await
+    }
+}
+
+impl OwnedWriteHalf {
+    /// The address of this end.
+    pub fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.direction.0)
+    }
+
+    /// The address of the other end.
+    pub fn peer_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.direction.1)
+    }
+
+    /// See [`TcpStream::try_write`].
+    pub fn try_write(&self, data: &[u8]) -> io::Result<usize> {
+        let mut writer = lock(&self.state);
+        match writer.poll_write(&mut Context::from_waker(Waker::noop()), data) {
+            Poll::Ready(result) => result,
+            Poll::Pending => {
+                writer.would_block = true;
+                Err(ErrorKind::WouldBlock.into())
+            }
+        }
+    }
+
+    /// See [`TcpStream::writable`].
+    pub async fn writable(&self) -> io::Result<()> {
+        poll_fn(|cx| lock(&self.state).poll_writable(cx)).await;
+        Ok(())
     }
 }
 
@@ -142,7 +232,37 @@ fn shorter(length: usize, random: u64) -> usize {
     1 + random as usize % (length - 1)
 }
 
-impl OwnedReadHalf {
+impl Reader {
+    fn poll_read(&mut self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let filled = buf.filled().len();
+        if self.peeked.is_empty() {
+            ready!(self.poll_stream(cx, buf))?;
+            self.position += (buf.filled().len() - filled) as u64;
+        } else {
+            let length = ready!(self.poll_peek(cx, buf.initialize_unfilled()))?;
+            buf.advance(length);
+            self.peeked.drain(..length);
+        }
+        self.connections.count_read(self.direction, buf.filled().len() - filled);
+        Poll::Ready(Ok(()))
+    }
+
+    /// Returns the bytes of earlier peeks, followed by what a read would return now.
+    fn poll_peek(&mut self, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
+        if self.peeked.len() < buf.len() {
+            let mut more = ReadBuf::new(&mut buf[self.peeked.len()..]);
+            let result = self.poll_stream(cx, &mut more);
+            if self.peeked.is_empty() {
+                ready!(result)?;
+            }
+            self.position += more.filled().len() as u64;
+            self.peeked.extend(more.filled());
+        }
+        let length = self.peeked.len().min(buf.len());
+        buf[..length].copy_from_slice(&self.peeked[..length]);
+        Poll::Ready(Ok(length))
+    }
+
     fn poll_stream(&mut self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if let Some(gap) = &mut self.gap {
             ready!(gap.as_mut().poll(cx));
@@ -188,33 +308,23 @@ impl OwnedReadHalf {
     }
 }
 
-impl AsyncRead for OwnedReadHalf {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buf: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        let filled = buf.filled().len();
-        ready!(self.poll_stream(cx, buf))?;
-        let length = buf.filled().len() - filled;
-        self.position += length as u64;
-        self.connections.count_read(self.direction, length);
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl Drop for OwnedReadHalf {
+impl Drop for Reader {
     fn drop(&mut self) {
         self.connections.close(self.direction);
     }
 }
 
-impl AsyncWrite for OwnedWriteHalf {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        data: &[u8],
-    ) -> Poll<io::Result<usize>> {
+impl Writer {
+    fn poll_writable(&mut self, cx: &Context<'_>) -> Poll<()> {
+        let is_full = self.connections.room(self.direction) == Some(0);
+        if std::mem::take(&mut self.would_block) || is_full {
+            self.connections.wake_in_next_tick(cx.waker());
+            return Poll::Pending;
+        }
+        Poll::Ready(())
+    }
+
+    fn poll_write(&mut self, cx: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
         let room = self.connections.room(self.direction);
         self.had_reader |= room.is_some();
         let mut length = data.len().min(room.unwrap_or(usize::MAX));
@@ -239,13 +349,33 @@ impl AsyncWrite for OwnedWriteHalf {
         self.connections.wake_in_next_tick(cx.waker());
         Poll::Pending
     }
+}
+
+impl AsyncRead for OwnedReadHalf {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        lock(&self.state).poll_read(cx, buf)
+    }
+}
+
+impl AsyncWrite for OwnedWriteHalf {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        data: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        lock(&self.state).poll_write(cx, data)
+    }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
     }
 
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.socket).poll_shutdown(cx)
+    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut lock(&self.state).socket).poll_shutdown(cx)
     }
 }
 

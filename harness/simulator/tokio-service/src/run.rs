@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use wrack_clock::{Escape, Machine, Target};
 use wrack_driver::{Connections, Doubt, Driver, Refusal, Start, Stopped};
-use wrack_history::event::{ErrorClass, Event, EventKind, Note};
+use wrack_history::event::ErrorClass;
 use wrack_history::mechanism::TcpBehaviour;
 use wrack_history::sort::OrderBy;
 use wrack_history::typed_trace::EventContent;
@@ -23,7 +23,6 @@ use crate::clients::Client;
 use crate::context::{Context, Entered, lock};
 use crate::disks::Drive;
 use crate::engine::{Engine, Job, Panicked, TICK_NS};
-use crate::leftovers::Leftover;
 use crate::logs::Filter;
 use crate::state::State;
 use crate::supervisor::Supervisor;
@@ -34,6 +33,8 @@ use crate::{Host, Pulse, Runtime, SEED, Software, roles};
 pub const HOSTS_MAX: usize = 25;
 /// A run gives up on a host that has not waited once in this many ticks.
 const BUSY_TICKS_MAX: u32 = 300;
+const ENGINE_SOCKETS: &str = "the TCP sockets of `turmoil::net` deliver each write as exactly one read, so message \
+                              framing was not tested: use `wrack_io::net`";
 
 /// The hosts of a run. The nemesis acts on them as its [`World`].
 pub(crate) struct Hosts {
@@ -377,9 +378,8 @@ impl Driver for Run {
         let Self { hosts, observer, names, setup, wiring, _entered, .. } = *self;
         let has_finished = hosts.clients.iter().all(Client::is_done);
         let Hosts { engine, mut state, drives, context, machine, .. } = hosts;
-        state.observe(NodeId(0), EventKind::Note(Note::TasksTakeTurns));
         if engine.has_kept_writes() {
-            state.observe(NodeId(0), EventKind::Note(Note::TcpKeepsWrites));
+            state.doubts.insert(Doubt::Untested(ENGINE_SOCKETS.into()));
         }
         engine.stop();
         doubt_disks(&mut state, &context, setup.needs_disk);
@@ -399,23 +399,12 @@ impl Driver for Run {
         // An engine with a sleeping thread could not stop its hosts.
         let can_probe =
             has_finished && setup.runtime == Runtime::Turmoil && !machine.has_sleeping_thread();
-        let mut leftover = Leftover::Unknown;
         if let Some(probe) = state.reads.into_probe(&recording.history).filter(|_| can_probe) {
             context.disks.iter().for_each(Disk::erase);
             let mut again =
                 Hosts::start(&setup, &wiring, &names, (context, machine), Recorder::default());
-            leftover = probe.find_leftover(&mut again);
+            state.doubts.extend(probe.find_leftover(&mut again, state.now_ns));
             again.engine.stop();
-        }
-        match leftover {
-            Leftover::None => {}
-            Leftover::Found(why) => {
-                state.doubts.insert(Refusal::GivenUp { at_ns: state.now_ns, why }.into());
-            }
-            Leftover::Unknown => {
-                let kind = EventKind::Note(Note::StaticsNotChecked);
-                state.events.push(Event { ns: state.now_ns, node: 0, kind });
-            }
         }
         Stopped {
             doubts: state.doubts.into_iter().collect(),

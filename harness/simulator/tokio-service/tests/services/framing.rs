@@ -5,22 +5,26 @@ use std::rc::Rc;
 
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::sync::{Mutex, mpsc, oneshot};
-use wrack::Host;
-use wrack::tcp::{TcpListener, TcpStream};
+use wrack::net::{TcpListener, TcpStream};
+use wrack::{Host, Verdict};
 
 use crate::store::{self, Scenario, Sets, service};
 
-service!(hosts: ["store", "front"], variants: ["drops_the_rest", "expects_whole_lines", "ignores_short_writes", "turmoil_sockets"]);
+service!(hosts: ["store", "front"], variants: ["drops_the_rest", "expects_whole_lines", "ignores_short_writes", "turmoil_sockets", "peeks"]);
 
 async fn start(host: Host) -> io::Result<()> {
     let variant = host.cluster.variant.as_str();
     if host.name == "store" {
         let listener = TcpListener::bind("0.0.0.0:7001").await?;
-        return execute_commands(listener.accept().await?.0, variant).await;
+        let stream = listener.accept().await?.0;
+        if variant == "peeks" {
+            return execute_peeked_commands(stream).await;
+        }
+        return execute_commands(stream, variant).await;
     }
     if variant == "turmoil_sockets" {
         let connection = Rc::new(Mutex::new(BufReader::new(
-            wrack::net::TcpStream::connect("store:7001").await?,
+            turmoil::net::TcpStream::connect("store:7001").await?,
         )));
         return store::serve(async move |line| {
             store::ask(&mut *connection.lock().await, &line).await.unwrap()
@@ -72,11 +76,39 @@ async fn execute_commands(mut stream: TcpStream, variant: &str) -> io::Result<()
     Ok(())
 }
 
+/// Peeks until a whole line has arrived, reads exactly that line, and answers with `try_write`.
+async fn execute_peeked_commands(mut stream: TcpStream) -> io::Result<()> {
+    let mut sets = Sets::default();
+    let mut buffer = [0; 100];
+    loop {
+        let length = stream.peek(&mut buffer).await?;
+        if length == 0 {
+            return Ok(());
+        }
+        let Some(end) = buffer[..length].iter().position(|byte| *byte == b'\n') else { continue };
+        let mut line = vec![0; end + 1];
+        stream.read_exact(&mut line).await?;
+        assert_eq!(line, buffer[..=end]);
+        let answer = sets.execute(&String::from_utf8_lossy(&line)) + "\n";
+        let mut rest = answer.as_bytes();
+        while !rest.is_empty() {
+            stream.writable().await?;
+            match stream.try_write(rest) {
+                Ok(taken) => rest = &rest[taken..],
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                Err(error) => return Err(error),
+            }
+        }
+    }
+}
+
 const PAUSE: &str = "fault = [{ kind = 'pause', target = 'store', at = '200ms', for = '80ms' }]";
 
 #[test]
 fn correct_framing_is_valid_in_every_seed() {
-    Scenario::new("reference", PAUSE).trial::<Tested>().seeds(0..12).assert_ok();
+    for variant in ["reference", "peeks"] {
+        Scenario::new(variant, PAUSE).trial::<Tested>().seeds(0..12).assert_ok();
+    }
 }
 
 #[test]
@@ -103,14 +135,8 @@ fn a_missed_slo_names_what_tcp_did() {
 }
 
 #[test]
-fn a_run_on_the_sockets_of_turmoil_says_that_framing_was_not_tested() {
-    let has_warning = |variant| {
-        // A test prints the notes of a run only if it fails.
-        let missed = "slo = [{ metric = 'latency', quantile = 'p50', at_most = '1ms' }]";
-        Scenario::new(variant, missed)
-            .failure::<Tested>()
-            .contains("message framing was not tested")
-    };
-    assert!(has_warning("turmoil_sockets"));
-    assert!(!has_warning("reference"));
+fn a_run_on_the_sockets_of_turmoil_is_unknown() {
+    let run = Scenario::new("turmoil_sockets", "").run::<Tested>();
+    assert_eq!(run.verdict, Verdict::Unknown);
+    assert!(run.doubts[0].contains("use `wrack_io::net`"), "{:?}", run.doubts);
 }

@@ -18,6 +18,7 @@ const JOINS: &str = "three writes arrive in one read: true";
 const FILLS: &str = "a large write is short: true, and the writer then waits: true";
 const SPLITS: &str = "a large write arrives in several reads: true, and is intact: true";
 const HALF_OPEN: &str = "a reader learns nothing: true, until it sends: Err(ConnectionReset)";
+const PEEKS: &str = "peeks see both writes and leave them: true; try_write ends with WouldBlock, and writable waits: true";
 
 trait Stream: AsyncRead + AsyncWrite + Unpin {}
 impl<S: AsyncRead + AsyncWrite + Unpin> Stream for S {}
@@ -70,6 +71,38 @@ async fn outlive(mut stream: impl Stream) -> io::Result<String> {
     Ok(format!("a reader learns nothing: {is_silent}, until it sends: {answer:?}"))
 }
 
+/// The peer of this stream runs [`write_twice_and_stall`]. It is a macro because no trait has these methods.
+macro_rules! peek_and_fill {
+    ($stream:ident) => {{
+        let [mut first, mut second, mut read] = [[0; 2]; 3];
+        $stream.peek(&mut first).await?;
+        sleep(2 * MOMENT).await;
+        while $stream.peek(&mut second).await? < 2 {}
+        $stream.read_exact(&mut read).await?;
+        let is_kept = first[0] == b'a' && second == *b"ab" && read == second;
+        let data = vec![0; 1 << 20];
+        let mut last_error = None;
+        let mut has_waited = false;
+        for _ in 0..LARGE >> 10 {
+            has_waited = timeout(MOMENT, $stream.writable()).await.is_err();
+            last_error = $stream.try_write(&data).err().map(|error| error.kind());
+            if has_waited && last_error.is_some() {
+                break;
+            }
+        }
+        format!(
+            "peeks see both writes and leave them: {is_kept}; try_write ends with {:?}, and writable waits: {has_waited}",
+            last_error.unwrap()
+        )
+    }};
+}
+
+async fn write_twice_and_stall(stream: &mut impl Stream) -> io::Result<()> {
+    stream.write_all(b"a").await?;
+    sleep(MOMENT).await;
+    stream.write_all(b"b").await
+}
+
 async fn real_pair() -> io::Result<(tokio::net::TcpStream, tokio::net::TcpStream)> {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let one = tokio::net::TcpStream::connect(listener.local_addr()?).await?;
@@ -100,21 +133,37 @@ async fn the_kernel_keeps_a_connection_whose_peer_has_vanished() -> io::Result<(
     Ok(())
 }
 
-service!(hosts: ["one", "other"], variants: ["outlives"]);
+#[tokio::test]
+async fn the_kernel_keeps_peeked_data_and_refuses_a_write_to_a_full_buffer() -> io::Result<()> {
+    let (mut one, mut other) = real_pair().await?;
+    let seen = async { Ok(peek_and_fill!(one)) };
+    assert_eq!(tokio::try_join!(seen, write_twice_and_stall(&mut other))?.0, PEEKS);
+    Ok(())
+}
+
+service!(hosts: ["one", "other"], variants: ["outlives", "peeks"]);
 
 async fn start(host: Host) -> io::Result<()> {
     let outlives = host.cluster.variant == "outlives";
+    let peeks = host.cluster.variant == "peeks";
     if host.name == "other" {
         let listener = tcp::TcpListener::bind("0.0.0.0:7001").await?;
-        let stream = listener.accept().await?.0;
-        if outlives {
+        let mut stream = listener.accept().await?.0;
+        if peeks {
+            write_twice_and_stall(&mut stream).await?;
+        }
+        if outlives || peeks {
             return std::future::pending().await;
         }
         read(stream).await?.iter().for_each(|line| tracing::info!("{line}"));
         return Ok(());
     }
-    let stream = tcp::TcpStream::connect("other:7001").await?;
-    let line = if outlives { outlive(stream).await? } else { write(stream).await? };
+    let mut stream = tcp::TcpStream::connect("other:7001").await?;
+    let line = match host.cluster.variant.as_str() {
+        "outlives" => outlive(stream).await?,
+        "peeks" => peek_and_fill!(stream),
+        _ => write(stream).await?,
+    };
     tracing::info!("{line}");
     Ok(())
 }
@@ -140,4 +189,10 @@ fn the_simulation_keeps_a_connection_whose_peer_has_lost_power_but_not_one_whose
     let seen = simulated("outlives", &format!("{fault}kind = 'crash'\nkills = 'process'"));
     let closed = format!("nothing: false, until it sends: Err({:?})", ErrorKind::UnexpectedEof);
     assert!(seen.contains(&closed), "{seen}");
+}
+
+#[test]
+fn the_simulation_keeps_peeked_data_and_refuses_a_write_to_a_full_buffer() {
+    let seen = simulated("peeks", "");
+    assert!(seen.contains(PEEKS), "{seen}");
 }

@@ -13,7 +13,7 @@ use wrack_io::signal::{self, unix};
 
 use crate::store::{self, Scenario, Sets, assert_valid, service, violates};
 
-service!(hosts: ["store"], variants: ["cannot_recover", "tokio_signal", "blocks_in_place", "in_a_static", "in_a_thread_local", "starts_only_once"]);
+service!(hosts: ["store"], variants: ["cannot_recover", "tokio_signal", "blocks_in_place", "in_a_static", "in_a_thread_local", "starts_only_once", "starts_slowly"]);
 
 static SETS: LazyLock<Mutex<Sets>> = LazyLock::new(Mutex::default);
 static HAS_STARTED: AtomicBool = AtomicBool::new(false);
@@ -36,6 +36,7 @@ async fn start(host: Host) -> io::Result<()> {
         "starts_only_once" if HAS_STARTED.swap(true, Ordering::Relaxed) => {
             std::future::pending().await
         }
+        "starts_slowly" => tokio::time::sleep(Duration::from_secs(3)).await,
         "tokio_signal" => tokio::signal::ctrl_c().await?,
         "blocks_in_place" => tokio::task::block_in_place(|| ()),
         "cannot_recover" if fs::try_exists("/journal").await? => {
@@ -103,6 +104,7 @@ fn what_the_simulation_cannot_test_gives_no_verdict_and_is_named() {
         // The second run inherits the data of the first.
         ("in_a_static", "keeps data outside of its hosts"),
         ("in_a_thread_local", "keeps data outside of its hosts"),
+        ("starts_only_once", "may keep state in a `static`"),
     ] {
         let run = Scenario::new(variant, "").run::<Tested>();
         assert_eq!(run.verdict, Verdict::Unknown, "{variant}");
@@ -111,12 +113,7 @@ fn what_the_simulation_cannot_test_gives_no_verdict_and_is_named() {
 }
 
 #[test]
-fn a_run_says_if_it_could_not_look_for_data_in_a_static() {
-    let has_note = |variant| {
-        // A test prints the notes of a run only if it fails.
-        let missed = "slo = [{ metric = 'latency', quantile = 'p50', at_most = '1ms' }]";
-        Scenario::new(variant, missed).failure::<Tested>().contains("`static` was not looked for")
-    };
-    assert!(has_note("starts_only_once"));
-    assert!(!has_note("reference"));
+fn a_service_that_starts_slowly_is_not_suspected_of_state_in_a_static() {
+    let phases = "phases = { faults = '4s', quiet = '1s', beyond_model = true }";
+    assert_valid(&Scenario::new("starts_slowly", phases).run::<Tested>());
 }
