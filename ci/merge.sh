@@ -17,7 +17,7 @@ bash "$(dirname "$0")/remove-sweep.sh" "$merged"
 shards=()
 for plan in "$out"/*/sweep.json; do
     shard=${plan%/sweep.json}
-    if [ -f "$plan" ] && [ ! -e "$out/.unfinished-${shard##*/}" ]; then shards+=("$shard"); fi
+    if [ -f "$plan" ] && [ ! -e "$out/unfinished-${shard##*/}" ]; then shards+=("$shard"); fi
 done
 merge_code=0
 if [ ${#shards[@]} -eq 0 ]; then
@@ -39,7 +39,7 @@ code=0
 
 # The merge's codes 1 and 2 are verdicts, which the policy can overrule. Higher codes are errors.
 [ "$merge_code" -le 2 ] || code=$merge_code
-for marker in "$out"/.unfinished-*; do
+for marker in "$out"/unfinished-*; do
     [ -e "$marker" ] || continue
     echo "shard ${marker##*-} did not finish, so the gate has not seen its runs: see its log, and run it again" >&2
     [ "$code" -ne 0 ] || code=2

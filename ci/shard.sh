@@ -23,15 +23,16 @@ options=(--variant all --shard "$1/$2" --resume --replace)
 out=${OUT:-wrack-shards}
 mkdir -p "$out"
 # While this marker exists, the shard's folder may still contain the results of an earlier build. ci/merge.sh checks it.
-touch "$out/.unfinished-$1"
+# Its name has no leading dot, because CI artifacts omit hidden files.
+touch "$out/unfinished-$1"
 # An earlier build may have had more shards.
-for leftover in "$out"/*/sweep.json "$out"/.unfinished-*; do
+for leftover in "$out"/*/sweep.json "$out"/unfinished-*; do
     leftover=${leftover%/sweep.json}
     number=${leftover##*/}
-    number=${number#.unfinished-}
+    number=${number#unfinished-}
     if [ "$1" = 1 ] && [[ $number =~ ^[0-9]+$ ]] && [ "$number" -gt "$2" ]; then
         bash "$(dirname "$0")/remove-sweep.sh" "$out/$number"
-        rm -f "$out/.unfinished-$number"
+        rm -f "$out/unfinished-$number"
     fi
 done
 code=0
@@ -40,4 +41,4 @@ code=0
 # Exit codes 0, 1 and 2 are verdicts on a part of the seeds; the gate gives the verdict on all of them. Any
 # other code means that the shard is not finished.
 [ "$code" -le 2 ] || exit "$code"
-rm -f "$out/.unfinished-$1"
+rm -f "$out/unfinished-$1"

@@ -198,7 +198,7 @@ def shards_and_merge():
     check("its JUnit report has the failure", "<failure" in (FOLDER / reports["junit"]).read_text())
     (step,) = [step for step in steps("github/sweep.yml", "merge") if "ci/merge.sh" in step.get("run", "")]
     summary = FOLDER / "merge-summary"
-    code, printed = run(["bash", "-e", "-c", step["run"]], POLICY="gate.toml", BASELINE="", GITHUB_STEP_SUMMARY=str(summary))
+    code, printed = run(["bash", "-e", "-c", step["run"]], POLICY="gate.toml", BASELINE="", SHARDS_RESULT="success", GITHUB_STEP_SUMMARY=str(summary))
     check("the gate on GitHub's shards fails, with annotations", code == 1 and "::error " in printed, printed)
     check("it writes the summary", summary.read_text().startswith("## wrack gate: FAIL"))
     (line,) = gitlab["wrack:gate"]["script"]

@@ -16,13 +16,13 @@ jobs:
     runs-on: ${{ matrix.machine }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup default 1.100
       - name: the tag is the version
         run: test "$GITHUB_REF_NAME" = "v$(cargo pkgid --package wrack | sed 's/.*[#@]//')"
       - run: bash ci/package.sh
       - run: bash ci/packages-test.sh
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.machine }}
           path: target/packages
@@ -34,7 +34,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: packages
       - env:

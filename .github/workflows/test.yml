@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.all && 360 || 150 }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The compatibility tests read earlier releases from the history.
           fetch-depth: 0
@@ -32,12 +32,12 @@ jobs:
       - name: Allow ordinary users to create namespaces
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - name: Install micromamba, which fetches cargo-deny and the programs with known bugs
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
           init-shell: none
       # Debian 12's Node.js is too old for ESLint, so the container gets this one.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       # The tests expect Debian 12's packages, and the Slurm test needs root. The container is started here, because
@@ -64,7 +64,7 @@ jobs:
       - name: Make the logs readable
         if: ${{ always() }}
         run: if [ -d target/artifacts ]; then sudo chmod -R a+rX target/artifacts; fi
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ always() }}
         with:
           name: logs-and-reports

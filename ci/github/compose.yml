@@ -15,14 +15,14 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Allow the namespaces of running systems
         if: ${{ runner.environment == 'github-hosted' }}
         run: sudo sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
       - run: pipx install --force "$WRACK_PACKAGE"
       - name: Test
         run: wrack gate --system "$SYSTEM" --time-limit "$TIME_LIMIT" --out wrack-gate
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:
           name: wrack-results

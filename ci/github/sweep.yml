@@ -76,7 +76,7 @@ jobs:
       matrix:
         shard: ${{ fromJSON(needs.plan.outputs.shards) }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: ${{ inputs.install }}
       - name: Allow the namespaces of running systems
         if: ${{ runner.environment == 'github-hosted' }}
@@ -88,7 +88,7 @@ jobs:
           SHARD: ${{ matrix.shard }}
           SHARDS: ${{ inputs.shards }}
         run: bash ci/shard.sh "$SHARD" "$SHARDS"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: wrack-shard-${{ matrix.shard }}
@@ -102,12 +102,12 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: ${{ inputs.install }}
       - name: Allow the namespaces of running systems
         if: ${{ runner.environment == 'github-hosted' }}
         run: sudo sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: wrack-shard-*
           path: wrack-shards
@@ -117,25 +117,31 @@ jobs:
         env:
           POLICY: ${{ inputs.policy }}
           BASELINE: ${{ inputs.baseline }}
+          SHARDS_RESULT: ${{ needs.shard.result }}
         run: |
           code=0
           bash ci/merge.sh || code=$?
+          # A shard that failed in a repeated job may have left the artifact of its earlier attempt.
+          if [ "$SHARDS_RESULT" != success ] && [ "$code" -eq 0 ]; then
+            echo "::error::a shard did not finish: see its log, and run it again"
+            code=2
+          fi
           if [ -f wrack-gate/annotations.txt ]; then cat wrack-gate/annotations.txt; fi
           if [ -f wrack-gate/summary.md ]; then cat wrack-gate/summary.md >> "$GITHUB_STEP_SUMMARY"; fi
           exit "$code"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: wrack-merged
           path: wrack-merged
           overwrite: true
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: wrack-gate
           path: wrack-gate
           overwrite: true
-      - uses: github/codeql-action/upload-sarif@v3
+      - uses: github/codeql-action/upload-sarif@v4
         if: ${{ !cancelled() && inputs.code-scanning && hashFiles('wrack-gate/wrack.sarif') != '' }}
         with:
           sarif_file: wrack-gate/wrack.sarif

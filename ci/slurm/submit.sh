@@ -11,7 +11,7 @@ export CI_FOLDER SHARDS
 if [ $# -lt 2 ]; then
     # The merge also runs if the array is cancelled before it starts. It must not pass on an earlier build's results.
     mkdir -p "${OUT:-wrack-shards}"
-    for shard in $(seq "$SHARDS"); do touch "${OUT:-wrack-shards}/.unfinished-$shard"; done
+    for shard in $(seq "$SHARDS"); do touch "${OUT:-wrack-shards}/unfinished-$shard"; done
 fi
 array=$(sbatch --parsable --array="${2:-1-$SHARDS}" "$CI_FOLDER/slurm/sweep.sbatch")
 sbatch --wait --dependency="afterany:$array" "$CI_FOLDER/slurm/merge.sbatch"
