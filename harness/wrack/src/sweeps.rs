@@ -26,7 +26,7 @@ use crate::output::{self, Kind, read_text};
 use crate::results;
 pub use coverage::keep_listings;
 pub use earlier::replace;
-use plan::FORMAT;
+use plan::{FORMAT, Progress};
 pub use plan::{Plan, SeedOrder};
 use provenance::Recorder;
 pub use provenance::{verify_current, warn_if_outdated};
@@ -44,6 +44,8 @@ pub struct Log {
     to: BufWriter<File>,
     plan: Plan,
     recorder: Recorder,
+    /// The number of lines in the file.
+    runs: u64,
 }
 
 impl Log {
@@ -68,6 +70,7 @@ impl Log {
                 ))
             })?;
         }
+        plan.progress = Some(Progress::Started);
         output::write_json(&path, Kind::SweepPlan, &plan)?;
         let path = folder.join(RUNS);
         let failed = |error: std::io::Error| Failure::file(path.display(), error);
@@ -78,6 +81,7 @@ impl Log {
             to: BufWriter::new(file),
             plan,
             recorder: Recorder::default(),
+            runs: 0,
         })
     }
 
@@ -104,7 +108,8 @@ impl Log {
         let failed = |error: std::io::Error| Failure::file(path.display(), error);
         // Windows cannot truncate a file through a handle that appends.
         let file = File::options().write(true).open(&path).map_err(failed)?;
-        file.set_len(complete).map_err(failed)?;
+        file.set_len(complete.bytes).map_err(failed)?;
+        self.runs = complete.runs;
         self.to.get_mut().seek(std::io::SeekFrom::End(0)).map_err(failed)?;
         Ok(())
     }
@@ -123,7 +128,15 @@ impl Log {
                 output::write_json(&self.folder.join(PLAN), Kind::SweepPlan, &self.plan)?;
             }
         }
+        self.runs += 1;
         self.failing(|to| writeln!(to, "{}", record.to_json()))
+    }
+
+    /// Records in the plan that the sweep has reached its end.
+    pub fn finish(&mut self) -> Result<(), Failure> {
+        self.flush()?;
+        self.plan.progress = Some(Progress::Finished { runs: self.runs });
+        output::write_json(&self.folder.join(PLAN), Kind::SweepPlan, &self.plan)
     }
 
     /// Writes all added runs to the file. Fails if the file was deleted, because further runs would be lost.
@@ -149,12 +162,13 @@ pub struct Stored {
 
 impl Stored {
     pub fn read(folder: &Path) -> Result<Self, Failure> {
-        let plan = read_plan(folder)?;
+        let mut plan = read_plan(folder)?;
         let mut tallies = plan.tallies();
-        read_records(&folder.join(RUNS), &plan, |record, _| {
+        let read = read_records(&folder.join(RUNS), &plan, |record, _| {
             tallies[record.group as usize].add(&record);
             Ok(())
         })?;
+        plan.verify_finished(folder, read.runs);
         plan.absent(&mut tallies);
         Ok(Self { folder: folder.to_owned(), plan, tallies })
     }
@@ -179,12 +193,18 @@ pub fn read_plan(folder: &Path) -> Result<Plan, Failure> {
     }
 }
 
-/// Reads all complete lines, and returns their length in bytes.
+/// The complete lines of `runs.jsonl`.
+struct CompleteLines {
+    runs: u64,
+    bytes: u64,
+}
+
+/// Reads all complete lines.
 fn read_records(
     path: &Path,
     plan: &Plan,
     mut take: impl FnMut(RunRecord, &str) -> Result<(), Failure>,
-) -> Result<u64, Failure> {
+) -> Result<CompleteLines, Failure> {
     let failed = |error: std::io::Error| Failure::file(path.display(), error);
     let mut lines = BufReader::new(File::open(path).map_err(failed)?);
     let (mut line, mut number, mut complete) = (String::new(), 0, 0);
@@ -192,7 +212,7 @@ fn read_records(
         line.clear();
         lines.read_line(&mut line).map_err(failed)?;
         if !line.ends_with('\n') {
-            return Ok(complete);
+            return Ok(CompleteLines { runs: number, bytes: complete });
         }
         number += 1;
         complete += line.len() as u64;

@@ -44,7 +44,7 @@ pub fn merge(
         }
         tallies[record.group as usize].add(record);
     }
-    log.flush()?;
+    log.finish()?;
     let report = tally::report(&tallies);
     let mut examples = BTreeSet::from_iter(report.signatures.into_iter().map(|one| one.example));
     for group in &report.groups {

@@ -93,7 +93,7 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     let skipped_seeds = String::from_iter(runs.tasks.skipped_seeds());
     drop(runs);
     work.tell(&skipped_seeds);
-    let Store { mut tallies, mut examples, .. } = store;
+    let Store { mut log, mut tallies, mut examples } = store;
     if !work.is_over() {
         for (group, tally) in tallies.iter().enumerate() {
             examples.add_smallest(cases[group], tally, |code| plan.may_break(group, code));
@@ -114,6 +114,11 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     let is_stopped_by_finding = is_found && plan.runs().is_none();
     for tally in &mut tallies {
         tally.is_stopped_by_finding = is_stopped_by_finding;
+    }
+    // A search that stopped at a mere exit has neither failed nor used its time.
+    let has_failed = tallies.iter().any(|tally| tally.failures() > 0);
+    if !is_interrupted && (has_failed || !is_stopped_by_finding) {
+        log.finish()?;
     }
     let is_cut = plan.absent(&mut tallies) > 0 || is_interrupted || is_stopped_by_finding;
     let advice = |group: &GroupReport| {

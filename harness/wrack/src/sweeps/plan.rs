@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -38,6 +39,12 @@ pub struct Plan {
     /// The shards that a merged sweep consists of, if others are missing.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     merged_shards: BTreeSet<Shard>,
+    /// Whether the command that wrote this sweep reached its end. Plans of earlier versions do not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) progress: Option<Progress>,
+    /// The shards that contributed runs, but were killed or interrupted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) unfinished_shards: BTreeSet<Shard>,
     /// Whether runs end at their first linearizability anomaly.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     stop_early: bool,
@@ -64,6 +71,17 @@ pub struct Plan {
     pub skipped: BTreeMap<usize, KnownFindings>,
 }
 
+/// How far a sweep got. A sweep with only a time limit plans no number of runs, so nothing else shows that it was cut short.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Progress {
+    Started,
+    /// It ended by itself, with this number of lines in `runs.jsonl`.
+    Finished {
+        runs: u64,
+    },
+}
+
 impl Plan {
     pub fn new(
         cases: &[Case<'_>],
@@ -82,6 +100,8 @@ impl Plan {
             seeds: options.seeds.clone().or(endless).unwrap_or(0..usual),
             shard: options.shard.map(Shard::from),
             merged_shards: BTreeSet::new(),
+            progress: None,
+            unfinished_shards: BTreeSet::new(),
             stop_early: options.stop_early,
             guided: options.guided,
             grid,
@@ -103,6 +123,8 @@ impl Plan {
         *self
             == Self {
                 merged_shards: self.merged_shards.clone(),
+                progress: self.progress,
+                unfinished_shards: self.unfinished_shards.clone(),
                 commands: self.commands.clone(),
                 contexts: self.contexts.clone(),
                 systems: self.systems.clone(),
@@ -157,6 +179,18 @@ impl Plan {
             return [self.shard.unwrap_or(Shard::WHOLE)].into();
         }
         self.merged_shards.clone()
+    }
+
+    /// Counts its shards as unfinished, unless the sweep in this folder finished and still has all its runs.
+    pub(super) fn verify_finished(&mut self, folder: &Path, stored_runs: u64) {
+        let is_finished = match self.progress {
+            Some(Progress::Started) => false,
+            Some(Progress::Finished { runs }) => stored_runs >= runs,
+            None => folder.join("summary.json").is_file(),
+        };
+        if !is_finished {
+            self.unfinished_shards.extend(self.shards());
+        }
     }
 
     /// The plan of a sweep that was merged from these shards.
@@ -227,8 +261,11 @@ impl Plan {
         tally.is_open_ended = is_unlimited && group.seed.is_none() && self.shard.is_none();
         let absent = if is_unlimited { 0 } else { tally.compare_with(self.runs_of(group)) };
         // Every shard runs the seed that a scenario file specifies.
-        if absent > 0 || is_unlimited && group.seed.is_none() {
+        if absent > 0 {
             tally.missing_shards = shards::missing(&self.merged_shards);
+        } else if is_unlimited && group.seed.is_none() {
+            tally.missing_shards = shards::missing(&self.merged_shards)
+                .or_else(|| shards::unfinished(&self.unfinished_shards));
         }
         absent
     }

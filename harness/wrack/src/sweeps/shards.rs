@@ -1,4 +1,4 @@
-//! The shards of a sweep, and which of them a merged sweep lacks.
+//! The shards of a sweep, and which of them are missing or unfinished.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ impl Shard {
     pub const WHOLE: Self = Self { number: 1, count: 1 };
 
     /// Whether this shard has all seeds of the other shard. For example, shard 1/2 contains shard 3/4.
-    fn contains(self, other: Self) -> bool {
+    pub fn contains(self, other: Self) -> bool {
         other.count.is_multiple_of(self.count)
             && other.number % self.count == self.number % self.count
     }
@@ -59,4 +59,16 @@ pub fn missing(present: &BTreeSet<Shard>) -> Option<String> {
         }
         [first @ .., last] => Some(format!("shards {} and {last} are missing", first.join(", "))),
     }
+}
+
+/// Names the shards that did not finish; `None` if there are none.
+pub fn unfinished(shards: &BTreeSet<Shard>) -> Option<String> {
+    let names = Vec::from_iter(shards.iter().map(|one| format!("{}/{}", one.number, one.count)));
+    let subject = match names.as_slice() {
+        [] => return None,
+        _ if shards.contains(&Shard::WHOLE) => "the sweep".into(),
+        [one] => format!("shard {one}"),
+        [first @ .., last] => format!("shards {} and {last}", first.join(", ")),
+    };
+    Some(format!("{subject} did not finish: continue with `sweep --resume`"))
 }

@@ -14,6 +14,7 @@ use wrack_history::Seed;
 use wrack_runs::pipeline::PlannedGroup;
 use wrack_runs::tally::RunRecord;
 
+use super::shards::Shard;
 use super::{Plan, RUNS, read_plan, read_records};
 use crate::exit::{Exit, Failure};
 
@@ -37,10 +38,11 @@ impl Union {
         let mut whole: Option<Plan> = None;
         let mut batches = Batches::new(BATCH_BYTES).map_err(temporary)?;
         let mut shards = BTreeSet::new();
+        let mut finished = BTreeSet::<Shard>::new();
+        let mut unfinished = BTreeSet::new();
         for folder in folders {
-            let plan = read_plan(folder)?;
-            let own_shards = plan.shards();
-            let plan = plan.of_all_shards();
+            let mut own = read_plan(folder)?;
+            let plan = own.clone().of_all_shards();
             if let Some(whole) = &mut whole {
                 whole.join(&plan).map_err(|reason| {
                     Failure::input(format!(
@@ -50,16 +52,25 @@ impl Union {
                     ))
                 })?;
             }
-            let bytes = read_records(&folder.join(RUNS), &plan, |record, line| {
+            let read = read_records(&folder.join(RUNS), &plan, |record, line| {
                 batches.add((record.group, record.seed), line).map_err(temporary)
             })?;
             // A shard that ended before its first run has contributed nothing.
-            if bytes > 0 {
-                shards.extend(own_shards);
+            if read.runs > 0 {
+                shards.extend(own.shards());
+                own.verify_finished(folder, read.runs);
+                if own.unfinished_shards.is_empty() {
+                    finished.extend(own.shards());
+                }
+                unfinished.extend(own.unfinished_shards);
             }
             whole.get_or_insert(plan);
         }
-        let whole = whole.ok_or_else(|| Failure::usage("name at least one folder of a sweep"))?;
+        let mut whole =
+            whole.ok_or_else(|| Failure::usage("name at least one folder of a sweep"))?;
+        // A second attempt at a shard makes up for the first.
+        unfinished.retain(|shard| !finished.iter().any(|other| other.contains(*shard)));
+        whole.unfinished_shards = unfinished;
         batches.flush().map_err(temporary)?;
         let union = Self { plan: whole.merged_from(shards), batches };
         union.verify_repeats()?;

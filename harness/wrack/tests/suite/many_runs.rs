@@ -5,3 +5,4 @@ mod healing;
 mod index;
 mod outputs;
 pub(crate) mod provenance;
+mod unfinished;
