@@ -4,5 +4,5 @@ mod agreement;
 mod healing;
 mod index;
 mod outputs;
-pub(crate) mod provenance;
+mod provenance;
 mod unfinished;

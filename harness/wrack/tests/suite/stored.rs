@@ -12,6 +12,8 @@ use wrack_gate::Baseline;
 use crate::play::server::Server;
 use crate::program::{Ran, inside, read_json, root, run_in};
 
+pub(crate) const OUT_OF_DATE: &str = "out of date";
+
 const FIRST: &str = "0.1.0-bab2f6a";
 const SECOND: &str = "0.1.0-8ee29a6";
 const THIRD: &str = "0.1.0-45dada1";
@@ -165,6 +167,7 @@ fn sweeps_are_merged_reported_and_gated() {
         (SECOND, "sw", 64, 0, "PASS"),
         (THIRD, "sw", 20, 0, "PASS"),
         ("0.2.0", "sw", 3, 1, "linearizable"),
+        ("0.3.0", "sw", 1, 1, "read k0 = nil at 2.380 s"),
         ("0.4.0", "sw1 sw2", 6, 0, "PASS"),
         ("0.4.0", "sw1", 3, 2, "shard 2/2 is missing"),
         ("0.5.0", "sw1 sw2", 4, 0, "PASS"),
@@ -195,6 +198,11 @@ fn sweeps_keep_their_metrics_and_findings() {
     let release = Release::unpack("0.3.0");
     release.run("report sw").exits(0).prints("read k0 = nil at 2.380 s");
     release.run("report cmp").exits(0).prints("98.7%").prints("89.9% MISSED");
+}
+
+#[test]
+fn a_sweep_of_real_programs_without_their_hashes_may_be_out_of_date() {
+    Release::unpack("0.3.0").run("gate sw").prints("stored no hashes").prints(OUT_OF_DATE);
 }
 
 #[test]

@@ -241,7 +241,7 @@ fn example(folders: &[PathBuf], group: &PlannedGroup, record: &RunRecord) -> Opt
     folders.iter().find_map(|folder| results::read(&folder.join(&result)).ok())
 }
 
-/// The general search of a system, if the result is of one.
+/// The general search of a system, if the result is of one and the system's folder is on this machine.
 fn search_of(result: &Run, designs: &Catalogue) -> Result<Option<Search>, Failure> {
     // The search of a design can run on a system, too, but under the name of that design.
     if result.scenario_kind != ScenarioKind::Search
@@ -252,5 +252,10 @@ fn search_of(result: &Run, designs: &Catalogue) -> Result<Option<Search>, Failur
     }
     let scenario = scenario_of(result, &result.scenario_source, designs)?;
     let (designs, scenario) = again(designs, scenario, Some(result))?;
+    // Without the programs, the seeds cannot run again, but the stored findings still count.
+    if scenario.system().and_then(|system| system.here.as_ref()).is_some_and(|here| !here.is_dir())
+    {
+        return Ok(None);
+    }
     Ok(Some(Search { designs, scenario, runs: false }))
 }

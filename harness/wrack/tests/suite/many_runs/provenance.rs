@@ -9,9 +9,8 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::program::{Ran, TWO_SERVICES, read_json, root, run_in, wrack, write, write_scenario};
+use crate::stored::OUT_OF_DATE;
 use crate::systems::needs::{Need, lacks};
-
-pub(crate) const OUT_OF_DATE: &str = "out of date";
 
 const REPLACING: &str = "replacing";
 

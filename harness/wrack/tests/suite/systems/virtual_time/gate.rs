@@ -8,7 +8,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::{Need, check, lacks, project, store};
-use crate::many_runs::provenance::OUT_OF_DATE;
+use crate::stored::OUT_OF_DATE;
 
 /// A policy that accepts a search with too few seeds.
 const FEW_SEEDS: &str = "[[allow]]\nscenario = '*'\nvariant = 'reference'\nfinding = 'coverage'\n\
