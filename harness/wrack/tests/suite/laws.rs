@@ -10,6 +10,7 @@ mod counts;
 mod gate;
 mod generated_architecture;
 mod input;
+mod irrelevant;
 mod keys;
 mod mixed;
 mod model;

@@ -46,6 +46,7 @@ mod play;
 mod program;
 mod reading;
 mod readme;
+mod reference_designs;
 mod references;
 mod regressions;
 mod relations;
