@@ -65,7 +65,7 @@ pub fn late_recovery(took_ns: u64) -> String {
     format!("recovered after {}, when the clients had stopped", text::short_duration(took_ns))
 }
 
-/// An operation that the system refused for as long as Wrack repeated it. It breaks no guarantee.
+/// An operation that the system refused for as long as Wrack repeated it, perhaps on purpose.
 pub fn lasting_refusal(run: &Run) -> Option<String> {
     let mut outages = run.events.iter().filter_map(Event::outage);
     let outage = outages.find(|outage| outage.is_answered && !outage.is_over)?;

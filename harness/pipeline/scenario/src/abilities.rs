@@ -185,7 +185,6 @@ impl Abilities {
 
     const SYSTEM_IN_REAL_TIME: Self = Self {
         has_smoke_test: true,
-        objectives_decide: false,
         has_simulated_links: false,
         rests_ns: 0,
         isolation: Isolation::OfCommand,

@@ -17,6 +17,7 @@ mod search;
 mod services;
 mod start;
 mod test_suite;
+mod untested;
 mod url;
 mod variables;
 pub mod watch;
@@ -70,6 +71,7 @@ pub(crate) use services::{Service, Services, is_host_name};
 pub(crate) use start::ordered;
 pub use start::{Lifecycle, RestartPolicy, Start, Step};
 pub use test_suite::{ControlRun, DuringFaults, JUNIT, SteadyLoad, TestSuite};
+pub use untested::Untested;
 pub use url::UrlParts;
 pub use wrack_history::fault_kind::{UPGRADE, WITHHOLD};
 
@@ -106,6 +108,8 @@ pub struct Subject {
     pub left_out: Vec<String>,
     /// Those of them without which a run cannot be valid.
     pub missed: Vec<String>,
+    /// Whether the scenario itself asks for stalls in memory, so that a run cannot be valid if some code gets none.
+    pub demands_races: bool,
     /// In virtual time: from this time of the run on, threads stall only at failpoints. It tests whether an anomaly needs a stall.
     #[serde(skip)]
     pub stalls_until_ns: Option<u64>,
@@ -122,6 +126,7 @@ impl Subject {
             folder,
             left_out: Vec::new(),
             missed: Vec::new(),
+            demands_races: false,
             stalls_until_ns: None,
         }
     }
@@ -195,6 +200,8 @@ pub struct System {
     pub settles_within_ns: Option<u64>,
     /// Texts that no line of a log and no error of an answer may contain.
     pub forbidden: Vec<String>,
+    /// What may stay untested in a valid run.
+    pub accepted_untested: Vec<Untested>,
     /// How to find out which member is the leader.
     pub leader: Option<Leader>,
     /// What its data must satisfy.

@@ -62,8 +62,6 @@ pub(crate) struct Inner {
     pub authority: Option<Arc<crate::cluster::tls::Authority>>,
     /// Whether a client has ever asked for a second page.
     pub has_turned_page: Arc<AtomicBool>,
-    /// Whether the smoke test has found that `delete` does not change what `read` returns.
-    pub deletes_other_data: Arc<AtomicBool>,
     /// What the events of a watch have before and after the name of a key. The smoke test shows it.
     pub around_keys: Arc<OnceLock<[String; 2]>>,
     roster: Arc<Mutex<Roster>>,
@@ -127,7 +125,6 @@ impl SystemContext {
                 .next()
                 .map(|_| crate::cluster::tls::Authority::new().into()),
             has_turned_page: Arc::default(),
-            deletes_other_data: Arc::default(),
             around_keys: Arc::default(),
             roster: Arc::new(Roster::new(system).into()),
             kept: Arc::default(),

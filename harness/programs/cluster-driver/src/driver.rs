@@ -74,8 +74,8 @@ pub struct RunningSystem {
     samplers: Vec<JoinHandle<Result<(), String>>>,
     /// The host that runs the test suite, and its thread.
     tests: Option<(NodeId, TestThread)>,
-    /// The errors that members logged while the suite passed in the smoke test.
-    usual_errors: Vec<SmolStr>,
+    /// What the suite did in the smoke test.
+    baseline: test_suite::Baseline,
 }
 
 type TestThread = JoinHandle<Result<test_suite::SuiteRuns, String>>;
@@ -166,10 +166,10 @@ impl RunningSystem {
                 Sampler::new(&context, &context.system.invariants[invariant]).watch(&shared)
             })
         }));
-        let usual_errors = baseline.errors.clone();
         let tests = context.system.tests.clone().map(|suite| {
             let host = NodeId(hosts.end);
             let patience = setup.patience;
+            let baseline = baseline.clone();
             let (net, context, shared) = parts();
             let thread = thread::spawn(move || {
                 net.enter(host).expect("the hosts exist until the run ends");
@@ -209,7 +209,7 @@ impl RunningSystem {
             claims,
             samplers,
             tests,
-            usual_errors,
+            baseline,
         })
     }
 
@@ -397,7 +397,7 @@ impl Driver for RunningSystem {
             subscribers,
             samplers,
             tests,
-            usual_errors,
+            baseline,
             ..
         } = *self;
         let (net, context, shared) =
@@ -413,7 +413,7 @@ impl Driver for RunningSystem {
         testbed.report_background();
         if let Some((host, thread)) = tests {
             match joined(thread) {
-                Ok(runs) => test_suite::record(runs, usual_errors, host.index(), &mut testbed),
+                Ok(runs) => test_suite::record(runs, baseline, host.index(), &mut testbed),
                 Err(why) => _ = testbed.doubts.insert(Doubt::Mishap(why)),
             }
         }

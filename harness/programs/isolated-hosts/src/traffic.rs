@@ -108,6 +108,8 @@ pub struct Traffic {
     pub servers: BTreeSet<NodeId>,
     /// The members that sent data to other members.
     pub senders: BTreeSet<NodeId>,
+    /// The members to which other members sent data.
+    pub receivers: BTreeSet<NodeId>,
     /// Whether a member sent data to another member while no request was waiting, or called the monitored host.
     pub has_background_work: bool,
 }
@@ -169,6 +171,7 @@ impl TrafficMonitor {
         }
         if is_member(from) && matches!(content, PacketContent::Data(_) | PacketContent::Datagram) {
             self.traffic.senders.insert(from.0);
+            self.traffic.receivers.insert(to.0);
             // The kernel gives the end that connects a higher port than servers usually have.
             self.traffic.servers.extend((to.1 < from.1).then_some(to.0));
             self.traffic.has_background_work = self.traffic.has_background_work

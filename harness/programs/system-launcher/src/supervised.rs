@@ -40,7 +40,7 @@ use wrack_history::shell;
 use wrack_history::sort::OrderBy;
 use wrack_runner::states::Moment;
 use wrack_runner::{Case, Record, RunRequest, swarm};
-use wrack_scenario::{Scenario, Subject};
+use wrack_scenario::{Objective, Scenario, Subject};
 use wrack_sim::TraceLevel;
 use wrack_sim::chance::{Digest, finish};
 use wrack_virtual_time::{FOLDER, Loop, MemoryStalls, Report, ResumeConfig, Setup, UNAVAILABLE};
@@ -284,9 +284,8 @@ fn input(
     let job = Job { scenario: for_director(request, &layout), seed, is_traced, task: task.clone() };
     let inside = &RunRequest { scenario: &job.scenario, ..*request };
     let prepared = setup_of(inside);
-    // Stalls would make a program look slower than the alternatives that it is compared with.
-    let is_compared = !scenario.alternatives.is_empty();
-    let stalls_until_ns = if is_compared { Some(0) } else { subject(request).stalls_until_ns };
+    let stalls_until_ns =
+        if is_timed(scenario) { Some(0) } else { subject(request).stalls_until_ns };
     let script = prepared.as_ref().filter(|_| has_budget && request.is_one_of_many);
     let script =
         script.map(|prepared| Script::new(&job, prepared, &scenario.branches, stalls_until_ns));
@@ -358,4 +357,14 @@ fn moments(report: &Report, faults_ns: u64) -> Vec<Moment> {
 /// Like `serde_json::from_slice`, which would compile a second deserialiser for every type that is also read from a string.
 fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
     serde_json::from_str(str::from_utf8(bytes).map_err(serde::de::Error::custom)?)
+}
+
+/// Whether a result depends on the speed of the programs, so that stalls which the scenario did not ask for could decide it.
+fn is_timed(scenario: &Scenario) -> bool {
+    let measures_speed = |slo: &Objective| {
+        slo.deadline_ns.is_some() || matches!(slo.metric.as_str(), "latency" | "service-time")
+    };
+    let asks_for_stalls = scenario.stalls_per_million > Some(0);
+    !scenario.alternatives.is_empty()
+        || !asks_for_stalls && scenario.slos.iter().any(measures_speed)
 }

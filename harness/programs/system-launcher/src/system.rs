@@ -16,6 +16,7 @@ mod redact;
 mod refusals;
 mod settling;
 mod standbys;
+mod untested;
 mod workload;
 
 use std::path::PathBuf;
@@ -80,13 +81,8 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
         )]);
     }
     if !subject.system.is_supervised && request.scenario.stalls_per_million > Some(0) {
-        let code = "all code, because `stalls` needs --time virtual".into();
+        let code = "any code without --time virtual".into();
         record.note([EventKind::Note(Note::RacesNotSearched { code })]);
-    }
-    let fills_disk =
-        request.scenario.faults.iter().any(|one| one.fault.kind == FaultKind::DiskFull);
-    if !subject.system.is_supervised && fills_disk {
-        record.note([EventKind::Note(Note::FailedWritesNotCounted)]);
     }
     if let Err(refusal) = pages::rule_out(request, &record.recording.history) {
         return Record::refused(&request.scenario.nodes, refusal).into();
@@ -95,6 +91,7 @@ pub(crate) fn execute(request: &RunRequest<'_>) -> SystemRecord {
     if subject.system.programs.is_none() && !record.is_void() {
         errors::add_from_logs(&subject.system, &mut record);
         assertions::note_reached(request, &mut record);
+        record.doubts.extend(untested::doubts(request, &record));
     }
     redact::redact(&mut record, &subject.system);
     record.note(images::events(&subject.system));

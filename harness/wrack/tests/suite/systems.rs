@@ -128,6 +128,7 @@ kind = "disk-full"
 target = "n3"
 at = "1s"
 for = "2s"
+min_effect = 0
 
 "#;
 
@@ -222,7 +223,6 @@ fn check_mended(mended: &Ran, folder: &Path) {
         "milliseconds with a wrong clock",
         "disk-full: 0 bytes free at n3",
         "milliseconds without free space",
-        "Wrack counts failed writes only with --time virtual",
     ] {
         assert!(mended.out.contains(expected), "{expected}\n{}", mended.out);
     }

@@ -37,7 +37,7 @@ use crate::sections::design::Design;
 use crate::suggestion::{position, suggest};
 use crate::system::{
     ANSWERS_WITHIN_NS, Commands, Date, Kind, Proxy, Services, Subject, System, Time, UPGRADE,
-    is_host_name,
+    Untested, is_host_name,
 };
 use crate::value;
 
@@ -161,6 +161,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     let forbidden =
         fields.parse(keys::FORBIDDEN, |item| value::list(item, "a list of texts", value::words));
     let promises = fields.parse(keys::PROMISES, |item| codes(item, catalogue));
+    let accepted_untested = fields.parse(keys::ACCEPT_UNTESTED, |item| untested(item, &kinds));
     let leader = queries::leader(&mut fields, &names);
     let (client, inherited) = client(&mut fields, &kinds, &names, catalogue).unzip();
     let invariants = queries::invariants(&mut fields, &inherited.unwrap_or_default(), &names);
@@ -184,6 +185,7 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
         starts_within_ns: starts_within_ns.unwrap_or(usual_ns),
         settles_within_ns,
         forbidden: forbidden.unwrap_or_default(),
+        accepted_untested: accepted_untested.unwrap_or_default(),
         leader,
         invariants,
         tests,
@@ -196,6 +198,18 @@ pub(crate) fn read(root: &mut Fields, path: &str, catalogue: &Catalogue) -> Opti
     };
     let search = search::read(search, &system, catalogue);
     (root.findings.count() == before).then_some(System { search, ..system })
+}
+
+/// Reads `accept_untested`.
+fn untested(item: &Item, kinds: &[Kind]) -> Result<Vec<Untested>, ParseError> {
+    let named = kinds.iter().filter(|kind| !kind.name.is_empty());
+    let services = named.map(|kind| Untested::Service(kind.name.clone()));
+    let all = Vec::from_iter(Untested::GENERAL.into_iter().chain(services));
+    let names = Vec::from_iter(all.iter().map(Untested::name));
+    let entry = |item: &Item| {
+        Ok(all[position("value", &value::words(item)?, item.span(), &names)?].clone())
+    };
+    value::list(item, "a list of names", entry)
 }
 
 /// Reads `time`.

@@ -1,6 +1,5 @@
 //! Sends an operation to a member, as requests or through a client program.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use serde_json::Value as Json;
@@ -238,9 +237,7 @@ impl Line {
         match ask.ask(member, Question { argument, ..question }, transcript) {
             // The success of a delete does not say that there was something to delete.
             Answer::Ok(result, by) if question.function == DELETE => {
-                let is_void =
-                    result == false.into() || context.deletes_other_data.load(Ordering::Relaxed);
-                Answer::Ok(if is_void { false.into() } else { Value::Nil }, by)
+                Answer::Ok(if result == false.into() { result } else { Value::Nil }, by)
             }
             answer => answer,
         }

@@ -46,6 +46,14 @@ pub(crate) struct Prober {
     pub has_given_up: bool,
 }
 
+/// What a member answered to a probe.
+struct Probe {
+    member: usize,
+    answer: Answer,
+    /// A status from 500 to 599 reports an outage, even if the system file lists it in `refused`.
+    is_server_error: bool,
+}
+
 impl Prober {
     pub fn new(clients: u32) -> Self {
         let (line, sent, queue, has_succeeded, has_given_up) = Default::default();
@@ -87,10 +95,10 @@ impl Prober {
             outage.since_ns = now_ns;
         }
         let waited_ns = now_ns.saturating_sub(outage.since_ns);
-        let (member, answer) = self.probe(testbed, &operation, waited_ns);
+        let Probe { member, answer, is_server_error } = self.probe(testbed, &operation, waited_ns);
         // Other guarantees judge damaged data.
-        outage.is_over =
-            answer.malformed().is_some() || self.is_declined(&operation, &answer, testbed);
+        outage.is_over = answer.malformed().is_some()
+            || !is_server_error && self.is_declined(&operation, &answer, testbed);
         let is_final = outage.is_over || note(&mut outage, &operation, answer, testbed);
         if !is_final {
             self.queue.push_front((operation, outage));
@@ -130,7 +138,7 @@ impl Prober {
         testbed @ Testbed { net, context, shared, .. }: &Testbed,
         operation: &Operation,
         waited_ns: u64,
-    ) -> (usize, Answer) {
+    ) -> Probe {
         let session = (operation.client(self.clients), (operation.session / self.clients) as usize);
         let mut programs = shared.programs();
         let line = programs
@@ -145,16 +153,21 @@ impl Prober {
             let argument = &argument(operation, context, self.sent);
             let ask = || {
                 assertions::start_on(host);
-                line.ask(member, Question { function, key, argument, id, offset: 0, within })
+                line.attempt(member, Question { function, key, argument, id, offset: 0, within })
             };
-            match net.on(host, ask).expect("the hosts exist until the run ends") {
-                answer @ Answer::Ok(..) => return (member, answer),
-                answer => answers.push((member, answer)),
+            let (answer, error) = net.on(host, ask).expect("the hosts exist until the run ends");
+            let is_server_error = error.is_some_and(|error| error.status.is_some());
+            let probe = Probe { member, answer, is_server_error };
+            if matches!(probe.answer, Answer::Ok(..)) {
+                return probe;
             }
+            answers.push(probe);
         }
         answers
             .into_iter()
-            .min_by_key(|(_, answer)| !is_answered(operation, answer, testbed))
+            .min_by_key(|probe| {
+                (!is_answered(operation, &probe.answer, testbed), probe.is_server_error)
+            })
             .expect("clients call a member")
     }
 }
@@ -162,7 +175,8 @@ impl Prober {
 /// Adds the answer to a probe. Returns whether that was the last one.
 fn note(outage: &mut Outage, operation: &Operation, answer: Answer, testbed: &Testbed) -> bool {
     let patience = testbed.restarts.patience;
-    let is_answered = is_answered(operation, &answer, testbed);
+    let is_answered = is_answered(operation, &answer, testbed)
+        && !has_stopped_accepting(operation, &answer, testbed);
     let Err(error) = answer.result() else {
         outage.is_over = true;
         return true;
@@ -172,6 +186,20 @@ fn note(outage: &mut Outage, operation: &Operation, answer: Answer, testbed: &Te
     let is_late =
         failed_ns - outage.since_ns >= patience.liveness_ns.unwrap_or(patience.recovery_ns);
     failed_probes >= Outage::PROBES_MIN && (is_late || testbed.cannot_recover())
+}
+
+/// Whether the system refuses a kind of change that it accepted earlier, so that a lasting refusal is an outage.
+///
+/// A queue may be full because its consumers have stopped, and a member may turn read-only to protect a damaged disk.
+fn has_stopped_accepting(operation: &Operation, answer: &Answer, testbed: &Testbed) -> bool {
+    let is_change = !testbed.context.workload.only_reads(operation);
+    let has_damage = testbed.shared.events().iter().any(|event| event.damage().is_some());
+    let was_accepted = |one: &Operation| one.is_ok() && one.function == operation.function;
+    matches!(answer, Answer::Refused(_))
+        && is_change
+        && operation.function != "publish"
+        && !has_damage
+        && testbed.shared.lock().history().operations.iter().any(was_accepted)
 }
 
 /// Whether a working system can answer like this. It may refuse a change, but not a read of data.

@@ -11,6 +11,7 @@ mod command;
 mod error_words;
 mod excuse;
 mod junit;
+mod reach;
 mod recovery;
 mod usual_errors;
 mod verdict;
@@ -27,6 +28,7 @@ use wrack_sim::NodeId;
 pub(crate) use self::baseline::Baseline;
 pub(crate) use self::command::{CommandRun, run_once};
 use self::excuse::{Excuse, FailedRun, FaultTimes};
+use self::reach::Participants;
 use self::recovery::{Recovery, steady_pause_ns};
 pub(crate) use self::usual_errors::distinct_titles;
 pub(crate) use self::verdict::record;
@@ -77,6 +79,8 @@ struct Ended {
     ended_in_fault: bool,
     /// The background workers that sent nothing.
     silent_workers: Vec<NodeId>,
+    /// The members that took part, if Wrack can see the traffic.
+    participants: Option<Participants>,
     /// The number of its requests, if Wrack can see them.
     requests: Option<u64>,
     /// The broken connections that members held when it ended.
@@ -275,7 +279,7 @@ impl Runner<'_> {
             command
                 .traffic
                 .as_ref()
-                .map_or(Excuse::Assumed(0, "Wrack cannot see the traffic of these tests"), excuse)
+                .map_or(Excuse::Unclear(0, "Wrack cannot see the traffic of these tests"), excuse)
         });
         let CommandRun { passed, failures, traffic, .. } = command;
         runs.push(Ended {
@@ -292,6 +296,7 @@ impl Runner<'_> {
             excuse,
             overlaps_fault: faults.overlap((began_ns, ended_ns)),
             ended_in_fault: !is_after_faults && faults.is_lasting(ended_ns),
+            participants: traffic.as_ref().map(Participants::from),
             requests: traffic.as_ref().map(|traffic| traffic.requests),
             broken: self.net.broken_connections(),
             silent_workers: traffic.map(|it| self.baseline.silent_workers(&it)).unwrap_or_default(),

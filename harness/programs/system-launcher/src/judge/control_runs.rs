@@ -19,7 +19,7 @@ use wrack_history::run::TEST_RUNNER;
 use wrack_history::{Fact, FactRecord, SmolStr};
 use wrack_plain_text::text::{moment, short_duration};
 use wrack_runner::{Record, RunRequest};
-use wrack_scenario::system::{ControlRun, DuringFaults, SteadyLoad, TestSuite};
+use wrack_scenario::system::{ControlRun, DuringFaults, SteadyLoad, TestSuite, Untested};
 use wrack_scenario::{Scenario, System};
 use wrack_sim::TraceLevel;
 
@@ -134,7 +134,7 @@ fn remove_leftovers(request: &RunRequest<'_>, record: &mut Record) -> Option<Str
 }
 
 /// Replaces the warning about a recovery during a pause with the result of a control run under steady traffic. Returns a
-/// doubt if the system does not recover there.
+/// doubt unless the system recovers there.
 fn check_recovery_under_load(request: &RunRequest<'_>, record: &mut Record) -> Option<String> {
     let pause_ns = record.events.iter().find_map(warned_pause_ns)?;
     let runs = record.events.iter().filter_map(Event::test_run);
@@ -145,11 +145,25 @@ fn check_recovery_under_load(request: &RunRequest<'_>, record: &mut Record) -> O
     let control = control_run(request, request.scenario.clone(), steadily);
     let control_runs = Vec::from_iter(control.events.iter().filter_map(Event::test_run));
     let result = UnderLoad::from_runs(&control_runs, load);
-    if result != UnderLoad::Untested {
-        record.events.retain(|event| warned_pause_ns(event).is_none());
+    let system = &system::subject(request).system;
+    if result == UnderLoad::Untested
+        && system.accepted_untested.contains(&Untested::RecoveryUnderLoad)
+    {
+        return None;
     }
-    let last = control_runs.last().copied();
-    (result == UnderLoad::NotRecovered).then(|| no_recovery_under_load(pause_ns, load, last))
+    record.events.retain(|event| warned_pause_ns(event).is_none());
+    match result {
+        UnderLoad::Recovered => None,
+        UnderLoad::NotRecovered => {
+            Some(no_recovery_under_load(pause_ns, load, control_runs.last().copied()))
+        }
+        UnderLoad::Untested => Some(format!(
+            "the tests recovered only after Wrack had paused them for up to {}, and a control run could not test the recovery \
+             under steady traffic. If that is acceptable, {}",
+            short_duration(pause_ns),
+            Untested::RecoveryUnderLoad.remedy()
+        )),
+    }
 }
 
 /// What a control run shows about a recovery under steady traffic.

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use wrack_history::{ScenarioKind, SmolStr};
 use wrack_runner::{Catalogue, Own};
+use wrack_scenario::system::Untested;
 use wrack_scenario::{Expectation, Follow, Scenario, Subject, System};
 
 /// Why a scenario cannot be run on a system, one line each.
@@ -28,6 +29,9 @@ struct Fitting<'a> {
     is_in_reach: bool,
     /// The guarantees of the design that the system replaces.
     of_design: &'static [&'static str],
+    /// Whether the scenario was written for a system. A search, a regression and a design's scenario state more than anyone
+    /// has asked of this system.
+    is_handwritten: bool,
     left_out: Lines,
     missed: Lines,
     refused: Lines,
@@ -88,10 +92,15 @@ pub fn fit(
             fitting.fit_to_requests();
         }
     }
-    let Fitting { scenario, left_out, missed, refused, .. } = fitting;
+    let Fitting { scenario, is_handwritten, left_out, missed, refused, .. } = fitting;
     if !refused.0.is_empty() {
         return Err(Unfit(refused.0));
     }
+    // A shrunk scenario pins its seed, and states the stalls that this seed had.
+    subject.demands_races = is_handwritten
+        && scenario.seed.is_none()
+        && scenario.stalls_per_million > Some(0)
+        && !subject.system.accepted_untested.contains(&Untested::Races);
     subject.system.promises = Some(promises);
     let subject = Subject { left_out: left_out.0, missed: missed.0, ..subject };
     Ok(Scenario { subject: Some(Arc::new(subject)), ..scenario })
@@ -135,10 +144,19 @@ impl<'a> Fitting<'a> {
             own: designs.own(),
             is_in_reach: subject.has_isolated_hosts() || system.abilities().has_simulated_links,
             of_design: design.map_or(&[], |design| design.info.guarantees),
+            is_handwritten: given.subject.is_some() && given.kind == ScenarioKind::File,
             left_out,
             missed: Lines::default(),
             refused: Lines::default(),
         }
+    }
+
+    /// Leaves out a part of the scenario. If its author has asked for that part, no run can be valid.
+    fn leave_out(&mut self, line: String, is_stated: bool) {
+        if is_stated && self.is_handwritten {
+            self.missed.add(format!("not tested: {line}"));
+        }
+        self.left_out.add(line);
     }
 
     /// Sets the only variant: the unchanged system. If it is known to break a promise, its other guarantees may fail, too.

@@ -8,6 +8,7 @@ mod start;
 mod test_suite;
 mod tls;
 mod traffic;
+mod untested;
 
 use std::fs;
 use std::path::PathBuf;

@@ -226,7 +226,7 @@ fn what_cannot_be_tested_is_refused_or_listed() {
     let cases = [
         ("[[guarantee]]\ncode = 'RAFT'", 65, "needs facts from inside a design"),
         ("[[fault]]\nkind = 'crash'\ntarget = 'n2'\nat = '1s'", 65, "n2"),
-        ("[client]\nlate_duplicates = '5%'", 0, "does not say `idempotent = true`"),
+        ("[client]\nlate_duplicates = '5%'", 2, "does not say `idempotent = true`"),
     ];
     together(&cases, |(more, code, text)| {
         Case { more, ..Case::default() }.run().expect(*code, &[text]);

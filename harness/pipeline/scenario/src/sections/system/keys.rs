@@ -147,6 +147,12 @@ pub(crate) const FORBIDDEN: Key = Key::optional(
     "Texts that are an anomaly in a log or in an answer with a status from 500 to 599; `*` stands \
      for every error.",
 );
+pub(crate) const ACCEPT_UNTESTED: Key = Key::optional(
+    "accept_untested",
+    Form::List(&form::PLAIN_WORDS),
+    "What may stay untested without making a run unknown: `skipped-tests`, `races`, \
+     `recovery-under-load`, or a service that the tests do not reach.",
+);
 pub(crate) const PROMISES: Key = Key::optional(
     "promises",
     Form::List(&form::ANOMALY),
@@ -199,6 +205,7 @@ const TABLE: Table = Table::of(&[
     STARTS_WITHIN,
     SETTLES_WITHIN,
     FORBIDDEN,
+    ACCEPT_UNTESTED,
     PROMISES,
     SECRETS,
     TIME,

@@ -1,13 +1,11 @@
 //! The smoke test of `delete`, which also shows whether it deletes what `read` returns.
 
-use std::fmt::Write;
-use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use wrack_driver::Refusal;
 use wrack_history::Value;
-use wrack_scenario::system::{Access, DELETE};
+use wrack_scenario::system::DELETE;
 
 use super::{PATIENCE, PAUSE, SHORT_PATIENCE, SmokeTest, is_empty, unfit};
 use crate::clients::ask::{Answer, Gap};
@@ -53,7 +51,9 @@ impl SmokeTest<'_> {
                 return Err(unfit(&self.progress.told[told..], "`delete`", &gap));
             }
             if began.elapsed() > patience {
-                return self.without_effect(told);
+                let advice = "correct `request`, or raise `settles_within`; for an operation of your own, add `weight = 1`";
+                let gap = Gap::lasting("the read still returns what was deleted", advice);
+                return Err(unfit(&self.progress.told[told..], "`delete`", &gap));
             }
             // The value may have arrived after the delete.
             if (self.is_own || is_declined) && began.elapsed() > SHORT_PATIENCE {
@@ -64,22 +64,6 @@ impl SmokeTest<'_> {
         }
         // In a run, many deletes find nothing.
         self.attempt(None, (DELETE, &argument), &|_| Ok(())).map(drop)
-    }
-
-    /// In earlier releases, `delete` was an own operation, which had to leave the data of the workload alone.
-    fn without_effect(&mut self, told: usize) -> Result<(), Refusal> {
-        if has_target_of_read(&self.context.system.client) {
-            let advice = "correct `request`, or raise `settles_within`; for an operation of your own, add `weight = 1`";
-            let gap = Gap::lasting("the read still returns what was deleted", advice);
-            return Err(unfit(&self.progress.told[told..], "`delete`", &gap));
-        }
-        let note = "`delete` is not judged: in the smoke test it did not change what `read` returns. \
-                    Correct it, or add `weight = 1` if it is an operation of your own";
-        let _ = writeln!(self.progress.told, "  {:<10}{note}", "but");
-        self.progress.notes.push(note.into());
-        self.progress.recorded.retain(|one| one.function != DELETE);
-        self.context.deletes_other_data.store(true, Ordering::Relaxed);
-        Ok(())
     }
 
     /// Errors: it deletes data of the workload, which would look lost.
@@ -103,16 +87,4 @@ impl SmokeTest<'_> {
 
 fn shows_value(found: &Value) -> bool {
     *found == VALUE || found.as_list().is_some_and(|elements| elements.contains(&VALUE))
-}
-
-/// Whether `delete` begins like `read` after the first word, as in `GET /kv/{key}` and `DELETE /kv/{key}`.
-fn has_target_of_read(client: &Access) -> bool {
-    let target = |function| {
-        let call = &client.procedure(function)?.steps[0];
-        Some((&call.url, call.request.split_once(' ')?.1)).filter(|(_, it)| it.contains("{key}"))
-    };
-    target(DELETE).zip(target("read")).is_some_and(|(delete, read)| {
-        let rest = delete.1.strip_prefix(read.1).filter(|_| delete.0 == read.0);
-        matches!(rest, Some("" | "/{value}" | " {value}"))
-    })
 }

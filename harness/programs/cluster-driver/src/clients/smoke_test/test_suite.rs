@@ -66,10 +66,11 @@ impl SmokeTest<'_> {
         }
         let what =
             second.passed.map_or("the command".into(), |count| counted(count.into(), "tests"));
-        let skipped = second.passed.map_or(0, |count| second.tests.len() as u64 - u64::from(count));
+        let skipped = second.skipped.len() as u64;
         self.progress.tests = Baseline {
             duration: first.duration.max(second.duration),
             passed: first.passed.min(second.passed),
+            skipped: second.skipped,
             order: second.tests.into_iter().map(|test| test.name).collect(),
             traffic: first.traffic.into_iter().chain(second.traffic).collect(),
             members: context.system.first_members().len(),
@@ -160,8 +161,8 @@ impl SmokeTest<'_> {
     fn reached_members(&self) -> String {
         let traffic = &self.progress.tests.traffic;
         if traffic.is_empty() {
-            return "unknown members: without isolated hosts, Wrack cannot see their requests, and excuses every failure \
-                    during the faults"
+            return "unknown members: without isolated hosts, Wrack cannot see their requests, or tell an outage \
+                    from a wrong answer"
                 .into();
         }
         let direct = BTreeSet::from_iter(traffic.iter().flat_map(|it| &it.reached));

@@ -14,6 +14,8 @@ use super::attribution::Timeline;
 pub(crate) struct Baseline {
     pub duration: Duration,
     pub passed: Option<u32>,
+    /// The names of the tests that skipped themselves, without secrets.
+    pub skipped: Vec<String>,
     /// The names of the tests, in the order of the report.
     pub order: Vec<String>,
     /// The traffic of each run. It is empty if Wrack does not carry the traffic.

@@ -35,6 +35,8 @@ pub(crate) struct CommandRun {
     /// Whether a report was expected, and is missing or cannot be read.
     pub lacks_report: bool,
     pub failures: Vec<TestFailure>,
+    /// The names of the tests that skipped themselves.
+    pub skipped: Vec<String>,
     /// The tests of the report, and the command itself if it is among the failures.
     pub tests: Vec<ReportedTest>,
     /// When the report was complete; `None` unless it has a single suite, because suites can run in any order.
@@ -108,7 +110,8 @@ pub(crate) fn run_once(
     let is_announced = suite.command.contains(&format!("{{{JUNIT}}}"));
     let lacks_report = results.is_none() && (report.exists() || is_announced);
     let passed = results.as_ref().map(|results| results.passed);
-    let junit::Results { failed, mut tests, suites, .. } = results.unwrap_or_default();
+    let junit::Results { failed, skipped, mut tests, suites, .. } = results.unwrap_or_default();
+    let skipped = skipped.iter().map(|name| context.mask(name)).collect();
     let written_at = fs::metadata(report)
         .ok()
         .filter(fs::Metadata::is_file)
@@ -138,7 +141,16 @@ pub(crate) fn run_once(
         });
         failures.push(TestFailure { name: COMMAND.into(), message: message.into(), lines });
     }
-    Ok(CommandRun { duration, passed, lacks_report, failures, tests, reported_after, traffic })
+    Ok(CommandRun {
+        duration,
+        passed,
+        lacks_report,
+        failures,
+        skipped,
+        tests,
+        reported_after,
+        traffic,
+    })
 }
 
 /// pytest writes only one report, so its own option would override the one in `PYTEST_ADDOPTS`.

@@ -27,12 +27,11 @@ type Span = (u64, u64);
 pub(super) enum Excuse {
     /// Each failed test ended on a request that got no answer or a server error.
     Outage,
-    /// This may explain the failure with this index, but Wrack cannot prove it. For example, a test that retries until it
-    /// gets a wrong answer has the same traffic as a test that fails in an outage and then cleans up.
-    Assumed(usize, &'static str),
     /// The only outages were delays, and every request was answered without an error.
     OnlyDelayed,
-    /// No outage explains the failure with this index, but the system may be correct for this reason.
+    /// Wrack cannot show that an outage explains the failure with this index, but the system may be correct for this reason.
+    /// For example, a test that retries until it gets a wrong answer has the same traffic as a test that fails in an outage
+    /// and then cleans up.
     Unclear(usize, &'static str),
     /// The same, but a member that holds data has restarted and then answered the test. No setting excuses that.
     MayHaveLostData(usize, &'static str),
@@ -144,17 +143,19 @@ impl FailedRun<'_> {
         let Some((first, _)) = self.without_outage_error().next() else { return Excuse::Outage };
         // A changed time and a stopped worker fail assertions without failing a request.
         if outages.iter().any(|outage| outage.wait_ns_min > 0) {
-            return Excuse::Assumed(
+            return Excuse::Unclear(
                 first,
                 "It waited for background work while a fault was active",
             );
         }
         if faults.change_time_in(self.span_ns) {
             let why = "A fault changed the time, so tokens or cached values may have expired";
-            if self.may_have_lost_data(first, baseline, faults) {
-                return Excuse::MayHaveLostData(first, why);
-            }
-            return Excuse::Assumed(first, why);
+            return self.unclear(first, why, baseline, faults);
+        }
+        if self.timeline.tests.iter().all(|test| test.is_command)
+            && self.was_only_served_before_faults(faults)
+        {
+            return Excuse::Outage;
         }
         // Without a report, one error that mentions an outage says nothing about the other tests.
         let never_reports =
@@ -181,9 +182,15 @@ impl FailedRun<'_> {
                        may have mishandled the reset, for example with a retry that took effect twice";
             return Excuse::Unclear(first, why);
         }
-        let why =
-            "Its run met an outage, but Wrack cannot show that the test failed because of that";
-        Excuse::Assumed(first, why)
+        let why = "Its run met an outage, but also got answers, which may have been wrong";
+        Excuse::Unclear(first, why)
+    }
+
+    /// Whether the tests got their last answer before a fault began, so that no fault can have made an answer wrong.
+    fn was_only_served_before_faults(&self, faults: &FaultTimes) -> bool {
+        let began_ns = self.span_ns.0;
+        let is_before = |ns: u64| !faults.overlap((began_ns, began_ns.saturating_add(ns)));
+        faults.overlap(self.span_ns) && self.traffic.last_answer_ns.is_some_and(is_before)
     }
 
     /// A request whose connection is reset may have been executed, unlike a request that is refused.

@@ -12,6 +12,8 @@ use quick_xml::{Reader, XmlVersion};
 pub(super) struct Results {
     pub passed: u32,
     pub failed: Vec<FailedTest>,
+    /// The names of the tests that did not run.
+    pub skipped: Vec<String>,
     /// All tests, including skipped ones, in the order of the reports.
     pub tests: Vec<ReportedTest>,
     /// The number of elements `testsuite`.
@@ -41,6 +43,8 @@ struct Case {
     name: String,
     duration_ns: Option<u64>,
     is_skipped: bool,
+    /// Reports list a test that is expected to fail as skipped, although it ran.
+    is_expected_to_fail: bool,
     /// The message of its first `failure` or `error`.
     message: Option<String>,
     /// The text inside these elements, and what the test printed.
@@ -57,6 +61,7 @@ pub(super) fn read_all(path: &Path) -> Option<Results> {
         let results = read(&fs::read(report).ok()?)?;
         all.passed += results.passed;
         all.failed.extend(results.failed);
+        all.skipped.extend(results.skipped);
         all.tests.extend(results.tests);
         all.suites += results.suites;
     }
@@ -128,7 +133,11 @@ fn read_case(reader: &mut Reader<&[u8]>, element: &BytesStart<'_>) -> Option<Cas
                 case.message.get_or_insert_with(|| attribute(&child, "message"));
                 case.details += &text;
             }
-            "skipped" => case.is_skipped = true,
+            "skipped" => {
+                case.is_skipped = true;
+                case.is_expected_to_fail =
+                    matches!(&*attribute(&child, "type"), "pytest.xfail" | "todo");
+            }
             "system-out" | "system-err" => case.printed += &text,
             _ => {}
         }
@@ -163,7 +172,9 @@ fn attribute(element: &BytesStart<'_>, name: &str) -> String {
 }
 
 impl Results {
-    fn add(&mut self, Case { name, duration_ns, is_skipped, message, details, printed }: Case) {
+    fn add(&mut self, case: Case) {
+        let Case { name, duration_ns, is_skipped, is_expected_to_fail, message, details, printed } =
+            case;
         // gotestsum gives every failure this message, so the output says more.
         let message = message.map(|text| if text == "Failed" { String::new() } else { text });
         // Node reports a test that is still to do as both skipped and failed.
@@ -175,6 +186,7 @@ impl Results {
             is_command: false,
         });
         if is_skipped {
+            self.skipped.extend((!is_expected_to_fail).then_some(name));
             return;
         }
         let Some(message) = message else { return self.passed += 1 };
@@ -192,6 +204,7 @@ mod tests {
         let xml = r#"<testsuites><testsuite name="a">
             <testcase classname="shop" name="pays"/>
             <testcase classname="shop" name="ships"><skipped type="todo"/><failure/></testcase>
+            <testcase classname="shop" name="refunds"><skipped message="no key"/></testcase>
             <testsuite name="b">
               <testcase classname="cart" name="adds"><failure message="1 &lt; 2">a &lt; b <![CDATA[& c]]></failure></testcase>
               <testcase classname=" logs in" name=" logs in"><error message="Failed"/><system-err>refused</system-err></testcase>
@@ -199,6 +212,7 @@ mod tests {
         let results = read(xml.as_bytes()).unwrap();
         let failed = results.failed.iter().map(|test| [&*test.name, &test.message, &test.output]);
         assert_eq!(results.passed, 1);
+        assert_eq!(results.skipped, ["shop::refunds"]);
         assert_eq!(
             Vec::from_iter(failed),
             [["cart::adds", "1 < 2", "a < b & c\n"], ["logs in", "", "refused\n"]]

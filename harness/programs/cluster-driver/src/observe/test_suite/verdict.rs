@@ -3,18 +3,21 @@
 
 use wrack_driver::Doubt;
 use wrack_history::event::{EventKind, Note, TestFailure, TestOutcome};
-use wrack_history::{Fact, FactRecord, SmolStr};
-use wrack_plain_text::text::{counted, moment, short_duration};
-use wrack_scenario::system::{ControlRun, DuringFaults};
+use wrack_history::{Fact, FactRecord};
+use wrack_plain_text::text::{counted, first_few, list, moment, short_duration};
+use wrack_scenario::system::{ControlRun, DuringFaults, Untested};
 
 use super::excuse::Excuse;
+use super::reach::{self, Participants};
 use super::recovery::{has_recovered, longest_pause_ns, most_broken};
 use super::usual_errors::while_passing;
-use super::{Ended, SuiteRuns};
+use super::{Baseline, Ended, SuiteRuns};
 use crate::testbed::Testbed;
 
-/// The number of failed tests of one run that a result keeps.
-const FAILURES_MAX: usize = 5;
+/// A result keeps the output of this many failed tests of one run, and only the names and errors of the others.
+const OUTPUTS_MAX: usize = 5;
+/// A doubt names this many skipped tests, and counts the others.
+const SKIPPED_NAMED_MAX: usize = 3;
 /// A test that also passes after the faults is an anomaly only if it fails this often.
 const RELAPSES_MIN: usize = 3;
 const DID_NOT_RUN: &str = "the tests did not run often enough after the faults";
@@ -42,11 +45,11 @@ enum Verdict {
     Failed(Vec<TestFailure>, String),
 }
 
-/// Records the runs on the host of the tests, and the anomalies or the doubt that follow from them. `usual_errors` are
-/// those that members logged in the smoke test. An anomaly also lists the errors that they logged during later passes.
+/// Records the runs on the host of the tests, and the anomalies or the doubt that follow from them. An anomaly lists
+/// the errors that members also logged while the tests passed.
 pub(crate) fn record(
     SuiteRuns { mut runs, may_need_requests }: SuiteRuns,
-    usual_errors: Vec<SmolStr>,
+    baseline: Baseline,
     host: usize,
     testbed: &mut Testbed,
 ) {
@@ -81,29 +84,54 @@ pub(crate) fn record(
             });
             runs[first].run.silent_members = silent.into_iter().map(|member| member.0).collect();
             runs[first].run.usual_errors =
-                [usual_errors, while_passing(&testbed.context, &runs)].concat();
+                [baseline.errors.clone(), while_passing(&testbed.context, &runs)].concat();
+            // Outputs list only the first few anomalies.
+            let mut total =
+                (failures.len() > 1).then(|| format!("; {} tests failed in all", failures.len()));
             // An anomaly finds its test by its time.
-            for (ns, TestFailure { name, message, .. }) in
-                (runs[first].ended_ns..).zip(failures.iter().take(FAILURES_MAX))
-            {
+            for (ns, TestFailure { name, message, .. }) in (runs[first].ended_ns..).zip(&failures) {
                 let fact = Fact::AssertionFailed {
                     name: name.clone(),
-                    message: format!("{message}{remark}").into(),
+                    message: format!("{message}{remark}{}", total.take().unwrap_or_default())
+                        .into(),
                 };
                 shared.lock().fact(FactRecord { ns, node: host as u16, fact });
             }
             runs.last_mut().expect("a run has failed").run.failures = failures;
         }
     }
+    let passed = runs.iter().filter(|ended| ended.has_passed());
+    let participants = passed.filter_map(|ended| ended.participants.clone());
+    let participants =
+        Vec::from_iter(baseline.traffic.iter().map(Participants::from).chain(participants));
+    let unreached = reach::doubts(&participants, testbed);
+    testbed.doubts.extend(unreached);
+    if !testbed.context.system.accepted_untested.contains(&Untested::SkippedTests) {
+        testbed.doubts.extend(skipped_tests(&baseline.skipped));
+    }
     let first_failed = runs.iter().position(Ended::has_failed);
     let last = runs.len().checked_sub(1);
     for (index, Ended { ended_ns, mut run, .. }) in runs.into_iter().enumerate() {
         if suite.control != Some(ControlRun::WithoutFaults) {
             let is_shown = [first_failed, last].contains(&Some(index));
-            run.failures.truncate(if is_shown { FAILURES_MAX } else { 0 });
+            if !is_shown {
+                run.failures.clear();
+            }
+            run.failures.iter_mut().skip(OUTPUTS_MAX).for_each(|failure| failure.lines.clear());
         }
         testbed.shared.observe_at(ended_ns, host, EventKind::TestRun(run));
     }
+}
+
+fn skipped_tests(names: &[String]) -> Option<Doubt> {
+    (!names.is_empty()).then(|| {
+        Doubt::Untested(format!(
+            "the suite skips {} even without faults ({}): enable or deselect skipped tests, or {}",
+            counted(names.len() as u64, "tests"),
+            list(&first_few(names.iter().cloned(), SKIPPED_NAMED_MAX)),
+            Untested::SkippedTests.remedy()
+        ))
+    })
 }
 
 fn decide(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
@@ -212,11 +240,11 @@ fn unclear_failure(runs: &[Ended], circumstances: &Circumstances) -> Verdict {
     Verdict::Passed
 }
 
-/// The warning about a failure that was excused without proof.
+/// The note on a failure that only `during_faults` excuses.
 fn unproven_excuse(Ended { ended_ns, run, excuse, .. }: &Ended) -> Option<Note> {
     let (failure, doubt) = match (*excuse)? {
         Excuse::OnlyDelayed => (0, "Its answers were late, but none reported an error"),
-        Excuse::Assumed(failure, why) | Excuse::Unclear(failure, why) => (failure, why),
+        Excuse::Unclear(failure, why) => (failure, why),
         _ => return None,
     };
     let TestFailure { name, message, .. } = run.failures[failure].clone();
@@ -308,6 +336,7 @@ mod tests {
                 overlaps_fault,
                 silent_workers: vec![],
                 ended_in_fault: overlaps_fault,
+                participants: None,
                 requests: Some(10),
                 broken: Default::default(),
             }

@@ -122,6 +122,7 @@ impl Fitting<'_> {
     /// Lets a swarm draw only faults that can be injected in each of their forms, and nothing that belongs to a design.
     fn fit_swarm(&mut self) {
         let Some(mut swarm) = self.scenario.swarm.take() else { return };
+        let is_stated = !self.scenario.is_default("swarm.faults");
         let own = self.system.own_faults();
         let is_out_of_reach = |kind: &mut SmolStr| {
             !own.contains(kind)
@@ -131,27 +132,33 @@ impl Fitting<'_> {
         };
         let others = swarm.faults.extract_if(.., is_out_of_reach).collect::<Vec<_>>().join(", ");
         if !others.is_empty() {
-            self.left_out.add(format!("faults of the swarm that cannot be injected: {others}"));
+            self.leave_out(
+                format!("faults of the swarm that cannot be injected: {others}"),
+                is_stated,
+            );
         }
         let is_unasked =
             |kind: &mut SmolStr| FaultLayer::File.includes(kind) && !self.system.tolerates(kind);
         let unasked = swarm.faults.extract_if(.., is_unasked).collect::<Vec<_>>().join(", ");
         if !unasked.is_empty() {
-            self.left_out
-                .add(format!("faults of the swarm that `tolerates` does not list: {unasked}"));
+            self.leave_out(
+                format!("faults of the swarm that `tolerates` does not list: {unasked}"),
+                is_stated,
+            );
         }
         let idle = swarm.faults.extract_if(.., |kind| !self.system.can_draw(kind));
         let idle = idle.collect::<Vec<_>>().join(", ");
         if !idle.is_empty() {
-            self.left_out.add(format!(
-                "faults of the swarm for which the system file shows no target: {idle}"
-            ));
+            self.leave_out(
+                format!("faults of the swarm for which the system file shows no target: {idle}"),
+                is_stated,
+            );
+        }
+        if !self.scenario.loads.is_empty() || !swarm.mix.is_empty() {
+            self.leave_out("the other loads and settings that the swarm draws".into(), true);
+            self.scenario.vary_per_million = 0;
         }
         let scenario = &mut self.scenario;
-        if !scenario.loads.is_empty() || !swarm.mix.is_empty() {
-            self.left_out.add("the other loads and settings that the swarm draws");
-            scenario.vary_per_million = 0;
-        }
         if scenario.vary_per_million > 0 && !scenario.regions.is_empty() {
             self.left_out.add("varying the number of clients: the regions fix it");
         }
@@ -244,7 +251,11 @@ impl Fitting<'_> {
             Some(role) if self.system.tells_leader() => {
                 *fact = format!("role.{}", role_of(role)).into();
             }
-            Some(_) => entry.when = When::At(*delay_ns),
+            Some(role) => {
+                let why = format!("`[system]` of {} has no `leader`", self.system.name);
+                self.leave_out(format!("waiting for a {role}: {why}"), self.system.nodes.len() > 1);
+                entry.when = When::At(*delay_ns);
+            }
             None if NOTED.contains(&fact.as_str()) => {
                 by.iter_mut().for_each(|target| self.fit_target(target));
             }
@@ -266,7 +277,11 @@ impl Fitting<'_> {
             }
             Target::Role(role) | Target::Random(role) => {
                 let why = format!("`[system]` of {} has no `leader`", self.system.name);
-                self.left_out.add(format!("the {role}: {why}, so a random member is chosen"));
+                let has_choice = self.system.nodes.len() > 1;
+                self.leave_out(
+                    format!("the {role}: {why}, so a random member is chosen"),
+                    has_choice,
+                );
                 *target = Target::Count(1);
             }
             Target::Node(name) => self.require_member(name),

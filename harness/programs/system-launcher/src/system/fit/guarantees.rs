@@ -60,6 +60,8 @@ impl Fitting<'_> {
                 "it needs facts from inside a design".to_owned()
             } else if is_named && !self.applies(&code) {
                 format!("it does not apply to the workload {}", self.scenario.workload.name)
+            } else if !is_named && !self.applies(&code) && !self.applies_to_system(&code) {
+                "it applies to none of the functions in `[system.client]`".to_owned()
             } else {
                 continue;
             };
@@ -75,6 +77,7 @@ impl Fitting<'_> {
         promises.retain(|code| !dropped.contains(code));
         promises.sort();
         promises.dedup();
+        self.demand_promised_convergence(&promises);
         self.name_unjudged(&promises);
         if system.programs.is_none() {
             self.allow_slow_recovery(&promises);
@@ -95,6 +98,37 @@ impl Fitting<'_> {
         let called = self.called();
         let functions: Vec<&str> = called.iter().map(SmolStr::as_str).collect();
         self.own.guarantee(code).is_some_and(|one| one.applies(self.model(), &functions))
+    }
+
+    /// Whether the guarantee applies to any workload that the clients of the system support.
+    fn applies_to_system(&self, code: &str) -> bool {
+        let Some(guarantee) = self.own.guarantee(code) else { return false };
+        self.own.workloads().into_iter().any(|workload| {
+            let all = workload.info.functions.iter().copied();
+            let functions = Vec::from_iter(all.filter(|function| self.system.has(function)));
+            functions.iter().any(|function| *function != "read")
+                && guarantee.applies(workload.info.model, &functions)
+        })
+    }
+
+    /// A run drops `convergence` if only one member serves reads, unless the scenario names it. `promises` counts as naming it.
+    fn demand_promised_convergence(&mut self, promises: &[SmolStr]) {
+        const CODE: &str = "CONV";
+        let is_promised = self.system.promises.is_some() && promises.contains(&CODE.into());
+        if !is_promised
+            || self.system.programs.is_some()
+            || self.is_named(CODE)
+            || !self.applies(CODE)
+        {
+            return;
+        }
+        let parameters = self.own.guarantee(CODE).expect("it is built in").info.parameters;
+        let settings = defaults(parameters);
+        self.scenario.guarantees.push(Promise {
+            code: CODE.into(),
+            defaults: settings.clone(),
+            settings,
+        });
     }
 
     /// Whether the description says that a change can arrive after its answer.

@@ -30,9 +30,9 @@ impl Fitting<'_> {
         let other =
             other.or_else(|| Some(self.own.workload(self.system.client.watched()?.1)?.info));
         let Some(other) = other.or(has_own.then_some(&OWN)) else { return };
+        let (old, new) = (&self.scenario.workload.name, other.name);
+        self.leave_out(format!("the workload {old}: the system's clients support {new}"), true);
         let workload = &mut self.scenario.workload;
-        let (old, new) = (&workload.name, other.name);
-        self.left_out.add(format!("the workload {old}: the system's clients support {new}"));
         // A read may return a whole set, so most operations are changes.
         let weight = |name: &&str| (SmolStr::new(name), if *name == "read" { 1 } else { 4 });
         workload.mix = other.functions.iter().map(weight).collect();
@@ -45,10 +45,16 @@ impl Fitting<'_> {
         let (kept, missing): (Vec<_>, Vec<_>) =
             self.called().into_iter().partition(|function| known.contains(function));
         if !missing.is_empty() {
+            let is_default =
+                |function: &SmolStr| self.scenario.is_default(&format!("workload.mix.{function}"));
+            let is_stated = !missing.iter().all(is_default);
             let (missing, system) = (missing.join(", "), &self.system.name);
             let workload = &self.scenario.workload.name;
             if kept.iter().any(|function| function != "read") {
-                self.left_out.add(format!("operations that `[system.client]` lacks: {missing}"));
+                self.leave_out(
+                    format!("operations that `[system.client]` lacks: {missing}"),
+                    is_stated,
+                );
             } else {
                 self.refused.add(format!(
                     "the workload {workload} needs {missing} in `[system.client]` of {system}"
@@ -102,15 +108,18 @@ impl Fitting<'_> {
         }
         let (system, workload) = (self.system, &mut self.scenario.workload);
         if workload.settings.per_million("abandoned").is_some() && !system.has(ACKNOWLEDGE) {
-            self.left_out
-                .add(format!("abandoned messages: the system file has no `{ACKNOWLEDGE}`"));
+            let is_stated = workload.settings.per_million("abandoned") > Some(0);
             workload.settings.0.insert("abandoned".into(), Setting::PerMillion(0));
+            self.leave_out(
+                format!("abandoned messages: the system file has no `{ACKNOWLEDGE}`"),
+                is_stated && !self.scenario.is_default("workload.abandoned"),
+            );
         }
         let idle = system
             .client
             .to
             .iter()
-            .skip(workload.clients as usize)
+            .skip(self.scenario.workload.clients as usize)
             .filter(|member| !system.is_spare(**member));
         let idle = idle.map(|member| system.nodes[*member].as_str()).collect::<Vec<_>>().join(", ");
         if !idle.is_empty() {
@@ -133,9 +142,11 @@ impl Fitting<'_> {
             ("attempts", is_set && client.attempts_max > 1),
             ("late_duplicates", client.late_duplicate_per_million > 0),
         ];
+        // A shrunk scenario pins its seed, and also states the defaults.
+        let is_stated = self.scenario.seed.is_none();
         for (key, _) in repeats.iter().filter(|(_, is_asked)| *is_asked && !once.is_empty()) {
             let why = "the system file does not say `idempotent = true`";
-            self.left_out.add(format!("`{key}` for {once}: {why}"));
+            self.leave_out(format!("`{key}` for {once}: {why}"), is_stated);
         }
     }
 

@@ -24,14 +24,19 @@ pub(super) fn judge(judgement: &mut Judgement, evidence: &Evidence<'_>, within_n
     let is_served = |one: &Operation| one.is_ok() && one.invoke.ns >= evidence.phases.heal_ns;
     let serves_others =
         evidence.history.operations.iter().any(is_served) || has_recovered(evidence);
-    let outages = evidence.derived.events.iter().filter_map(Event::outage);
-    for outage in outages.filter(|outage| !(outage.is_answered && serves_others)) {
+    // A member may refuse changes for good to protect a damaged disk, as it may refuse to start.
+    let has_damage = evidence.derived.events.iter().any(|event| event.damage().is_some());
+    for outage in evidence.derived.events.iter().filter_map(Event::outage) {
+        let may_be_intended = outage.is_answered && serves_others;
+        if may_be_intended && (outage.is_over || has_damage) {
+            continue;
+        }
         let Some(operation) = evidence.history.operation(outage.operation) else { continue };
         let is_long = outage.failed_probes >= Outage::PROBES_MIN
             && outage.failed_ns.saturating_sub(outage.since_ns) >= within_ns;
         if !judgement.anomalies.is_empty() {
             break;
-        } else if is_long {
+        } else if is_long && !may_be_intended {
             conflicts::contradict(
                 judgement,
                 of_outage(outage, operation),

@@ -168,5 +168,7 @@ fn tier_ci_a_mismatch_that_is_reported_as_a_failure_costs_no_availability() {
     shop.expect(RUN, 0, &["100%", "counts these requests as served"]);
     assert!(shop.read(&format!("{RESULT}/history.jsonl")).contains("did not match: mismatch"));
     shop.edit("\"mismatch\"", "\"not the leader\"");
+    shop.expect(RUN, 2, &["an SLO includes `cas`"]);
+    shop.edit("at_least = '90%'", "at_least = '90%'\nfunction = 'write'").edit("'4s'", "'12s'");
     shop.expect(RUN, 0, &["100%", "recovery time exclude `cas`"]);
 }

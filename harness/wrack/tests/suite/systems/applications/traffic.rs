@@ -20,6 +20,12 @@ fn shop(test: &str, variables: &str) -> Option<Shop> {
     Some(shop)
 }
 
+/// The pool only holds its connections to the store, and sends no requests over them.
+fn add_pool(shop: &Shop) -> &Shop {
+    shop.edit("[system]", "[system]\naccept_untested = ['web']")
+        .edit("[system.tests]", &format!("{POOL}[system.tests]"))
+}
+
 #[test]
 fn tier_ci_a_prompt_wrong_answer_is_an_anomaly_but_a_refused_connection_is_not() {
     let Some(shop) = shop("reread", "STORE = 'web'") else { return };
@@ -57,6 +63,7 @@ fn tier_ci_tests_that_pass_after_a_restart_need_no_excuse() {
     let Some(shop) = shop("reread", "STORE = 'web'") else { return };
     let idle = "[system.kinds.idle]\nnodes = 1\ncommand = 'sleep 1000'\n";
     shop.edit("[system.tests]", &format!("{idle}[system.tests]"));
+    shop.edit("[system]", "[system]\naccept_untested = ['idle']");
     shop.write("traffic.py", &include_str!("traffic.py").replace("GET {key}", "PUT {key}"));
     shop.expect(RUN, 0, &["valid"]);
 }
@@ -135,7 +142,7 @@ fn tier_ci_a_pool_that_recovers_by_use_has_recovered_whatever_the_time_for_that(
 #[test]
 fn tier_ci_a_pool_violates_nothing_while_its_broken_connections_explain_the_failures() {
     let Some(shop) = shop("write", "STORE = 'pool', POOL = '50'") else { return };
-    shop.edit("[system.tests]", &format!("{POOL}[system.tests]")).edit("'6s'", "'5m'");
+    add_pool(&shop).edit("'6s'", "'5m'");
     shop.expect(RUN, 0, &["valid"]);
     shop.edit("'5m'", "'10ms'").edit("POOL = '50'", "POOL = '24', IN_TURN = '1'");
     shop.expect(RUN, 2, &["and passed later", "broken connections", "raise `settles_within`"]);
@@ -150,7 +157,7 @@ fn tier_ci_a_pool_may_wait_for_several_errors_on_each_connection() {
     else {
         return;
     };
-    shop.edit("[system.tests]", &format!("{POOL}[system.tests]")).edit("'6s'", "'5m'");
+    add_pool(&shop).edit("'6s'", "'5m'");
     shop.expect(RUN, 0, &["valid"]);
 }
 
@@ -236,6 +243,7 @@ fn tier_ci_an_exit_is_not_blamed_on_an_earlier_crash_from_which_the_member_recov
     let Some(shop) = shop("write", "") else { return };
     let worker = "[system.kinds.worker]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py follow'\n";
     shop.edit("[system.tests]", &format!("{worker}[system.tests]\nduring_faults = 'skip'"));
+    shop.edit("[system]", "[system]\naccept_untested = ['worker']");
     let earlier = CRASH.replace("'web'", "'worker'").replace("500ms", "100ms");
     shop.edit(CRASH, &format!("{earlier}{CRASH}"));
     let output = shop.expect(RUN, 0, &["cause: worker exited ", " after web crashed."]);
@@ -247,6 +255,7 @@ fn tier_ci_an_exit_is_not_blamed_on_a_restart_while_another_member_was_down() {
     let Some(shop) = shop("write", "STORE = 'web'") else { return };
     let worker = "[system.kinds.worker]\nnodes = 1\nafter = 'web'\ncommand = 'python3 -S {here}/traffic.py work'\n";
     shop.edit("[system.tests]", &format!("{worker}[system.tests]"));
+    shop.edit("[system]", "[system]\naccept_untested = ['worker']");
     let outage = CRASH.replace("500ms", "300ms").replace("200ms", "1s");
     // This failpoint triggers at once, but stays set for longer than the other faults last.
     let failpoint = "[[fault]]\nkind = 'failpoint'\npoint = 'sent.clients'\naction = 'stall'\n\
@@ -404,7 +413,10 @@ fn tier_ci_a_search_whose_budget_ends_before_any_outage_is_unknown() {
     let Some(shop) = shop("write", "") else { return };
     let idle = "[system.kinds.idle]\nnodes = 1\ncommand = 'sleep 1000'\n";
     let tests = "[system.tests]\ncommand = 'python3 -S traffic.py write'\n";
-    shop.write("system.toml", &format!("{SERVER}{idle}{tests}"));
+    shop.write(
+        "system.toml",
+        &format!("[system]\naccept_untested = ['idle']\n{SERVER}{idle}{tests}"),
+    );
     // A sweep runs its first seed whatever the limit.
     let sweep = "sweep --system system.toml --jobs 1 --cpu-limit 1ms";
     shop.expect(sweep, 2, &["before it had tested any of its planned outages"]);

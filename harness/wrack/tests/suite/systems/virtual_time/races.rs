@@ -123,12 +123,17 @@ fn tier_ci_java_loses_updates_in_interpreted_and_in_compiled_code() {
 }
 
 #[test]
-fn a_sweep_names_a_runtime_without_support() {
+fn stalls_in_a_runtime_without_support_are_unknown_unless_the_file_accepts_that() {
     if lacks(&[Need::Namespaces, Need::Node]) {
         return;
     }
     let folder = with_stalls("node {here}/ticks.js", ("ticks.js", "setInterval(() => {}, 100)"));
-    check(folder.path(), &SWEEP, 0, "not searched for races in memory");
+    check(folder.path(), &SWEEP, 2, "Wrack cannot stall threads in the code that node interprets");
+    let system = folder.path().join("system.toml");
+    let text = fs::read_to_string(&system).unwrap();
+    fs::write(system, text.replace("[system]", "[system]\naccept_untested = ['races']")).unwrap();
+    let again = [&SWEEP[..], &["--replace"]].concat();
+    check(folder.path(), &again, 0, "not searched for races in memory");
 }
 
 #[test]

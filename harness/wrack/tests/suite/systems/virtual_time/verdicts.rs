@@ -85,7 +85,7 @@ fn tier_ci_a_function_that_never_works_again_on_a_key_is_an_anomaly() {
     let Some(case) = Case::crashed("shard") else { return };
     case.run(1, "read on k0 kept failing");
     case.change("shard", "frozen").run(1, "add on k").prints("status 500");
-    case.change("url =", "refused = [500]\nurl =").run(0, &format!("was {STILL_REFUSED} at 3"));
+    case.change("url =", "refused = [500]\nurl =").run(1, "No recovery: add on k");
 }
 
 #[test]

@@ -186,7 +186,23 @@ fn a_reset_does_not_excuse_the_error_of_a_retry() {
         let found = excuse_for("the row already exists", &test, &seen, traffic(&[]));
         assert!(matches!(found, Excuse::Unclear(..)), "{found:?} for {seen:?}");
         let found = excuse_for("connection reset by peer", &test, &seen, traffic(&[]));
-        assert!(matches!(found, Excuse::Outage | Excuse::Assumed(..)), "{found:?} for {seen:?}");
+        assert!(matches!(found, Excuse::Outage | Excuse::Unclear(..)), "{found:?} for {seen:?}");
+    }
+}
+
+#[test]
+fn a_command_without_a_report_is_excused_only_if_all_its_answers_came_before_the_fault() {
+    let command = [ReportedTest {
+        name: String::new(),
+        duration_ns: None,
+        message: Some(String::new()),
+        is_command: true,
+    }];
+    for answered_ms in (10..1_000).step_by(50) {
+        let mut seen = traffic(&[(Refused, 500)]);
+        seen.last_answer_ns = Some(answered_ms * MILLISECOND);
+        let found = excuse_for("exit status: 1", &command, &seen, traffic(&[]));
+        assert_eq!(found == Excuse::Outage, answered_ms < 400, "{answered_ms} ms: {found:?}");
     }
 }
 
@@ -212,7 +228,7 @@ fn a_test_that_retries_and_then_objects_to_its_answer_is_not_excused() {
 }
 
 #[test]
-fn a_test_that_gave_up_on_background_work_in_an_outage_is_excused() {
+fn a_test_that_gave_up_on_background_work_in_an_outage_is_not_accused() {
     let failure = TestFailure { name: "".into(), message: "assert done".into(), lines: vec![] };
     let tests = &[ReportedTest {
         name: String::new(),
@@ -231,7 +247,7 @@ fn a_test_that_gave_up_on_background_work_in_an_outage_is_excused() {
     };
     let baseline = Baseline { traffic: vec![usual], members: 2, ..Baseline::default() };
     let faults = FaultTimes { faults: vec![(OUTAGE_NS, false)], downtimes: vec![] };
-    assert!(matches!(run.excuse(&baseline, &faults), Excuse::Assumed(..)));
+    assert!(matches!(run.excuse(&baseline, &faults), Excuse::Unclear(..)));
 }
 
 #[test]
@@ -246,9 +262,9 @@ fn the_outage_of_another_test_is_no_excuse() {
 #[test]
 fn a_test_that_was_served_after_its_last_outage_is_not_excused_with_certainty() {
     for (kind, has_given_up, expected) in [
-        (Refused, false, Excuse::Assumed(0, "")),
-        (ServerError("503".into()), false, Excuse::Assumed(0, "")),
-        (Delayed, true, Excuse::Assumed(0, "")),
+        (Refused, false, Excuse::Unclear(0, "")),
+        (ServerError("503".into()), false, Excuse::Unclear(0, "")),
+        (Delayed, true, Excuse::Unclear(0, "")),
         (Delayed, false, Excuse::OnlyDelayed),
         (Unreadable, false, Excuse::Outage),
     ] {

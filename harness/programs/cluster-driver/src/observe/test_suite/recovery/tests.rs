@@ -155,6 +155,7 @@ impl<'a> Pool<'a> {
             overlaps_fault: false,
             silent_workers: Vec::new(),
             ended_in_fault: false,
+            participants: None,
             requests: Some(requests),
             broken,
         }
