@@ -5,6 +5,7 @@ use wrack_history::action::outcome::{ActionReason, ActionStatus};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_scenario::Remarks;
 use wrack_sim::TraceLevel;
+use wrack_sim::chance::Periodic;
 
 use crate::{Case, Catalogue};
 
@@ -44,6 +45,11 @@ fn execute(sections: &[&str]) -> Run {
         .run(1)
 }
 
+/// When metrics are first measured over a whole second, in the seed of [`execute`].
+fn first_measurement_ns() -> u64 {
+    SECOND + Periodic::Metrics.phase_ns(1, SECOND)
+}
+
 fn injections(run: &Run) -> Vec<u64> {
     let actions = run.faults.iter().filter(|fault| run.outcome_of(fault).is_some());
     actions.filter_map(|action| action.injected_ns).collect()
@@ -57,22 +63,24 @@ fn failures_ns(run: &Run) -> Vec<u64> {
 #[test]
 fn an_overload_lasts_until_the_autoscaler_has_reacted_and_the_replica_has_started() {
     let run = execute(&[OVERLOADED, AUTOSCALER]);
-    // The first measurement is at 1 s, the threshold must hold for 3 s, and the start takes 6 s.
-    assert_eq!(injections(&run), [4 * SECOND]);
-    assert_eq!((run.actions[0].status, run.actions[0].at_ns), (ActionStatus::Done, 10 * SECOND));
+    // The threshold must hold for 3 s, and the start takes 6 s.
+    let joins_ns = first_measurement_ns() + 9 * SECOND;
+    assert_eq!(injections(&run), [first_measurement_ns() + 3 * SECOND]);
+    assert_eq!((run.actions[0].status, run.actions[0].at_ns), (ActionStatus::Done, joins_ns));
     let failures = failures_ns(&run);
-    assert!(failures.len().abs_diff(100) <= 8, "10 a second for 10 s: {}", failures.len());
-    assert!(failures.last().unwrap().abs_diff(10 * SECOND) < 500 * MILLISECOND);
+    let expected = (10 * joins_ns / SECOND) as usize;
+    assert!(failures.len().abs_diff(expected) <= 8, "10 a second: {}", failures.len());
+    assert!(failures.last().unwrap().abs_diff(joins_ns) < 500 * MILLISECOND);
     // The third replica was never added, and the second is measured from when it joined: 15 of 20 requests a second.
     let [_, added] = &run.usage.nodes[..] else { panic!("{:?}", run.usage.nodes.len()) };
-    assert_eq!(added.total.length_ns, 22 * SECOND);
+    assert_eq!(added.total.length_ns, 32 * SECOND - joins_ns);
     assert!(added.total.utilisation_per_million().abs_diff(750_000) < 20_000);
 }
 
 #[test]
 fn an_autoscaler_repeats_after_its_cooldown_up_to_the_largest_size() {
     let run = execute(&[OVERLOADED, AUTOSCALER, "cooldown = '10s'"]);
-    assert_eq!(injections(&run), [4 * SECOND, 14 * SECOND]);
+    assert_eq!(injections(&run), [3, 13].map(|seconds| first_measurement_ns() + seconds * SECOND));
     assert_eq!(run.actions.len(), 2);
 }
 
@@ -131,15 +139,16 @@ fault = [{ kind = 'slow-worker', target = 'api', delay = '190ms', at = '5s' }]\n
         "metric = 'queue-length', node = 'api', above = 5",
     ] {
         let action = format!("action = [{{ kind = 'repair', when = {{ {threshold} }} }}]");
-        assert_eq!(injections(&execute(&[base, &action])), [6 * SECOND], "{threshold}");
+        // It is one of the first two measurements after the slowdown.
+        let possible = [4, 5].map(|seconds| vec![first_measurement_ns() + seconds * SECOND]);
+        assert!(possible.contains(&injections(&execute(&[base, &action]))), "{threshold}");
     }
 }
 
 #[test]
 fn the_utilisation_of_a_design_starts_an_action() {
-    // With this seed, owner-2 gets the lease.
     let run = execute(&["title = 't'\nstory = 's'\nhypothesis = 'h'
-design.name = 'single-writer'
+design = { name = 'single-writer', first_leader = 'owner-2' }
 workload = { name = 'register', rate = '100/s' }
 capacity = [{ service_time = '9ms', peer_service_time = '10us' }]
 phases = { faults = '8s', quiet = '1s' }
@@ -147,7 +156,8 @@ phases = { faults = '8s', quiet = '1s' }
 kind = 'add-capacity'
 workers = 3
 when = { metric = 'utilisation', node = 'owner-2', above = '50%', for = '2s' }"]);
-    assert!((3 * SECOND..=4 * SECOND).contains(&injections(&run)[0]));
+    let held_ns = injections(&run)[0] - first_measurement_ns();
+    assert!((2 * SECOND..=3 * SECOND).contains(&held_ns));
 }
 
 #[test]
