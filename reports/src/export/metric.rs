@@ -29,7 +29,7 @@ pub(crate) const AS_EXPECTED: Metric = metric(
     "Whether the result is the one that the scenario expects.",
 );
 pub(crate) const ANOMALIES: Metric =
-    metric("wrack_anomalies", "counter", "Anomalies, counted when they become visible.");
+    metric("wrack_anomalies", "counter", "Violations of a guarantee, counted when they happen.");
 pub(crate) const OPERATIONS: Metric =
     metric("wrack_operations", "counter", "Completed operations, counted at completion.");
 pub(crate) const DUE: Metric = metric(

@@ -145,14 +145,18 @@ impl Page {
     }
 
     fn anomalies(&mut self, run: &Run) {
-        let mut codes = BTreeMap::<&str, Vec<u64>>::new();
+        let mut codes = BTreeMap::<&str, Vec<(u64, u64)>>::new();
         for judgement in &run.judgements {
-            let seen = judgement.anomalies.iter().map(|one| one.at_ns.unwrap_or(u64::MAX));
-            codes.entry(&judgement.code).or_default().extend(seen);
+            let extent = wrack_plain_text::extent::of(run, judgement).unwrap_or_default();
+            let located: u64 = extent.marks.iter().map(|mark| mark.count).sum();
+            let times = codes.entry(&judgement.code).or_default();
+            times.extend(extent.marks.iter().map(|mark| (mark.ns, mark.count)));
+            // Violations without a known time count at the end.
+            times.push((u64::MAX, extent.count.saturating_sub(located)));
         }
         self.family(&metric::ANOMALIES);
         for (code, times) in codes {
-            let counts = self.ticks.cumulate(times.into_iter());
+            let counts = self.ticks.sum(times.into_iter());
             self.series("wrack_anomalies_total", &[("code", code)], |tick, _| counts[tick]);
         }
     }
