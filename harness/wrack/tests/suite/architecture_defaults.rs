@@ -1,6 +1,7 @@
 //! No value that an architecture's file leaves to Wrack decides its result.
 
 use crate::architecture_parts::{measured, run};
+use crate::program::{run_in, write};
 
 /// Payments take one of the workers that products need, too.
 fn shop(policy: &str, fault: &str) -> String {
@@ -158,4 +159,31 @@ fn a_guess_that_decides_nothing_leaves_the_answer() {
         ))
         .exits(code);
     }
+}
+
+/// About every second seed loses a response, and each lost response is a duplicate, whatever the back-off is.
+#[test]
+fn a_rare_violation_is_not_blamed_on_a_guess() {
+    let verdicts = |backoff: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        let text = format!(
+            "workload.rate = '30/s'
+            phases = {{ faults = '3s', quiet = '2s' }}
+            service.api = {{ calls = ['payments'], timeout = '200ms', attempts = 4, promises.no-duplicate-effects = true, {backoff} }}
+            external.payments = {{ errors = '30%', effects = true }}
+            fault = [{{ kind = 'loss', call = 'api -> payments', messages = 'responses', share = '1%', at = '0s', for = '3s', min_effect = 0 }}]"
+        );
+        write(&folder, "a.toml", text);
+        let ran = run_in(
+            &folder,
+            &["run", "a.toml", "--seeds", "0..16", "--keep", "none", "--format", "json"],
+        );
+        let json = ran.json();
+        Vec::from_iter(
+            json["runs"].as_array().unwrap().iter().map(|run| run["verdict"] == "invalid"),
+        )
+    };
+    let with_guess = verdicts("");
+    assert!(with_guess.contains(&true) && with_guess.contains(&false), "{with_guess:?}");
+    assert_eq!(with_guess, verdicts("backoff = '50ms'"));
 }

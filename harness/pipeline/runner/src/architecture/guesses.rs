@@ -10,8 +10,9 @@ use wrack_architecture::store::LAG;
 use wrack_architecture::{
     Action, Breaker, GuessPlace, GuessedKey, Part, PartKind, Service, Trigger,
 };
+use wrack_history::digest::Digest;
 use wrack_history::duration::MILLISECOND;
-use wrack_history::{Judgement, Operation, Run, ScenarioKind, Setting, Verdict};
+use wrack_history::{Operation, Run, ScenarioKind, Setting, Verdict};
 use wrack_scenario::Scenario;
 
 use crate::judge::undecided;
@@ -20,6 +21,9 @@ use crate::{Case, account, result};
 
 /// The lag that is tried for replicas whose lag the file does not state.
 const LAG_NS: u64 = 100 * MILLISECOND;
+/// The number of further seeds that must confirm that a guess causes a failure. Chance alone then withdraws at most one failure
+/// in 500.
+const CONFIRMATIONS: u64 = 4;
 
 /// A guessed value that had an effect on the run.
 enum Guessed {
@@ -40,56 +44,96 @@ enum Change {
 /// A value as Wrack guessed it, and as a repeated run had it.
 type Values = [Setting; 2];
 
+/// An SLO or a promise, by its position in a run.
+#[derive(Clone, Copy)]
+enum Checked {
+    Slo(usize),
+    Promise(usize),
+}
+
 /// Withdraws the results of a run that depend on a guess.
-///
-/// Random faults last for any time, so they find the same bugs whatever a timer's value is. Such runs are not repeated.
 pub(crate) fn withdraw_results(request: &RunRequest<'_>, run: &mut Run) {
     let scenario = request.scenario;
-    if scenario.is_drawn || scenario.kind != ScenarioKind::File {
+    if scenario.kind != ScenarioKind::File {
         return;
     }
+    // Random faults last for any time, so they find the same violations whatever a timer's value is.
+    let promises = if scenario.is_drawn { 0 } else { run.judgements.len() };
+    let slos = (0..run.slos.len()).map(Checked::Slo);
+    let all = Vec::from_iter(slos.chain((0..promises).map(Checked::Promise)));
     for (guessed, paths) in with_effect(scenario, run) {
         for change in guessed.changes() {
+            if all.iter().all(|checked| checked.holds(run).is_none()) {
+                return;
+            }
             let mut changed = scenario.clone();
             let Some([guess, tried]) = guessed.change(&mut changed, *change) else { continue };
-            let case =
-                Case { scenario: &changed, design: request.design, variant: request.variant };
-            let again =
-                RunRequest { observed: request.observed, ..RunRequest::new(case, request.seed) };
-            let other = result::describe(&again, again.execute_and_judge());
-            let keys = format!("`{}`", paths.join("`, `"));
-            let reason = |holds: bool| {
-                let (with, without) = if holds { ("passes", "fails") } else { ("fails", "passes") };
-                format!(
-                    "it {with} with Wrack's guess of {guess} for {keys}, but {without} with {tried}: \
-                     set the real value"
-                )
-            };
-            withdraw_differences(run, &other, &reason);
+            let keys = paths.join("`, `");
+            for checked in decided(request, &changed, run, &all) {
+                let has_held = checked.holds(run) == Some(true);
+                let (with, without) =
+                    if has_held { ("passes", "fails") } else { ("fails", "passes") };
+                let reason = format!(
+                    "it {with} with Wrack's guess of {guess} for `{keys}`, but {without} with {tried}: set the real value"
+                );
+                checked.withdraw(run, &reason);
+            }
         }
     }
 }
 
-/// `reason` gets the result of `run`.
-fn withdraw_differences(run: &mut Run, other: &Run, reason: &dyn Fn(bool) -> String) {
-    let holds = |one: &Judgement| {
-        (one.verdict != Verdict::Unknown).then_some(one.verdict == Verdict::Valid)
+/// The results that the changed scenario reverses.
+///
+/// Any change reshuffles a run, so a rare failure can disappear by chance. A failure therefore counts as reversed only if the same
+/// happens in further seeds.
+fn decided(
+    request: &RunRequest<'_>,
+    changed: &Scenario,
+    run: &Run,
+    all: &[Checked],
+) -> Vec<Checked> {
+    let repeat = |scenario: &Scenario, seed: u64| {
+        let case = Case { scenario, design: request.design, variant: request.variant };
+        let again = RunRequest { observed: request.observed, ..RunRequest::new(case, seed) };
+        result::describe(&again, again.execute_and_judge())
     };
-    for index in 0..run.judgements.len() {
-        let judgement = &run.judgements[index];
-        let again = other.judgements.iter().find(|one| one.code == judgement.code);
-        if let Some(held) = holds(judgement)
-            && again.and_then(holds) == Some(!held)
-        {
-            withdraw_promise(run, index, &reason(held));
+    let with_result = |checked: &[Checked], run: &Run, holds: bool| {
+        Vec::from_iter(checked.iter().copied().filter(|one| one.holds(run) == Some(holds)))
+    };
+    let other = repeat(changed, request.seed);
+    let mut mended = with_result(&with_result(all, run, false), &other, true);
+    for number in 0..CONFIRMATIONS {
+        let seed = Digest::of(&(request.seed, number));
+        for (scenario, holds) in [(request.scenario, false), (changed, true)] {
+            if !mended.is_empty() {
+                mended = with_result(&mended, &repeat(scenario, seed), holds);
+            }
         }
     }
-    for (slo, again) in run.slos.iter_mut().zip(&other.slos) {
-        if let Some(is_met) = slo.met
-            && again.met == Some(!is_met)
-        {
-            slo.observed = reason(is_met);
-            (slo.met, slo.measured, slo.pooled) = (None, None, None);
+    [with_result(&with_result(all, run, true), &other, false), mended].concat()
+}
+
+impl Checked {
+    /// `None` if the run has not tested it.
+    fn holds(self, run: &Run) -> Option<bool> {
+        match self {
+            Self::Slo(index) => run.slos.get(index)?.met,
+            Self::Promise(index) => match run.judgements.get(index)?.verdict {
+                Verdict::Valid => Some(true),
+                Verdict::Invalid => Some(false),
+                Verdict::Unknown => None,
+            },
+        }
+    }
+
+    fn withdraw(self, run: &mut Run, reason: &str) {
+        match self {
+            Self::Slo(index) => {
+                let slo = &mut run.slos[index];
+                slo.observed = format!("{}; {reason}", slo.observed);
+                (slo.met, slo.pooled) = (None, None);
+            }
+            Self::Promise(index) => withdraw_promise(run, index, reason),
         }
     }
 }
