@@ -10,7 +10,9 @@ pub(crate) mod sarif;
 
 use std::collections::BTreeMap;
 
+use wrack_history::account::Outcome;
 use wrack_history::gate::{Case, Class, Finding, Gate, Level};
+use wrack_plain_text::account;
 
 use crate::text;
 
@@ -149,6 +151,24 @@ fn total(gate: &Gate) -> String {
     let levels = Vec::from_iter(gate.cases.iter().map(|case| case.level));
     let runs = gate.cases.iter().map(|case| case.seeds).sum();
     format!("{} ({})", outcomes(&levels), text::counted(runs, "runs"))
+}
+
+/// The counts of all accounts together: `checks: 40 held, 2 broken (1 accepted), 1 not tested`.
+fn checks(gate: &Gate) -> String {
+    let whole = gate.whole_account();
+    let mut parts = Vec::new();
+    for outcome in [Outcome::Held, Outcome::Broken, Outcome::NotTested] {
+        let count = whole.count(outcome);
+        let entries = whole.entries.iter().filter(|entry| entry.outcome == outcome);
+        let accepted = match entries.filter(|entry| entry.accepted_by.is_some()).count() {
+            0 => String::new(),
+            accepted => format!(" ({} accepted)", text::count(accepted as u64)),
+        };
+        if count > 0 || outcome == Outcome::Held {
+            parts.push(format!("{} {}{accepted}", text::count(count), account::word(outcome)));
+        }
+    }
+    format!("checks: {}", parts.join(", "))
 }
 
 /// Counts the results of groups: `2 failed, 1 inconclusive, 14 passed`.

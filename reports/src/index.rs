@@ -48,6 +48,8 @@ pub struct IndexRow {
     pub found: u64,
     /// The number of seeds that ran.
     pub seeds: u64,
+    /// How many checks held, and which did not.
+    pub checks: Option<String>,
     /// The report to read first, relative to the index.
     pub report: Option<String>,
     /// The reasons for the result, the most important first.

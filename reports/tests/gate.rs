@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use wrack_history::account::{Account, Entry, Outcome, Subject};
 use wrack_history::gate::{Case, Class, Finding, GATE_FORMAT, Gate, Level};
 
 /// Text with special characters of every format.
@@ -34,6 +35,7 @@ fn case(variant: &str, findings: Vec<Finding>) -> Case {
         found: 18,
         seeds: 20,
         level: findings.iter().map(|finding| finding.level).max().unwrap_or_default(),
+        account: Account::default(),
         findings,
         metrics: BTreeMap::new(),
     }
@@ -42,7 +44,14 @@ fn case(variant: &str, findings: Vec<Finding>) -> Case {
 fn gate(findings: Vec<Finding>, cases: Vec<Case>) -> Gate {
     let all = cases.iter().flat_map(|case| &case.findings).chain(&findings);
     let level = all.map(|finding| finding.level).max().unwrap_or_default();
-    Gate { format: GATE_FORMAT, wrack_version: "0.1.0".into(), level, findings, cases }
+    Gate {
+        format: GATE_FORMAT,
+        wrack_version: "0.1.0".into(),
+        level,
+        account: Account::default(),
+        findings,
+        cases,
+    }
 }
 
 /// One finding of each class, the most severe first.
@@ -277,5 +286,24 @@ fn a_line_for_the_terminal_says_unknown_once() {
         let text = wrack_reports::gate_human(&gate(Vec::new(), vec![case]), &Default::default())
             .to_string();
         assert!(text.starts_with(start), "{text}");
+    }
+}
+
+#[test]
+fn every_report_shows_what_was_not_tested() {
+    let mut case = case("reference", vec![finding(Level::Unknown, Class::Unknown, "no effect")]);
+    case.account = Account::from_iter([
+        Entry::new(Subject::Promise, "linearizable", Outcome::Held),
+        Entry::not_tested(Subject::Fault, "crash", "no effect"),
+    ]);
+    let gate = gate(Vec::new(), vec![case]);
+    for report in [
+        wrack_reports::gate_human(&gate, &Default::default()).to_string(),
+        wrack_reports::gate_markdown(&gate),
+        wrack_reports::gate_junit(&gate),
+        wrack_reports::gate_sarif(&gate, &Default::default()),
+        wrack_reports::index_html(&wrack_reports::gate_index(&gate, false, &|_| None)),
+    ] {
+        assert!(report.contains("1 held; 1 not tested: fault crash"), "{report}");
     }
 }

@@ -1,5 +1,6 @@
 //! The decision: compares results with policy and baseline.
 
+mod account;
 mod growth;
 mod metrics;
 mod moved;
@@ -8,6 +9,7 @@ pub(crate) mod tests;
 
 use std::cmp::Reverse;
 
+use wrack_history::account::Account;
 use wrack_history::gate::{Case, Class, Finding, GATE_FORMAT, Gate, Level};
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::text;
@@ -23,6 +25,9 @@ use crate::problem::Problem;
 
 /// A finding that is absent with a smaller probability than this counts as resolved.
 const CHANCE: f64 = 0.05;
+
+/// The name of the findings about runs and SLOs without a verdict.
+const UNKNOWN: &str = "unknown";
 
 /// The name of the notes on SLOs.
 const SLO_NOTE: &str = "SLOs";
@@ -80,15 +85,18 @@ impl<'a> Known<'a> {
 /// | | any | allowed | untested | warning |
 /// | missed or unknown SLO of a variant that reproduces an incident or a known bug | any | any | as above | warning |
 ///
-/// A warning is always something that the policy or the scenario accepts.
+/// The level of a group comes from its account, which has these findings and every entry of its runs. A warning is
+/// always something that the policy or the scenario accepts.
 pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
     let (policy, baseline, mut findings) = moved::follow(known, observed);
     let known = &Known { policy: &policy, baseline: baseline.as_ref(), ..*known };
     let mut cases: Vec<Case> = observed.iter().map(|group| case(known, group)).collect();
     findings.extend(whole(known, observed));
+    let mut account = Account::default();
+    account::reconcile(&mut account, &mut findings);
     findings.order_by(|finding| Reverse(finding.level));
-    let levels = cases.iter().map(|case| case.level).chain(findings.iter().map(|one| one.level));
-    let level = levels.max().unwrap_or_default();
+    let level =
+        cases.iter().map(|case| case.level).fold(account::level(&account, &findings), Level::max);
     // A baseline that locks in an improvement would also accept whatever fails now.
     for (case, group) in cases.iter_mut().zip(observed).filter(|_| level.passes()) {
         let comparison = known.before(group).map(|baseline| Comparison { known, group, baseline });
@@ -98,6 +106,7 @@ pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
         format: GATE_FORMAT,
         wrack_version: env!("CARGO_PKG_VERSION").into(),
         level,
+        account,
         findings,
         cases,
     }
@@ -105,7 +114,8 @@ pub fn decide(known: &Known<'_>, observed: &[Observed]) -> Gate {
 
 fn case(known: &Known<'_>, group: &Observed) -> Case {
     let baseline = known.before(group);
-    let mut findings = doubts(known, group);
+    let mut findings = below_minimum(known, group);
+    findings.extend(doubts(group));
     findings.extend(undecided(group));
     findings.extend(group.notices.iter().filter_map(of_variations));
     findings.extend(group.gaps.iter().map(|(gap, seen)| untested(known, group, *gap, seen)));
@@ -144,6 +154,11 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
             finding.level = finding.level.min(Level::Warning);
         }
     }
+    let mut account = account::with_policy(group, &findings);
+    if let Some(baseline) = baseline {
+        account.entries.extend(Comparison { known, group, baseline }.entries());
+    }
+    account::reconcile(&mut account, &mut findings);
     for finding in &mut findings {
         // In reverse order, `#10` comes before `#1`.
         for (name, title) in group.titles.iter().rev() {
@@ -159,7 +174,8 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
         expected: group.expected.clone(),
         found: group.found,
         seeds: group.seeds,
-        level: findings.first().map_or(Level::Note, |finding| finding.level),
+        level: account::level(&account, &findings),
+        account,
         findings,
         metrics: group.metrics.clone(),
     }
@@ -208,12 +224,12 @@ fn removed_checks(group: &Observed, baseline: &BaselineGroup) -> Option<Finding>
     (!missing.is_empty()).then(|| about_baseline(Level::Unknown, &text))
 }
 
-/// Reasons why the data of a group is insufficient.
-fn doubts(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
+/// Where a group has less data than the policy requires.
+fn below_minimum(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
     let policy = known.policy;
     let Observed { seeds, ok_operations, twice, .. } = group;
     let must_be_valid = group.expected == "valid";
-    let mut texts = group.missing.clone();
+    let mut texts = Vec::new();
     if *seeds < if group.pins_seed { 1 } else { policy.seeds_min.max(1) } {
         let (least, key) = (policy.seeds_min.max(1), "`minimum.seeds` of the policy");
         texts.push(format!("{seeds} seeds ran: at least {least} are needed ({key})"));
@@ -228,19 +244,26 @@ fn doubts(known: &Known<'_>, group: &Observed) -> Vec<Finding> {
     if !group.may_differ && !group.is_stored && *twice < policy.twice.min(*seeds).max(1) {
         texts.push(format!("{twice} seeds ran twice: that is too few to check determinism"));
     }
+    texts.iter().map(|text| plain(Level::Unknown, Class::Unknown, "minimum", text)).collect()
+}
+
+/// The seeds that are missing, and the runs without a verdict.
+fn doubts(group: &Observed) -> Vec<Finding> {
+    let mut texts = group.missing.clone();
     if group.share == Level::Unknown {
+        let seeds = group.seeds;
         texts.push(format!("{seeds} seeds are too few to expect the anomaly, and none showed it"));
     }
-    let unknown = |text: String| plain(Level::Unknown, Class::Unknown, "unknown", &text);
+    let unknown = |text: String| plain(Level::Unknown, Class::Unknown, UNKNOWN, &text);
     let runs = group.unknown.as_ref();
-    let runs = runs.map(|seen| finding(Level::Unknown, Class::Unknown, "unknown", seen, group));
+    let runs = runs.map(|seen| finding(Level::Unknown, Class::Unknown, UNKNOWN, seen, group));
     texts.into_iter().map(unknown).chain(runs).collect()
 }
 
 /// Objectives that cannot be judged.
 fn undecided(group: &Observed) -> impl Iterator<Item = Finding> {
     let level = if group.excuses_objectives { Level::Warning } else { Level::Unknown };
-    group.undecided.values().map(move |why| plain(level, Class::Unknown, "unknown", why))
+    group.undecided.values().map(move |why| plain(level, Class::Unknown, UNKNOWN, why))
 }
 
 /// Unexpected findings of a group, in the order of their first seeds, and of time within a seed.
@@ -376,7 +399,7 @@ fn whole(known: &Known<'_>, observed: &[Observed]) -> Vec<Finding> {
     let mut findings = Vec::new();
     if observed.is_empty() {
         let text = "no scenario ran";
-        findings.push(plain(Level::Unknown, Class::Unknown, "unknown", text));
+        findings.push(plain(Level::Unknown, Class::Unknown, UNKNOWN, text));
     }
     if known.is_upgraded() {
         let text =

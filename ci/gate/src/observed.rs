@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_history::account::Account;
 use wrack_history::gate::{Level, Measured};
 use wrack_scenario::regression::Notice;
 
@@ -30,6 +31,8 @@ pub struct Seen {
 pub enum Gap {
     /// No seed reached a required situation or fault, or a search did not try all its fault patterns.
     Coverage,
+    /// The variations of a regression show that its bug is fixed, but neither they nor its exact run have a verdict.
+    ExactRun,
     /// The files that a stored sweep tested are not here, so it may be out of date.
     Provenance,
     /// Liveness is unknown in some runs, because the machine stalled.
@@ -41,9 +44,15 @@ impl Gap {
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Coverage => "coverage",
+            Self::ExactRun => "exact run",
             Self::Provenance => "provenance",
             Self::Stalled => "stalled",
         }
+    }
+
+    /// Whether it stands for runs whose verdict is unknown.
+    pub(crate) fn is_of_runs(self) -> bool {
+        matches!(self, Self::ExactRun | Self::Stalled)
     }
 }
 
@@ -68,6 +77,8 @@ pub struct Observed {
     pub variant: String,
     /// `valid`, or the code of the anomaly that is expected.
     pub expected: String,
+    /// What became of each thing that the scenario asks for, before the policy applies.
+    pub account: Account,
     /// Number of seeds that ran.
     pub seeds: u64,
     /// Seeds with the expected result.

@@ -153,6 +153,7 @@ impl Observer {
         }
         let group = self.tally.group();
         let mut observed = self.observed;
+        observed.account = group.account();
         observed.skips_slos = !group.slo_terms.are_measured();
         if !observed.skips_slos {
             observed.slo_notes = slo_notes(group);
@@ -171,6 +172,7 @@ impl Observer {
         }
         if group.has_enough_verdicts() {
             observed.unknown = None;
+            observed.gaps.retain(|gap, _| !gap.is_of_runs());
         }
         if !observed.lacks_metrics {
             observed.metrics = self.figures.by_name();
@@ -215,7 +217,7 @@ fn unknown_finding<'a>(observed: &'a mut Observed, record: &RunRecord) -> &'a mu
     // Variations have decided on the bug, and a shrunk run can be too short for other guarantees.
     let is_fixed = matches!(observed.notices.first(), Some(Notice::Fixed(_)));
     if is_fixed && record.simulated_ns > 0 && !record.cut_short {
-        return observed.notes.entry("exact run".into()).or_default();
+        return observed.gaps.entry(Gap::ExactRun).or_default();
     }
     // Each guarantee with an unknown verdict is one doubt of the run.
     let is_liveness =

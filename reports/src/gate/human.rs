@@ -1,13 +1,15 @@
 //! A gate's decision as text for a terminal.
 
 use wrack_history::gate::{Class, Finding, Gate, Level};
+use wrack_plain_text::account;
 use wrack_plain_text::document::{Document, Line, Tone};
 
 use super::{
-    GateLocations, command_word, finding_word, heading, place, result_word, sentence, slo_of, total,
+    GateLocations, checks, command_word, finding_word, heading, place, result_word, sentence,
+    slo_of, total,
 };
 
-/// A gate's decision for a terminal: findings, the most severe first, then a summary line.
+/// A gate's decision for a terminal: findings, the most severe first, then the accounts and a summary line.
 pub fn text(gate: &Gate, locations: &GateLocations) -> Document {
     let mut document = Document::default();
     for (case, finding) in gate.all() {
@@ -23,6 +25,12 @@ pub fn text(gate: &Gate, locations: &GateLocations) -> Document {
         }
         if let Some(command) = &finding.replay {
             document.push(Line::from(format!("  {}: ", command_word(finding))).verbatim(command));
+        }
+    }
+    document.push(Line::from(checks(gate)));
+    for case in gate.cases.iter().filter(|case| case.level > Level::Note) {
+        if let Some(summary) = account::summary(&case.account) {
+            document.push(Line::from(format!("  {}: {summary}", place(Some(case)))).hang_at(4));
         }
     }
     let result = Line::styled(tone(gate.level), result_word(gate.level));

@@ -3,7 +3,7 @@
 use wrack_history::Run;
 use wrack_history::gate::{Case, Class, Finding, Gate, Level};
 use wrack_history::sort::OrderBy;
-use wrack_plain_text::objective;
+use wrack_plain_text::{account, objective};
 
 use super::{heading, sentence, slo_of};
 use crate::index::{Index, IndexDetail, IndexRow};
@@ -45,6 +45,7 @@ fn row(case: &Case, has_baseline: bool, stored_run: &dyn Fn(&str) -> Option<Run>
         expected: case.expected.clone(),
         found: case.found,
         seeds: case.seeds,
+        checks: account::summary(&case.account),
         report: details.iter().find_map(|detail| detail.report.clone()),
         details,
     }

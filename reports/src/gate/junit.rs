@@ -2,6 +2,7 @@
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use wrack_history::gate::{Case, Finding, Gate, Level};
+use wrack_plain_text::account;
 
 use super::{command_word, finding_word, heading, sentence};
 use crate::plain::visible;
@@ -10,7 +11,7 @@ use crate::plain::visible;
 ///
 /// Shape: one suite for each scenario with one test case for each variant, and a suite `gate` for findings
 /// about the whole gate. Failures and regressions are JUnit failures, and unknown results are errors.
-/// Warnings and notes are in `system-out`. The file contains neither times nor host names.
+/// The account, warnings and notes are in `system-out`. The file contains neither times nor host names.
 pub fn xml(gate: &Gate) -> String {
     let mut report = Report::new("wrack gate");
     let mut whole = TestSuite::new("gate");
@@ -50,8 +51,10 @@ fn case(group: Option<&Case>, findings: &[Finding]) -> TestCase {
     let mut case = TestCase::new(visible(variant), status);
     case.set_classname(visible(scenario));
     let rest = described(&mut findings.iter().filter(|finding| finding.level.passes()));
-    if !rest.is_empty() {
-        case.set_system_out(rest);
+    let checks = group.and_then(|group| account::line(&group.account)).unwrap_or_default();
+    let out = format!("{}\n{rest}", visible(&checks));
+    if !out.trim().is_empty() {
+        case.set_system_out(out.trim());
     }
     case
 }

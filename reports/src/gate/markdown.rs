@@ -1,8 +1,9 @@
 //! A gate's decision as Markdown for the summary of a CI job.
 
 use wrack_history::gate::{Case, Finding, Gate, Level};
+use wrack_plain_text::account;
 
-use super::{heading, place, result_word, sentence, total};
+use super::{checks, heading, place, result_word, sentence, total};
 use crate::plain::{markdown as escaped, markdown_code};
 use crate::text;
 
@@ -15,8 +16,8 @@ const REST_BYTES_MAX: usize = 200;
 ///
 /// Bounds: 900 KiB, because GitHub rejects summaries above 1 MiB. Omitted rows are counted.
 pub fn page(gate: &Gate) -> String {
-    let mut page =
-        format!("## wrack gate: {}\n\n{}\n\n", result_word(gate.level), escaped(&total(gate)));
+    let totals = escaped(&format!("{}; {}", total(gate), checks(gate)));
+    let mut page = format!("## wrack gate: {}\n\n{totals}\n\n", result_word(gate.level));
     let findings: Vec<_> = gate.all();
     if !findings.is_empty() {
         page += "| result | scenario | finding | replay |\n| --- | --- | --- | --- |\n";
@@ -25,7 +26,7 @@ pub fn page(gate: &Gate) -> String {
         page.push('\n');
     }
     if !gate.cases.is_empty() {
-        page += "| scenario | expected | seeds as expected | result |\n| --- | --- | --- | --- |\n";
+        page += "| scenario | expected | seeds as expected | checks | result |\n| --- | --- | --- | --- | --- |\n";
         append(&mut page, gate.cases.iter().map(case_row), "groups");
     }
     page
@@ -61,7 +62,9 @@ fn case_row(case: &Case) -> String {
     let Case { expected, found, seeds, .. } = case;
     let place = escaped(&place(Some(case)));
     let level = level(case.level);
-    format!("| {place} | {} | {found} of {seeds} | {level} |\n", escaped(&text::shown(expected)))
+    let expected = escaped(&text::shown(expected));
+    let checks = escaped(&account::summary(&case.account).unwrap_or_default());
+    format!("| {place} | {expected} | {found} of {seeds} | {checks} | {level} |\n")
 }
 
 fn level(level: Level) -> String {

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use wrack_history::account::Outcome;
 use wrack_history::gate::{Case, Class, Finding, Gate, Level};
+use wrack_plain_text::account;
 
 use super::{GateLocations, heading, open, sentence};
 use crate::text;
@@ -45,10 +47,25 @@ pub fn json(gate: &Gate, locations: &GateLocations) -> String {
                 "executionSuccessful": is_successful,
                 "toolExecutionNotifications": notifications,
             }],
+            "properties": { "checks": checks(gate) },
             "columnKind": "unicodeCodePoints",
         }],
     });
     serde_json::to_string_pretty(&sarif).expect("a report is plain data") + "\n"
+}
+
+/// The counts of all accounts, and the summary of each group in which something did not hold.
+fn checks(gate: &Gate) -> Value {
+    let whole = gate.whole_account();
+    let has_shortfall =
+        |case: &&Case| case.account.entries.iter().any(|entry| entry.outcome != Outcome::Held);
+    let summary = |case: &Case| (super::place(Some(case)), account::summary(&case.account));
+    json!({
+        "held": whole.count(Outcome::Held),
+        "broken": whole.count(Outcome::Broken),
+        "notTested": whole.count(Outcome::NotTested),
+        "groups": BTreeMap::from_iter(gate.cases.iter().filter(has_shortfall).map(summary)),
+    })
 }
 
 fn rule(name: &str) -> Value {

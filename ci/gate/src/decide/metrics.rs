@@ -6,6 +6,7 @@ mod values;
 
 use std::collections::BTreeMap;
 
+use wrack_history::account::{self, Entry, Subject};
 use wrack_history::duration::{MICROSECOND, MILLISECOND};
 use wrack_history::gate::{Class, Finding, Level, Measured, Unit};
 use wrack_plain_text::text::metric_name;
@@ -61,11 +62,7 @@ impl<'a> Comparison<'a> {
         let mut differences = self.differences();
         differences.retain(|difference| !has_failed_slo(earlier, difference.values.name));
         let mut findings = Vec::from_iter(summary::worse(differences));
-        let seeds_min = SEEDS_MIN.min(self.baseline.seeds);
-        if self.group.seeds < seeds_min && !self.group.pins_seed {
-            let text = format!(
-                "too few seeds to compare metrics with the baseline: run at least {seeds_min}"
-            );
+        if let Some(text) = self.too_few_seeds() {
             findings.push(plain(Level::Unknown, Class::Metric, "baseline", &text));
         }
         if findings.is_empty() && self.has_other_values_after_an_edit() {
@@ -75,6 +72,40 @@ impl<'a> Comparison<'a> {
         findings.extend(self.not_compared());
         findings.extend(self.dead_calls());
         findings
+    }
+
+    /// What became of each metric of the baseline. A metric that no seed had occasion to measure has no entry.
+    pub fn entries(&self) -> Vec<Entry> {
+        self.baseline.metrics.keys().filter_map(|name| self.entry(name)).collect()
+    }
+
+    fn entry(&self, name: &'a str) -> Option<Entry> {
+        let entry = |outcome| Entry::new(Subject::Metric, name, outcome);
+        let not_tested = |why: &str| {
+            Entry::not_tested(Subject::Metric, name, format!("{}: {why}", metric_name(name)))
+        };
+        if let Some((level, why)) = self.obstacle(name) {
+            return (!level.passes()).then(|| not_tested(&format!("not compared, because {why}")));
+        }
+        let difference = self.judge(self.overall(name)?);
+        Some(match difference.filter(|difference| !difference.outcome.level().passes()) {
+            Some(difference) if difference.outcome.level() == Level::Regression => Entry {
+                reason: Some(format!("{}: {}", metric_name(name), difference.words())),
+                ..entry(account::Outcome::Broken)
+            },
+            Some(difference) => not_tested(&difference.words()),
+            None => match self.too_few_seeds() {
+                Some(why) => not_tested(&why),
+                None => entry(account::Outcome::Held),
+            },
+        })
+    }
+
+    fn too_few_seeds(&self) -> Option<String> {
+        let least = SEEDS_MIN.min(self.baseline.seeds);
+        (self.group.seeds < least && !self.group.pins_seed).then(|| {
+            format!("too few seeds to compare metrics with the baseline: run at least {least}")
+        })
     }
 
     /// What has become better, unless anything in the group has become worse.

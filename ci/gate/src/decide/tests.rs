@@ -5,6 +5,7 @@ mod figures;
 
 use std::collections::BTreeMap;
 
+use wrack_history::account::{Entry, Outcome, Subject, Waiver};
 use wrack_history::gate::{Class, Gate, Level, Measured, Unit};
 use wrack_scenario::{Allowance, Date, Policy};
 
@@ -339,7 +340,7 @@ fn the_most_severe_finding_comes_first_and_decides() {
 
 #[test]
 fn a_gap_is_unknown_unless_the_policy_names_it() {
-    for gap in [Gap::Coverage, Gap::Provenance, Gap::Stalled] {
+    for gap in [Gap::Coverage, Gap::ExactRun, Gap::Provenance, Gap::Stalled] {
         let group = [Observed { gaps: [(gap, seen(&[3]))].into(), ..good() }];
         let with = |scenario: &str, finding: &str, day| {
             let mut policy = allowing();
@@ -407,8 +408,36 @@ fn nothing_is_a_warning_unless_it_was_accepted() {
         let gate = against(&before, now);
         assert!(gate.all().iter().all(|(_, one)| one.level != Level::Warning), "{gate:?}");
         let has_problem = chosen & 0b1111 != 0;
+        assert_eq!(gate.level, gate.whole_account().conclusion().into(), "{gate:?}");
+        let worst = gate.all().first().map_or(Level::Note, |(_, finding)| finding.level);
+        assert_eq!(gate.level, worst, "{gate:?}");
         assert!(!has_problem || !gate.level.passes(), "{gate:?}");
     }
+}
+
+#[test]
+fn no_entry_of_the_runs_is_dropped() {
+    for kind in [Subject::Promise, Subject::Slo, Subject::Fault, Subject::Action, Subject::Test] {
+        for (outcome, level) in
+            [(Outcome::NotTested, Level::Unknown), (Outcome::Broken, Level::Failure)]
+        {
+            let entry = Entry { reason: Some("why".into()), ..Entry::new(kind, "one", outcome) };
+            let group = Observed { account: [entry].into_iter().collect(), ..bad(&[3]) };
+            let gate = gate(&allowing(), Some(&baseline(&[bad(&[3])])), &[group]);
+            assert_eq!((gate.level, gate.cases[0].findings[0].text.as_str()), (level, "why"));
+        }
+    }
+}
+
+#[test]
+fn the_account_shows_what_the_policy_allows_and_each_metric_of_the_baseline() {
+    let broken = Entry::new(Subject::Promise, "linearizable", Outcome::Broken);
+    let group = Observed { account: [broken.clone()].into_iter().collect(), ..bad(&[3]) };
+    let gate = gate(&allowing(), Some(&baseline(&[bad(&[3])])), &[group]);
+    let held = |name| Entry::new(Subject::Metric, name, Outcome::Held);
+    let expected = [broken.accepted(Some(Waiver::Policy)), held("latency-p99"), held("ok-share")];
+    assert_eq!(gate.cases[0].account.entries, expected);
+    assert_eq!(gate.level, Level::Warning);
 }
 
 fn with_excess(mut group: Observed) -> Observed {

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::account::{Account, Conclusion};
+
 /// The version of `gate.json`.
 pub const GATE_FORMAT: u32 = 1;
 
@@ -43,6 +45,17 @@ impl Level {
     /// Whether the gate passes at this level.
     pub fn passes(self) -> bool {
         self <= Self::Warning
+    }
+}
+
+impl From<Conclusion> for Level {
+    fn from(conclusion: Conclusion) -> Self {
+        match conclusion {
+            Conclusion::Pass => Self::Note,
+            Conclusion::Unknown => Self::Unknown,
+            Conclusion::Regression => Self::Regression,
+            Conclusion::Fail => Self::Failure,
+        }
     }
 }
 
@@ -129,8 +142,11 @@ pub struct Case {
     pub found: u64,
     /// Number of seeds.
     pub seeds: u64,
-    /// The most severe level of the findings.
+    /// The conclusion of its account, or a warning if it passes with an accepted finding.
     pub level: Level,
+    /// What became of each thing that the scenario, the policy and the baseline ask for. Empty before release 0.6.
+    #[serde(default)]
+    pub account: Account,
     /// The findings, the most severe first.
     pub findings: Vec<Finding>,
     /// Metrics over all seeds, by name.
@@ -169,8 +185,11 @@ pub struct Gate {
     pub format: u32,
     /// The version of Wrack that made the decision.
     pub wrack_version: String,
-    /// The most severe level of all findings.
+    /// The most severe level of its own account and of all groups.
     pub level: Level,
+    /// The entries that belong to no group.
+    #[serde(default)]
+    pub account: Account,
     /// Findings about the whole, the most severe first.
     pub findings: Vec<Finding>,
     /// All groups, in the order in which they ran.
@@ -178,6 +197,12 @@ pub struct Gate {
 }
 
 impl Gate {
+    /// Its own entries, followed by those of all groups.
+    pub fn whole_account(&self) -> Account {
+        let of_cases = self.cases.iter().flat_map(|case| &case.account.entries);
+        self.account.entries.iter().chain(of_cases).cloned().collect()
+    }
+
     /// All findings with their groups, the most severe first; equal ones keep their order.
     pub fn all(&self) -> Vec<(Option<&Case>, &Finding)> {
         let whole = self.findings.iter().map(|finding| (None, finding));

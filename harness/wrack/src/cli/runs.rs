@@ -230,9 +230,9 @@ pub struct Gate {
     pub jobs: Jobs,
     #[command(flatten)]
     pub running: Running,
-    /// Fail if a running system misses an SLO or is slower than its baseline
+    /// Fail if a system in real time is slower than its baseline
     ///
-    /// By default these are warnings, because the machine can be the cause.
+    /// The machine can be the cause, so by default a metric without a tolerance is unknown once it is twice as bad.
     #[arg(long, help_heading = "What passes")]
     pub judge_times: bool,
     /// Date for the expiry of allowed anomalies; by default today

@@ -189,7 +189,7 @@ impl Job<'_> {
     /// Starts to observe a group, live or stored.
     fn observer(
         &mut self,
-        mut planned: PlannedGroup,
+        planned: PlannedGroup,
         context: Context,
         command: Option<String>,
     ) -> Observer {
@@ -203,7 +203,6 @@ impl Job<'_> {
                 self.locations.add(finding, (path.clone(), *line));
             }
         }
-        planned.excuses_objectives &= !self.options.judge_times;
         let mut observer = Observer::new(&planned, context, command);
         observer.observed.depends_on_machine &= !self.options.judge_times;
         observer

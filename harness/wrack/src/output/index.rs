@@ -109,6 +109,7 @@ fn row(group: &GroupSummary, standing: Standing, runs: &[RunSummary]) -> IndexRo
         expected: group.expected.clone(),
         found: group.found,
         seeds: group.seeds,
+        checks: wrack_plain_text::account::summary(&group.account),
         report: runs.iter().find_map(|run| run.report.clone()),
         details,
     }

@@ -87,6 +87,13 @@ pub(super) struct Difference<'a> {
     pub values: Values<'a>,
 }
 
+impl Difference<'_> {
+    /// `was 213 ms, now 33 s: worse than the policy tolerates`.
+    pub fn words(&self) -> String {
+        format!("{}: {}", self.values.words(), self.outcome.reason())
+    }
+}
+
 /// The finding about all metrics that are worse, or may be. Beside a regression, it names only doubts that are large.
 pub(super) fn worse(mut differences: Vec<Difference<'_>>) -> Option<Finding> {
     let is_regression =
@@ -119,8 +126,8 @@ fn finding(mut differences: Vec<Difference<'_>>) -> Option<Finding> {
         (*outcome, Reverse(*has_slo), Reverse(size))
     });
     remove_repetitions(&mut differences);
-    let (Difference { outcome, values, .. }, others) = differences.split_first()?;
-    let mut text = format!("{}: {}", values.words(), outcome.reason());
+    let (first, others) = differences.split_first()?;
+    let mut text = first.words();
     for alike in others.chunk_by(|one, next| one.outcome.label() == next.outcome.label()) {
         let named = |Difference { values, .. }: &Difference<'_>| {
             format!("{} ({})", metric_name(values.name), values.words())
@@ -128,7 +135,7 @@ fn finding(mut differences: Vec<Difference<'_>>) -> Option<Finding> {
         let names = Vec::from_iter(alike.iter().map(named));
         text += &format!(". {}: {}", alike[0].outcome.label(), names.join(", "));
     }
-    Some(plain(outcome.level(), Class::Metric, values.name, &text))
+    Some(plain(first.outcome.level(), Class::Metric, first.values.name, &text))
 }
 
 /// Keeps one of the metrics that say the same, such as an SLO on availability and `ok-share`.

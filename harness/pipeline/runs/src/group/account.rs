@@ -68,6 +68,11 @@ impl Counts {
 }
 
 impl Group {
+    /// The name of the entry for an expected anomaly that too few seeds showed.
+    pub const EXPECTED_VIOLATION: &str = "the expected violation";
+    /// The name of the entry for runs that are invalid without an anomaly.
+    pub const VALID_VERDICT: &str = "a valid verdict";
+
     /// What became of each thing that the scenario asks for. The result of the group follows from it.
     pub fn account(&self) -> Account {
         let promises = self.ledger.promises.iter().map(|(code, counts)| self.promise(code, counts));
@@ -141,11 +146,11 @@ impl Group {
                 Standing::NotAsExpected => Outcome::Broken,
                 _ => Outcome::NotTested,
             };
-            let entry = Entry::new(Subject::Run, "the expected violation", outcome);
+            let entry = Entry::new(Subject::Run, Self::EXPECTED_VIOLATION, outcome);
             entries.push(Entry { reason: Some(reason), ..entry });
         }
         if let Some(reason) = self.invalid.line("were invalid") {
-            let entry = Entry::new(Subject::Run, "a valid verdict", Outcome::Broken);
+            let entry = Entry::new(Subject::Run, Self::VALID_VERDICT, Outcome::Broken);
             entries.push(Entry { reason: Some(reason), ..entry });
         }
         if let Some(reason) = self.missed.line("missed an SLO") {
