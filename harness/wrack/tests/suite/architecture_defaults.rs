@@ -8,7 +8,7 @@ fn shop(policy: &str, fault: &str) -> String {
     format!(
         "workload = {{ rate = '40/s', mix = {{ product = 3, order = 1 }} }}
         client.timeout = '1s'
-        phases = {{ faults = '16s', quiet = '6s' }}
+        phases = {{ faults = '16s', quiet = '8s' }}
         external.payments.time = '20ms'
         fault = [{{ {fault}, at = '1s', for = '15s' }}]
         slo = [
@@ -61,7 +61,7 @@ fn calls_without_a_timeout_find_the_next_leader() {
         ["replicas = 2, replication = 'sync', failover_after = '1s'", "design = 'raft', nodes = 3"]
     {
         run(&format!(
-            "workload.rate = '30/s'
+            "workload.rate = '45/s'
             client.timeout = '1s'
             phases = {{ faults = '12s', quiet = '4s' }}
             service.api = {{ calls = [{{ write = 'db' }}], promises.no-lost-writes = true }}

@@ -191,7 +191,7 @@ fn a_replica_is_late_in_receiving_and_in_replaying() {
             store.db = {{ replicas = 2, failover_after = '1s', data = 'set', {keys} }}
             fault = [{{ kind = 'crash', target = 'db-1', at = '5s', for = '3s' }}]
             slo = [
-                {{ metric = 'latency', endpoint = 'put', quantile = 'p50', during = '1s..4s', at_most = '9s' }},
+                {{ metric = 'latency', endpoint = 'put', quantile = 'p50', during = '0s..4s', at_most = '9s' }},
                 {{ metric = 'staleness', endpoint = 'get', quantile = 'p100', during = '0s..4s', at_most = '9s' }},
             ]
             [service.api]

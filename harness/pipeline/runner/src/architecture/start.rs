@@ -10,13 +10,14 @@ use wrack_history::duration::SECOND;
 use wrack_parts::{Deployment, Member, Site};
 use wrack_sim::{NodeId, World};
 
-use super::view::views;
+use super::view::{View, views};
 use crate::clients::{ClientSet, keys};
 use crate::drive::drive_on;
 use crate::record::Record;
 use crate::request::{RunRequest, phases};
+use crate::timing;
 
-/// If no promise depends on the end of the run, it ends when no work has been finished for this long.
+/// How long a run waits for progress if no promise depends on the work that is left.
 const IDLE_NS: u64 = 2 * SECOND;
 
 pub(crate) fn execute(request: &RunRequest<'_>) -> Record {
@@ -62,10 +63,14 @@ fn start_nodes(
     };
     let members = Members { boot: Box::new(boot), is_busy: Member::is_busy };
     let engine = engines::start(request.design.engine, start, members);
+    let views = views(request.scenario);
+    // A slow consumer or a redelivery can still repeat an effect long after the load.
+    let counts_effects = views.iter().any(|view| view.code == "DUP");
     Box::new(Running {
         engine,
         deployment: Rc::clone(deployment),
-        must_settle: views(request.scenario).iter().any(|view| view.needs_the_end()),
+        must_settle: views.iter().any(View::needs_the_end),
+        idle_ns: if counts_effects { timing::settles_within_ns(request.scenario) } else { IDLE_NS },
         least_unfinished: usize::MAX,
         progress_ns: 0,
     })
@@ -77,6 +82,8 @@ struct Running {
     deployment: Rc<Deployment>,
     /// Whether a promise is about the state at the end of the run.
     must_settle: bool,
+    /// Otherwise, the run ends when no work has been finished for this long.
+    idle_ns: u64,
     /// The least amount of unfinished work since the load ended, and when it was reached.
     least_unfinished: usize,
     progress_ns: u64,
@@ -103,7 +110,7 @@ impl Driver for Running {
             return Pending::Bounded;
         }
         if !self.must_settle {
-            let is_draining = unfinished > 0 && self.now_ns() < self.progress_ns + IDLE_NS;
+            let is_draining = unfinished > 0 && self.now_ns() < self.progress_ns + self.idle_ns;
             return if is_draining { Pending::Bounded } else { Pending::Nothing };
         }
         if unfinished == 0 {

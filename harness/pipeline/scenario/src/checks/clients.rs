@@ -23,7 +23,11 @@ pub(crate) fn hedge(client: &Client, workload: &Workload, scope: &Scope) -> Opti
         );
         return Some(mistake.help("a common choice is the p95 latency without faults"));
     }
-    let has_reads = workload.mix.iter().any(|(function, weight)| function == "read" && *weight > 0);
+    let is_read = |function: &str| match &scope.architecture {
+        Some(architecture) => architecture.endpoint(function).is_some_and(|one| one.only_reads()),
+        None => function == "read",
+    };
+    let has_reads = workload.mix.iter().any(|(function, weight)| is_read(function) && *weight > 0);
     if has_reads || (client.policy.attempts_max > 1 && client.policy.key == RetryKey::Unique) {
         return None;
     }
