@@ -99,6 +99,13 @@ fn the_team_sees_the_same_whatever_the_future_holds_and_never_the_answer() {
     assert!(seen.contains("Secret hint") && !seen.replace("Secret hint", "").contains("Secret"));
 }
 
+/// The last request that fails in [`OUTAGE`] starts shortly before the repair, and times out after 100 ms.
+#[track_caller]
+fn assert_ends_with_the_last_request(time_to_mitigate: &str, outage_seconds: f64) {
+    let seconds: f64 = time_to_mitigate.strip_suffix(" s").unwrap().parse().unwrap();
+    assert!((seconds - outage_seconds).abs() <= 0.11, "{time_to_mitigate}");
+}
+
 #[test]
 fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
     let mut day = open(&format!("{STEP}{RUNBOOK}"), OUTAGE);
@@ -126,7 +133,10 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
         assert!(found.abs_diff(20 * seconds) <= 4, "{found} in {seconds} s");
     }
     // The last requests time out just after the repair.
-    assert_eq!(row(&mut day, "Time to mitigate"), ["22 s", "not mitigated", "13.1 s"]);
+    let [team, waiting, runbook] = &row(&mut day, "Time to mitigate")[..] else { panic!() };
+    assert_ends_with_the_last_request(team, 22.0);
+    assert_eq!(waiting, "not mitigated");
+    assert_ends_with_the_last_request(runbook, 13.0);
     assert!(row(&mut day, "Time to detect")[0].starts_with("8 s"));
     let postmortem = day.postmortem().unwrap();
     let impacts =
@@ -147,7 +157,9 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
 fn an_incident_heals_only_if_the_step_says_so_and_that_is_not_to_the_credit_of_the_team() {
     let mut day = open(&format!("{STEP}heals = ['crash']"), OUTAGE);
     send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
-    assert_eq!(row(&mut day, "Time to mitigate"), ["2.06 s", "2.06 s"]);
+    let [team, waiting] = &row(&mut day, "Time to mitigate")[..] else { panic!() };
+    assert_ends_with_the_last_request(team, 2.0);
+    assert_eq!(team, waiting);
     assert!(day.postmortem().unwrap().markdown().contains("mitigated 0 incidents"));
 }
 

@@ -220,7 +220,7 @@ phases = { faults = '60s', quiet = '2s' }\nservice.api.time = '1ms'";
     let time_to_mitigate = |windows: &[(u64, &str)]| {
         let fault = |(at, length): &(u64, &str)| {
             format!(
-                "\n[[fault]]\nkind = 'downstream-failure'\ntarget = 'api'\nshare = '100%'\nat = '{at}s'\nfor = '{length}'\nmin_effect = 0"
+                "\n[[fault]]\nkind = 'downstream-failure'\ntarget = 'api'\nshare = '100%'\nat = '{at}ms'\nfor = '{length}'\nmin_effect = 0"
             )
         };
         let scenario = outage.to_owned() + &String::from_iter(windows.iter().map(fault));
@@ -228,12 +228,17 @@ phases = { faults = '60s', quiet = '2s' }\nservice.api.time = '1ms'";
         send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
         row(&mut day, "Time to mitigate").remove(0)
     };
-    let alone = time_to_mitigate(&[(10, "3s")]);
-    for at in [25, 41, 59] {
-        let expected = format!("{alone} (not counting 1 failure much later)");
-        assert_eq!(time_to_mitigate(&[(10, "3s"), (at, "50ms")]), expected);
+    let alone = time_to_mitigate(&[(10_000, "3s")]);
+    let expected = ["1 failure", "2 failures"]
+        .map(|failures| format!("{alone} (not counting {failures} much later)"));
+    for at in [25_000, 41_000, 59_000] {
+        // A window as long as the period of the load has up to two requests. If it has none, the next one has some.
+        let mut times =
+            (0..2).map(|step| time_to_mitigate(&[(10_000, "3s"), (at + 50 * step, "50ms")]));
+        let time = times.find(|time| *time != alone).unwrap();
+        assert!(expected.contains(&time), "{time}");
     }
-    assert_eq!(time_to_mitigate(&[(10, "3s"), (59, "500ms")]), "not mitigated");
+    assert_eq!(time_to_mitigate(&[(10_000, "3s"), (59_000, "500ms")]), "not mitigated");
 }
 
 #[test]

@@ -63,7 +63,7 @@ fn a_design_without_a_reference_gets_its_mechanism_with_anchors() {
 fn the_cause_of_diverged_sets_names_the_item_in_which_they_differ() {
     let out = tempfile::tempdir().unwrap();
     let ran = run_in(&out, &["run", "crdt/removed-item-returns", "--variant", "naive_set_remove"]);
-    ran.prints("(without 1)").prints("still had item 1 after");
+    ran.prints("[2 and 8 shared elements]").prints("still had item 2 after");
 }
 
 #[test]

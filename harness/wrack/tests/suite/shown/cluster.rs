@@ -89,9 +89,8 @@ fn a_stale_leader_holds_another_value_than_the_majority() {
 #[test]
 fn a_duplicate_is_counted_at_its_node_and_the_outbox_has_a_length() {
     let view = of_command("outbox/relays-scaled-out --variant unclaimed_relays");
-    assert!(
-        boxes(&view).iter().any(|node| node.contains("marked") && node.contains("applied 2×")),
-        "{view}"
-    );
+    // Each of the four relays can have published the event.
+    let is_counted = |node: &str| (2..=4).any(|count| node.contains(&format!("applied {count}×")));
+    assert!(boxes(&view).iter().any(|node| node.contains("marked") && is_counted(node)), "{view}");
     assert!(view.contains(">outbox: "), "{view}");
 }

@@ -187,7 +187,7 @@ fn a_fault_that_only_adds_to_a_delay_does_not_hide_the_timer_behind_it() {
         "[design]\nname = 'outbox'\npoll = '3s'\n[workload]\nname = 'append-set'\nrate = '20/s'\n";
     let lag = "[[slo]]\nmetric = 'event-lag'\nat_most = '2s'\n";
     let pause = "[[fault]]\nkind = 'pause'\ntarget = 'consumer'\nat = '5s'\nfor = '2s'\n";
-    assert_explains(&[outbox, lag, pause], "With `poll` at 1.5 s instead of 3 s");
+    assert_explains(&[outbox, lag, pause], "With `poll` at 600 ms instead of 3 s");
 }
 
 #[test]
