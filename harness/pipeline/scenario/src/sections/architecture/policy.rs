@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use wrack_architecture::{Balancing, Breaker, CallPolicy, GuessedKey, HealthCheck, Link, PartId};
+use wrack_history::call_graph::PartType;
 use wrack_history::catalogue::{ParameterInfo, ParameterKind, defaults};
 use wrack_history::duration::SECOND;
 use wrack_history::load::RetryPolicy;
@@ -36,7 +37,7 @@ const HEDGE: ParameterInfo = ParameterInfo::optional(
 );
 const DEADLINE: ParameterInfo =
     ParameterInfo::flag("deadline", false, "Whether the callee learns when the caller gives up.");
-const IDEMPOTENCY_KEY: ParameterInfo = ParameterInfo::flag(
+pub(super) const IDEMPOTENCY_KEY: ParameterInfo = ParameterInfo::flag(
     "idempotency_key",
     false,
     "Whether the callee applies a retried change only once.",
@@ -297,6 +298,22 @@ impl PolicyKeys {
             defaults(KEYS).with(TIMEOUT.name, Setting::Duration(CallPolicy::NO_TIMEOUT));
         settings.0.extend(self.settings.0.clone());
         settings
+    }
+}
+
+/// Refuses the keys of a step or of `to.PART` that mean nothing for this type of callee.
+pub(super) fn refuse_unused_keys(fields: &mut Fields, callee: PartType) {
+    match callee {
+        PartType::Cache => {
+            fields
+                .refuse(POLICY.name, "does not apply to a cache, where each key lives on one node");
+            let why = "does not apply to a cache, where a repeated command does no harm";
+            fields.refuse(IDEMPOTENCY_KEY.name, why);
+        }
+        PartType::Queue | PartType::External => {
+            fields.refuse(POLICY.name, "picks a replica, but this callee has only one node");
+        }
+        _ => {}
     }
 }
 

@@ -148,6 +148,7 @@ impl<'a> Calls<'a> {
             };
             let mut own = Fields::of(item, fields.path_of(name), fields.findings);
             self.by_callee.insert(callee, (PolicyKeys::read(&mut own, self.scope), span));
+            policy::refuse_unused_keys(&mut own, self.outline.part(callee).kind);
             own.finish();
         }
     }
@@ -367,6 +368,13 @@ impl<'a> Calls<'a> {
         }
         let has_result = !matches!(verb, Verb::Write | Verb::Invalidate | Verb::Publish);
         let fills_cache = kind == PartType::Cache && verb == Verb::Write;
+        policy::refuse_unused_keys(fields, kind);
+        if kind == PartType::Store && has_result {
+            fields.refuse(
+                policy::IDEMPOTENCY_KEY.name,
+                "does not apply to a read, which changes nothing",
+            );
+        }
         let policy = PolicyKeys::read(fields, self.scope);
         let mut call =
             Call { time: latency::read(fields, TIME), ..self.call(vec![callee], verb, &policy) };
