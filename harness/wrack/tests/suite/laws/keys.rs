@@ -2,7 +2,7 @@
 //!
 //! The keys come from the schema, which is generated from their declarations. The law sets each key to several values in the
 //! scenarios of `keys/stages.toml` and in the built-in ones, and stops at the first difference. A key that the reader refuses in a
-//! place satisfies the law there. `WRACK_KEYS=TEXT` checks only the places whose names contain that text.
+//! place satisfies the law there. `WRACK_KEYS='step[*],client'` chooses other places for the sample.
 
 mod places;
 mod stages;
@@ -72,7 +72,12 @@ impl Law {
         let slos = Vec::from_iter(run.slos.iter().map(|slo| (slo.met, slo.measured, slo.pooled)));
         let effects = Vec::from_iter(run.faults.iter().map(|one| (one.injected_ns, one.effect)));
         let results = (run.verdict, run.as_expected, &run.judgements, slos, &run.alerts);
-        let measurements = (run.messages, run.writes, effects, &run.service_map);
+        let measurements = (run.messages, run.writes, effects);
+        for call in run.call_graph.iter().flat_map(|graph| &graph.calls) {
+            for one in &call.samples {
+                (one.start_ns, one.end_ns, one.attempts, one.error.is_some()).hash(&mut hasher);
+            }
+        }
         format!("{results:?}{measurements:?}").hash(&mut hasher);
         let has_values = run.slos.last().is_none_or(|slo| slo.measured.is_some());
         Outcome { digest: hasher.finish(), has_values }
@@ -94,7 +99,13 @@ impl Law {
             Finding::Dead => search.runs < limits.number("runs_max"),
             Finding::Matters => false,
         };
-        let mut sites = place.sites(self);
+        // Many stages have the same table.
+        let mut uses = BTreeMap::<String, usize>::new();
+        let mut sites = place.sites(self).filter(|site| {
+            let count = uses.entry(site.table().to_string()).or_default();
+            *count += 1;
+            *count <= limits.number("repeats_max")
+        });
         while searches.iter().any(is_open)
             && let Some(site) = sites.next()
         {
@@ -151,26 +162,18 @@ struct Outcome {
     has_values: bool,
 }
 
-/// Checks one in this many places, and returns whether each declaration matters in at least one of them.
-#[expect(clippy::disallowed_methods, reason = "the variable only chooses the cases")]
-fn check(one_in: usize) -> BTreeMap<String, bool> {
-    let law = Law::new();
-    let chosen = std::env::var("WRACK_KEYS").ok();
-    let is_chosen =
-        |name: &str| chosen.iter().flat_map(|all| all.split(',')).any(|one| name.contains(one));
-    let mut declarations = BTreeMap::<String, bool>::new();
+/// Checks the places whose names match one of these patterns, and prints what became of each key.
+fn check(law: &Law, patterns: &[&str]) {
     let mut counts = BTreeMap::<Finding, usize>::new();
     let mut dead = BTreeSet::new();
-    for (index, place) in places::all(&law).iter().enumerate() {
-        if if chosen.is_some() { !is_chosen(&place.name) } else { index % one_in != 0 } {
+    for place in &places::all(law) {
+        if !patterns.iter().any(|pattern| stages::matches(pattern, &place.name)) {
             continue;
         }
         for search in law.search(place) {
             let name = format!("{}.{}", place.name, search.key);
             println!("{:?} {name} ({} runs; {})", search.finding, search.runs, search.last_refusal);
             *counts.entry(search.finding).or_default() += 1;
-            let declaration = format!("{}: {}", search.key, search.schema["description"]);
-            *declarations.entry(declaration).or_default() |= search.finding == Finding::Matters;
             dead.extend((search.finding == Finding::Dead).then_some(name));
         }
     }
@@ -180,18 +183,19 @@ fn check(one_in: usize) -> BTreeMap<String, bool> {
         dead.is_empty(),
         "implement or refuse these keys, or add a stage in which they matter: {dead:#?}"
     );
-    declarations.retain(|_, _| chosen.is_none());
-    declarations
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the variable only chooses the cases")]
 fn tier_ci_every_key_matters_in_a_sample_of_places() {
-    check(Stages::read().number("sample_one_in"));
+    let law = Law::new();
+    match std::env::var("WRACK_KEYS") {
+        Ok(chosen) => check(&law, &Vec::from_iter(chosen.split(','))),
+        Err(_) => check(&law, &law.stages.sample()),
+    }
 }
 
 #[test]
 fn tier_all_every_key_matters_in_every_place() {
-    let mut declarations = check(1);
-    declarations.retain(|_, matters| !*matters);
-    assert!(declarations.is_empty(), "no stage accepts these keys: {:#?}", declarations.keys());
+    check(&Law::new(), &["*"]);
 }

@@ -2,7 +2,7 @@
 //!
 //! One declaration can be read in several places, and mean something in only some of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
@@ -37,6 +37,10 @@ pub struct Site {
 }
 
 impl Site {
+    pub fn table(&self) -> &Value {
+        self.file.pointer(&self.pointer).unwrap()
+    }
+
     /// The file with this value; `None` if it has that value already.
     pub fn with(&self, key: &str, value: Value) -> Option<Value> {
         let mut file = self.file.clone();
@@ -106,7 +110,7 @@ impl Place<'_> {
 
 /// All places, by name.
 pub fn all(law: &Law) -> Vec<Place<'_>> {
-    let mut walk = Walk { law, places: BTreeMap::new() };
+    let mut walk = Walk { law, places: BTreeMap::new(), declared: BTreeSet::new() };
     for (list, _) in LISTS {
         for schema in forms(&law.schema, &law.schema["properties"][list]["items"]) {
             let Some(kind) = kind_of(schema) else { continue };
@@ -117,9 +121,8 @@ pub fn all(law: &Law) -> Vec<Place<'_>> {
         }
     }
     for (stage, file) in law.stages.files.iter().enumerate() {
-        if let Err(title) = law.read(file) {
-            assert!(!law.stages.valid.contains(&stage), "{title}: {file}");
-            continue;
+        if law.stages.valid.contains(&stage) {
+            law.read(file).unwrap_or_else(|title| panic!("{title}: {file}"));
         }
         walk.visit(stage, "", "file", &law.schema);
     }
@@ -129,6 +132,8 @@ pub fn all(law: &Law) -> Vec<Place<'_>> {
 struct Walk<'a> {
     law: &'a Law,
     places: BTreeMap<String, Place<'a>>,
+    /// The schemas whose keys each place has already.
+    declared: BTreeSet<(String, *const Value)>,
 }
 
 impl<'a> Walk<'a> {
@@ -137,6 +142,9 @@ impl<'a> Walk<'a> {
         let root = &self.law.schema;
         let file = &self.law.stages.files[stage];
         let value = file.pointer(pointer).unwrap();
+        if !value.is_object() && !value.is_array() {
+            return;
+        }
         let form = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next());
         let name = form.filter(|form| VALUES.contains(form)).unwrap_or(name);
         let inner = if pointer.is_empty() { Vec::new() } else { forms(root, schema) };
@@ -151,8 +159,9 @@ impl<'a> Walk<'a> {
         let name = &qualified(name, pointer, schema, file);
         // A store also takes the parameters of its design.
         let mut designs = forms(root, &root["properties"]["design"]).into_iter();
-        let design =
-            designs.find(|design| kind_of(design).is_some_and(|kind| value["design"] == kind));
+        let design = value
+            .get("design")
+            .and_then(|name| designs.find(|one| one["properties"]["name"]["const"] == *name));
         for schema in design.into_iter().chain([schema]) {
             self.declare(name, schema);
         }
@@ -190,6 +199,9 @@ impl<'a> Walk<'a> {
     /// Adds the keys of a table to a place. The keys that all faults or all actions share belong to a place without a kind.
     fn declare(&mut self, name: &str, schema: &'a Value) -> &mut Place<'a> {
         let law = self.law;
+        if !self.declared.insert((name.into(), std::ptr::from_ref(schema))) {
+            return self.places.get_mut(name).unwrap();
+        }
         let (list, has_kind) = name.split_once('[').map_or((name, false), |(list, _)| (list, true));
         let kinds = forms(
             &law.schema,
@@ -254,6 +266,9 @@ fn kind_of(schema: &Value) -> Option<&str> {
 
 /// Whether a value has this one of several forms.
 fn fits(form: &Value, value: &Value) -> bool {
+    if !value.is_object() {
+        return value.is_array() && form["type"] != "object";
+    }
     let mut required = form["required"].as_array().into_iter().flatten().filter_map(Value::as_str);
     let is_kind = |(key, all): (&str, Vec<&str>)| {
         value[key].as_str().is_none_or(|name| all.contains(&&*name.replace('_', "-")))
@@ -266,7 +281,7 @@ fn qualified(name: &str, pointer: &str, schema: &Value, file: &Value) -> String 
     let table = file.pointer(pointer).unwrap();
     let part = |name: &str| {
         let name = name.split('.').next().unwrap();
-        PARTS.into_iter().find(|section| file[section].get(name).is_some()).unwrap()
+        PARTS.into_iter().find(|section| file[section].get(name).is_some()).unwrap_or_default()
     };
     let has = |key: &str| table.get(key).is_some();
     let kind = match name {

@@ -48,12 +48,17 @@ impl Stages {
         self.settings[key].as_u64().unwrap() as usize
     }
 
+    /// The places that CI checks.
+    pub fn sample(&self) -> Vec<&str> {
+        self.settings["sample"].as_array().unwrap().iter().filter_map(Value::as_str).collect()
+    }
+
     /// The values to try for a key or a form with this name.
     pub fn values(&self, name: &str) -> Option<&Vec<Value>> {
         self.settings["values"][name].as_array()
     }
 
-    /// Whether a key is exempt in a place. A `*` in a pattern stands for any text.
+    /// Whether a key is exempt in a place.
     pub fn is_exempt(&self, name: &str) -> bool {
         let groups = self.settings["exempt"].as_array().unwrap().iter();
         let mut patterns = groups.flat_map(|group| group["keys"].as_array().unwrap());
@@ -61,7 +66,8 @@ impl Stages {
     }
 }
 
-fn matches(pattern: &str, name: &str) -> bool {
+/// A `*` in the pattern stands for any text.
+pub fn matches(pattern: &str, name: &str) -> bool {
     let Some((start, rest)) = pattern.split_once('*') else { return pattern == name };
     name.strip_prefix(start)
         .is_some_and(|name| (0..=name.len()).any(|at| matches(rest, &name[at..])))
