@@ -187,7 +187,7 @@ impl Figures {
         };
         let mut all = Vec::new();
         if let Some(degraded) = self.degraded {
-            all.push((DEGRADED_ANSWERS.into(), share(degraded, self.service_ns.len())));
+            all.push((DEGRADED_ANSWERS.into(), share(degraded, self.served.0)));
         }
         for (name, call) in &self.calls {
             let errors = share(call.failed, call.ok + call.failed);

@@ -65,8 +65,9 @@ impl<'a> Comparison<'a> {
         if let Some(text) = self.too_few_seeds() {
             findings.push(plain(Level::Unknown, Class::Metric, "baseline", &text));
         }
-        if findings.is_empty() && self.has_other_values_after_an_edit() {
-            let text = "the scenario has changed since the baseline, and so have its metrics, but none is worse";
+        let has_failed = earlier.iter().chain(&findings).any(|one| one.level >= Level::Regression);
+        if !has_failed && self.has_other_values_after_an_edit() {
+            let text = "the scenario has changed since the baseline, and so have its metrics";
             findings.push(about_baseline(Level::Note, text));
         }
         findings.extend(self.not_compared());

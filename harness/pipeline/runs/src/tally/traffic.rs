@@ -28,7 +28,7 @@ pub struct Traffic {
     pub latencies: Durations,
     /// The times from invocation to completion of successful operations.
     pub service_times: Durations,
-    /// In an architecture, the successful operations that did without an optional step or used a fallback.
+    /// In an architecture, the served operations that did without an optional step or used a fallback.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub degraded: Option<u64>,
     /// The calls between the parts of an architecture, by a name such as `api -> db`.
@@ -102,8 +102,8 @@ impl Traffic {
 
 /// A step that fails after the answer, such as one of a consumer, does not degrade the answer.
 fn degraded(run: &Run, graph: &CallGraph) -> u64 {
-    let successful = run.history.operations.iter().filter(|operation| operation.is_ok());
-    let degraded = successful.filter(|operation| {
+    let served = due(run).filter(|request| request.is_counted && request.is_served);
+    let degraded = served.filter_map(|request| request.operation).filter(|operation| {
         graph.degraded_ns.get(&operation.id).is_some_and(|ns| *ns <= operation.complete.ns)
     });
     degraded.count() as u64
