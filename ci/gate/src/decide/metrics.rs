@@ -227,11 +227,11 @@ impl<'a> Comparison<'a> {
             }
             (Some(_), _) if clearest.is_clearly_worse() => (Outcome::Tolerated, clearest),
             (Some(_), _) => return None,
+            (None, _) if calls::is_of_calls(name) && !calls::matters(&overall) => return None,
             (None, 0) if has_same_runs => return None,
             (None, ..0) if has_same_runs => (Outcome::Better, overall),
             (None, _) if has_same_runs => (Outcome::WorseInSameRuns, overall),
             (None, _) if calls::has_died(&overall) => (Outcome::BeyondNoise, overall),
-            (None, _) if calls::is_of_calls(name) && !calls::matters(&overall) => return None,
             // The first releases stored no values of single seeds, so the noise is unknown.
             (None, loss) if !self.baseline.by_seed.contains_key(name) => {
                 if loss <= 0 {
