@@ -8,10 +8,9 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Slo;
 use wrack_history::{Judgement, Run, ScheduledFault, Verdict};
 use wrack_plain_text::text;
-use wrack_scenario::Scenario;
 use wrack_scenario::regression::Notice;
+use wrack_scenario::{Expectation, Scenario};
 
-use crate::request::RunRequest;
 use crate::vacuity::{self, Vacuity};
 use crate::{actions, architecture};
 
@@ -41,7 +40,7 @@ pub(crate) fn open(scenario: &Scenario, run: &mut Run, is_whole: bool) {
 }
 
 /// Adds the SLOs, and accepts what the variant expects.
-pub(crate) fn close(run: &mut Run, RunRequest { variant, design, .. }: &RunRequest<'_>) {
+pub(crate) fn close(run: &mut Run, variant: &Expectation) {
     derive_verdict(run);
     let mut entries = std::mem::take(&mut run.account.entries);
     if variant.anomaly.is_some() {
@@ -56,7 +55,7 @@ pub(crate) fn close(run: &mut Run, RunRequest { variant, design, .. }: &RunReque
         };
         entries = entries.into_iter().map(accept).collect();
     }
-    let is_exempt = run.slo_terms.exemption.is_some() || !design.abilities.objectives_decide;
+    let is_exempt = run.slo_terms.exemption.is_some();
     for slo in &run.slos {
         let is_miss_expected = slo.met == Some(false) && run.expects_miss(slo);
         let is_shared = run.slo_terms.share_of(&slo.name).is_some()

@@ -150,7 +150,7 @@ pub(crate) fn describe_with_figures(
         run.facts.shrink_to_fit();
     }
     compare(&mut run, variant);
-    account::close(&mut run, request);
+    account::close(&mut run, variant);
     (run, figures)
 }
 

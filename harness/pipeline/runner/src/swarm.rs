@@ -188,8 +188,11 @@ pub fn themes(scenario: &Scenario) -> Vec<&'static str> {
         .collect()
 }
 
-/// Whether this seed of a system's search is meant to inject faults, rather than to look for races.
+/// Whether this seed of a search is meant to inject faults. Some seeds of a system look for races instead.
 pub fn intends_faults(scenario: &Scenario, seed: u64) -> bool {
+    if scenario.architecture.is_some() {
+        return scenario.swarm.as_ref().is_some_and(|swarm| !swarm.faults.is_empty());
+    }
     let Some((system, swarm)) = themed_system(scenario) else { return false };
     let mut kinds = swarm.faults.iter().chain(system.search.faults.iter().flatten());
     let theme = ThemeOrder::new(scenario, system, swarm).theme(seed).theme;

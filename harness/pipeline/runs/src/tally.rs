@@ -47,12 +47,12 @@ pub use record::{RunRecord, Unexpected, UnsuccessfulAction};
 pub use sighting::{Breach, Family, Sighting, Size};
 pub use traffic::{CallTraffic, Durations, Traffic};
 
-/// With fewer seeds, a swarm can miss a required situation or fault by chance.
-const COVERAGE_SEEDS_MIN: u64 = 100;
+/// A single seed is a replay, which need not reach every situation and fault of its swarm.
+const COVERAGE_SEEDS_MIN: u64 = 2;
 const NO_OUTAGE_TESTED: &str = "the search ended before it had tested any of its planned outages: give it more time, or continue with --resume";
 const STOPPED_AT_EXIT: &str = "the search stopped at an exit before it had used its budget";
 const NO_FAULT_TESTED: &str = "no fault had an effect in any seed, so the search did not test how the system handles faults: \
-    run more seeds, or allow more kinds of faults in `[system.search]`";
+    run more seeds, or allow more kinds of faults in `[system.search]` or `[swarm]`";
 
 /// The result of many runs of one scenario and variant.
 #[derive(Clone, Debug, Serialize)]
@@ -172,7 +172,7 @@ pub struct Tally {
     outages: Vec<OutageCount>,
     /// Whether each kind of fault has had an effect.
     faults: BTreeMap<SmolStr, bool>,
-    /// Whether any seed was meant to inject faults into a system.
+    /// Whether any seed was meant to inject faults into a system or an architecture.
     intends_faults: bool,
     failed_commands: BTreeSet<SmolStr>,
     errors: SweepErrors,

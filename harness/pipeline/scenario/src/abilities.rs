@@ -34,8 +34,6 @@ pub struct Abilities {
     pub is_black_box: bool,
     /// Whether a run depends on the load of this machine, so that no other may run beside it.
     pub runs_alone: bool,
-    /// Whether a missed objective fails a run. Otherwise objectives also measure this machine.
-    pub objectives_decide: bool,
     /// Whether a run takes seconds instead of milliseconds, so that a search should try few.
     pub is_costly: bool,
     /// Whether its messages travel on the links of the simulator.
@@ -94,7 +92,6 @@ impl Abilities {
         has_smoke_test: false,
         is_black_box: false,
         runs_alone: false,
-        objectives_decide: true,
         is_costly: false,
         has_simulated_links: true,
         keeps_logs: false,

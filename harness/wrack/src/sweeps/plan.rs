@@ -157,7 +157,7 @@ impl Plan {
         let digests =
             |plan: &Self| Vec::from_iter(plan.systems.values().map(|system| system.digest.clone()));
         if shard.provenance.is_none() && digests(self) != digests(shard) {
-            errln!("warning: the shards ran with different system files");
+            return Err("it ran with another system file".into());
         }
         match (&mut self.provenance, &shard.provenance) {
             (Some(own), Some(other)) => own

@@ -29,9 +29,6 @@ pub struct PlannedGroup {
     share_per_million: u32,
     follows: BTreeSet<SmolStr>,
     coverage: Coverage,
-    /// Whether SLOs are only warnings, because they also measure this machine.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub excuses_objectives: bool,
     /// How the SLOs apply to the variant. Absent without SLOs, and in sweeps of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slo_terms: Option<SloTerms>,
@@ -50,7 +47,6 @@ impl PlannedGroup {
             share_per_million: variant.share_per_million,
             follows: variant.consequences(),
             coverage: Coverage::new(scenario, design.info),
-            excuses_objectives: !design.abilities.objectives_decide,
             slo_terms: scenario.has_objectives().then(|| scenario.slo_terms(variant, design.info)),
         }
     }
@@ -64,7 +60,7 @@ impl PlannedGroup {
             exemption: (self.expected != "valid").then_some(SloExemption::EarlierRelease),
             ..SloTerms::default()
         });
-        group.objectives_decide = !self.excuses_objectives && group.slo_terms.exemption.is_none();
+        group.objectives_decide = group.slo_terms.exemption.is_none();
         group.is_guided = self.seed.is_some();
         let mut codes = self.follows.clone();
         codes.insert(self.expected.as_str().into());

@@ -124,7 +124,7 @@ pub struct RunRecord {
     /// The kinds of its faults, and whether any of each kind had an effect. A failpoint also counts as its action.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub faults: BTreeMap<SmolStr, bool>,
-    /// Whether it is a seed of a system's search that is meant to inject faults.
+    /// Whether it is a seed of a search that is meant to inject faults.
     #[serde(default, skip_serializing_if = "is_false")]
     pub intends_faults: bool,
     /// If its verdict is unknown: the kinds of its faults whose command in the background had no effect.
