@@ -106,6 +106,10 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> (Environment, DiskModel)
         client_latency: network.delay(CLIENT_LATENCY.name),
         sync_latency: disk.delay(SYNC_LATENCY.name),
     };
+    if let Some(span) = disk.span(MODEL.name).filter(|_| scope.has_architecture) {
+        let title = "`disk.model` applies only to real programs";
+        root.report(ParseError::new(span, title, "would have no effect").help("remove it"));
+    }
     if let Some(engine) = scope.service_engine() {
         let refuse = |span, key: &str, help: &str| {
             let title = format!("`{key}` does not apply to a service on {}", engine.name);

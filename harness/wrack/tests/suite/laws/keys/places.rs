@@ -170,7 +170,9 @@ impl<'a> Walk<'a> {
         if let Some(list) = shared {
             self.declare(list, schema);
         }
-        for place in shared.into_iter().chain([name.as_str()]) {
+        // A table of names, such as `[cache]`, has no keys of its own.
+        let own = schema.get("properties").map(|_| name.as_str());
+        for place in shared.into_iter().chain(own) {
             let found = &mut self.places.get_mut(place).unwrap().found;
             found.push((stage, pointer.into()));
             found.dedup();
