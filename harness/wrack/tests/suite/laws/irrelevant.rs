@@ -16,6 +16,8 @@ const HEADING: &str = "title = 't'\nstory = 's'\nhypothesis = 'h'\n";
 /// When the fault of each case begins.
 const AT: &str = "at = '3s'";
 
+const FAULTS: &[&str] = &["'crash'", "'partition'\nmessages = 'peers'", "'partition'", "'pause'"];
+
 /// A design, its parameters and further sections, its workload, and the targets of faults besides its nodes.
 const DESIGNS: &[(&str, &str, &str, &[&str])] = &[
     ("single-writer", "lease = '2s'", "register", &["{ role = 'owner' }"]),
@@ -57,7 +59,8 @@ fn the_time_of_a_fault_and_a_tiny_capacity_do_not_matter_to_a_design() {
         let (design, keys, workload, roles) = DESIGNS[number as usize % DESIGNS.len()];
         let (text, nodes) = design_and_load(design, keys, workload, 20);
         let node = format!("'{}'", choices.one_of(&nodes));
-        let text = text + &fault(choices, roles.first().unwrap_or(&node.as_str()));
+        let kind = FAULTS[number as usize % FAULTS.len()];
+        let text = text + &fault(kind, roles.first().unwrap_or(&node.as_str()));
         let capacity = format!("{text}[[capacity]]\nservice_time = '1us'\n");
         let changes = vec![("shift", shifted(&text, choices)), ("capacity", capacity)];
         Case { text, changes }
@@ -70,7 +73,7 @@ fn the_time_of_a_fault_and_names_do_not_matter_to_an_architecture() {
         let choices = &mut Choices::new(number);
         let (text, nodes) = Generated { rate: 15, ..Generated::new(number) }.text_and_nodes();
         let node = format!("'{}'", choices.one_of(&nodes));
-        let text = text + &fault(choices, &node);
+        let text = text + &fault(choices.one_of(FAULTS), &node);
         let changes = vec![("shift", shifted(&text, choices)), ("names", renamed(&text))];
         Case { text, changes }
     });
@@ -146,12 +149,10 @@ fn check_cases(count: u64, generate: impl Fn(u64) -> Case) {
     assert!(3 * tested.get() >= 2 * cases, "only {} of {cases} cases had a verdict", tested.get());
 }
 
-fn fault(choices: &mut Choices, target: &str) -> String {
-    let kinds = ["'partition'\nmessages = 'peers'", "'crash'", "'pause'", "'partition'"];
+fn fault(kind: &str, target: &str) -> String {
     format!(
         "[phases]\nfaults = '8s'\nquiet = '4s'\n\
-         [[fault]]\nkind = {}\ntarget = {target}\n{AT}\nfor = '3s'\nmin_effect = 0\n",
-        choices.one_of(&kinds)
+         [[fault]]\nkind = {kind}\ntarget = {target}\n{AT}\nfor = '3s'\nmin_effect = 0\n"
     )
 }
 
