@@ -74,7 +74,7 @@ def measure(row: dict[str, Any], options: argparse.Namespace) -> Result:
     kept = wrack("keep", shrunk, writes="*.toml").read_text()
     (folder / "fixed.toml").write_text(with_correct_design(kept, row["variant"]))
     gate = json.loads(wrack("gate", "fixed.toml", writes="gate.json").read_text())
-    # The gate gives this name to its warnings about variations, such as another anomaly.
+    # The gate gives this name to its notes about variations, such as another anomaly.
     warns = any(finding["name"] == "revision" for finding in gate["cases"][0]["findings"])
     passes = gate["level"] in ("note", "warning") and not warns
     rate = tomllib.loads(kept)["regression"]

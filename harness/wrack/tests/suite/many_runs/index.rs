@@ -49,9 +49,10 @@ fn a_gate_lists_new_failures_then_known_ones_then_the_rest() {
         ["#new", "later blind_rmw", "#failed", "known blind_rmw", "#passed"]
     );
     go(&folder, "gate absent.toml").exits(74);
-    for stale in ["index.html", "samples/known/reference.html"] {
-        assert!(!folder.path().join("wrack-gate").join(stale).exists(), "{stale}");
-    }
+    let sample = folder.path().join("wrack-gate/samples/known/reference.html");
+    assert!(sample.exists(), "a gate that cannot start deletes nothing");
+    go(&folder, "gate later.toml --seeds 0..1").exits(1);
+    assert!(!sample.exists());
 }
 
 #[test]
