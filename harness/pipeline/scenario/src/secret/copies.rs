@@ -192,7 +192,9 @@ pub(crate) fn restore(path: &Path, copy: &str) -> Option<String> {
         return None;
     }
     let own = literals(copy);
-    let source = fs::read_to_string(original_of(path, copy)?).ok()?;
+    let file = original_of(path, copy)?;
+    let source = fs::read_to_string(&file).ok()?;
+    let folder = file.parent()?.display().to_string();
     let originals = literals(&source);
     let placeholders = Vec::from_iter(own.iter().flat_map(Literal::placeholders));
     let restored = replace(copy, &own, |literal| {
@@ -202,6 +204,11 @@ pub(crate) fn restore(path: &Path, copy: &str) -> Option<String> {
         let original = originals.iter().find(|original| original.path == literal.path);
         if let Some(original) = original.filter(|original| fills(&literal.text, &original.text)) {
             return Some(source[original.span.clone()].to_owned());
+        }
+        // The copy of a Maelstrom program has its folder in place of `{here}`.
+        let located = original.map(|original| original.text.replace("{here}", &folder));
+        if let Some(text) = located.filter(|text| fills(&literal.text, text)) {
+            return Some(toml::Value::from(text).to_string());
         }
         // A command can repeat the password of a URL. Once the URL is restored, nothing else would reveal the placeholder.
         let repeated = placeholders.iter().find(|name| literal.text.contains(**name))?;

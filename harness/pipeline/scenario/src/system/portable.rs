@@ -30,7 +30,8 @@ impl System {
     pub fn for_results(self) -> Self {
         let source = match self.programs {
             Some(_) => {
-                let source = self.source.replace("{here}", &self.absolute_here());
+                let source = self.omit_restorable(&self.source);
+                let source = source.replace("{here}", &self.absolute_here());
                 self.with_secrets_from(&source).unwrap_or(source)
             }
             None if self.is_supervised && !self.source.is_empty() => {
@@ -51,8 +52,21 @@ impl System {
         Some(relative.unwrap_or(original).display().to_string())
     }
 
+    /// A result of an earlier release names no file from which a copy could get its secrets back.
+    fn has_original(&self, source: &str) -> bool {
+        self.path.is_file() || source.contains(SECRETS_FROM)
+    }
+
+    fn omit_restorable(&self, source: &str) -> String {
+        if self.has_original(source) { omit(source) } else { source.to_owned() }
+    }
+
     fn with_secrets_from(&self, source: &str) -> Option<String> {
-        let original = self.secrets_from(source, None)?;
+        let mut original = self.secrets_from(source, None)?;
+        // Its folder must have the same spelling as `{here}`, or the secrets beside that could not be restored.
+        if !source.contains(SECRETS_FROM) {
+            original = std::path::absolute(&self.path).ok()?.display().to_string();
+        }
         let mut file = source.parse::<Table>().ok()?;
         file.get_mut(SECTION.name)?.as_table_mut()?.insert(SECRETS_FROM.into(), original.into());
         Some(file.to_string())
@@ -99,9 +113,8 @@ impl System {
     /// If the system was not read from this text.
     pub(crate) fn portable(&self, source: &str, file: Option<&Path>) -> String {
         let relative = file.and_then(|file| path_between(file.parent()?, &self.here()));
-        // A result of an earlier release names no file from which a copy could get them back.
-        let has_original = self.path.is_file() || source.contains(SECRETS_FROM);
-        let source = if has_original { omit(source) } else { source.to_owned() };
+        let has_original = self.has_original(source);
+        let source = self.omit_restorable(source);
         let mut file = applied(&disown_settings(&source)).expect("it was read before");
         let is_original = self.path.is_file() && !is_written_by_wrack(&file);
         file.retain(|key, _| key == SECTION.name);

@@ -164,4 +164,10 @@ environment.WORD = { secret = "CANARY1" }
         .unwrap();
     check(folder.path(), "run ./calm.toml --out out/run", r#""echo": "secret-1""#).exits(1);
     check(folder.path(), "replay RESULT --trace", "has secret-1 and password=***");
+
+    let system = NODE.replace("node.py", "node.py --password CANARY2x");
+    fs::write(folder.path().join("system.toml"), system + "requests = 'echo'\n").unwrap();
+    fs::write(folder.path().join("calm.toml"), SCENARIO.replace("append-set", "echo")).unwrap();
+    check(folder.path(), "run ./calm.toml --system system.toml --out out/run", "INVALID").exits(1);
+    check(folder.path(), "replay RESULT --trace", "has secret-1 and password=***");
 }
