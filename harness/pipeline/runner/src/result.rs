@@ -43,6 +43,7 @@ pub(crate) fn describe_with_figures(
     let is_cut_short = is_cut_short(&record);
     let refusal = refusal(&record);
     let has_untested = vacuity::drop_untestable(scenario, &mut judgements);
+    vacuity::doubt_long_bound(scenario, &mut judgements);
     let actions = actions::outcomes(scenario, &mut record);
     let derived_timers = derived::of_run(request, &record, extended_bounds);
     let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;

@@ -62,9 +62,11 @@ fn settings(scenario: &Scenario) -> Vec<Override> {
     for variant in scenario.variants.iter().filter(|variant| !variant.misses.is_empty()) {
         settings.push(format!("variants.{}.misses=[]", variant.variant));
     }
-    for (key, length) in [("phases.faults", "20s"), ("phases.quiet", "40s")] {
+    // Requests must often meet on one key to break a promise.
+    for (key, value) in [("workload.keys", "20"), ("phases.faults", "20s"), ("phases.quiet", "40s")]
+    {
         if scenario.is_default(key) {
-            settings.push(format!("{key}={length}"));
+            settings.push(format!("{key}={value}"));
         }
     }
     let parse = |setting: &String| {

@@ -57,11 +57,17 @@ pub(crate) fn untested_promises(scenario: &Scenario) -> Vec<Entry> {
     let entry = |view: View<'_>| {
         let guarantee = wrack_checkers::profile(view.code).name;
         let endpoint = &view.endpoints.first()?.name;
-        let reason = format!(
-            "{guarantee} of `{endpoint}` was not tested, because {}: change `workload.mix`, or set \
-             `promises.{guarantee} = false` for this scenario",
-            view.missing_load()?
-        );
+        let reason = match view.missing_load() {
+            Some(lack) => format!(
+                "{guarantee} of `{endpoint}` was not tested, because {lack}: change `workload.mix`, or set \
+                 `promises.{guarantee} = false` for this scenario"
+            ),
+            None => format!(
+                "{guarantee} of `{endpoint}` was not tested against the writes of `{writer}`: add `{writer}` to \
+                 `workload.mix`, with the weight 0 if it is meant to be left out",
+                writer = view.forgotten_writer()?.name
+            ),
+        };
         let name = format!("{guarantee} of {endpoint}");
         // A swarm can pick another mix for each seed.
         Some(Entry { depends_on_seed: true, ..Entry::not_tested(Subject::Promise, name, reason) })

@@ -139,6 +139,18 @@ impl<'a> View<'a> {
         (!is_written).then(|| format!("no request of the mix writes `{}`", self.subject().name))
     }
 
+    /// An endpoint that writes what the promise reads, and that the mix does not mention.
+    pub(super) fn forgotten_writer(&self) -> Option<&'a PublicEndpoint> {
+        if !self.is_about_reads() {
+            return None;
+        }
+        self.architecture.endpoints.iter().find(|endpoint| {
+            endpoint.change_of(self.part).is_some()
+                && !is_called(self.scenario, endpoint)
+                && self.scenario.is_default(&format!("workload.mix.{}", endpoint.name))
+        })
+    }
+
     /// Calls a checker with the operations and facts that concern the promise.
     pub fn examine<T>(&self, observed: &Observed<'_>, check: impl FnOnce(&Evidence<'_>) -> T) -> T {
         let readers = self.readers(observed);

@@ -159,8 +159,9 @@ impl Group {
             entries.push(Entry { reason: Some(reason), ..entry }.accepted(waiver));
         }
         let gaps = self.gaps();
-        entries
-            .extend(gaps.into_iter().map(|gap| Entry::not_tested(Subject::Run, "coverage", gap)));
+        if !gaps.is_empty() {
+            entries.push(Entry::not_tested(Subject::Run, "the planned runs", gaps.join("; ")));
+        }
         entries
     }
 

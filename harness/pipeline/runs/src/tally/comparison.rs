@@ -72,7 +72,7 @@ pub(super) struct Verdicts {
 
 impl Verdicts {
     pub fn add(&mut self, record: &RunRecord) {
-        let RunRecord { seed, trace_hash, .. } = record;
+        let RunRecord { seed, trace_hash, ok_operations, .. } = record;
         for (code, verdict) in &record.guarantees {
             let counts = self.guarantees.entry(code.clone()).or_default();
             match verdict {
@@ -89,7 +89,8 @@ impl Verdicts {
             self.unknown += 1;
             self.first_unknown = self.first_unknown.take().into_iter().chain([this]).min();
         }
-        self.digest = self.digest.wrapping_add(Digest::of(&(seed.first, trace_hash)));
+        self.digest =
+            self.digest.wrapping_add(Digest::of(&(seed.first, trace_hash, ok_operations)));
     }
 }
 

@@ -13,7 +13,7 @@ use crate::overrides::merge::{self, EmptyTable};
 use crate::overrides::{Override, overrides_in, owned};
 use crate::parse_error::ParseError;
 use crate::sections::{
-    action, architecture, comparison, fault, heading, regression, route, slo, variants,
+    action, architecture, comparison, fault, heading, regression, route, slo, timing, variants,
 };
 use crate::{Scenario, syntax, value};
 
@@ -77,7 +77,9 @@ impl Shared {
         let (document, syntax) = syntax::parse(&self.padded);
         // A regression spells out its own load and faults, and follows only the parts of the shared file.
         let is_regression = root.contains_key(regression::SECTION.name);
-        for (key, mut item) in document.into_inner() {
+        let mut document = document.into_inner();
+        follow_shared_faults(&mut document, faults_of(root).len());
+        for (key, mut item) in document {
             let name: &str = key.get_ref();
             if name == ARCHITECTURE.name {
                 let title = "a shared architecture cannot build on another file";
@@ -195,6 +197,36 @@ fn overlay_section<'a>(
         }
     }
     merge::items(shared, own, &[name], EmptyTable::ChangesNothing)
+}
+
+fn faults_of<'a, 'b>(root: &'a DeTable<'b>) -> &'a [Item<'b>] {
+    let list = root.get(fault::SECTION.name).and_then(|item| item.get_ref().as_array());
+    list.map_or(&[], |list| list)
+}
+
+/// Renumbers `fault.0` in the SLOs of the shared file, whose faults move behind the scenario's own. A stated `id` stays.
+fn follow_shared_faults(shared: &mut DeTable<'_>, own_faults: usize) {
+    let is_numbered_by_position = |fault: &Item<'_>| fault.get_ref().get(timing::ID.name).is_none();
+    let moves = Vec::from_iter(faults_of(shared).iter().map(is_numbered_by_position));
+    let renumbered = |span: &str| {
+        let rest = span.trim().strip_prefix("fault.")?;
+        let grace = rest.trim_start_matches(|c: char| c.is_ascii_digit());
+        let position: usize = rest[..rest.len() - grace.len()].parse().ok()?;
+        moves.get(position)?.then(|| format!("fault.{}{grace}", position + own_faults))
+    };
+    let Some(DeValue::Array(slos)) = shared.get_mut(slo::SECTION.name).map(Item::get_mut) else {
+        return;
+    };
+    for slo in slos.iter_mut() {
+        let DeValue::Table(keys) = slo.get_mut() else { continue };
+        for key in ["during", "after"] {
+            if let Some(DeValue::String(span)) = keys.get_mut(key).map(Item::get_mut)
+                && let Some(new) = renumbered(span)
+            {
+                *span = new.into();
+            }
+        }
+    }
 }
 
 /// An SLO without its target. Two SLOs for which this is equal have the same name.

@@ -39,7 +39,13 @@ pub(crate) fn read(fields: &mut Fields, info: &WorkloadInfo, scope: &Scope) -> M
     let functions = Vec::from_iter(info.functions.iter().copied().chain(own));
     let mut weights = vec![0; functions.len()];
     let mut sound = true;
-    for (name, span, item) in table.entries() {
+    let entries = table.entries();
+    // A promise depends on every endpoint that writes, unless the file leaves one out on purpose.
+    let is_omitted = |function: &&&str| entries.iter().all(|(name, ..)| name != *function);
+    for function in functions.iter().filter(is_omitted).filter(|_| scope.has_architecture) {
+        table.default(function, 0);
+    }
+    for (name, span, item) in entries {
         let what = scope.function_noun(info);
         let Some(position) = table.accept(position(&what, name, span.clone(), &functions)) else {
             sound = false;

@@ -156,3 +156,42 @@ fn gate_and_sweep_test_the_slos_and_the_promises_of_an_architecture_without_faul
         wrack(folder.path(), &line).exits(1).prints("FAIL retries/random-faults: ");
     }
 }
+
+#[test]
+fn a_shared_slo_follows_its_own_fault() {
+    let folder = tempfile::tempdir().unwrap();
+    let slow = |target: &str, delay: &str, at: &str| {
+        format!(
+            "[[fault]]\nkind = 'slow-worker'\ntarget = '{target}'\ndelay = '{delay}'\nat = '{at}'\nfor = '1s'\n"
+        )
+    };
+    let slo =
+        "[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nduring = 'fault.0'\nat_most = '100ms'";
+    write(&folder, "shop.toml", format!("{SHOP}{}{slo}", slow("db", "200ms", "0s")));
+    write(
+        &folder,
+        "more.toml",
+        format!("architecture = 'shop.toml'\n{}", slow("api", "1ms", "2500ms")),
+    );
+    wrack(folder.path(), "run more.toml --keep none --set workload.rate=200/s")
+        .exits(1)
+        .prints("during fault.1");
+}
+
+#[test]
+fn a_staleness_bound_needs_every_writer_and_a_load_that_can_exceed_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let text = "workload = { rate = '60/s', keys = 5, mix = { look = 3, buy = 1 } }
+        phases = { faults = '4s', quiet = '3s' }
+        service.api.endpoint.look.calls = [{ read = 'db', cache = 'redis' }]
+        service.api.endpoint.look.promises.bounded-staleness = '30s'
+        service.api.endpoint.buy.calls = [{ write = 'db' }]
+        service.api.endpoint.refund.calls = [{ write = 'db' }]
+        cache.redis.ttl = '1s'
+        store.db.time = '2ms'";
+    write(&folder, "shop.toml", text);
+    let run = |more: &str| wrack(folder.path(), &format!("run shop.toml --keep none{more}"));
+    run("").exits(2).prints("`refund`");
+    run(" --set workload.mix.refund=0").exits(0);
+    run(" --set workload.mix.refund=0 --set cache.redis.ttl=60s").exits(2).prints("phases.quiet");
+}
