@@ -8,6 +8,7 @@ use wrack_history::capacity::Usage;
 use wrack_history::event::LogEntry;
 use wrack_history::figure::Figure;
 use wrack_history::gameday::Standing;
+use wrack_history::gate::Unit;
 use wrack_history::run::{ChartData, RESULT_FORMAT, Run, Slo};
 use wrack_history::slo_terms::SloTerms;
 use wrack_history::{Fact, FactRecord, Judgement, Seed, SmolStr, shell};
@@ -51,7 +52,8 @@ pub(crate) fn describe_with_figures(
     if let Some(graph) = &record.call_graph {
         architecture::discount_idle_faults(graph, &names, &mut faults);
     }
-    // A stall concerns only the guarantees about time, which name it.
+    // A stall concerns only the guarantees and SLOs about time, which name it.
+    let machine_stall = doubts.iter().find(|doubt| matches!(doubt, Doubt::Stalled(_)));
     let doubts = doubts.iter().filter(|doubt| !matches!(doubt, Doubt::Stalled(_)));
     let recorded_doubts: Vec<String> = doubts.map(Doubt::to_string).collect();
     let mut run = Run {
@@ -130,6 +132,9 @@ pub(crate) fn describe_with_figures(
     if has_stalls {
         mention_stalls(&scenario.slos, &mut run.slos);
     }
+    if let Some(stall) = machine_stall {
+        withdraw_missed_durations(&mut run.slos, stall);
+    }
     if is_cut_short {
         withdraw_objectives(&mut run);
     }
@@ -195,6 +200,16 @@ fn mention_stalls(objectives: &[Objective], slos: &mut [Slo]) {
     }
 }
 
+/// A stall of the test machine lengthens whatever is measured in real time, so it may be the reason for a miss.
+fn withdraw_missed_durations(slos: &mut [Slo], stall: &Doubt) {
+    for slo in slos {
+        if slo.met == Some(false) && slo.measured.is_some_and(|value| value.unit == Unit::Ns) {
+            (slo.met, slo.measured) = (None, None);
+            slo.observed += &format!(", but {stall}");
+        }
+    }
+}
+
 /// The time after a run was stopped would count as an outage, and its operations not at all.
 fn withdraw_objectives(run: &mut Run) {
     for slo in &mut run.slos {
@@ -252,5 +267,24 @@ fn refusal(record: &Record) -> Option<Refusal> {
     match (record.phases.end_ns, &record.doubts[..]) {
         (0, [Doubt::Refused(refusal), ..]) => Some(refusal.clone()),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_history::gate::Measured;
+
+    use super::{Doubt, Slo, Unit, withdraw_missed_durations};
+
+    #[test]
+    fn a_stall_of_the_machine_withdraws_only_missed_durations() {
+        let slo = |unit, met| Slo {
+            met: Some(met),
+            measured: Some(Measured { number: 1, unit, higher_is_better: false, events: 1 }),
+            ..Slo::default()
+        };
+        let mut slos = [slo(Unit::Ns, false), slo(Unit::Ns, true), slo(Unit::PerMillion, false)];
+        withdraw_missed_durations(&mut slos, &Doubt::Stalled(1));
+        assert_eq!(slos.map(|slo| slo.met), [None, Some(true), Some(false)]);
     }
 }
