@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use wrack_history::action::is_action;
-use wrack_history::{ScenarioKind, Setting};
+use wrack_history::{ScenarioKind, Setting, Target};
 use wrack_plain_text::text::name_of;
 use wrack_scenario::{Expectation, Scenario};
 
@@ -80,12 +80,24 @@ fn faults(scenario: &Scenario) -> Vec<String> {
     let written = scenario.faults.iter().filter(|_| scenario.kind != ScenarioKind::Regression);
     for fault in written.map(|entry| &entry.fault) {
         let noun = if is_action(&fault.kind) { "action" } else { "fault" };
-        names.push(match fault.settings.0.get("target") {
-            Some(Setting::Target(target)) => format!("{noun} {} on {target}", fault.kind),
-            _ => format!("{noun} {}", fault.kind),
-        });
+        let mut name = format!("{noun} {}", fault.kind);
+        for (key, word) in [("target", "on"), ("towards", "->")] {
+            if let Some(Setting::Target(target)) = fault.settings.0.get(key) {
+                name += &format!(" {word} {}", target_name(scenario, target));
+            }
+        }
+        names.push(name);
     }
     let random = scenario.swarm.iter().flat_map(|swarm| &swarm.faults);
     names.extend(random.map(|kind| format!("random fault {kind}")));
     names
+}
+
+/// All nodes of a part have the part's name, so that a fault stays the same when the part gets more replicas.
+fn target_name(scenario: &Scenario, target: &Target) -> String {
+    let (Some(architecture), Target::Nodes(nodes)) = (&scenario.architecture, target) else {
+        return target.to_string();
+    };
+    let part = architecture.parts.iter().find(|part| architecture.nodes_of(part) == nodes);
+    part.map_or_else(|| target.to_string(), |part| part.name.to_string())
 }

@@ -81,6 +81,7 @@ impl<'a> Known<'a> {
 /// | a regression, or an allowed finding that is new, after an upgrade of Wrack | any | any | as without | unknown |
 /// | a group, guarantee, promise, SLO or fault is gone | yes | any | baseline | unknown |
 /// | unknown run, objective without enough data, too few seeds, no seed run twice, no group | any | any | unknown | unknown |
+/// | there is no baseline | | has tolerances | baseline | unknown |
 /// | a [`Gap`] | any | not allowed | untested | unknown |
 /// | | any | allowed | untested | warning |
 /// | missed or unknown SLO of a variant that reproduces an incident or a known bug | any | any | as above | warning |
@@ -405,6 +406,11 @@ fn whole(known: &Known<'_>, observed: &[Observed]) -> Vec<Finding> {
         let text =
             "an earlier Wrack wrote the baseline; until you renew it, a worse metric is unknown";
         findings.push(about_baseline(Level::Note, text));
+    }
+    if known.baseline.is_none() && !known.policy.tolerances.is_empty() {
+        let text = "the policy has tolerances for metrics, but there is no baseline to compare with: pass --baseline, \
+                    or create one with --write-baseline";
+        findings.push(about_baseline(Level::Unknown, text));
     }
     findings.extend(skipped_slos(observed));
     for group in known.baseline.iter().flat_map(|baseline| &baseline.groups) {

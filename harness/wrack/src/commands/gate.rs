@@ -41,7 +41,11 @@ const COVERAGE_SEEDS_STEP: u64 = 10;
 pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     limit_jobs(options.jobs)?;
     let mut folder = GateFolder::open(options)?;
-    let policy = options.policy.as_deref().map(policy).transpose()?.unwrap_or_default();
+    let mut policy = options.policy.as_deref().map(policy).transpose()?.unwrap_or_default();
+    if options.baseline.is_none() && options.write_baseline.is_some() {
+        // The tolerances will apply to the baseline that this gate creates.
+        policy.tolerances.clear();
+    }
     let baseline = options.baseline.as_deref().map(baseline::read).transpose()?;
     require_deterministic(options.on.engine)?;
     let designs = &with_engine(designs, options.on.engine)?;
@@ -81,7 +85,12 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
         Format::Json => print(output::gate::json(&gate))?,
     }
     if let Some(path) = &options.write_baseline {
-        baseline::write(path, &gate, &Baseline::after(&known, &observed))?;
+        baseline::write(
+            path,
+            options.baseline.as_deref(),
+            &gate,
+            &Baseline::after(&known, &observed),
+        )?;
     }
     job.folder.show_index();
     Ok(match gate.level {

@@ -154,8 +154,13 @@ fn a_metric_that_is_worse_than_the_baseline_exits_3() {
     let better = p99.as_u64().unwrap() - 1;
     gated.replace(&format!("\"number\": {p99}"), &format!("\"number\": {better}"));
     gated.gate(&BASELINE).exits(3).says("latency p99 regressed");
+    let before = gated.read("baseline.json");
+    gated.gate(&[BASELINE, WRITE].concat()).exits(3).says("was not written");
+    assert_eq!(gated.read("baseline.json"), before);
     gated.write("gate.toml", "[[metric]]\nname = \"latency-p99\"\nfloor = \"1us\"\n");
     gated.gate(&[BASELINE, POLICY].concat()).exits(0).says("PASS gate");
+    gated.gate(&POLICY).exits(2).says("there is no baseline to compare with");
+    gated.gate(&[POLICY, WRITE].concat()).exits(0);
 }
 
 #[test]

@@ -16,18 +16,32 @@ pub fn read(path: &Path) -> Result<Baseline, Failure> {
     Baseline::read(&text).map_err(|error| Failure::input(format!("{}:{error}", path.display())))
 }
 
-/// Writes the baseline, unless results are unknown or not deterministic. The gate has then not passed.
-pub fn write(path: &Path, gate: &Gate, baseline: &Baseline) -> Result<(), Failure> {
-    let is_inconclusive = |class| matches!(class, Class::Unknown | Class::Nondeterminism);
-    let findings = gate.all().into_iter().map(|(_, finding)| finding);
-    let mut findings = findings.filter(|finding| !finding.level.passes());
-    if findings.any(|finding| is_inconclusive(finding.class)) {
-        let shown = path.display();
+/// Writes the baseline, unless that would hide the reason why the gate has not passed. It was compared with the file `compared`.
+pub fn write(
+    path: &Path,
+    compared: Option<&Path>,
+    gate: &Gate,
+    baseline: &Baseline,
+) -> Result<(), Failure> {
+    let shown = path.display();
+    let mut findings = Vec::from_iter(gate.all().into_iter().map(|(_, finding)| finding));
+    findings.retain(|finding| !finding.level.passes());
+    if findings
+        .iter()
+        .any(|finding| matches!(finding.class, Class::Unknown | Class::Nondeterminism))
+    {
         errln!("{shown} was not written: a baseline needs conclusive results");
         return Ok(());
     }
+    // Otherwise a retry of the same job would pass.
+    let is_same_file =
+        compared.is_some_and(|old| old.canonicalize().ok() == path.canonicalize().ok());
+    if is_same_file && findings.iter().any(|finding| finding.level == Level::Regression) {
+        errln!("{shown} was not written: to accept the regression, write it without --baseline");
+        return Ok(());
+    }
     output::write(path, Kind::Baseline, baseline.write())?;
-    errln!("wrote the baseline {}", path.display());
+    errln!("wrote the baseline {shown}");
     Ok(())
 }
 

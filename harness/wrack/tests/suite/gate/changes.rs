@@ -73,9 +73,13 @@ fn whatever_is_taken_out_of_a_scenario_is_unknown_until_the_baseline_is_renewed(
         ("[[slo]]\nmetric = 'latency'\nat_most = '9s'\n", "SLO latency p99 of all"),
         ("[[slo]]\nmetric = 'availability'\nat_least = '1%'\n", "SLO availability"),
         ("[[fault]]\nkind = 'pause'\ntarget = 'db'\nat = '1s'\nfor = '1s'\n", "fault pause on db"),
+        (
+            "[[fault]]\nkind = 'loss'\ncall = 'api -> db'\nshare = '50%'\nat = '200ms'\nfor = '700ms'\n",
+            "fault loss on api -> db",
+        ),
     ];
     let start = "workload.rate = '60/s'\nphases = { faults = '3s', quiet = '2s' }\n\
-                 store.db.time = '1ms'\n[service.api]\ncalls = [{ write = 'db' }]\n";
+                 store.db.time = '1ms'\n[service.api]\nreplicas = 2\ntimeout = '2s'\ncalls = [{ write = 'db' }]\n";
     let kept = "[[fault]]\nkind = 'pause'\ntarget = 'api'\nat = '2200ms'\nfor = '600ms'\n";
     let whole = format!("{start}{}{kept}", parts.map(|(text, _)| text).concat());
     let folder = project(&whole);
