@@ -514,7 +514,7 @@ mod tests {
         );
         slo(
             "metric = \"duplicate-effects\"\ndeadline = «\"1s\"»\nat_most = \"1%\"",
-            "`deadline` is only valid for `reconciliation` and `slow-requests`",
+            "`deadline` is only valid for `reconciliation`, `recovery` and `slow-requests`",
         );
         slo(
             "metric = \"duplicate-effects\"\nslice = «\"1m\"»\nat_most = \"1%\"",

@@ -147,7 +147,8 @@ impl Law {
             }
         }
         search.runs += accepted;
-        if accepted == 0 {
+        // If the reader accepts only one value, such as `health = false`, the value cannot change.
+        if accepted + usize::from(site.table().get(search.key).is_some()) < 2 {
             search.refusals += 1;
         } else {
             search.finding = Finding::Dead;
