@@ -344,7 +344,11 @@ impl Writer<'_> {
             true => lengths.with(phases::FOLLOW_RECOVERY.name, Setting::Flag(true)),
             false => lengths,
         };
-        let mut text = section(phases::SECTION, &lengths);
+        let mut usual = defaults(phases::SECTION.parameters());
+        if scenario.faults.iter().any(phases::may_stretch_default) {
+            usual.0.remove(phases::FAULTS.name);
+        }
+        let mut text = section_with(&[phases::SECTION.name], &lengths, &usual);
         if !scenario.stays_down.is_empty() {
             let names = list(scenario.stays_down.iter().map(|name| quoted(name)));
             if text.is_empty() {

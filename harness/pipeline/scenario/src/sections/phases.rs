@@ -1,9 +1,9 @@
 //! `[phases]`: the length of the fault phase and of the quiet period.
 
 use serde_json::json;
-use wrack_history::SmolStr;
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 use wrack_history::duration::SECOND;
+use wrack_history::{ScheduledFault, SmolStr, When};
 
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
@@ -127,6 +127,21 @@ fn stated_end_ns(entry: &Item) -> Option<u64> {
     let ends_ns =
         start_ns.saturating_add(later_ns).saturating_add(duration(entry, timing::FOR.name)?);
     Some(shifts.into_iter().flatten().fold(ends_ns, u64::saturating_add))
+}
+
+/// Whether a file with this fault has to state a fault phase of the usual length, because its default would be longer.
+pub(crate) fn may_stretch_default(entry: &ScheduledFault) -> bool {
+    let start_ns = match entry.when {
+        When::At(at_ns) => at_ns,
+        When::OnFact { delay_ns, .. } => delay_ns.saturating_add(TRIGGER_NS),
+        When::OnCondition { .. } => return false,
+    };
+    let later_ns = entry.every_ns.unwrap_or(0).saturating_mul(u64::from(entry.times - 1));
+    let takes_ns = entry.fault.settings.duration(action::TAKES.name).unwrap_or(0);
+    let times_ns = [start_ns, later_ns, entry.jitter_ns, takes_ns];
+    entry
+        .lasts_ns
+        .is_some_and(|ns| times_ns.into_iter().fold(ns, u64::saturating_add) > USUAL_FAULTS_NS)
 }
 
 fn stays_down(item: &Item, fields: &Fields, scope: &Scope) -> Vec<SmolStr> {
