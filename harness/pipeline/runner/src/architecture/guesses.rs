@@ -190,8 +190,9 @@ impl Guessed {
     fn changes(&self) -> &'static [Change] {
         use GuessedKey::{HealthTimeout, Lag, Redelivery, RelayTimeout};
         match self {
-            Self::UserTimeout
-            | Self::OfParts(HealthTimeout | Lag | Redelivery | RelayTimeout, _) => {
+            // A request that takes much longer than this is no success for anybody.
+            Self::UserTimeout => &[Change::Double],
+            Self::OfParts(HealthTimeout | Lag | Redelivery | RelayTimeout, _) => {
                 &[Change::Fivefold]
             }
             _ => &[Change::Half, Change::Double],
