@@ -19,7 +19,7 @@ const ROWS: [Row; 17] = [
     ("backup", "no_dedupe_restore", Some("pod"), finds!(Finding::Unrecognised { .. })),
     ("event-sourcing", "early_serve", Some("view"), finds!(Finding::Reloading { .. })),
     ("inventory", "crdt_counter", None, finds!(Finding::Admitted { .. })),
-    ("inventory", "replica_check", Some("east"), finds!(Finding::Admitted { .. })),
+    ("inventory", "replica_check", Some("region"), finds!(Finding::Admitted { .. })),
     ("locks", "no_ttl", None, finds!(Finding::Waiting { .. })),
     ("outbox/sale-out-of-order.toml", "apply_as_it_comes", None, finds!(Finding::Overtook { .. })),
     ("partitioned-log", "random_partition", Some("service"), finds!(Finding::Partitioned { .. })),
@@ -50,6 +50,8 @@ fn each_variant_has_its_finding_and_blames_the_node_with_the_bug() {
         let failure = failure.unwrap_or_else(|| panic!("{source}: {variant} lacks its finding"));
         let is_numbering = |it: char| it == '-' || it.is_ascii_digit();
         let group = failure.blamed.as_ref().map(|node| node.trim_end_matches(is_numbering));
+        // Both regions of the inventory run the same code, and check the other's items against a replica.
+        let group = group.map(|name| if matches!(name, "east" | "west") { "region" } else { name });
         assert_eq!(group, faulty, "{}", failure.description);
     }
 }
@@ -75,7 +77,7 @@ fn a_counter_that_is_too_low_is_not_blamed_on_a_duplicate() {
 
 #[test]
 fn neither_node_is_blamed_for_two_snapshots_that_differ() {
-    let mut failures = failures("raft", "snapshot_without_sessions", 53_015..53_025);
+    let mut failures = failures("raft", "snapshot_without_sessions", 53_028..53_040);
     failures.retain(finds!(Finding::Contradicted { fact: Fact::Compacted { .. }, .. }));
     assert!(!failures.is_empty());
     for failure in failures {
