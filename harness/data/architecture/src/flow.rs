@@ -35,6 +35,8 @@ pub struct DataFlow {
     pub replica_reads: BTreeSet<PartId>,
     /// The parts that it changes, in order.
     pub changes: Vec<Change>,
+    /// The external dependencies that it calls, with or without effects.
+    pub externals: BTreeSet<PartId>,
     /// The number of calls that it causes, without retries.
     pub calls: u64,
     /// The length of its longest chain of calls.
@@ -140,6 +142,7 @@ impl<'a> Flows<'a> {
             (Verb::External | Verb::Invalidate, _) => DataFlow::default(),
         };
         flow.replica_reads.extend((call.verb == Verb::ReadReplica).then_some(callee));
+        flow.externals.extend((call.verb == Verb::External).then_some(callee));
         flow.calls = flow.calls.saturating_add(1);
         flow.depth += 1;
         Ok(flow)
@@ -204,6 +207,7 @@ impl DataFlow {
     fn add(&mut self, other: Self) {
         self.add_reads(&other.reads);
         self.replica_reads.extend(&other.replica_reads);
+        self.externals.extend(&other.externals);
         for change in other.changes {
             let Some(known) = self.change_of(change.part) else {
                 self.changes.push(change);
@@ -221,6 +225,7 @@ impl DataFlow {
     fn or(mut self, mut other: Self) -> Self {
         self.add_reads(&other.reads);
         self.replica_reads.extend(&other.replica_reads);
+        self.externals.extend(&other.externals);
         for change in &mut self.changes {
             let alternative = other.change_of(change.part);
             change.is_certain &= alternative.as_ref().is_some_and(|other| other.is_certain);

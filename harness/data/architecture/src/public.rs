@@ -15,6 +15,8 @@ pub struct PublicEndpoint {
     pub changes: Vec<Change>,
     /// The guarantees to check.
     pub promises: Vec<EndpointPromise>,
+    /// The promises that may be meant for an external dependency, although the file does not say whether it has effects.
+    pub unclear_promises: Vec<EndpointPromise>,
 }
 
 /// A guarantee that an endpoint promises about one part.

@@ -16,7 +16,8 @@ pub const INFO: FaultInfo = FaultInfo {
     doc: "\
 The last step of a decided operation fails: the payment gateway has charged the customer, but the \
 ledger rejects the entry; an order is accepted, but the warehouse does not process it. With the \
-probability `share`, the downstream system ignores a request and reports no error.
+probability `share`, the downstream system ignores a request and reports no error. A part of an \
+architecture answers with an error instead.
 
 The earlier steps cannot be undone, and the customer has received a confirmation. The design must \
 retry, or find the difference later. If it does neither, the two systems diverge more and more.

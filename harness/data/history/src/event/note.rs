@@ -1,4 +1,5 @@
-//! Notes and warnings about a run as a whole. None of them changes its verdict.
+//! Notes and warnings about a run as a whole. Only the [account](crate::account) of a run decides its verdict, so whatever
+//! leaves a part of the input untested must also raise a doubt. Some variants remain only for stored results.
 
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;

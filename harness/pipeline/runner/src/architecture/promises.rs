@@ -73,7 +73,30 @@ pub(crate) fn untested_promises(scenario: &Scenario) -> Vec<Entry> {
         Some(Entry { depends_on_seed: true, ..Entry::not_tested(Subject::Promise, name, reason) })
     };
     let mut entries = Vec::from_iter(all_views(scenario).into_iter().filter_map(entry));
+    entries.extend(
+        scenario.architecture.iter().flat_map(|architecture| unclear_promises(architecture)),
+    );
     entries.dedup_by(|one, other| one.name == other.name);
+    entries
+}
+
+fn unclear_promises(architecture: &Architecture) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    for endpoint in &architecture.endpoints {
+        for promise in &endpoint.unclear_promises {
+            let guarantee = wrack_checkers::profile(promise.code).name;
+            let external = &architecture.part(promise.part).name;
+            let name = format!("{guarantee} of {} at {external}", endpoint.name);
+            let reason = format!(
+                "{guarantee} of `{}` was not tested at `{external}`: set `external.{external}.effects` to true or false",
+                endpoint.name
+            );
+            entries.push(Entry {
+                depends_on_seed: true,
+                ..Entry::not_tested(Subject::Promise, name, reason)
+            });
+        }
+    }
     entries
 }
 

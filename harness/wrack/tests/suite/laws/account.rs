@@ -195,3 +195,18 @@ fn a_staleness_bound_needs_every_writer_and_a_load_that_can_exceed_it() {
     run(" --set workload.mix.refund=0").exits(0);
     run(" --set workload.mix.refund=0 --set cache.redis.ttl=60s").exits(2).prints("phases.quiet");
 }
+
+#[test]
+fn a_promise_about_all_effects_needs_to_know_whether_a_dependency_has_any() {
+    let folder = tempfile::tempdir().unwrap();
+    let text = "workload.rate = '60/s'
+        phases = { faults = '2s', quiet = '2s' }
+        service.api = { calls = ['bank', { write = 'db' }], promises.no-duplicate-effects = true }
+        external.bank.time = '5ms'
+        store.db.time = '2ms'";
+    write(&folder, "shop.toml", text);
+    let run = |more: &str| wrack(folder.path(), &format!("run shop.toml --keep none{more}"));
+    run("").exits(2).prints("`external.bank.effects`");
+    run(" --set external.bank.effects=false").exits(0);
+    run(" --set external.bank.effects=true").exits(0);
+}

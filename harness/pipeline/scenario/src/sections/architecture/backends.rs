@@ -91,6 +91,9 @@ pub(super) fn read(
             );
         }
     }
+    if declared.kind == PartType::External && given.span(EFFECTS.name).is_none() {
+        notes.unclear_externals.push(id);
+    }
     let admission = cost::admission(&mut fields, scope);
     let cost = cost::cost(&mut fields, &Cost::FREE);
     fields.finish();

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use toml::de::DeValue;
 use wrack_architecture::{
-    Action, Change, EndpointId, EndpointPromise, Flows, Part, PartId, PartKind, PublicEndpoint,
-    Trigger,
+    Action, Change, DataFlow, EndpointId, EndpointPromise, Flows, Part, PartId, PartKind,
+    PublicEndpoint, Trigger,
 };
 use wrack_history::{Setting, Settings, SmolStr};
 
@@ -225,7 +225,13 @@ pub(super) fn endpoints(
     let describe = |name: SmolStr| {
         let flow = flows.of_any_callee(entries, &name).expect("there is no cycle");
         let returns = flow.reads.first().copied().filter(|_| flow.changes.is_empty());
-        PublicEndpoint { name, returns, changes: flow.changes, promises: Vec::new() }
+        PublicEndpoint {
+            name,
+            returns,
+            changes: flow.changes,
+            promises: Vec::new(),
+            unclear_promises: Vec::new(),
+        }
     };
     let mut public =
         Vec::from_iter(public_names(parts, entries[0], notes).into_iter().map(describe));
@@ -243,6 +249,9 @@ pub(super) fn endpoints(
                 }
             }
         }
+        let written = ids.iter().flat_map(|id| &notes.endpoints[id].promises);
+        let flow = flows.of_any_callee(entries, &public[position].name).expect("there is no cycle");
+        public[position].unclear_promises = unclear(written, &flow, notes);
         for promise in promises {
             if !public[position].promises.contains(&promise) {
                 public[position].promises.push(promise);
@@ -260,6 +269,26 @@ pub(super) fn endpoints(
         findings.report_all(notes.endpoints[&id].promises.iter().map(refuse));
     }
     public
+}
+
+/// A promise about all effects would silently skip an external dependency whose `effects` the file forgot.
+fn unclear<'a>(
+    written: impl Iterator<Item = &'a WrittenPromise>,
+    flow: &DataFlow,
+    notes: &Notes,
+) -> Vec<EndpointPromise> {
+    let mut promises = Vec::new();
+    for written in written.filter(|one| matches!(one.code, "DUP" | "MISS") && one.parts.is_empty())
+    {
+        for &part in notes.unclear_externals.iter().filter(|part| flow.externals.contains(part)) {
+            promises.push(EndpointPromise {
+                code: written.code,
+                settings: written.settings.clone(),
+                part,
+            });
+        }
+    }
+    promises
 }
 
 /// The endpoints of services that get the requests of users to an endpoint, directly or through balancers.

@@ -124,6 +124,8 @@ pub(super) struct Notes {
     pub health_checks: Vec<(PartId, SmolStr, Span)>,
     /// The values that the file leaves to Wrack, in any part.
     pub guesses: Vec<Guess>,
+    /// The external dependencies that do not state `effects`.
+    pub unclear_externals: Vec<PartId>,
 }
 
 impl Notes {
