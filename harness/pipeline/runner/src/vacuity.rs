@@ -21,6 +21,8 @@ use crate::request::phases;
 use crate::unread_clocks::{changed_clock, is_unread};
 
 const STALE: &str = "STALE";
+/// A fault that waits for a fact can start a little late, so it may lose one part in this many of its duration.
+const CUT_ONE_IN: u64 = 20;
 /// An answer can take this long without a fault.
 const WAIT_NS_MIN: u64 = 100 * MILLISECOND;
 
@@ -128,7 +130,7 @@ impl<'a> Vacuity<'a> {
         // An operator can end a fault earlier, and a deploy can outlast the phase.
         let has_own_end = first.healed_ns.is_some_and(|ns| ns < phase_ns || ns >= end_ns);
         let is_generated = self.scenario.kind != ScenarioKind::File;
-        if end_ns <= phase_ns || has_own_end || is_generated {
+        if end_ns.saturating_sub(phase_ns) <= lasts_ns / CUT_ONE_IN || has_own_end || is_generated {
             return None;
         }
         Some(format!(

@@ -28,7 +28,7 @@ const ROWS: [Row; 17] = [
     ("regions", "two_homes", Some("region"), finds!(Finding::FellBack { .. })),
     ("replicas", "forgets_what_it_read", Some("gateway"), finds!(Finding::OutdatedToken { .. })),
     ("retries/retry-storm.toml", "unbounded_queue", Some("backend"), finds!(Finding::Backlogged { .. })),
-    ("saga", "lossy_compensation", Some("orchestrator"), finds!(Finding::NotUndone { .. })),
+    ("saga", "lossy_compensation", Some("orchestrator"), finds!(Finding::NotUndone { has_restarted: true, .. })),
     ("saga", "non_commutative", Some("flight"), finds!(Finding::Unrecorded { .. })),
     ("schema-migration", "in_place", Some("app"), finds!(Finding::Miscomputed { .. })),
     ("sharding", "retries_left_behind", Some("shard"), finds!(Finding::LeftBehind { .. })),
