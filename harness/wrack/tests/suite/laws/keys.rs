@@ -18,9 +18,10 @@ use wrack_scenario::Scenario;
 use self::places::{Place, Site};
 use self::stages::Stages;
 
-/// What became of a key in one place, from the least to the most informative.
+/// What became of a key in one place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Finding {
+    Exempt,
     Refused,
     Dead,
     Matters,
@@ -70,7 +71,8 @@ impl Law {
             format!("{:?}", (&one.argument, &one.result)).hash(&mut hasher);
         }
         let slos = Vec::from_iter(run.slos.iter().map(|slo| (slo.met, slo.measured, slo.pooled)));
-        let effects = Vec::from_iter(run.faults.iter().map(|one| (one.injected_ns, one.effect)));
+        let effects = run.faults.iter().map(|one| (one.injected_ns, one.effect));
+        let effects = Vec::from_iter(effects.filter(|(_, effect)| *effect > 0));
         let results = (run.verdict, run.as_expected, &run.judgements, slos, &run.alerts);
         let measurements = (run.messages, run.writes, effects);
         for call in run.call_graph.iter().flat_map(|graph| &graph.calls) {
@@ -89,7 +91,10 @@ impl Law {
         let mut searches = Vec::from_iter(place.keys.iter().map(|(key, schema)| Search {
             key,
             schema,
-            finding: Finding::Refused,
+            finding: match limits.is_exempt(&format!("{}.{key}", place.name)) {
+                true => Finding::Exempt,
+                false => Finding::Refused,
+            },
             runs: 0,
             refusals: 0,
             last_refusal: String::new(),
@@ -97,15 +102,16 @@ impl Law {
         let is_open = |search: &Search<'_>| match search.finding {
             Finding::Refused => search.refusals < limits.number("refusals_max"),
             Finding::Dead => search.runs < limits.number("runs_max"),
-            Finding::Matters => false,
+            Finding::Exempt | Finding::Matters => false,
         };
         // Many stages have the same table.
         let mut uses = BTreeMap::<String, usize>::new();
         let mut sites = place.sites(self).filter(|site| {
-            let count = uses.entry(site.table().to_string()).or_default();
+            let count = uses.entry(format!("{}{}", site.table(), site.file["variant"])).or_default();
             *count += 1;
             *count <= limits.number("repeats_max")
         });
+        let mut is_tried = false;
         while searches.iter().any(is_open)
             && let Some(site) = sites.next()
         {
@@ -114,8 +120,17 @@ impl Law {
             if place.is_an_slo() && !usual.has_values {
                 continue;
             }
+            is_tried = true;
             for search in searches.iter_mut().filter(|search| is_open(search)) {
                 self.vary(search, &site, &scenario, &|| usual.digest);
+            }
+        }
+        // A place without a site must not pass as one that the reader refuses.
+        if !is_tried && searches.iter().any(is_open) {
+            let refusal = place.refusal(self);
+            for search in searches.iter_mut().filter(|search| is_open(search)) {
+                search.finding = if refusal.is_some() { Finding::Refused } else { Finding::Dead };
+                search.last_refusal = refusal.clone().unwrap_or("no stage has this place".into());
             }
         }
         searches

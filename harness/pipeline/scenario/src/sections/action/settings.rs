@@ -114,7 +114,7 @@ pub(super) fn read(fields: &mut Fields, own: &mut Given, baseline: &Baseline<'_>
         return fields.report(mistake.help("add a line such as `client.attempts = 1`"));
     }
     if !needs_restart(&changes) {
-        for key in ["target", "gap"] {
+        for key in ["target", "gap", "down"] {
             fields.refuse(
                 key,
                 "applies only to settings of the design and to a variant, which restart nodes",

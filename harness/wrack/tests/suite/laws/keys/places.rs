@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
+use wrack_scenario::Scenario;
 
-use super::{Law, values};
+use super::{Law, stages, values};
 
 /// The lists of which each entry names its kind, with the key that names it.
 const LISTS: [(&str, &str); 4] =
@@ -56,55 +57,87 @@ impl Place<'_> {
 
     /// The tables in the law's own stages come first, then new tables in those stages, and then the slow built-in scenarios.
     pub fn sites<'s>(&'s self, law: &'s Law) -> impl Iterator<Item = Site> + 's {
-        let site = move |(stage, pointer): &(usize, String)| {
-            let mut site =
-                Site { file: law.stages.files[*stage].clone(), pointer: pointer.clone() };
-            if self.is_an_slo() {
-                site.file["slo"] = json!([site.file.pointer(pointer)]);
-                site.pointer = "/slo/0".into();
-            }
-            site
+        let files = &law.stages.files;
+        let sites = move |(stage, pointer): &'s (usize, String)| {
+            stages::variants_of(&files[*stage]).map(move |file| {
+                let mut site = Site { file, pointer: pointer.clone() };
+                if self.is_an_slo() {
+                    site.file["slo"] = json!([site.file.pointer(pointer)]);
+                    site.pointer = "/slo/0".into();
+                }
+                site
+            })
         };
         let last_host = law.stages.hosts[law.stages.hosts.len() - 1];
         let (own, built_in) =
             self.found.split_at(self.found.partition_point(|one| one.0 <= last_host));
-        let added = law
-            .stages
-            .hosts
+        let hosts_max = law.stages.number("hosts_max");
+        let added = law.stages.hosts.iter().filter_map(move |host| self.add_to(law, &files[*host]));
+        let violated = files
             .iter()
-            .filter_map(move |host| self.add_to(law, &law.stages.files[*host]));
+            .filter(move |_| self.entry.is_some_and(|(list, _)| list == "guarantee"))
+            .flat_map(stages::variants_of)
+            .filter(move |file| self.is_violated_in(file))
+            .filter_map(move |file| self.entries(law, &file).find_map(Result::ok));
         own.iter()
-            .map(site)
-            .chain(added.take(law.stages.number("hosts_max")))
-            .chain(built_in.iter().map(site))
+            .flat_map(sites)
+            .chain(added.take(hosts_max))
+            .chain(built_in.iter().flat_map(sites))
+            .chain(violated.take(hosts_max).map(|(site, _)| site))
+    }
+
+    /// Why the reader refuses this kind of entry, if it does so in every host.
+    pub fn refusal(&self, law: &Law) -> Option<String> {
+        let hosts = law.stages.hosts.iter().map(|host| &law.stages.files[*host]);
+        let titles = hosts.flat_map(|host| self.entries(law, host)).map(Result::err);
+        titles.collect::<Option<Vec<_>>>()?.into_iter().next()
+    }
+
+    /// Whether the variant that a file chooses is expected to violate this guarantee.
+    fn is_violated_in(&self, file: &Value) -> bool {
+        let expected = file["variant"].as_str().map(|name| &file["variants"][name]["expect"]);
+        let codes = self.entry.and_then(|(_, schema)| spellings(schema));
+        expected.zip(codes).is_some_and(|(code, (_, all))| all.iter().any(|one| code == *one))
     }
 
     /// Adds an entry of this kind to a stage, if the reader accepts one and it has an effect.
     fn add_to(&self, law: &Law, host: &Value) -> Option<Site> {
-        let (list, schema) = self.entry?;
-        if is_architecture(host) != self.name.starts_with(IN_ARCHITECTURE) {
-            return None;
-        }
-        let scenario = law.read(host).ok()?;
-        let entries = values::of_key(law, "", schema, host, &scenario.nodes);
-        let (site, added) = entries.into_iter().find_map(|mut entry| {
-            for (key, time) in [("at", "1s"), ("for", "1500ms")] {
-                if schema["properties"][key].is_object() {
-                    entry[key] = time.into();
+        let usual = std::cell::LazyCell::new(|| law.outcome(&law.read(host).unwrap()).digest);
+        let accepted = self.entries(law, host).filter_map(Result::ok);
+        accepted.take(law.stages.number("entries_max")).find_map(|(site, scenario)| {
+            let outcome = law.outcome(&scenario);
+            (outcome.has_values && outcome.digest != *usual).then_some(site)
+        })
+    }
+
+    /// The host with each entry of this kind that the law can write, or the reader's refusal.
+    fn entries<'s>(
+        &'s self,
+        law: &'s Law,
+        host: &'s Value,
+    ) -> impl Iterator<Item = Result<(Site, Scenario), String>> + 's {
+        let fits = is_architecture(host) == self.name.starts_with(IN_ARCHITECTURE);
+        let start = self.entry.filter(|_| fits).and_then(|one| Some((one, law.read(host).ok()?)));
+        start.into_iter().flat_map(move |((list, schema), scenario)| {
+            let entries = values::of_key(law, "", schema, host, &scenario.nodes);
+            entries.into_iter().map(move |mut entry| {
+                let usual = [("at", json!("1s")), ("for", json!("1500ms")), ("min_effect", json!(0))];
+                for (key, value) in usual {
+                    if schema["properties"][key].is_object() {
+                        entry[key] = value;
+                    }
                 }
-            }
-            let mut file = host.clone();
-            if list == "slo" || file.get(list).is_none() {
-                file[list] = json!([]);
-            }
-            let all = file[list].as_array_mut()?;
-            let pointer = format!("/{list}/{}", all.len());
-            all.push(entry);
-            let added = law.read(&file).ok()?;
-            Some((Site { file, pointer }, added))
-        })?;
-        let outcome = law.outcome(&added);
-        (outcome.has_values && outcome.digest != law.outcome(&scenario).digest).then_some(site)
+                let mut file = host.clone();
+                if list == "slo" || file.get(list).is_none() {
+                    file[list] = json!([]);
+                }
+                let all = file[list].as_array_mut().unwrap();
+                let pointer = format!("/{list}/{}", all.len());
+                all.push(entry);
+                let scenario = law.read(&file)?;
+                Ok((Site { file, pointer }, scenario))
+            })
+        })
     }
 }
 
@@ -223,8 +256,7 @@ impl<'a> Walk<'a> {
                 form["$ref"].as_str().is_some_and(|path| path.contains("/descriptive_"));
             let is_name = form.get("const").is_some()
                 || LISTS.iter().any(|(_, name)| name == key) && (has_kind || has_shared_keys(list));
-            let is_exempt = law.stages.is_exempt(&format!("{name}.{key}"));
-            if !(is_elsewhere || is_descriptive || is_name || is_exempt) {
+            if !(is_elsewhere || is_descriptive || is_name) {
                 place.keys.insert(key, form);
             }
         }

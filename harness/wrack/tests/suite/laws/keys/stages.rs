@@ -1,6 +1,6 @@
 //! Reads `stages.toml`, and collects the scenarios in which the law tries keys.
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::program::root;
 
@@ -71,6 +71,14 @@ pub fn matches(pattern: &str, name: &str) -> bool {
     let Some((start, rest)) = pattern.split_once('*') else { return pattern == name };
     name.strip_prefix(start)
         .is_some_and(|name| (0..=name.len()).any(|at| matches(rest, &name[at..])))
+}
+
+/// A file, and then a copy that runs each of its other variants. Many keys matter only in a design with a flaw.
+pub fn variants_of(file: &Value) -> impl Iterator<Item = Value> {
+    let names = file["variants"].as_object().into_iter().flat_map(Map::keys);
+    let flawed = names.filter(|name| *name != "reference");
+    std::iter::once(file.clone())
+        .chain(flawed.map(|name| overlaid(file, &json!({ "variant": name }))))
 }
 
 /// The text of a stage for each combination of its variables.

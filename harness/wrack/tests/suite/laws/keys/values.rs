@@ -21,7 +21,9 @@ pub fn of_key(law: &Law, key: &str, schema: &Value, file: &Value, nodes: &[SmolS
     words.extend(workload.iter().flat_map(|info| info.functions).map(|name| &**name));
     words.extend(nodes.iter().map(SmolStr::as_str).chain(["client-1", "client-2"]));
     let mut values = law.stages.values(key).cloned().unwrap_or_default();
-    values.extend(of_schema(law, schema, &words));
+    for value in of_schema(law, schema, &words) {
+        values.extend((!values.contains(&value)).then_some(value));
+    }
     values
 }
 
