@@ -29,7 +29,7 @@ const ROWS: [Row; 17] = [
     ("replicas", "forgets_what_it_read", Some("gateway"), finds!(Finding::OutdatedToken { .. })),
     ("retries/retry-storm.toml", "unbounded_queue", Some("backend"), finds!(Finding::Backlogged { .. })),
     ("saga", "lossy_compensation", Some("orchestrator"), finds!(Finding::NotUndone { has_restarted: true, .. })),
-    ("saga", "non_commutative", Some("flight"), finds!(Finding::Unrecorded { .. })),
+    ("saga/cancelled-too-early.toml", "non_commutative", Some("hotel"), finds!(Finding::Unrecorded { .. })),
     ("schema-migration", "in_place", Some("app"), finds!(Finding::Miscomputed { .. })),
     ("sharding", "retries_left_behind", Some("shard"), finds!(Finding::LeftBehind { .. })),
 ];
