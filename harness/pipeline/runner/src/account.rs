@@ -4,6 +4,7 @@ use wrack_history::account::{
     Account, Conclusion, Entry, Outcome, Subject, Waiver, is_tested_enough,
 };
 use wrack_history::action::outcome::{ActionOutcome, ActionStatus};
+use wrack_history::event::{EventKind, TestFailure, TestOutcome};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Slo;
 use wrack_history::{Judgement, Run, ScheduledFault, Verdict};
@@ -12,6 +13,7 @@ use wrack_scenario::regression::Notice;
 use wrack_scenario::{Expectation, Scenario};
 
 use crate::vacuity::{self, Vacuity};
+use crate::watch::ASSERT;
 use crate::{actions, architecture};
 
 /// The name of an entry for a doubt about the run as a whole.
@@ -24,6 +26,7 @@ pub(crate) fn open(scenario: &Scenario, run: &mut Run, is_whole: bool) {
     let of_run = |reason: &String| Entry::not_tested(Subject::Run, WHOLE_RUN, reason);
     let mut entries = Vec::from_iter(run.recorded_doubts.iter().flatten().map(of_run));
     entries.extend(run.judgements.iter().map(promise));
+    entries.extend(tests(run));
     if is_whole {
         entries.extend(architecture::untested_promises(scenario));
         let vacuity = Vacuity::assess(scenario, &run.history, &run.faults, &run.sometimes);
@@ -82,6 +85,25 @@ pub(crate) fn promise(judgement: &Judgement) -> Entry {
     }
     let reason = judgement.reason.as_deref().unwrap_or("a limit was reached");
     Entry::not_tested(Subject::Promise, &name, format!("{name}: {reason}"))
+}
+
+/// An entry for each test that violates `assertions`, or one for a suite that passed in the end. Otherwise the run has a doubt.
+fn tests(run: &Run) -> Vec<Entry> {
+    let last = run.events.iter().rev().find_map(|event| match &event.kind {
+        EventKind::TestRun(suite) => Some(suite),
+        _ => None,
+    });
+    let Some(suite) = last else { return Vec::new() };
+    if run.anomalies().any(|anomaly| anomaly.code == ASSERT) {
+        let broken = |failure: &TestFailure| Entry {
+            reason: Some(format!("{}: {}", failure.name, failure.message)),
+            ..Entry::new(Subject::Test, failure.name.clone(), Outcome::Broken)
+        };
+        return suite.failures.iter().map(broken).collect();
+    }
+    let has_doubts = run.recorded_doubts.iter().flatten().next().is_some();
+    let has_passed = suite.outcome == TestOutcome::Passed && !has_doubts;
+    Vec::from_iter(has_passed.then(|| Entry::new(Subject::Test, "suite", Outcome::Held)))
 }
 
 fn objective(slo: &Slo) -> Entry {

@@ -14,7 +14,7 @@ pub struct TestRun {
     pub outcome: TestOutcome,
     /// The number of tests that passed; `None` if the command wrote no JUnit report.
     pub passed: Option<u32>,
-    /// The tests that failed. A result keeps only the first few, and only for some runs.
+    /// The tests that failed. A result keeps them only for the first failed run and for the last run.
     pub failures: Vec<TestFailure>,
     /// In the run with which an anomaly begins: the errors that members also logged while the tests passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

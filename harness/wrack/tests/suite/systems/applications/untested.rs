@@ -93,6 +93,7 @@ fn every_failed_test_is_counted_and_stored() {
     shop.expect(RUN, 1, &["12 tests failed in all"]);
     let result = shop.read(&format!("{RESULT}/result.json"));
     assert!((0..12).all(|number| result.contains(&format!("\"page{number}\""))));
+    assert_eq!(result.matches("\"kind\": \"test\"").count(), 12, "the account has each test");
 }
 
 #[test]
