@@ -36,7 +36,11 @@ pub(crate) fn long_part(value: &str) -> Option<&str> {
         Some((scheme, rest)) => {
             let (_, path) = rest.split_once('/')?;
             let has_token = path.split(['/', '?', '&', '=']).any(looks_generated);
-            Some(path).filter(|_| scheme == "https" || has_token && !path.contains('.'))?
+            let may_be_secret = scheme == "https" || has_token && !path.contains('.');
+            if !may_be_secret {
+                return None;
+            }
+            path
         }
         None if value.starts_with('-') || value.starts_with("./") => return None,
         None if value.starts_with('/') && (value.contains('.') || !has_upper_case) => return None,

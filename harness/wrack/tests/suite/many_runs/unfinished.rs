@@ -17,6 +17,7 @@ fn run(folder: &Path, line: &str) -> Ran {
 }
 
 /// Starts a sweep of a minute, and sends it a signal once it has stored a run.
+#[expect(clippy::disallowed_methods, reason = "it waits for another process")]
 fn cut_short(folder: &Path, shard: &str, out: &str, signal: &str) {
     let line = format!("{SWEEP} --time-limit 1m --shard {shard} --out {out}");
     let mut command = wrack();
