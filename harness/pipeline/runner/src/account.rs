@@ -135,7 +135,7 @@ fn schedule(scenario: &Scenario, run: &Run, vacuity: &Vacuity<'_>) -> Vec<Entry>
         let occurrences = Vec::from_iter(own.map(|(_, occurrence)| *occurrence));
         entries.push(match actions::name(scenario, entry) {
             Some(_) => action(&name, entry, &occurrences, run, vacuity),
-            None => fault(&name, entry, &occurrences, vacuity),
+            None => fault(&name, entry, &occurrences, run, vacuity),
         });
     }
     entries
@@ -145,10 +145,14 @@ fn fault(
     name: &str,
     entry: &ScheduledFault,
     occurrences: &[&ResolvedFault],
+    run: &Run,
     vacuity: &Vacuity<'_>,
 ) -> Entry {
     let held = Entry::new(Subject::Fault, name, Outcome::Held);
-    let weak = Vec::from_iter(occurrences.iter().filter_map(|one| vacuity.weakness(entry, one)));
+    let weakness = |one: &&ResolvedFault| {
+        architecture::idle_target(run, entry, one).or_else(|| vacuity.weakness(entry, one))
+    };
+    let weak = Vec::from_iter(occurrences.iter().filter_map(weakness));
     let tested = (occurrences.len() - weak.len()) as u64;
     let reason = match weak.into_iter().next() {
         Some(reason) if !is_tested_enough(tested, occurrences.len() as u64) => Some(reason),

@@ -22,7 +22,7 @@ use wrack_history::function::{Access, Functions};
 use wrack_history::service_map::ServiceMap;
 use wrack_scenario::Scenario;
 
-pub(crate) use idle::discount_idle_faults;
+pub(crate) use idle::{discount_idle_faults, idle_target};
 pub(crate) use invariants::of_stores;
 pub(crate) use promises::{judge, untested_promises};
 #[cfg(feature = "designs")]

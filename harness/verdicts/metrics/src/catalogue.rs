@@ -162,7 +162,7 @@ pub(super) const DEFINITIONS: &[(Profile, MetricInfo)] = &[
         Profile::Changes(Flow::Own, LateChange::OverLimit),
         MetricInfo {
             name: "backlog-age",
-            doc: "The time until an event has left its queue and its consumer has applied it, at a quantile.",
+            doc: "The time until an event has left its queue and its consumer has applied it, at a quantile. A dead letter counts until it is set aside, so also limit `event-lag` or `dead-letters`.",
             higher_is_better: false,
             kind: ParameterKind::Duration,
         },

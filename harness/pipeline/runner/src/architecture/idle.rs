@@ -1,37 +1,63 @@
-//! Finds the faults that hit only parts of an architecture which had nothing to do.
+//! Finds the faults that hit parts of an architecture which had nothing to do.
 //!
 //! A crash counts the stopped node as its effect, because a design has to recover from it. A part that nobody calls recovers
 //! just as well, but the run then says nothing about its outage.
 
 use std::ops::Range;
 
-use wrack_history::SmolStr;
+use wrack_history::action::is_action;
 use wrack_history::call_graph::{CallGraph, CallLog, PartType};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::FaultDetail;
+use wrack_history::{Run, ScheduledFault, SmolStr, Target};
 
-/// Sets the effect of each such fault to zero. `names` are those of all nodes and clients.
+/// Sets the effect of each fault that hit only idle parts to zero. `names` are those of all nodes and clients.
 pub(crate) fn discount_idle_faults(
     graph: &CallGraph,
     names: &[SmolStr],
     faults: &mut [ResolvedFault],
 ) {
-    let part_of = |name: &SmolStr| {
-        let node = names.iter().position(|other| other == name)? as u16;
-        graph.parts.iter().position(|part| part.nodes.contains(&node))
-    };
     for fault in faults {
-        let is_of_nodes = matches!(fault.detail, FaultDetail::Nodes { .. })
-            && !wrack_history::action::is_action(&fault.kind);
-        let Some(injected_ns) = fault.injected_ns.filter(|_| is_of_nodes) else { continue };
-        let during =
-            injected_ns..fault.healed_ns.filter(|ns| *ns > injected_ns).unwrap_or(u64::MAX);
-        let is_idle = |name| part_of(name).is_some_and(|part| is_idle(graph, part, &during));
-        if !fault.nodes.is_empty() && fault.nodes.iter().all(is_idle) {
+        let idle = idle_nodes(graph, names, fault).len();
+        if idle > 0 && idle == fault.nodes.len() {
             fault.effect = 0;
             fault.effect_span_ns = None;
         }
     }
+}
+
+/// The doubt if a fault names an idle part. Its effect on its other targets must not hide that. A region names no part.
+pub(crate) fn idle_target(
+    run: &Run,
+    entry: &ScheduledFault,
+    fault: &ResolvedFault,
+) -> Option<String> {
+    let graph = run.call_graph.as_ref().filter(|_| entry.min_effect > 0)?;
+    let is_named = match entry.fault.settings.target("target")? {
+        Target::Node(_) => true,
+        Target::Nodes(names) => run.regions.iter().all(|region| region.nodes != names),
+        _ => false,
+    };
+    let part = &graph.parts[*idle_nodes(graph, &run.nodes, fault).first()?].name;
+    is_named.then(|| {
+        format!(
+            "fault {} tested nothing at `{part}`, which got no calls: add requests that reach it to `workload.mix`, or set \
+             `min_effect = 0`",
+            fault.kind
+        )
+    })
+}
+
+/// The part of each idle node that a fault hit.
+fn idle_nodes(graph: &CallGraph, names: &[SmolStr], fault: &ResolvedFault) -> Vec<usize> {
+    let is_of_nodes = matches!(fault.detail, FaultDetail::Nodes { .. }) && !is_action(&fault.kind);
+    let Some(injected_ns) = fault.injected_ns.filter(|_| is_of_nodes) else { return Vec::new() };
+    let during = injected_ns..fault.healed_ns.filter(|ns| *ns > injected_ns).unwrap_or(u64::MAX);
+    let part_of = |name: &SmolStr| {
+        let node = names.iter().position(|other| other == name)? as u16;
+        graph.parts.iter().position(|part| part.nodes.contains(&node))
+    };
+    fault.nodes.iter().filter_map(part_of).filter(|part| is_idle(graph, *part, &during)).collect()
 }
 
 fn is_idle(graph: &CallGraph, part: usize, during: &Range<u64>) -> bool {

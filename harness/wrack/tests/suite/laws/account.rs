@@ -30,13 +30,17 @@ fn addition(number: u64) -> (String, &'static str, &'static str) {
     let choices = &mut Choices::new(number);
     let stop = choices.one_of(&["crash", "pause", "power-failure", "graceful-stop"]);
     let fault = |target: &str, lasts: &str| {
-        format!("[[fault]]\nkind = '{stop}'\ntarget = '{target}'\nat = '2s'\nfor = '{lasts}'")
+        format!("[[fault]]\nkind = '{stop}'\ntarget = {target}\nat = '2s'\nfor = '{lasts}'")
     };
     let slo = |keys: &str| format!("[[slo]]\nmetric = 'latency'\nquantile = 'p50'\n{keys}");
     match number % 6 {
-        0 => (fault("bank", "1s"), "fault", "not_tested"),
-        1 => (fault("api", choices.one_of(&["3s", "1m"])), "fault", "not_tested"),
-        2 => (fault("api", "1s"), "fault", "held"),
+        0 => (
+            fault(if number == 0 { "'bank'" } else { "['api', 'bank']" }, "1s"),
+            "fault",
+            "not_tested",
+        ),
+        1 => (fault("'api'", choices.one_of(&["3s", "1m"])), "fault", "not_tested"),
+        2 => (fault("'api'", "1s"), "fault", "held"),
         3 => (slo("at_most = '1ms'"), "slo", "broken"),
         4 => (slo("at_most = '1s'\nservice = 'bank'"), "slo", "not_tested"),
         _ => {
