@@ -71,6 +71,10 @@ fn an_action_that_could_have_no_effect_is_refused() {
         "kind = «'fail-over'»",
         "`raft` cannot be failed over by hand, because it has no control `promote`",
     );
+    action(
+        "kind = 'set'\nclient.attempts = 2\ndown = «'2s'»",
+        "`down` applies only to settings of the design and to a variant, which restart nodes",
+    );
     action("kind = 'stop'\ntarget = «'client-1'»", "`target` of `stop` must name nodes");
     action(
         "kind = 'repair'\nfor = «'1s'»",
