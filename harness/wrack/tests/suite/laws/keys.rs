@@ -1,8 +1,8 @@
 //! Every key matters: wherever a file can have a key, some scenario runs or ends differently when its value changes.
 //!
 //! The keys come from the schema, which is generated from their declarations. The law sets each key to several values in the
-//! scenarios of `keys/stages.toml` and in the built-in ones, and stops at the first difference. A key that the reader refuses in a
-//! place satisfies the law there. `WRACK_KEYS='step[*],client'` chooses other places for the sample.
+//! scenarios of `keys/stages.toml` and in all variants of the built-in ones, and stops at the first difference. A key that the
+//! reader refuses in a place satisfies the law there. `WRACK_KEYS='step[*],client'` chooses other places for the sample.
 
 mod places;
 mod stages;
@@ -107,7 +107,8 @@ impl Law {
         // Many stages have the same table.
         let mut uses = BTreeMap::<String, usize>::new();
         let mut sites = place.sites(self).filter(|site| {
-            let count = uses.entry(format!("{}{}", site.table(), site.file["variant"])).or_default();
+            let count =
+                uses.entry(format!("{}{}", site.table(), site.file["variant"])).or_default();
             *count += 1;
             *count <= limits.number("repeats_max")
         });
@@ -214,4 +215,21 @@ fn tier_ci_every_key_matters_in_a_sample_of_places() {
 #[test]
 fn tier_all_every_key_matters_in_every_place() {
     check(&Law::new(), &["*"]);
+}
+
+/// The law also passes if one of these keys has an effect, so it does not check the messages.
+#[test]
+fn a_key_without_an_effect_is_refused_with_the_reason() {
+    let names = Catalogue::builtin().names();
+    let raft = "story = 's'\nhypothesis = 'h'\ndesign.name = 'raft'\nworkload.name = 'register'";
+    let step = "{ kind = 'clock-step', target = 'n1', offset = '2s', at = '1s', to_timer = true }";
+    let read = "{ read = 'db', idempotency_key = true }";
+    for (text, reason) in [
+        (format!("{raft}\nfault = [{step}]"), "`to_timer` applies only to real programs"),
+        (format!("store.db = {{}}\nservice.api.calls = [{read}]"), "`idempotency_key`"),
+    ] {
+        let mistakes = wrack_scenario::read("case.toml", &format!("title = 't'\n{text}"), &names);
+        let title = mistakes.err().unwrap().list()[0].title.clone();
+        assert!(title.starts_with(reason), "{title}");
+    }
 }

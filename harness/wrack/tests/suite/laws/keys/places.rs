@@ -121,7 +121,8 @@ impl Place<'_> {
         start.into_iter().flat_map(move |((list, schema), scenario)| {
             let entries = values::of_key(law, "", schema, host, &scenario.nodes);
             entries.into_iter().map(move |mut entry| {
-                let usual = [("at", json!("1s")), ("for", json!("1500ms")), ("min_effect", json!(0))];
+                let usual =
+                    [("at", json!("1s")), ("for", json!("1500ms")), ("min_effect", json!(0))];
                 for (key, value) in usual {
                     if schema["properties"][key].is_object() {
                         entry[key] = value;
