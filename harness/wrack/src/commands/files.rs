@@ -247,7 +247,7 @@ fn distinct(scenarios: Vec<Scenario>) -> Result<Vec<Scenario>, Failure> {
 /// The text of a scenario, with the system whose file it names.
 fn text_with_system(source: &Source, catalogue: &Names) -> Result<String, Failure> {
     let (path, text) = (source.path(), text(source)?);
-    if is_other_file(&text) {
+    if is_other_file(&text) && !is_playlist(&text) {
         return Err(Failure::input(format!(
             "{} is not a scenario, because it has no section such as `[workload]`, `[design]` or \
              `[service.NAME]`: move it to another folder, or name only the scenarios",
