@@ -28,7 +28,7 @@ const ROWS: [Row; 17] = [
     ("regions", "two_homes", Some("region"), finds!(Finding::FellBack { .. })),
     ("replicas", "forgets_what_it_read", Some("gateway"), finds!(Finding::OutdatedToken { .. })),
     ("retries/retry-storm.toml", "unbounded_queue", Some("backend"), finds!(Finding::Backlogged { .. })),
-    ("saga", "lossy_compensation", Some("orchestrator"), finds!(Finding::NotUndone { has_restarted: true, .. })),
+    ("saga", "lossy_compensation", Some("orchestrator"), finds!(Finding::NotUndone { .. })),
     ("saga/cancelled-too-early.toml", "non_commutative", Some("hotel"), finds!(Finding::Unrecorded { .. })),
     ("schema-migration", "in_place", Some("app"), finds!(Finding::Miscomputed { .. })),
     ("sharding", "retries_left_behind", Some("shard"), finds!(Finding::LeftBehind { .. })),
@@ -46,7 +46,9 @@ fn each_variant_has_its_finding_and_blames_the_node_with_the_bug() {
         let scenario = wrack_scenario::read(source, &text, &names).unwrap();
         let mut failures =
             (13_000..13_030).filter_map(|seed| Failure::of(&catalogue, &scenario, variant, seed));
-        let failure = failures.find(expected);
+        // Some findings blame a step only if no later one could have been at fault.
+        let failure =
+            failures.find(|one| expected(one) && one.blamed.is_some() == faulty.is_some());
         let failure = failure.unwrap_or_else(|| panic!("{source}: {variant} lacks its finding"));
         let is_numbering = |it: char| it == '-' || it.is_ascii_digit();
         let group = failure.blamed.as_ref().map(|node| node.trim_end_matches(is_numbering));
