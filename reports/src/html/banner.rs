@@ -184,8 +184,8 @@ fn remarks(run: &Run) -> Vec<String> {
     remarks.extend(limits.map(|note| text::full_sentence(&wrack_plain_text::note::sentence(note))));
     remarks.extend(timers::notes(&run.derived_timers).iter().map(|note| text::full_sentence(note)));
     remarks.extend(actions(run));
-    let checks = wrack_plain_text::account::line(&run.account);
-    remarks.extend(checks.map(|line| text::full_sentence(&line)));
+    let checks = wrack_plain_text::account::summary(&run.account);
+    remarks.extend(checks.map(|summary| format!("Checks: {summary}.")));
     if Headline::of(run) == Headline::Valid {
         remarks.push(format!("Confidence: {}", summary::confidence(run)));
     }
