@@ -45,7 +45,7 @@ fn each_variant_has_its_finding_and_blames_the_node_with_the_bug() {
         };
         let scenario = wrack_scenario::read(source, &text, &names).unwrap();
         let mut failures =
-            (13_000..13_030).filter_map(|seed| Failure::of(&catalogue, &scenario, variant, seed));
+            (13_000..13_300).filter_map(|seed| Failure::of(&catalogue, &scenario, variant, seed));
         // Some findings blame a step only if no later one could have been at fault.
         let failure =
             failures.find(|one| expected(one) && one.blamed.is_some() == faulty.is_some());

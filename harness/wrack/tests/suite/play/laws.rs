@@ -274,6 +274,7 @@ fn a_failover_that_loses_data_has_restored_the_service_and_lost_data() {
     let scenario = "workload = { rate = '40/s', keys = 300, mix = { get = 9, put = 1 } }
 phases = { faults = '20s', quiet = '5s' }\nstore.db = { replicas = 1, lag = '3s' }
 fault = [{ kind = 'crash', target = 'db-1', at = '10s' }]
+service.api.timeout = '5s'
 [service.api.endpoint]
 get = { calls = [{ read = 'db' }], promises.bounded-staleness = '5s' }
 put = { calls = [{ write = 'db' }], promises.no-lost-writes = true }";
