@@ -155,6 +155,15 @@ impl Words<'_> {
                 ),
                 "caches the old value",
             ),
+            Finding::NotInvalidated { node, cache, change } => worded(
+                format!(
+                    "{} told {} to drop its entry after {}, but the fault lost or delayed that invalidation, so the old value stayed in the cache",
+                    name(node),
+                    name(cache),
+                    what(change)
+                ),
+                "its invalidation has no effect",
+            ),
             Finding::HeldUp { node, change, copy, is_paused } => {
                 let state = if *is_paused { "paused" } else { "down" };
                 worded(

@@ -129,6 +129,8 @@ pub enum Finding {
     Misrouted { node: NodeIndex, copy: NodeIndex, read: u64, change: u64, is_updated: bool },
     /// It filled the `cache` from a `copy` that the change had not reached.
     Refilled { node: NodeIndex, cache: NodeIndex, copy: NodeIndex, change: u64 },
+    /// It told the `cache` to drop the key of the change, and a fault lost or delayed that invalidation without its knowledge.
+    NotInvalidated { node: NodeIndex, cache: NodeIndex, change: u64 },
     /// The change had not reached the `copy`, because this node was down or paused on its way.
     HeldUp { node: NodeIndex, change: u64, copy: NodeIndex, is_paused: bool },
     /// It sent a read to a `copy` with a token that was older than the change, which it had already returned to the client.
@@ -315,6 +317,7 @@ impl Finding {
                 | Self::HeldUp { .. }
                 | Self::IgnoredDiskError { .. }
                 | Self::NotDurable { .. }
+                | Self::NotInvalidated { .. }
                 | Self::NotRecovered { .. }
                 | Self::NotReplayed { .. }
                 | Self::NotResumed { .. }

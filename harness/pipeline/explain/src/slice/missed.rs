@@ -301,9 +301,11 @@ impl<'a> Miss<'a> {
         }
         let source = source?;
         let finding = Finding::Ignored { node, change: self.change.id };
-        // A cache that has been told of a change and still has the old value has been filled with that value again.
+        // A cache that has been told of a change and still has the old value was kept from dropping it, or was filled with it again.
         if self.read.is_some_and(|read| tracer.is_cached(read, source)) {
-            return Some(self.announced_early(tracer, first).unwrap_or(finding.unverified()));
+            let dropped = self.invalidation_dropped(tracer, last);
+            let cause = dropped.or_else(|| self.announced_early(tracer, first));
+            return Some(cause.unwrap_or(finding.unverified()));
         }
         // A node that was asked to decide the change may have refused, or answered too late.
         let was_asked = self.writes.last().is_some_and(|decider| {

@@ -1,10 +1,10 @@
 //! Follows the outdated value of a read backwards, to the message that brought it.
 
 use wrack_history::slice::Finding;
-use wrack_history::{Fact, NodeIndex, Operation};
+use wrack_history::{Fact, FaultKind, NodeIndex, Operation};
 
 use super::content::has_value;
-use super::flow::{MessageId, StepId, Trigger};
+use super::flow::{Flow, MessageId, StepId, Trigger};
 use super::missed::{COPIES_MAX, Miss};
 use super::spread::{Spread, stored_value};
 use super::tracer::{Conclude, Conclusion, Tracer};
@@ -47,7 +47,10 @@ impl<'a> Miss<'a> {
                 Some(old) => old.is_in(*message),
                 None => self.is_empty_fill(tracer, *message),
             };
-            has_old && flow.is_server(flow[*message].from) && !self.spread.has_value_in(*message)
+            has_old
+                && flow.is_server(flow[*message].from)
+                && !self.spread.has_value_in(*message)
+                && !is_dropped(flow, *message)
         };
         let (step, message) = flow.inbox(node, since..until).rfind(brings_old)?;
         if had.is_some_and(|had| had > step) && self.spread.has_effect_at(node) {
@@ -162,6 +165,20 @@ impl<'a> Miss<'a> {
         Some(Finding::Premature { node, copy, change: self.change.id }.blaming(sent))
     }
 
+    /// The message of this step was an invalidation, which a fault kept the cache from carrying out.
+    pub fn invalidation_dropped(
+        &self,
+        tracer: &mut Tracer<'a>,
+        told: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let invalidation = flow[told].message().filter(|it| is_dropped(flow, *it))?;
+        tracer.show_sending(invalidation, Some(self.change.id));
+        flow[invalidation].replies.iter().for_each(|reply| tracer.include_message(*reply));
+        let (node, cache) = (flow[invalidation].from, flow[invalidation].to);
+        Some(Finding::NotInvalidated { node, cache, change: self.change.id }.without_step())
+    }
+
     /// Whether a message says that the key has no value, as the read did: a reply to a lookup, or the fill of a cache.
     fn is_empty_fill(&self, tracer: &Tracer<'a>, message: MessageId) -> bool {
         let flow = tracer.flow;
@@ -215,6 +232,13 @@ impl<'a> Miss<'a> {
         let had = self.spread.arrivals(store, stored).next_back()?;
         blind_write(tracer, write, had, Some(self.change.id))
     }
+}
+
+/// Whether a cache confirmed this message while a `lost-invalidation` fault kept it from acting on it.
+fn is_dropped(flow: &Flow<'_>, message: MessageId) -> bool {
+    let confirmations = flow[message].replies.iter().map(|reply| &flow[flow[*reply].sent]);
+    let mut faults = confirmations.flat_map(|step| &step.faults);
+    faults.any(|fault| flow.timeline.run.faults[*fault].kind == FaultKind::LostInvalidation)
 }
 
 /// Shows that an older change was held up by a failed call, and reached the sender of its `late` message only after the step `had`.

@@ -229,7 +229,7 @@ fn a_stale_cache_entry_is_put_down_to_the_invalidation_and_never_to_the_cache() 
         "{ write = 'db' }, { invalidate = 'redis', optional = true, timeout = '50ms' }",
         &loss,
     );
-    assert!(lost.contains("to redis at") && lost.contains("It never arrived"), "{lost}");
+    assert!(lost.contains("but the fault lost or delayed that invalidation"), "{lost}");
     assert!(!lost.starts_with("redis"), "{lost}");
 }
 
