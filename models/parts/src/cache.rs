@@ -121,6 +121,7 @@ impl CacheNode<'_> {
             }
             Command::Fill { namespace, ttl_ns } => self.fill(request, namespace, ttl_ns),
             Command::Invalidate => self.invalidate(&request.key),
+            Command::Serve => {}
             _ => unreachable!("the reader allows no other calls to a cache"),
         }
         DONE

@@ -74,7 +74,7 @@ pub struct Call {
 /// What a call asks for.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Command {
-    /// Serves the request, as an endpoint or an external dependency does.
+    /// Serves the request, as an endpoint or an external dependency does. It changes no entry of a cache.
     Serve,
     /// Answers a shallow health check, or the probe of a connection.
     Health { needs_worker: bool },

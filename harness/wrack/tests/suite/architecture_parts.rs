@@ -175,6 +175,21 @@ fn a_cache_returns_only_values_of_the_store_behind_it() {
     }
 }
 
+#[test]
+fn a_write_to_a_cache_is_a_call_even_if_the_request_has_no_value_to_store() {
+    let ran = run("workload.rate = '40/s'
+        phases = { faults = '3s', quiet = '2s' }
+        cache.redis.ttl = '300ms'
+        store.db = {}
+        fault = [{ kind = 'crash', target = 'redis', at = '0s', for = '3s' }]
+        slo = [{ metric = 'availability', at_least = '90%', endpoint = 'get' }]
+        [service.api.endpoint]
+        fill.calls = [{ read = 'db', cache = 'redis' }]
+        get.calls = [{ write = 'redis', timeout = '50ms' }, { read = 'db' }]");
+    ran.exits(1);
+    is_near(&ran, 0, 400_000.0, 150_000.0);
+}
+
 /// A synchronous commit waits for the delay in sending, reads see both delays, and a failover loses what was not sent.
 #[test]
 fn a_replica_is_late_in_receiving_and_in_replaying() {

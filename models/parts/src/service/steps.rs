@@ -117,7 +117,7 @@ impl Replica<'_> {
         let callee = self.process.architecture().part(self.caller.callee(call.link));
         let namespace = self.namespace(call);
         let work_ns = call.time.as_ref().map(|time| self.process.pick_ns(time));
-        let (function, command) = match (&call.verb, &callee.kind) {
+        let (function, mut command) = match (&call.verb, &callee.kind) {
             (Verb::Endpoint(name), _) => (name.as_str(), Command::Serve),
             (Verb::External, _) => ("call", Command::Serve),
             (Verb::Read, PartKind::Cache(_)) => {
@@ -147,8 +147,11 @@ impl Replica<'_> {
             && (argument.is_nil() || self.is_about_sets(call))
         {
             let result = job.result.borrow().clone().filter(|_| call.data == job.endpoint.returns);
-            let Some(result) = result else { return Ok(Value::Nil) };
-            argument = result;
+            match result {
+                Some(result) => argument = result,
+                // With nothing to store, the call still takes time and can fail.
+                None => command = Command::Serve,
+            }
         }
         self.send(job, call, self.outgoing(job, call, function, argument, command, origin)).await
     }
