@@ -99,8 +99,9 @@ fn tier_ci_with_max_runs_the_output_does_not_depend_on_the_number_of_jobs() {
         let ran = shrink(&result, &out, &["--max-runs", runs, "--jobs", jobs]);
         ran.exits(0);
         let path = ran.json()["scenario"].as_str().unwrap().to_owned();
-        // The file contains its own path.
-        std::fs::read_to_string(&path).unwrap().replace(&path, "FILE")
+        // The file contains its own path, and ends with a checksum that covers that path.
+        let text = std::fs::read_to_string(&path).unwrap().replace(&path, "FILE");
+        text.rsplit_once("Checksum:").unwrap().0.to_owned()
     };
     assert_eq!(text("1", "2000"), text("2", "2000"));
     assert_eq!(text("1", "17"), text("3", "17"));

@@ -52,11 +52,13 @@ fn scenarios(design: &DesignInfo, workload: &WorkloadInfo) -> Vec<String> {
     let mix =
         workload.functions.iter().filter(|one| **one != "cas" || design.functions.contains(one));
     let mix = mix.map(|function| format!("{function} = 1")).collect::<Vec<_>>().join(", ");
+    // The load must outlast the bound on staleness, which is 5 s in `tiers`.
+    let quiet = if design.name == "tiers" { "5s" } else { "3s" };
     let text = |parameters| {
         format!(
             "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n[design]\nname = \"{}\"\n{parameters}\n\
              [workload]\nname = \"{}\"\nrate = \"40/s\"\nkeys = 2\nmix = {{ {mix} }}\n\
-             [phases]\nfaults = \"1s\"\nquiet = \"3s\"\n",
+             [phases]\nfaults = \"1s\"\nquiet = \"{quiet}\"\n",
             design.name, workload.name
         )
     };
