@@ -60,7 +60,11 @@ fn a_sweep_compares_the_settings_of_a_system_and_a_result_keeps_them() {
         let ran = run(&format!("run case.toml --system store.toml --seed {seed} -v"));
         assert!(!ran.out.contains("stalled threads"), "{}", ran.out);
     }
-    let alone = SCENARIO.replace("alternatives.", "# ");
+    // An SLO about speed also rules out stalls.
+    let latency = "'latency', quantile = 'p50', at_most = '40ms'";
+    let alone = SCENARIO
+        .replace("alternatives.", "# ")
+        .replace(latency, "'availability', at_least = '90%'");
     write_scenario(&folder, "alone.toml", &alone);
     let mut runs =
         (0..8).map(|seed| run(&format!("run alone.toml --system store.toml --seed {seed} -v")));
