@@ -125,11 +125,12 @@ fn describe(compose: &Path, name: Option<&str>) -> Result<Exit, Failure> {
 /// name, the copy has the file name of the original, in the working folder.
 fn copy(from: &Path, name: Option<&str>, names: &Names) -> Result<Exit, Failure> {
     let source = files::one(from, names)?;
-    let text = files::scenario_text(&source, names)?;
-    let is_usable = files::is_gameday(&source)? || wrack_scenario::read("", &text, names).is_ok();
-    if !is_usable && is_other_file(from) {
+    let text = files::scenario_text(&source, names);
+    let is_scenario = text.as_ref().is_ok_and(|text| wrack_scenario::read("", text, names).is_ok());
+    if !is_scenario && !files::is_gameday(&source)? && is_other_file(from) {
         return Err(unusable(&from.to_string_lossy()));
     }
+    let text = text?;
     let event = source.path().file_name().unwrap_or_default().to_string_lossy();
     let path = file(name.unwrap_or(&event));
     require_free(&path)?;
