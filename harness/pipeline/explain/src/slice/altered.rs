@@ -9,6 +9,7 @@ use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::content::{assigns, names_key};
 use super::flow::{Flow, Message, MessageId, StepId};
+use super::spread::stored_value;
 use super::tracer::{Conclude, Conclusion, Tracer};
 use super::visit::Visit;
 
@@ -71,6 +72,16 @@ pub(super) fn follow_answer(
     let (arrival, write) =
         background_writes(flow, store, since..asked).rfind(|(_, it)| can_explain(&flow[*it]))?;
     flow.covers(flow[arrival].ns, flow[asked].ns).then_some(())?;
+    // If repairs outnumber the feed's messages, the counts mistake one for the other. The feed passes on what a client sent.
+    let is_passed_on = |other: &Operation| {
+        other.key == read.key
+            && !tracer.only_reads(other)
+            && flow.visits(other).iter().any(|visit| visit.node == flow[write].from)
+            && assigns(flow[write].term(), &read.key, stored_value(other))
+    };
+    if change.is_none() && flow.timeline.run.history.operations.iter().any(is_passed_on) {
+        return None;
+    }
     // If the store gave another answer after that write, the wrong value is from a later one.
     let has_other_answer = |other: &Operation| {
         other.key == read.key
