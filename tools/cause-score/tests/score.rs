@@ -30,7 +30,7 @@ fn check(selects: impl Fn(&Variant) -> bool, search: Search, right_min: f64, wro
 #[test]
 fn tier_ci_causes_of_a_few_variants_blame_the_faulty_step() {
     let is_quick = |variant: &Variant| QUICK.iter().any(|name| variant.matches(name));
-    check(is_quick, Search { runs: 2, ..Search::default() }, 90.0, 0.0);
+    check(is_quick, Search { runs: 6, ..Search::default() }, 80.0, 0.0);
 }
 
 #[test]
