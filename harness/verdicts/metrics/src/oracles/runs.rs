@@ -39,6 +39,13 @@ const RUNS: &[[&str; 4]] = &[
         REGISTER,
         "kind = 'partition'\ntarget = 'projection-1'\nat = '700ms'\nfor = '1500ms'",
     ],
+    // Changes are still on their way when the load ends.
+    [
+        "name = 'projection'",
+        "reference",
+        REGISTER,
+        "kind = 'partition'\ntarget = 'projection-1'\nat = '700ms'\nfor = '1s'\n[network]\npeer_latency = '300ms'",
+    ],
     [
         "name = 'projection'",
         "no_resync",
