@@ -125,7 +125,9 @@ fn the_samples_of_staleness_slices_and_the_budget_give_their_figures() {
         for one in on(&sections, |case, _| repeated(case)) {
             let (samples, figure) = (one.samples.unwrap(), one.slo.measured.unwrap().number);
             let folded = samples.figure_of(&samples.values).unwrap();
-            assert!(folded.abs_diff(figure) < figure / 50, "{folded} for {:?}", one.slo);
+            // Slices are sampled at the random times of a few hundred requests.
+            let parts = if one.slo.name.contains("slices") { 20 } else { 50 };
+            assert!(folded.abs_diff(figure) < figure / parts, "{folded} for {:?}", one.slo);
         }
     }
 }
