@@ -117,5 +117,7 @@ fn fitting(candidates: &[String], places: &[Place]) -> Vec<Label> {
 }
 
 fn longest(candidates: &[String], chars: f64, room: f64) -> Option<&String> {
-    candidates.iter().find(|text| text_width(text, chars) <= room)
+    // Capitals and digits, as in `F26`, are wider than the average character.
+    let half_character = 50.0 / chars;
+    candidates.iter().find(|text| text_width(text, chars) + half_character <= room)
 }
