@@ -31,7 +31,7 @@ def serve() -> None:
         status, body = 200, "{}"
         if verb == "PUT" and BUG == "errors" and count % 3 == 0:
             status = 500
-        elif verb in ("PUT", "POST") and BUG == f"refuses {verb}" and has_restarted:
+        elif verb in ("PUT", "POST") and f"refuses {verb}" == BUG and has_restarted:
             status = 503
         elif verb == "POST" and BUG == "sold out" and has_restarted:
             status = 409
