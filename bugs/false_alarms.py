@@ -1,4 +1,4 @@
-"""Searches the correct systems of correct.toml. See docs/results/false-alarms.md."""
+"""Searches the correct systems of correct.toml. See docs/results/trust.md."""
 
 import argparse
 import json

@@ -1,6 +1,6 @@
 """Measures whether kept regressions fail after harmless edits, and pass after the fix.
 
-See docs/results/regressions.md.
+See docs/results/trust.md.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """Measures whether the kept regressions of broken designs fail in their variations.
 
-See docs/results/regressions.md.
+See docs/results/trust.md.
 """
 
 import argparse

@@ -154,8 +154,8 @@ gate() {
 
 scoreboard_is_current() {
     "$wrack" scoreboard --format markdown >"$scratch/scoreboard.md"
-    diff "$scratch/scoreboard.md" docs/results/scoreboard.md || {
-        echo "if the change is intended: wrack scoreboard --format markdown > docs/results/scoreboard.md"
+    diff "$scratch/scoreboard.md" docs/reference/generated/scoreboard.md || {
+        echo "if the change is intended: wrack scoreboard --format markdown > docs/reference/generated/scoreboard.md"
         return 1
     }
 }

@@ -4,7 +4,7 @@ usage: tools/readme.py REPOSITORY
 
 A command must succeed, unless its comment is `# exits N`. A `play` command must serve its page.
 This covers the Cargo aliases and their builds; harness/wrack/tests/suite/readme.rs checks output.
-It prints the CPU time of each command, for the table in docs/results/performance.md.
+It prints the CPU time of each command, for the table in docs/results/speed.md.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Measures one build of Wrack, and prints the tables of docs/results/performance.md.
+"""Measures one build of Wrack, and prints the tables of docs/results/speed.md.
 
 Times are wall-clock times of whole processes, so leave a core idle. Those of running systems are
 CPU times; they need etcd, and Redis with Sentinel.

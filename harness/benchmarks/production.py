@@ -1,6 +1,6 @@
 """Measures Wrack under production load, in turns with an earlier build and with SimPy.
 
-It prints the tables of "Production load" in docs/results/performance.md, and needs SimPy.
+It prints the tables of "Production load" in docs/results/speed.md, and needs SimPy.
 """
 
 import argparse

@@ -46,7 +46,7 @@ class List(unittest.TestCase):
         self.assertGreaterEqual(len({bug.language for bug in bugs}), 4)
 
     def test_each_bug_is_complete_and_in_the_manual(self):
-        page = (BUGS.parent / "docs/results/real-bugs.md").read_text()
+        page = (BUGS.parent / "docs/results/bugs.md").read_text()
         for bug in known.read():
             with self.subTest(bug.name):
                 self.assertIn(f"[{bug.name}]({bug.source})", page)

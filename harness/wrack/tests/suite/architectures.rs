@@ -105,7 +105,7 @@ fn measured(name: &str, settings: &[&str]) -> Vec<f64> {
     ran.json()["runs"][0]["slos"].as_array().unwrap().iter().map(number).collect()
 }
 
-/// The bands come from the formulas in `docs/results/architectures.md`.
+/// The bands come from the formulas in `docs/results/fidelity.md`.
 #[test]
 fn tier_all_the_built_in_questions_have_their_expected_answers() {
     let check = |name, settings: &[&str], slo: usize, band: RangeInclusive<f64>| {

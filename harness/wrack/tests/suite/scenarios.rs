@@ -80,7 +80,7 @@ fn a_new_scenario_does_not_increment_the_revision() {
     assert!(has_changed_runs("1 a x\n2 a y\n", "1 a x\n3 a y\n"));
 }
 
-/// `ci/test.sh --all` compares the whole scoreboard with `docs/results/scoreboard.md`.
+/// `ci/test.sh --all` compares the whole scoreboard with `docs/reference/generated/scoreboard.md`.
 #[test]
 fn tier_ci_the_scoreboard_shows_which_broken_variants_are_detected() {
     let words = ["scoreboard", "single-writer", "--seeds", "0..2", "--format"];

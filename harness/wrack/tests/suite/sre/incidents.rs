@@ -1,4 +1,4 @@
-//! Each incident in `docs/results/incidents.md` has the shape that the page describes, and its remedy works.
+//! Each incident in `docs/guides/incidents.md` has the shape described there, and its remedy works.
 
 use serde_json::{Value, json};
 
