@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the playground: the sandbox of `wrack play` and the simulator in one HTML file; see docs/guides/playground.md.
+# Builds the playground: the sandbox of `wrack play` and the simulator in one HTML file; see docs/guides/play.md.
 # Exits 77 if Node.js, Cargo or Rust's WebAssembly target is missing.
 #
 # usage: tools/playground.sh [FILE]

@@ -165,8 +165,8 @@ fn the_galleries_are_those_of_the_catalogue() {
 const METRICS: &str = "\
 # Metrics
 
-An [`[[slo]]`](../slos.md) sets a limit on one of these metrics. [Measurements](../measurements.md) explains how
-operations are counted, and [Recovery](../../concepts/recovery.md) how faults are. The gate also compares [a few more](../gate.md#policy).
+An [`[[slo]]`](../slos.md) sets a limit on one of these metrics. That page explains [how
+requests are counted](../slos.md#which-requests-count), and [Recovery](../../concepts/recovery.md) how faults are. The gate also compares [a few more](../gate.md#policy).
 
 | metric | limit | definition |
 |---|---|---|
