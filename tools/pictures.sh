@@ -19,6 +19,9 @@ cp "$tools/../docs/start/failover.toml" .
 WRACK_PROGRAM=wrack "$wrack" run failover.toml --out . >/dev/null || [ $? = 1 ]
 python3 "$tools/browser.py" --pictures chromium failover/reference/0/report.html "$pictures/missed.png"
 
+WRACK_PROGRAM=wrack "$wrack" run architectures/shop-slow-payments --out . >/dev/null
+python3 "$tools/browser.py" --tall-picture chromium architectures/shop-slow-payments/reference/0/report.html "$pictures/architecture.png"
+
 python3 -B "$tools/play_browser.py" --pictures chromium "$pictures" "$wrack" play
 
 for study in designs lease retries outbox; do
