@@ -1,4 +1,4 @@
-"""Searches the correct systems of correct.toml. See docs/results/trust.md."""
+"""Searches the correct systems of correct.toml. See bugs/README.md."""
 
 import argparse
 import json

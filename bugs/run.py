@@ -1,4 +1,4 @@
-"""Searches for the real bugs of list.toml, and prints a table. See docs/results/bugs.md.
+"""Searches for the real bugs of list.toml, and prints a table. See bugs/README.md.
 
 Words after `--` go to `wrack sweep`.
 """

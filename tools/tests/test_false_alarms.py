@@ -20,8 +20,8 @@ RUNS = """{"verdict": "valid", "exits": []}
 
 
 class List(unittest.TestCase):
-    def test_each_system_is_pinned_and_in_the_manual(self) -> None:
-        page = (BUGS.parent / "docs/results/trust.md").read_text()
+    def test_each_system_is_pinned_and_in_the_readme(self) -> None:
+        page = (BUGS / "README.md").read_text()
         entries = tomllib.loads((BUGS / "correct.toml").read_text())
         files = {BUGS / entry["system"] for entry in entries.values()}
         self.assertLessEqual(set(BUGS.glob("correct/*.toml")), files)
