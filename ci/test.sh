@@ -86,9 +86,8 @@ quick_test() {
     WRACK_CASES=quarter cargo test "${quick_build[@]}" --no-fail-fast "$@" --skip=tier_all_ --skip=tier_ci_
 }
 
-# The tests of the online checkers would add more than half to the time of this step.
 quick_units() {
-    quick_test --lib --test exhaustive -- --skip=online::
+    quick_test --lib --test exhaustive --
 }
 
 quick_commands() {
@@ -100,8 +99,8 @@ quick_commands() {
 }
 
 not_in_quick="These were the quick tests, with a quarter of the laws' cases. They left out lints, most crates' unit tests,
-the online checkers, most command-line cases, trace hashes beyond the four central designs, real databases, the browser,
-and the compatibility checks.
+most command-line cases, trace hashes beyond the four central designs, real databases, the browser, and the
+compatibility checks.
 To run those too: bash ci/test.sh --ci (it has its own build, takes up to an hour, and may download 1.2 GB)"
 
 # The other tiers always select all packages, because other features would rebuild the dependencies.

@@ -1,15 +1,15 @@
 //! Stops a run as soon as it shows the anomaly that the caller looks for.
 //!
-//! Commands that run many seeds only to find an anomaly save time if a run stops at it. At regular
-//! intervals, new operations are passed to the online version of the checker
-//! ([`wrack_checkers::online`]). If it finds an anomaly, the run stops, and the regular checker
-//! judges the history so far. Linearizability is closed under prefixes, so a run that stops early
-//! is invalid exactly if the whole run is. Other guarantees are not checked early.
+//! Commands that run many seeds only to find an anomaly save time if a run stops at it. Whenever the
+//! history has grown by half, the checker of linearizability decides it, with unknown outcomes for
+//! the operations in flight. All these checks together cost about three checks of the whole history.
+//! Linearizability is closed under prefixes, so a run that stops early would also be invalid at its
+//! end. Other guarantees are not checked early.
 //!
 //! A run without an anomaly is the same run, event for event.
 
-use wrack_checkers::online::{Online, online};
-use wrack_history::{History, Moment, Operation, Outcome, Settings, Value};
+use wrack_checkers::{Evidence, verdicts};
+use wrack_history::{History, Value, Verdict};
 
 use crate::request::RunRequest;
 
@@ -17,54 +17,44 @@ use crate::request::RunRequest;
 pub(crate) const CODE: &str = "LIN";
 pub(crate) const CHECK_EVERY_NS: u64 = 100_000_000;
 
-/// Checks operations while the run continues.
+/// Models whose histories usually need no search, so that repeated checks are cheap.
+const MODELS: [&str; 4] = ["cas-register", "g-set", "register", "set"];
+/// The bound of a search in a prefix. If the search reaches it, the run continues.
+const STATES_MAX: u64 = 10_000;
+
+/// Checks the history while the run continues.
 pub(crate) struct Early {
-    checker: Box<dyn Online + Send>,
-    /// The number of operations that were passed on, and the positions of open ones.
-    seen: usize,
-    open: Vec<usize>,
+    model: &'static str,
+    initial: Value,
+    /// The number of operations at the last check.
+    checked_count: usize,
 }
 
 impl Early {
-    /// `None` unless the request allows it, and its model can be checked while a run continues.
+    /// `None` unless the request allows it, and its model is cheap to check.
     pub fn from_request(request: &RunRequest<'_>) -> Option<Self> {
-        let workload = (request.early && request.scenario.architecture.is_none())
-            .then(|| request.workload())?;
+        if !request.early || request.scenario.architecture.is_some() {
+            return None;
+        }
+        let workload = request.workload();
+        let model = workload.info.model;
         let initial = (workload.initial)(&request.scenario.workload.settings);
-        let checker = online(CODE, workload.info.model, &initial, &Settings::default())?;
-        Some(Self { checker, seen: 0, open: Vec::new() })
+        MODELS.contains(&model).then_some(Self { model, initial, checked_count: 0 })
     }
 
-    /// Passes on everything new since the last call, and returns whether there is an anomaly.
+    /// Checks the history if it has grown enough, and returns whether that found an anomaly.
     pub fn finds(&mut self, history: &History) -> bool {
-        let operations = &history.operations;
-        let new = self.seen..operations.len();
-        self.seen = operations.len();
-        let invoked = |place: usize| (operations[place].invoke.index, false, place);
-        let mut events: Vec<(u64, bool, usize)> = new.clone().map(invoked).collect();
-        self.open.extend(new);
-        self.open.retain(|&place| {
-            let complete = operations[place].complete;
-            if complete != Moment::NEVER {
-                events.push((complete.index, true, place));
-            }
-            complete == Moment::NEVER
-        });
-        events.sort_unstable();
-        events.into_iter().any(|(_, completes, place)| match completes {
-            false => {
-                self.checker.invoke(&as_invoked(&operations[place]));
-                false
-            }
-            true => self.checker.complete(&operations[place]).is_some(),
-        })
+        if history.operations.len() <= self.checked_count + self.checked_count / 2 {
+            return false;
+        }
+        self.checked_count = history.operations.len();
+        let evidence = Evidence {
+            initial: &self.initial,
+            states_max: STATES_MAX,
+            ..Evidence::of_history(history, self.model)
+        };
+        verdicts(&evidence).iter().any(|key| key.verdict == Verdict::Invalid)
     }
-}
-
-/// The operation as it was at its invocation; it may have completed since.
-fn as_invoked(operation: &Operation) -> Operation {
-    let (result, outcome, complete) = (Value::Nil, Outcome::Info, Moment::NEVER);
-    Operation { result, outcome, complete, details: None, ..operation.clone() }
 }
 
 #[cfg(test)]

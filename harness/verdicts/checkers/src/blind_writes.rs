@@ -21,7 +21,7 @@ pub fn has_only_blind_writes(operations: &[Operation], specification: Specificat
 
 /// Whether an operation changes objects without observing them. A result that the model ignores,
 /// such as the `"OK"` of a write, is not an observation.
-pub fn is_blind_write(operation: &Operation, specification: Specification<'_>) -> bool {
+fn is_blind_write(operation: &Operation, specification: Specification<'_>) -> bool {
     if phrase::is_transaction(operation) {
         return operation.argument.as_list().unwrap_or_default().iter().all(is_write_step);
     }

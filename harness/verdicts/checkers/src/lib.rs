@@ -5,8 +5,7 @@
 //! randomness and no environment: the same evidence gives the same judgement.
 //!
 //! [`by_code`] finds a guarantee, and [`judge_together`] judges a run by several. An [`Invariant`] can
-//! also receive facts one by one during a run, and the checkers in [`online`] receive operations one
-//! by one.
+//! also receive facts one by one during a run.
 #![cfg_attr(
     not(feature = "all"),
     allow(dead_code, unused_imports, reason = "the other checkers use them")
@@ -33,8 +32,8 @@ mod health;
 mod isolation;
 #[cfg(feature = "all")]
 mod objects;
-#[cfg(feature = "all")]
-pub mod online;
+#[cfg(all(test, feature = "all"))]
+mod prefixes;
 #[cfg(feature = "all")]
 mod replication;
 #[cfg(feature = "all")]

@@ -116,7 +116,7 @@ pub(crate) enum OwedBy {
 }
 
 /// The rule of the session guarantee with this code.
-pub(crate) fn rule(code: &str) -> Option<Rule> {
+fn rule(code: &str) -> Option<Rule> {
     let rules = [
         read_your_writes::RULE,
         monotonic_reads::RULE,
@@ -318,7 +318,7 @@ fn older(operation: &Operation, knowledge: Knowledge<'_>, rule: Rule) -> Anomaly
 }
 
 /// The anomaly of a read or cas that found a value before any write of it.
-pub(crate) fn unwritten(operation: &Operation, later: Option<&Operation>) -> Anomaly {
+fn unwritten(operation: &Operation, later: Option<&Operation>) -> Anomaly {
     let why = later.map_or("no earlier write of that value took effect".to_owned(), |write| {
         format!("{} did not begin until {}", call(write), duration::seconds(write.invoke.ns))
     });

@@ -19,7 +19,7 @@ const WITHHELD: &str = "the details are not shown, because the values contain se
 
 /// Masks the operations of one history. Keys and values that differ still do afterwards.
 #[derive(Default)]
-pub struct Masker {
+struct Masker {
     redactor: Redactor,
     learned: Vec<String>,
     aliases: Aliases,
@@ -28,7 +28,7 @@ pub struct Masker {
 
 impl Masker {
     /// Masks the key, the values and the error of an operation.
-    pub fn operation(&mut self, operation: &mut Operation) {
+    fn operation(&mut self, operation: &mut Operation) {
         let Operation { key, argument, result, details, .. } = operation;
         self.value(key, argument);
         self.value(key, result);
@@ -37,7 +37,7 @@ impl Masker {
     }
 
     /// Masks a value that is stored under this name.
-    pub fn value(&mut self, name: &str, value: &mut Value) {
+    fn value(&mut self, name: &str, value: &mut Value) {
         match value {
             Value::Text(text) => self.text(name, text),
             // Long lists of numbers are shared, and not copied.
@@ -64,7 +64,7 @@ impl Masker {
     }
 
     /// Masks the error of an operation.
-    pub fn details(&mut self, details: &mut Option<Box<Details>>) {
+    fn details(&mut self, details: &mut Option<Box<Details>>) {
         if let Some(error) = details.as_mut().and_then(|details| details.error.as_mut()) {
             *error = self.redactor.mask(error).into();
         }

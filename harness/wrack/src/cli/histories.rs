@@ -37,10 +37,7 @@ pub struct Check {
     ///
     /// A file is read to its current end; for a growing file, pipe the output of `tail -f -n +1`. The verdict is that of
     /// a check without this flag, or unknown. An anomaly that later lines can still explain is only noted until the
-    /// input ends. Up to 512 MiB of text are kept and checked again as they grow. Wrack's own JSON Lines can have any
-    /// length with --model and one of these guarantees: linearizable (of register, cas-register, g-set and set),
-    /// no-lost-elements, append-only-log, or a session guarantee. Beyond 4 MiB, their verdict is unknown where it needs
-    /// the whole history, as for a cas.
+    /// input ends. The text is kept in memory and checked again as it grows, up to the limit of 4 GiB.
     #[arg(long, conflicts_with_all = [
         "parts", "report", "certificate", "consistency", "explain", "failed_cas", "max_states", "ignored",
         "time_limit", "clock_error",

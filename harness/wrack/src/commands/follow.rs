@@ -1,16 +1,17 @@
 //! `wrack check --follow`: checks a history while it is being written.
 //!
-//! As long as the text is kept, the verdict is that of `wrack check` on the lines so far, which is
-//! repeated as they grow. So both read the same formats and cannot disagree. Wrack's own format is
-//! first checked event by event ([`stream`]), which needs no text and so allows any length.
+//! The verdict is that of `wrack check` on the lines so far, which is repeated as they grow. So both
+//! read the same formats and cannot disagree. An anomaly ends the check early only if no later line
+//! can explain it.
 
 mod input;
-mod stream;
 
+use std::io::{BufRead, BufReader};
 use std::path::Path;
 
 use wrack_history::check::{Assumption, Check};
-use wrack_history::codec::Event;
+use wrack_history::codec::{CodecError, Event, Reader};
+use wrack_history::text::Plain;
 use wrack_history::{Moment, Verdict};
 use wrack_plain_text::summary;
 use wrack_runner::Catalogue;
@@ -23,10 +24,7 @@ use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::print;
 use input::Input;
-use stream::Stream;
 
-/// The longest text that is checked as a whole.
-const TEXT_BYTES_MAX: usize = 512 << 20;
 /// Formats in which each operation has a line before it begins. In others, a read can stand before
 /// the write that it returned.
 const OF_EVENTS: [&str; 4] = ["jepsen-edn", "jepsen-json", "jepsen-log", "wrack"];
@@ -44,19 +42,13 @@ pub fn follow(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure
     };
     // A mistake in the flags must not wait for the input.
     options.from.as_deref().map(check::format).transpose()?;
-    let is_named = options.model != cli::BY_FUNCTIONS;
-    let stream = if is_named { Stream::of(designs, options)? } else { None };
+    if options.model != cli::BY_FUNCTIONS {
+        check::asked(designs, options)?;
+    }
     let mut input = Input::open(path)?;
     let is_own = options.from.as_deref().is_none_or(|from| from == "wrack")
-        && stream::reader(input.first_line()?).is_ok();
-    let mut stream = stream.filter(|_| is_own);
-    if let Some(stream) = &mut stream {
-        stream.run(&mut input)?;
-        if !input.is_kept() {
-            return stream.tell(&path.display().to_string(), options.format).map(exit);
-        }
-    }
-    Repeated { designs, options, path, is_own, stream }.run(input)
+        && reader(input.first_line()?).is_ok();
+    Repeated { designs, options, path, is_own }.run(input)
 }
 
 /// Checks the text so far, again and again.
@@ -66,8 +58,6 @@ struct Repeated<'a> {
     path: &'a Path,
     /// Whether the text is in Wrack's own format, which has an end event.
     is_own: bool,
-    /// The check event by event, if the text had one.
-    stream: Option<Stream>,
 }
 
 /// The check of a text.
@@ -80,7 +70,8 @@ struct Checked {
 impl Repeated<'_> {
     fn run(&self, mut input: Input) -> Result<Exit, Failure> {
         let (mut noted, mut cost) = (None, Default::default());
-        while input.gather(cost, TEXT_BYTES_MAX)? {
+        loop {
+            input.gather(cost)?;
             if input.has_ended() {
                 return self.tell(self.at_end(&input)?);
             }
@@ -94,6 +85,10 @@ impl Repeated<'_> {
                     summary::first_anomaly(&check.run).map(summary::finding)
                 }
                 Err(failure) if failure.exit == Exit::Usage => return Err(failure),
+                // No later line can repair a line of Wrack's own format.
+                Err(failure) if self.is_own && missing_end(input.lines()).is_err() => {
+                    return Err(failure);
+                }
                 Err(failure) => (!input.lines().is_empty()).then_some(failure.message),
             };
             if let (Some(note), None) = (&note, &noted) {
@@ -101,11 +96,6 @@ impl Repeated<'_> {
             }
             (noted, cost) = (note, began.elapsed());
         }
-        Err(Failure::input(format!(
-            "{}: --follow keeps at most {} MiB of this history: check it without --follow",
-            self.path.display(),
-            TEXT_BYTES_MAX >> 20
-        )))
     }
 
     /// Checks the whole input. Its writer may be in the middle of the last line.
@@ -118,9 +108,9 @@ impl Repeated<'_> {
     }
 
     fn check(&self, text: &[u8]) -> Result<Checked, Failure> {
-        let end = self.is_own.then(|| missing_end(text)).flatten();
+        let end = if self.is_own { missing_end(text).unwrap_or_default() } else { None };
         let text = [text, end.as_deref().unwrap_or_default().as_bytes()].concat();
-        let check = check_one(self.designs, self.options, Source::of_text(self.path, text.into()))?;
+        let check = check_one(self.designs, self.options, Source::of_text(self.path, text))?;
         Ok(Checked { check, cut: end.map(|_| NO_END) })
     }
 
@@ -129,12 +119,9 @@ impl Repeated<'_> {
         let assumed = |name: &str| check.assumed.iter().find(|said| said.name == name);
         let is_of_events =
             |said: &Assumption| OF_EVENTS.iter().any(|name| said.value == (*name).into());
-        let streamed = self.stream.as_ref().and_then(Stream::violated);
-        let is_for_good =
-            |code: &str| wrack_checkers::profile(code).is_final || streamed == Some(code);
         assumed("format").is_some_and(is_of_events)
             && assumed("order").is_none()
-            && check.run.anomalies().any(|anomaly| is_for_good(&anomaly.code))
+            && check.run.anomalies().any(|anomaly| wrack_checkers::profile(&anomaly.code).is_final)
     }
 
     fn tell(&self, Checked { mut check, cut }: Checked) -> Result<Exit, Failure> {
@@ -160,13 +147,20 @@ impl Repeated<'_> {
     }
 }
 
-/// The end event for a text in Wrack's own format, if it is correct except that it has none.
-fn missing_end(text: &[u8]) -> Option<String> {
-    let (mut reader, mut operations) = (stream::reader(text).ok()?, 0_u64);
-    while let Some(event) = reader.next_event().ok()? {
+/// Starts to read Wrack's own format as a check of the whole history does.
+fn reader(text: &[u8]) -> Result<Reader<impl BufRead>, CodecError> {
+    Reader::new(BufReader::new(Plain::new(text))).map(Reader::going_on)
+}
+
+/// The end event for a text in Wrack's own format; `None` if the text has one.
+fn missing_end(text: &[u8]) -> Result<Option<String>, CodecError> {
+    let mut reader = reader(text)?;
+    let mut operations = 0_u64;
+    while let Some(event) = reader.next_event()? {
         operations += u64::from(matches!(event, Event::Invoke(_)));
     }
-    (!reader.finished()).then(|| format!("\n{{\"event\":\"end\",\"operations\":{operations}}}\n"))
+    let end = || format!("\n{{\"event\":\"end\",\"operations\":{operations}}}\n");
+    Ok((!reader.finished()).then(end))
 }
 
 fn exit(verdict: Verdict) -> Exit {

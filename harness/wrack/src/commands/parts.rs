@@ -37,7 +37,7 @@ pub struct Source {
     others: Vec<PathBuf>,
     has_parts: bool,
     /// The content of the single file, if it has been read already.
-    text: Option<Arc<[u8]>>,
+    text: Option<Arc<Vec<u8>>>,
     /// What was read from the single file, if that is a pipe.
     copy: Arc<Mutex<Vec<u8>>>,
 }
@@ -185,9 +185,9 @@ fn layout(options: &cli::Layout) -> Result<Layout, String> {
 
 impl Source {
     /// The history in a file whose content has been read already.
-    pub fn of_text(path: &Path, text: Arc<[u8]>) -> Self {
+    pub fn of_text(path: &Path, text: Vec<u8>) -> Self {
         let (name, files) = (path.display().to_string(), vec![path.to_owned()]);
-        Self { name, paths: files.clone(), files, text: Some(text), ..Self::default() }
+        Self { name, paths: files.clone(), files, text: Some(Arc::new(text)), ..Self::default() }
     }
 
     /// Reads the events as recorded. `reading` does not need to name a model.
@@ -218,7 +218,7 @@ impl Source {
         }
         let copy = self.copy.lock().expect("copying does not panic");
         let is_whole = (1..=COPY_BYTES_MAX).contains(&copy.len());
-        is_whole.then(|| Self::of_text(&self.files[0], copy.as_slice().into()))
+        is_whole.then(|| Self::of_text(&self.files[0], copy.clone()))
     }
 
     /// Whether the history is a single small file.

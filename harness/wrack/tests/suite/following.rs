@@ -273,16 +273,23 @@ fn a_client_may_continue_after_a_timeout_in_the_own_format() {
 }
 
 #[test]
-fn a_long_history_is_judged_event_by_event_unless_its_times_go_back() {
-    // Long keys make the text longer than what is kept.
+fn a_mistake_does_not_wait_for_the_end_of_a_pipe() {
+    let text = events(&acts(&[(0, "write", 1)])) + "{\"event\":\"ok\",\"ns\":9,\"id\":7}\n";
+    piped(&text, false, &REGISTER).exits(65).eprints("-:4:");
+    piped("", false, &["--model", "nothing"]).exits(64);
+}
+
+#[test]
+fn a_long_history_gets_the_verdict_of_the_whole_check() {
+    // With long keys, the text arrives in many chunks.
     let long = |acts: &[Act]| own(acts).replace("k0", &"k".repeat(1 << 16));
     let pairs = (1..40).flat_map(|value| [(0, "write", value), (1, "read", value)]);
     let mut history = acts(&pairs.collect::<Vec<_>>());
-    follow(&long(&history), &[]).exits(0).prints("items held in memory");
+    follow(&long(&history), &[]).exits(0);
     history[75].value = 1;
-    follow(&long(&history), &[])
-        .exits(1)
-        .prints("the events after the first anomaly are not judged");
-    (history[77].begin, history[77].end) = (0, 1);
-    follow(&long(&history), &[]).exits(2).prints("unknown: the time goes back at event 155");
+    follow(&long(&history), &[]).exits(1).prints("INVALID: Stale read");
+    // The last lines go back in time, to a read that overlapped the first write.
+    history[75].value = 38;
+    (history[77].value, history[77].begin, history[77].end) = (1, 2, 3);
+    follow(&long(&history), &[]).exits(0);
 }

@@ -186,7 +186,7 @@ struct Observed<'a> {
     offset: i64,
 }
 
-pub(crate) fn is_append(operation: &Operation) -> bool {
+fn is_append(operation: &Operation) -> bool {
     matches!(operation.function.as_str(), "append" | "send")
 }
 
@@ -373,7 +373,7 @@ impl<'a> Log<'a> {
 }
 
 /// Whether the operation reads a log from its first entry to its last one.
-pub(crate) fn is_whole(operation: &Operation) -> bool {
+fn is_whole(operation: &Operation) -> bool {
     match operation.function.as_str() {
         "read" => operation.argument.is_nil(),
         "poll" => operation.argument == Value::Integer(0),
@@ -381,7 +381,7 @@ pub(crate) fn is_whole(operation: &Operation) -> bool {
     }
 }
 
-pub(crate) fn name(key: &str) -> &str {
+fn name(key: &str) -> &str {
     if key.is_empty() { "the log" } else { key }
 }
 

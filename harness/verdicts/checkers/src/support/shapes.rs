@@ -19,7 +19,7 @@ pub(crate) fn doubt_misfits(judgement: &mut Judgement, evidence: &Evidence<'_>) 
 }
 
 /// Whether an ok operation is no read, or one with a result of the right shape.
-pub(crate) fn fits(operation: &Operation, model: &str) -> bool {
+fn fits(operation: &Operation, model: &str) -> bool {
     match (operation.function.as_str(), model, &operation.result) {
         ("contains", _, result) => matches!(result, Value::Bool(_)),
         (_, _, Value::Nil) => true,
@@ -41,11 +41,11 @@ fn is_polled(item: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Settings, Value, Verdict};
+    use wrack_history::{Settings, Verdict};
 
     use crate::profile::Needs;
     use crate::support::story;
-    use crate::{ALL, Evidence, online, profile};
+    use crate::{ALL, Evidence, profile};
 
     /// Changes and a right read, then a read that no checker can place, as the last one.
     const CASES: [(&str, &str, &[&str]); 5] = [
@@ -87,18 +87,6 @@ mod tests {
                     let judgement =
                         guarantee.judge(&Evidence::of_history(&history, model), &settings);
                     assert_ne!(judgement.verdict, Verdict::Valid, "{code} of {model}: {read}");
-                    let Some(mut online) = online::online(code, model, &Value::Nil, &settings)
-                    else {
-                        continue;
-                    };
-                    let objects = history.operations.iter().any(|operation| {
-                        online.invoke(operation);
-                        online.complete(operation).is_some()
-                    });
-                    assert!(
-                        objects || online.doubt().is_some(),
-                        "{code} of {model}, online: {read}"
-                    );
                 }
             }
         }

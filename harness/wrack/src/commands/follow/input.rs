@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 use crate::commands::now;
@@ -11,8 +11,8 @@ use crate::exit::Failure;
 use crate::source::STANDARD_INPUT;
 
 const CHUNK_BYTES: usize = 1 << 16;
-/// The longest text that is kept while it is read event by event.
-const KEPT_BYTES_MAX: usize = 4 << 20;
+/// The limit for the text of any recorded history.
+const TEXT_BYTES_MAX: u64 = 4 << 30;
 /// A writer that is silent for this time has written all that it has.
 const PAUSE: Duration = Duration::from_millis(200);
 /// How long a writer that never pauses can delay a verdict.
@@ -23,13 +23,10 @@ pub struct Input {
     name: String,
     chunks: Receiver<io::Result<Vec<u8>>>,
     text: Vec<u8>,
-    /// The number of bytes of `text` that [`Read`] has returned.
-    read: usize,
     /// The length of `text` after the last [`gather`](Self::gather).
     gathered: usize,
     /// Whether all text is there already, so that reading never waits for a writer.
     is_file: bool,
-    is_kept: bool,
     has_ended: bool,
     /// If set, a pipe seems to end at a pause, and at this time at the latest.
     deadline: Option<Instant>,
@@ -38,11 +35,13 @@ pub struct Input {
 impl Input {
     pub fn open(path: &Path) -> Result<Self, Failure> {
         let name = path.display().to_string();
-        let mut from: Box<dyn Read + Send> = match name.as_str() {
+        let from: Box<dyn Read + Send> = match name.as_str() {
             STANDARD_INPUT => Box::new(io::stdin()),
             _ => Box::new(File::open(path).map_err(|error| Failure::file(&name, error))?),
         };
-        let (sender, chunks) = sync_channel(16);
+        let mut from = from.take(TEXT_BYTES_MAX + 1);
+        // The channel has no bound, so that a long check does not block the writer.
+        let (sender, chunks) = channel();
         #[expect(clippy::disallowed_methods, reason = "the thread only waits for input")]
         std::thread::spawn(move || {
             let mut buffer = vec![0; CHUNK_BYTES];
@@ -58,15 +57,18 @@ impl Input {
             }
         });
         let is_file = name != STANDARD_INPUT && path.is_file();
-        let (text, read, gathered, has_ended, deadline) = Default::default();
-        Ok(Self { name, chunks, text, read, gathered, is_file, is_kept: true, has_ended, deadline })
+        Ok(Self {
+            name,
+            chunks,
+            text: Vec::new(),
+            gathered: 0,
+            is_file,
+            has_ended: false,
+            deadline: None,
+        })
     }
 
-    pub fn name(&self) -> &str {
-        &self.name
-    }
-
-    /// All text so far, if it [is kept](Self::is_kept).
+    /// All text so far.
     pub fn text(&self) -> &[u8] {
         &self.text
     }
@@ -77,10 +79,6 @@ impl Input {
         &self.text[..end.map_or(0, |end| end + 1)]
     }
 
-    pub fn is_kept(&self) -> bool {
-        self.is_kept
-    }
-
     pub fn has_ended(&self) -> bool {
         self.has_ended
     }
@@ -88,39 +86,30 @@ impl Input {
     /// Waits for the first line that is not blank, and returns all text so far.
     pub fn first_line(&mut self) -> Result<&[u8], Failure> {
         while self.lines().trim_ascii().is_empty() && self.text.len() < CHUNK_BYTES {
-            if !self.receive().map_err(|error| Failure::file(&self.name, error))? {
+            if !self.receive()? {
                 break;
             }
         }
         Ok(&self.text)
     }
 
-    /// From now on, a pipe seems to end at its next pause, or soon.
-    pub fn hurry(&mut self) {
-        self.deadline = Some(now() + PATIENCE);
-    }
-
-    /// Waits for new text, and takes more until a pause; `false` if there is more than `bytes_max`.
+    /// Waits for new text, and takes more until a pause.
+    ///
     /// The last check took the time `cost`. The next one waits, so that checks take a fifth of the time.
-    pub fn gather(&mut self, cost: Duration, bytes_max: usize) -> Result<bool, Failure> {
-        let mut gather = || {
-            self.deadline = None;
-            if self.gathered == self.text.len() {
-                self.receive()?;
-            }
-            let earliest = now() + 4 * cost;
-            self.deadline = Some(earliest + PATIENCE);
-            while self.text.len() <= bytes_max
-                && (self.receive()? || !self.has_ended && now() < earliest)
-            {}
-            self.gathered = self.text.len();
-            io::Result::Ok(self.gathered <= bytes_max)
-        };
-        gather().map_err(|error| Failure::file(&self.name, error))
+    pub fn gather(&mut self, cost: Duration) -> Result<(), Failure> {
+        self.deadline = None;
+        if self.gathered == self.text.len() {
+            self.receive()?;
+        }
+        let earliest = now() + 4 * cost;
+        self.deadline = Some(earliest + PATIENCE);
+        while self.receive()? || !self.has_ended && now() < earliest {}
+        self.gathered = self.text.len();
+        Ok(())
     }
 
     /// Appends the next chunk; `false` at the end, and if a deadline is set also at a pause.
-    fn receive(&mut self) -> io::Result<bool> {
+    fn receive(&mut self) -> Result<bool, Failure> {
         let chunk = match self.deadline.filter(|_| !self.is_file) {
             None => self.chunks.recv().map_err(RecvTimeoutError::from),
             Some(deadline) if now() >= deadline => Err(RecvTimeoutError::Timeout),
@@ -128,23 +117,11 @@ impl Input {
         };
         self.has_ended |= matches!(chunk, Err(RecvTimeoutError::Disconnected));
         let Ok(chunk) = chunk else { return Ok(false) };
-        self.text.extend_from_slice(&chunk?);
-        Ok(true)
-    }
-}
-
-impl Read for Input {
-    fn read(&mut self, to: &mut [u8]) -> io::Result<usize> {
-        if self.read == self.text.len() {
-            self.is_kept &= self.text.len() <= KEPT_BYTES_MAX;
-            if !self.is_kept {
-                self.text.clear();
-                self.read = 0;
-            }
-            self.receive()?;
+        self.text.extend_from_slice(&chunk.map_err(|error| Failure::file(&self.name, error))?);
+        if self.text.len() as u64 > TEXT_BYTES_MAX {
+            let (name, limit) = (&self.name, TEXT_BYTES_MAX >> 30);
+            return Err(Failure::input(format!("{name}: the text is longer than {limit} GiB")));
         }
-        let count = (&self.text[self.read..]).read(to)?;
-        self.read += count;
-        Ok(count)
+        Ok(true)
     }
 }

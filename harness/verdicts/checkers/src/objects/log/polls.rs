@@ -45,7 +45,7 @@ pub(crate) fn entries(read: &Operation) -> Vec<Handed<'_>> {
 
 /// The first offset of the range that a read requests. For polls the position of the consumer
 /// decides: see [`Consumers`].
-pub(crate) fn first_asked(read: &Operation) -> i64 {
+fn first_asked(read: &Operation) -> i64 {
     let from = match &read.argument {
         Value::List(range) => range.first().and_then(Value::as_integer),
         offset => offset.as_integer(),
@@ -105,10 +105,6 @@ impl<K: Eq + Hash> Consumers<K> {
         first.0 = offset.min(first.0);
         first.0
     }
-
-    pub fn len(&self) -> usize {
-        self.begun.len() + self.first.len()
-    }
 }
 
 /// The last returned entry by the first offset of the requested range. A later start is kept only
@@ -142,10 +138,6 @@ impl<T> Furthest<T> {
 
     fn asked(&self, offset: i64) -> Option<&(i64, T)> {
         self.0.range(..=offset).next_back().map(|(_, handed)| handed)
-    }
-
-    pub fn len(&self) -> usize {
-        self.0.len()
     }
 }
 
