@@ -12,21 +12,12 @@ use wrack_history::action::{ActionKind, needs_restart};
 use wrack_history::stack::Hit;
 use wrack_history::{FaultKind, Settings};
 
-use crate::profile::{Data, Family, FaultProfile, FindingName, StopTime};
+use crate::profile::{Family, FaultProfile, FindingName, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
 /// An action that neither stops a node nor loses a message.
-const HARMLESS: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Phrase("an operator's action"),
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
+const HARMLESS: FaultProfile =
+    FaultProfile { finding: FindingName::Phrase("an operator's action"), ..FaultProfile::USUAL };
 
 const fn restarting(time: StopTime) -> FaultProfile {
     FaultProfile {

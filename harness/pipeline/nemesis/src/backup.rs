@@ -5,7 +5,7 @@ use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{FaultKind, Settings, Target};
 
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -25,19 +25,7 @@ brings it back. With `every`, backups are regular, and their age at a restore va
     needs: Needs::Nothing,
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
-
-pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: FaultProfile::USUAL, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     Box::new(Backup(settings.target("target").expect("`target` is required")))

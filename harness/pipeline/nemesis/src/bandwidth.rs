@@ -7,7 +7,7 @@ use wrack_history::{FaultKind, Settings};
 use wrack_sim::network::LinkAction;
 
 use crate::links::{DIRECTION, MESSAGES, OnLinks, PORT, TARGET, TOWARDS};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -36,15 +36,10 @@ the messages in the queues still arrive late.",
 };
 
 const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
     finding: FindingName::Family,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
     is_transient: true,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

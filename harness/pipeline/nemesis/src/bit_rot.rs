@@ -6,7 +6,7 @@ use wrack_history::{FaultKind, Settings, SmolStr, Target};
 use wrack_sim::disk::Damage;
 
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{Data, Family, FaultProfile};
 use crate::{FaultBehaviour, FaultEntry};
 
 const FLIPPED: &str = "flipped";
@@ -43,17 +43,8 @@ and starts it again. There, `torn` truncates a file.",
     needs: Needs::Nothing,
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Restart,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Damaged,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
+const PROFILE: FaultProfile =
+    FaultProfile { family: Family::Restart, data: Data::Damaged, ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 

@@ -5,7 +5,7 @@ use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{FaultKind, Settings};
 
 use crate::controls::{OnControl, TARGET};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 const CONTROL: &str = FaultKind::BusOutage.name();
@@ -37,17 +37,8 @@ backlog to process.",
     needs: Needs::Control(CONTROL),
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: true,
-    only_delays: false,
-    is_transient: true,
-    changes_load: false,
-};
+const PROFILE: FaultProfile =
+    FaultProfile { loses_messages: true, is_transient: true, ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 

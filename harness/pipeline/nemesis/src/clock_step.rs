@@ -8,7 +8,7 @@ use wrack_sim::NodeId;
 use wrack_sim::world::ClockUse;
 
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
 /// The parameter with which a fault follows the timers of programs.
@@ -51,13 +51,8 @@ Healing steps the clock back, which is a jump in the other direction.",
 const PROFILE: FaultProfile = FaultProfile {
     family: Family::Clock,
     finding: FindingName::Family,
-    stops: None,
-    data: Data::Intact,
     clock: Some(ClockUse::Wall),
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

@@ -8,7 +8,7 @@ use wrack_sim::world::ClockUse;
 use wrack_sim::{Control, NodeId};
 
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{Family, FaultProfile};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -32,17 +32,8 @@ The fault needs a design with the control `clock-uncertainty`. Healing corrects 
     needs: Needs::Control(FaultKind::ClockUncertainty.name()),
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Clock,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: Some(ClockUse::Wall),
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
+const PROFILE: FaultProfile =
+    FaultProfile { family: Family::Clock, clock: Some(ClockUse::Wall), ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 

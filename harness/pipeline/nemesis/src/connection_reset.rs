@@ -5,7 +5,7 @@ use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{FaultKind, Settings};
 
 use crate::controls::{OnControl, TARGET};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
 const CONTROL: &str = FaultKind::ConnectionReset.name();
@@ -38,15 +38,10 @@ It resets the connections of a test suite only if the system has a single member
 };
 
 const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
     finding: FindingName::Family,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
     is_transient: true,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

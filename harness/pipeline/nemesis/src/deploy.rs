@@ -13,7 +13,7 @@ use wrack_sim::{Control, NodeId};
 use crate::action::nodes::close_port;
 use crate::context::{FaultContext, Injected, NoTarget};
 use crate::controls::TARGET;
-use crate::profile::{Data, Family, FaultProfile, FindingName, StopTime};
+use crate::profile::{Family, FaultProfile, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
 /// The setting with the time that each restart takes.
@@ -50,14 +50,9 @@ cannot pass.",
 
 const PROFILE: FaultProfile = FaultProfile {
     family: Family::Restart,
-    finding: FindingName::Own,
     stops: Some((Hit::Crash, StopTime::Rolling)),
-    data: Data::Intact,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

@@ -7,7 +7,7 @@ use wrack_history::stack::Hit;
 use wrack_history::{ScheduledFault, Setting, Settings};
 
 use crate::controls::{OnControl, TARGET};
-use crate::profile::{Data, Family, FaultProfile, FindingName, StopTime};
+use crate::profile::{Family, FaultProfile, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
 /// The setting with the name of a fault that the description of a running system defines.
@@ -34,35 +34,18 @@ pub(crate) fn entry(entry: &ScheduledFault) -> &'static FaultEntry {
     Box::leak(Box::new(FaultEntry { info: Box::leak(Box::new(info)), profile, build }))
 }
 
-/// Wrack cannot know what a user's commands do, so it claims nothing about them.
-const COMMANDS_PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
-
 const UPGRADE_PROFILE: FaultProfile = FaultProfile {
     family: Family::Restart,
-    finding: FindingName::Own,
     stops: Some((Hit::Crash, StopTime::Rolling)),
-    data: Data::Intact,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub(crate) fn profile(name: &str) -> FaultProfile {
     match name {
         UPGRADE => UPGRADE_PROFILE,
-        WITHHOLD => FaultProfile { changes_load: true, ..COMMANDS_PROFILE },
-        _ => COMMANDS_PROFILE,
+        WITHHOLD => FaultProfile { changes_load: true, ..FaultProfile::USUAL },
+        // Wrack cannot know what a user's commands do, so it claims nothing about them.
+        _ => FaultProfile::USUAL,
     }
 }

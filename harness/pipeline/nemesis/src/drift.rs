@@ -7,7 +7,7 @@ use wrack_sim::NodeId;
 use wrack_sim::world::ClockUse;
 
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{Family, FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -42,13 +42,8 @@ offset. Two drifts of one node add up.",
 const PROFILE: FaultProfile = FaultProfile {
     family: Family::Clock,
     finding: FindingName::Family,
-    stops: None,
-    data: Data::Intact,
     clock: Some(ClockUse::Any),
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

@@ -7,7 +7,7 @@ use wrack_history::{FaultKind, Settings};
 use wrack_sim::network::LinkAction;
 
 use crate::links::{DIRECTION, MESSAGES, OnLinks, PORT, TARGET, TOWARDS};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -45,17 +45,8 @@ Healing stops further duplicates. Those in flight still arrive.",
     needs: Needs::Nothing,
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Family,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: true,
-    changes_load: false,
-};
+const PROFILE: FaultProfile =
+    FaultProfile { finding: FindingName::Family, is_transient: true, ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 

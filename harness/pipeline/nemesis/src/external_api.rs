@@ -5,7 +5,7 @@ use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{FaultKind, Settings};
 
 use crate::controls::{OnControl, TARGET};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 const CONTROL: &str = FaultKind::ExternalApi.name();
@@ -46,19 +46,7 @@ quota gets the status 429. `http-failure` has further failures.",
     needs: Needs::Control(CONTROL),
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
-
-pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: FaultProfile::USUAL, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let timeout_share = settings.per_million("timeout").expect("`timeout` has a default");

@@ -9,7 +9,7 @@ use wrack_sim::NodeId;
 use wrack_sim::world::{FailpointAction, Impact, Stopping, Trap};
 
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::profile::{Data, Family, FaultProfile, FindingName, StopTime};
+use crate::profile::{Family, FaultProfile, FindingName, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -97,12 +97,8 @@ const PROFILE: FaultProfile = FaultProfile {
     family: Family::Restart,
     finding: FindingName::Family,
     stops: Some((Hit::Crash, StopTime::AtFailpoint)),
-    data: Data::Intact,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

@@ -11,7 +11,7 @@ use wrack_sim::{Control, NodeId};
 
 use crate::context::{FaultContext, Injected, NoTarget};
 use crate::controls::OnControl;
-use crate::profile::{Data, Family, FaultProfile, FindingName, StopTime};
+use crate::profile::{Family, FaultProfile, FindingName, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
 const CONTROL: &str = FaultKind::GracefulStop.name();
@@ -43,12 +43,8 @@ const PROFILE: FaultProfile = FaultProfile {
     family: Family::Restart,
     finding: FindingName::Family,
     stops: Some((Hit::Crash, StopTime::WithinGrace)),
-    data: Data::Intact,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

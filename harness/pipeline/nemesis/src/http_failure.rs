@@ -9,7 +9,7 @@ use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{FaultKind, Setting, Settings, Value};
 
 use crate::controls::{OnControl, TARGET};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 const CONTROL: &str = FaultKind::HttpFailure.name();
@@ -53,20 +53,8 @@ Healing closes the connections that wait for a lost answer.",
     needs: Needs::Control(CONTROL),
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
-
 /// Its entry in the catalogue.
-pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: FaultProfile::USUAL, build };
 
 /// The settings that belong to the action of the same name, with their defaults.
 pub const OF_ACTIONS: [(&str, Setting); 2] =

@@ -8,7 +8,7 @@ use wrack_sim::Control;
 
 use crate::clock_step::TO_TIMER;
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 const CONTROL: &str = FaultKind::IdlePeriod.name();
@@ -46,17 +46,7 @@ needs a running system in virtual time.",
     needs: Needs::Control(CONTROL),
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: true,
-};
+const PROFILE: FaultProfile = FaultProfile { changes_load: true, ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 

@@ -8,7 +8,7 @@ use wrack_history::fault_detail::NodeEffect;
 use wrack_sim::client::SURGE;
 
 use crate::controls::OnControl;
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -48,17 +48,7 @@ no effect in a scenario with explicit operations, because there is no load to mu
     needs: Needs::Nothing,
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: true,
-};
+const PROFILE: FaultProfile = FaultProfile { changes_load: true, ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 

@@ -7,7 +7,7 @@ use wrack_sim::Control;
 use wrack_sim::network::{LinkAction, Messages};
 
 use crate::links::{DIRECTION, OnLinks, TARGET, TOWARDS};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 const KIND: &str = "invalidation";
@@ -40,17 +40,7 @@ After healing, all further invalidations arrive. Lost ones stay lost.",
     needs: Needs::Messages(KIND),
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: true,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
+const PROFILE: FaultProfile = FaultProfile { loses_messages: true, ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 

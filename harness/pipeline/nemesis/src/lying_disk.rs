@@ -6,7 +6,7 @@ use wrack_history::{FaultKind, Settings};
 use wrack_sim::world::DiskTrouble;
 
 use crate::disks::{OnDisks, SHARE, TARGET};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{Data, Family, FaultProfile};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -31,17 +31,8 @@ only confirmed.",
     needs: Needs::Nothing,
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Restart,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::WritesLost,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
+const PROFILE: FaultProfile =
+    FaultProfile { family: Family::Restart, data: Data::WritesLost, ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 

@@ -7,7 +7,7 @@ use wrack_sim::NodeId;
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet, RuleId};
 
 use crate::context::{FaultContext, Injected, NoTarget, claimants};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 const ROLE: &str = "device";
@@ -28,17 +28,8 @@ connected again, and have missed all that was sent meanwhile.",
     needs: Needs::Role(ROLE),
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: true,
-    only_delays: false,
-    is_transient: true,
-    changes_load: false,
-};
+const PROFILE: FaultProfile =
+    FaultProfile { loses_messages: true, is_transient: true, ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 

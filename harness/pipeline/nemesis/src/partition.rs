@@ -11,7 +11,7 @@ use wrack_sim::network::{LinkAction, Messages, RuleId};
 
 use crate::context::{FaultContext, Injected, NoTarget};
 use crate::links::{self, Links, MESSAGES, PORT};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
 use sides::Sides;
@@ -99,15 +99,10 @@ After healing, all further messages arrive.",
 pub(crate) const REFUSE: &str = "refuse";
 
 const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
     finding: FindingName::Family,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
     is_transient: true,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

@@ -7,7 +7,7 @@ use wrack_history::{FaultKind, Settings, Target};
 use wrack_sim::NodeId;
 
 use crate::context::{FaultContext, Injected, NoTarget};
-use crate::profile::{Data, Family, FaultProfile, FindingName, StopTime};
+use crate::profile::{FaultProfile, FindingName, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -43,15 +43,9 @@ node, unless it has crashed in the meantime.",
 };
 
 const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
     finding: FindingName::Family,
     stops: Some((Hit::Pause, StopTime::AtInjection)),
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

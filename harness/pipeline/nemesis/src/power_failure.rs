@@ -33,11 +33,8 @@ const PROFILE: FaultProfile = FaultProfile {
     finding: FindingName::Phrase("a power failure"),
     stops: Some((Hit::PowerFailure, StopTime::AtInjection)),
     data: Data::WritesLost,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

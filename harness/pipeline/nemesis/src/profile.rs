@@ -1,7 +1,6 @@
 //! What sweeps, the gate and the search for causes need to know about a fault.
 //!
-//! Each fault's file has its `PROFILE`. There are no defaults, so a new fault has to answer every question, and a new
-//! question has to be answered for every fault.
+//! Each fault's file states how its profile differs from [`FaultProfile::USUAL`].
 
 use wrack_history::action::ActionKind;
 pub use wrack_history::fault_kind::Family;
@@ -70,6 +69,19 @@ pub enum Data {
 }
 
 impl FaultProfile {
+    /// A disruption that stops no node, and affects neither data, clocks, messages nor the load.
+    pub const USUAL: Self = Self {
+        family: Family::Disruption,
+        finding: FindingName::Own,
+        stops: None,
+        data: Data::Intact,
+        clock: None,
+        loses_messages: false,
+        only_delays: false,
+        is_transient: false,
+        changes_load: false,
+    };
+
     /// The profile of the faults with this name, whether they are built in or defined by a system file.
     pub fn of_kind(kind: &str) -> Self {
         if let Some(action) = ActionKind::of(kind) {

@@ -5,7 +5,7 @@ use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{FaultKind, Settings};
 
 use crate::controls::{OnControl, TARGET};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -24,19 +24,7 @@ The fault needs a design with the control `rebalance`. Healing ends the pause.",
     needs: Needs::Control(FaultKind::Rebalance.name()),
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
-
-pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: FaultProfile::USUAL, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     Box::new(OnControl::new(INFO.name, settings, NodeEffect::Rebalance))

@@ -9,7 +9,7 @@ use wrack_sim::world::TailChance;
 
 use crate::context::{FaultContext, Injected, NoTarget, claimants};
 use crate::crash::Down;
-use crate::profile::{Data, Family, FaultProfile, FindingName, StopTime};
+use crate::profile::{Family, FaultProfile, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
 const ROLE: &str = "relay";
@@ -37,14 +37,9 @@ Standby relays are not affected; if they take over during the outage, they conti
 
 const PROFILE: FaultProfile = FaultProfile {
     family: Family::Restart,
-    finding: FindingName::Own,
     stops: Some((Hit::Crash, StopTime::AtInjection)),
-    data: Data::Intact,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

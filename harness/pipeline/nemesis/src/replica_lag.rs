@@ -7,7 +7,7 @@ use wrack_history::{FaultKind, Settings};
 use wrack_sim::network::{LinkAction, Messages, REPLICATION};
 
 use crate::links::{DIRECTION, OnLinks, TARGET, TOWARDS};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::FaultProfile;
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -40,19 +40,7 @@ healing, new changes have the usual latency. Changes in flight stay late.",
     needs: Needs::Messages(REPLICATION),
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Own,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
-};
-
-pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
+pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: FaultProfile::USUAL, build };
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let delay = settings.delay("delay").expect("`delay` has a default");

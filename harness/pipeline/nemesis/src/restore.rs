@@ -5,7 +5,7 @@ use wrack_history::stack::Hit;
 use wrack_history::{FaultKind, Settings};
 
 use crate::crash::{Crash, Loss};
-use crate::profile::{Data, Family, FaultProfile, FindingName, StopTime};
+use crate::profile::{Data, Family, FaultProfile, StopTime};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -30,14 +30,10 @@ writes succeed again, and `lost-writes` the data that did not return.",
 
 const PROFILE: FaultProfile = FaultProfile {
     family: Family::Restart,
-    finding: FindingName::Own,
     stops: Some((Hit::Crash, StopTime::AtInjection)),
     data: Data::Damaged,
-    clock: None,
     loses_messages: true,
-    only_delays: false,
-    is_transient: false,
-    changes_load: false,
+    ..FaultProfile::USUAL
 };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };

@@ -7,7 +7,7 @@ use wrack_history::{FaultKind, Settings};
 use wrack_sim::world::DiskTrouble;
 
 use crate::disks::{OnDisks, SHARE, TARGET};
-use crate::profile::{Data, Family, FaultProfile, FindingName};
+use crate::profile::{FaultProfile, FindingName};
 use crate::{FaultBehaviour, FaultEntry};
 
 pub const INFO: FaultInfo = FaultInfo {
@@ -36,17 +36,8 @@ After healing, new syncs have the usual speed. Those in flight stay slow.",
     needs: Needs::Nothing,
 };
 
-const PROFILE: FaultProfile = FaultProfile {
-    family: Family::Disruption,
-    finding: FindingName::Family,
-    stops: None,
-    data: Data::Intact,
-    clock: None,
-    loses_messages: false,
-    only_delays: true,
-    is_transient: false,
-    changes_load: false,
-};
+const PROFILE: FaultProfile =
+    FaultProfile { finding: FindingName::Family, only_delays: true, ..FaultProfile::USUAL };
 
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build };
 
