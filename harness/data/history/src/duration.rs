@@ -43,13 +43,33 @@ pub fn parse(text: &str) -> Result<u64, String> {
         .find(|c: char| !(c.is_ascii_digit() || c == '.'))
         .ok_or_else(|| format!("a duration needs a unit: \"{text}s\" or \"{text}ms\""))?;
     let (number, unit) = (&text[..split], text[split..].trim());
-    let (_, scale) = UNITS
-        .iter()
-        .find(|(name, _)| *name == unit)
+    let scale = unit_ns(unit)
         .ok_or_else(|| format!("unknown unit \"{unit}\": use ns, us, ms, s, m or h"))?;
-    scaled(number, *scale).ok_or_else(|| {
+    scaled(number, scale).ok_or_else(|| {
         format!("\"{text}\" is not a duration: write a number and a unit, such as \"150ms\"")
     })
+}
+
+/// The nanoseconds in one of the units that [`parse`] accepts.
+pub fn unit_ns(name: &str) -> Option<u64> {
+    UNITS.iter().find(|(unit, _)| *unit == name).map(|(_, ns)| *ns)
+}
+
+/// Reads a duration of one or more terms, such as `1m30s`, as other programs write it.
+///
+/// `scale_of` returns the nanoseconds in each unit of that program's format.
+pub fn parse_terms(mut text: &str, scale_of: impl Fn(&str) -> Option<u64>) -> Option<u64> {
+    let is_numeric = |letter: char| letter.is_ascii_digit() || letter == '.';
+    let mut total_ns = 0_u64;
+    loop {
+        let (number, rest) = text.split_at(text.find(|letter| !is_numeric(letter))?);
+        let (unit, rest) = rest.split_at(rest.find(is_numeric).unwrap_or(rest.len()));
+        total_ns = total_ns.checked_add(scaled(number, scale_of(unit)?)?)?;
+        if rest.is_empty() {
+            return Some(total_ns);
+        }
+        text = rest;
+    }
 }
 
 /// Reads a decimal number times `scale` without floating point, rounded down.

@@ -1,6 +1,6 @@
 //! The values of compose files, each with the place where it is written.
 
-use wrack_history::duration::{MILLISECOND, SECOND, scaled};
+use wrack_history::duration::{self, MICROSECOND, SECOND};
 
 use crate::diagnostic::Span;
 use crate::parse_error::ParseError;
@@ -205,23 +205,31 @@ impl Node {
     }
 }
 
+/// Reads a duration as Compose does: Go's format, with days and weeks.
 pub(super) fn nanoseconds(text: &str) -> Option<u64> {
-    let (mut rest, mut sum) = (if text == "0" { "" } else { text }, 0u64);
-    while !rest.is_empty() {
-        let (number, behind) = rest.split_at(rest.find(char::is_alphabetic)?);
-        let (unit, behind) = behind.split_at(behind.find(char::is_numeric).unwrap_or(behind.len()));
-        let scale = match unit {
-            "ns" => 1,
-            "us" | "µs" => 1_000,
-            "ms" => MILLISECOND,
-            "s" => SECOND,
-            "m" => 60 * SECOND,
-            "h" => 3_600 * SECOND,
-            "d" => 86_400 * SECOND,
-            "w" => 604_800 * SECOND,
-            _ => return None,
-        };
-        (rest, sum) = (behind, sum.checked_add(scaled(number, scale)?)?);
+    if matches!(text, "" | "0") {
+        return Some(0);
     }
-    Some(sum)
+    duration::parse_terms(text.strip_prefix('+').unwrap_or(text), |unit| match unit {
+        "µs" => Some(MICROSECOND),
+        "d" => Some(86_400 * SECOND),
+        "w" => Some(604_800 * SECOND),
+        _ => duration::unit_ns(unit),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{SECOND, nanoseconds};
+
+    #[test]
+    fn a_duration_has_the_format_of_compose() {
+        for (text, seconds) in [("0", 0), ("1m30s", 90), ("+1.5m", 90), ("1w1d", 8 * 86_400)] {
+            assert_eq!(nanoseconds(text), Some(seconds * SECOND), "{text}");
+        }
+        assert_eq!(nanoseconds("1ms5µs"), Some(1_005_000));
+        for text in ["5", "1m30", "1 s", "-1s", "1y", "+"] {
+            assert_eq!(nanoseconds(text), None, "{text}");
+        }
+    }
 }

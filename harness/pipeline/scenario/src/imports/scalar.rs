@@ -50,7 +50,7 @@ fn word(key: &str, text: &str) -> Option<Value> {
 
 /// `1m30s`, in nanoseconds.
 fn go_duration(text: &str) -> Option<u64> {
-    sum(&text.replace(['µ', 'μ'], "u"), |unit| duration::parse(&format!("1{unit}")).ok())
+    duration::parse_terms(&text.replace(['µ', 'μ'], "u"), |unit| duration::unit_ns(unit.trim()))
 }
 
 /// `PT1M30S` or `P1D`, in nanoseconds. Months and years have no fixed length.
@@ -59,29 +59,14 @@ fn iso_duration(text: &str) -> Option<u64> {
     let rest = text.strip_prefix('P').filter(|rest| !rest.is_empty())?;
     let (date, time) = rest.split_once('T').unwrap_or((rest, "0S"));
     let date = if date.is_empty() { "0D" } else { date };
-    let date_ns = sum(date, |unit| (unit == "D").then_some(24 * 60 * MINUTE))?;
-    let time_ns = sum(time, |unit| match unit {
+    let date_ns = duration::parse_terms(date, |unit| (unit == "D").then_some(24 * 60 * MINUTE))?;
+    let time_ns = duration::parse_terms(time, |unit| match unit {
         "H" => Some(60 * MINUTE),
         "M" => Some(MINUTE),
         "S" => Some(SECOND),
         _ => None,
     })?;
     date_ns.checked_add(time_ns)
-}
-
-/// Adds up one or more numbers, each followed by a unit.
-fn sum(mut text: &str, scale_of: impl Fn(&str) -> Option<u64>) -> Option<u64> {
-    let is_numeric = |letter: char| letter.is_ascii_digit() || letter == '.';
-    let mut total_ns = 0_u64;
-    loop {
-        let (number, rest) = text.split_at(text.find(|letter| !is_numeric(letter))?);
-        let (unit, rest) = rest.split_at(rest.find(is_numeric).unwrap_or(rest.len()));
-        total_ns = total_ns.checked_add(duration::scaled(number, scale_of(unit)?)?)?;
-        if rest.is_empty() {
-            return Some(total_ns);
-        }
-        text = rest;
-    }
 }
 
 #[cfg(test)]
