@@ -9,6 +9,7 @@
 use std::f64::consts::FRAC_2_PI;
 
 use wrack_history::gate::{Measured, Unit};
+use wrack_history::quantile::{MEDIAN, at_quantile};
 
 /// The probability with which a whole gate fails by chance, if the logarithms are normally distributed. They seldom
 /// are, so this is well below the 5 % that the manual promises.
@@ -159,7 +160,7 @@ pub(crate) fn chance_of_as_many(before: Frequency, now: Frequency) -> f64 {
 pub(crate) fn median(samples: &[Option<u64>]) -> Option<u64> {
     let mut rising = Vec::from_iter(samples.iter().flatten().copied());
     rising.sort_unstable();
-    rising.get(rising.len().checked_sub(1)? / 2).copied()
+    at_quantile(&rising, MEDIAN)
 }
 
 fn mean(values: &[f64]) -> f64 {

@@ -45,6 +45,7 @@ pub mod objective_chart;
 pub mod operation;
 pub mod outage_matrix;
 pub mod picture;
+pub mod quantile;
 pub mod refusal;
 pub mod region;
 pub mod rewrite;

@@ -5,10 +5,11 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use wrack_history::condition::{Condition, LiveMetric, NodeGroup, Threshold};
+use wrack_history::quantile::at_quantile;
 use wrack_history::served::{Demand, Pacing};
 use wrack_history::sort::OrderBy;
 use wrack_history::{History, Moment, SmolStr};
-use wrack_metrics::{alerts, at_quantile};
+use wrack_metrics::alerts;
 use wrack_nemesis::Monitor;
 use wrack_scenario::{Alerting, Scenario};
 use wrack_sim::engine::WorkerReading;

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::duration::MILLISECOND;
+use wrack_history::quantile::at_quantile;
 use wrack_history::{Fact, FactRecord, NodeIndex, Run, Value};
 
-use super::{Delay, Observed, at_quantile};
+use super::{Delay, Observed};
 
 /// The time between two samples of the backlog, unless a run would have more than [`SAMPLES_MAX`].
 const SAMPLE_NS: u64 = 100 * MILLISECOND;

@@ -3,12 +3,13 @@
 use wrack_history::Run;
 use wrack_history::action::is_action_id;
 use wrack_history::duration::SECOND;
+use wrack_history::quantile::at_quantile;
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::text::counted;
 use wrack_scenario::Objective;
 use wrack_scenario::slo::selection::{Faults, TimeSpan};
 
-use super::{Delay, MetricSources, Observed, Wait, at_quantile, spans};
+use super::{Delay, MetricSources, Observed, Wait, spans};
 
 /// The normal delay of an event, if too few were processed before the first fault to measure it.
 const NORMAL_NS: u64 = SECOND;

@@ -446,12 +446,6 @@ fn database_reads(caches: &Caches) -> Observed {
     }
 }
 
-/// The value at a quantile by nearest rank, of ascending values; `None` without values.
-pub fn at_quantile<T: Copy>(rising: &[T], quantile_per_million: u32) -> Option<T> {
-    let rank = (rising.len() as u64 * u64::from(quantile_per_million)).div_ceil(1_000_000);
-    rising.get(rank.max(1) as usize - 1).copied()
-}
-
 fn siblings(run: &Run) -> Observed {
     let judgement = run.judgements.iter().find(|judgement| judgement.code == "CRDT");
     match judgement.and_then(|judgement| judgement.distribution("siblings")) {
@@ -513,13 +507,5 @@ mod tests {
         assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN - 1), Some(None));
         assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN), Some(Some(true)));
         assert_eq!(at_most("stale-hits", 100), None);
-    }
-
-    #[test]
-    fn a_quantile_is_a_value_by_nearest_rank() {
-        assert_eq!(at_quantile(&[15, 30, 35, 45], 500_000), Some(30));
-        assert_eq!(at_quantile(&[15, 30, 35, 45], 500_001), Some(35));
-        assert_eq!(at_quantile(&[15, 30, 35, 45], 1_000_000), Some(45));
-        assert_eq!(at_quantile::<u64>(&[], 500_000), None);
     }
 }

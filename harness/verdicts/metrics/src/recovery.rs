@@ -3,6 +3,7 @@
 use wrack_history::action::is_in_charge;
 use wrack_history::duration::short;
 use wrack_history::fact::is_exclusive;
+use wrack_history::quantile::at_quantile;
 use wrack_history::run::{EXTERNAL, VIRTUAL};
 use wrack_history::served::{Ending, Service, longest_recovery};
 use wrack_history::{Fact, Operation, Run};
@@ -10,7 +11,7 @@ use wrack_plain_text::text::counted;
 use wrack_scenario::{Bound, Objective};
 
 use super::parts::is_from_engine;
-use super::{Observed, Wait, at_quantile};
+use super::{Observed, Wait};
 
 /// The outage that belongs to one fault.
 struct Downtime {

@@ -5,9 +5,10 @@ use std::ops::Range;
 
 use wrack_history::duration::{SECOND, every};
 use wrack_history::objective_chart::{Curve, Points, Shape};
+use wrack_history::quantile::at_quantile;
 
 use super::ages::oldest_ages;
-use super::{Spans, Wait, at_quantile};
+use super::{Spans, Wait};
 
 /// Bounds of the number of intervals. Between them, an interval has about [`SAMPLES_PER_INTERVAL`].
 const INTERVALS_MIN: u64 = 30;

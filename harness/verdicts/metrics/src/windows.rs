@@ -92,9 +92,10 @@ impl Window {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::{prop_assert_eq, proptest};
+    use wrack_history::quantile::at_quantile;
 
     use super::{Fold, Spans, worst};
-    use crate::{Samples, at_quantile};
+    use crate::Samples;
 
     proptest! {
         #[test]

@@ -14,6 +14,7 @@ use smol_str::SmolStr;
 
 use super::{Backlog, Demand, Pacing, Patience};
 use crate::duration::{MILLISECOND, SECOND};
+use crate::quantile::nearest_rank;
 use crate::{Moment, Operation, Run, answer};
 
 /// An error that arrives sooner than this has no latency: the service rejected the request without making its client wait.
@@ -127,7 +128,7 @@ impl Latencies {
     /// A percentile, by nearest rank.
     pub fn at(&self, percent: u64) -> u64 {
         let (_, all) = self.ranked[self.ranked.len() - 1];
-        let wanted = (all * percent).div_ceil(100);
+        let wanted = nearest_rank(all, percent as u32 * 10_000);
         self.ranked[self.ranked.partition_point(|(_, rank)| *rank < wanted)].0
     }
 }

@@ -7,6 +7,7 @@ use crate::Run;
 use crate::call_graph::{CallError, CallGraph, CallSample, PartSummary};
 use crate::capacity::Interval;
 use crate::duration::MILLISECOND;
+use crate::quantile::{MEDIAN, at_quantile};
 use crate::served::{FAST_ERROR_NS, due};
 
 const INTERVAL_NS_MIN: u64 = 500 * MILLISECOND;
@@ -129,7 +130,9 @@ fn usual_p99_ns(run: &Run, all: &[&CallSample], by_interval: &[Vec<&CallSample>]
     if calm.len() >= USUAL_CALLS_MIN {
         return p99_ns(&calm);
     }
-    percentile(&mut Vec::from_iter(by_interval.iter().filter_map(p99_ns)), 50)
+    let mut of_intervals = Vec::from_iter(by_interval.iter().filter_map(p99_ns));
+    of_intervals.sort_unstable();
+    at_quantile(&of_intervals, MEDIAN)
 }
 
 fn stats(samples: &[&CallSample], slow_ns: u64) -> CallStats {
@@ -159,11 +162,6 @@ fn p50_p99_ns(samples: &[&CallSample]) -> Option<[u64; 2]> {
     };
     let mut latencies =
         Vec::from_iter(samples.iter().filter(has_latency).map(|sample| duration_ns(sample)));
-    Some([percentile(&mut latencies, 50)?, percentile(&mut latencies, 99)?])
-}
-
-/// A percentile, by nearest rank.
-fn percentile(values: &mut [u64], percent: usize) -> Option<u64> {
-    let index = (values.len() * percent).div_ceil(100).checked_sub(1)?;
-    Some(*values.select_nth_unstable(index).1)
+    latencies.sort_unstable();
+    Some([at_quantile(&latencies, MEDIAN)?, at_quantile(&latencies, 990_000)?])
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use wrack_history::Seed;
 use wrack_history::figure::{Amount, Figure, Quantiles};
 use wrack_history::gate::Unit;
+use wrack_history::quantile::nearest_rank;
 
 /// With more seeds than this, durations and counts are rounded, so that there are few different ones.
 const EXACT_SEEDS_MAX: u64 = 10_000;
@@ -79,7 +80,7 @@ impl Column {
 
     /// The amount at the nearest rank. It is a lower bound if it would grow with the true values of other lower bounds.
     fn percentile(&self, percent: u64) -> Amount {
-        let rank = (self.seeds * percent).div_ceil(100).max(1);
+        let rank = nearest_rank(self.seeds, percent as u32 * 10_000);
         let at_rank = |counts_bounds: bool| {
             let mut seeds = 0;
             let mut rising =

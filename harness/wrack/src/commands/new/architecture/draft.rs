@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::duration::{self, SECOND};
+use wrack_history::quantile::at_quantile;
 use wrack_history::setting::percent;
 
 use super::graph::{Endpoint, Graph, Step, median};
@@ -15,7 +16,7 @@ pub const GUESS: &str = "# guess:";
 const RATE_PER_SECOND: u64 = 20;
 const REPLICAS: u64 = 2;
 /// Each percentile, in thousandths, with the number of spans that it needs.
-const PERCENTILES: [(&str, usize, usize); 6] = [
+const PERCENTILES: [(&str, u32, usize); 6] = [
     ("min", 0, 2),
     ("p50", 500, 3),
     ("p90", 900, 20),
@@ -271,8 +272,8 @@ fn time(durations_ns: &[u64]) -> String {
 fn latency(durations_ns: &[u64]) -> String {
     let mut sorted = durations_ns.to_vec();
     sorted.sort_unstable();
-    let at = |per_thousand: usize| {
-        let ns = sorted[(sorted.len() * per_thousand).div_ceil(1_000).saturating_sub(1)];
+    let at = |per_thousand: u32| {
+        let ns = at_quantile(&sorted, per_thousand * 1_000).expect("there are durations");
         let step_ns = 10_u64.pow(ns.max(100).ilog10() - 2);
         format!("\"{}\"", duration::format(ns.saturating_add(step_ns / 2) / step_ns * step_ns))
     };

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_history::quantile::{MEDIAN, at_quantile};
+
 use super::requests::{Call, Callee, EndpointId, Request, Trigger};
 use super::spans::{Backend, BackendKind};
 
@@ -228,5 +230,5 @@ fn concurrency(calls: &[&Call]) -> usize {
 /// If there are no values.
 pub fn median<T: Ord + Copy>(mut values: Vec<T>) -> T {
     values.sort_unstable();
-    values[(values.len() - 1) / 2]
+    at_quantile(&values, MEDIAN).expect("there are values")
 }
