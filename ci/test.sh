@@ -228,7 +228,7 @@ each_step() {
     "$visit" doctests ci build "examples in the documentation" cargo_test --doc
     "$visit" browser ci program "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
     "$visit" no-fsync ci build "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
-    "$visit" releases ci build "examples and new projects of releases: $releases" python3 -B tools/promise/projects.py "$releases" "${build[@]}"
+    "$visit" releases ci build "examples and new projects of releases: $releases" python3 -B tools/releases/projects.py "$releases" "${build[@]}"
     "$visit" gate ci program "gate: all variants over $seeds seeds, one of them twice" gate
     "$visit" references ci program "reference designs with other clients and networks, seed $first" \
         "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"

@@ -7,10 +7,13 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf, absolute};
 
-use wrack::history::shell::word;
-
 /// The name under which a test program is `wrack`. It survives a new start with an empty environment.
 const NAME: &str = "test-program-as-wrack";
+
+/// Quotes a text as one word of a POSIX shell. Only a zero byte cannot be quoted, and no path contains one.
+fn word(text: &str) -> String {
+    shlex::try_quote(text).map_or_else(|_| text.into(), Into::into)
+}
 
 /// Creates a folder with the link, and with a script `wrack` that starts it for this binary. Returns the path of the script.
 pub(crate) fn install(folder: &Path, binary: &Path) -> io::Result<PathBuf> {
@@ -28,11 +31,11 @@ pub(crate) fn install(folder: &Path, binary: &Path) -> io::Result<PathBuf> {
     let test_program = std::env::current_exe()?;
     fs::hard_link(&test_program, &link).or_else(|_| fs::copy(&test_program, &link).map(drop))?;
     let script = folder.join("wrack");
-    let quoted = |path: &Path| word(path.display().to_string());
+    let quoted = |path: &Path| word(&path.display().to_string());
     let binary = absolute(binary)?;
     let binaries = quoted(binary.parent().unwrap_or(&binary));
     // The commands that Wrack prints then work in any shell.
-    let program = word(quoted(&script));
+    let program = word(&quoted(&script));
     fs::write(
         &script,
         format!(

@@ -1,30 +1,16 @@
 //! The catalogue that users extend. It wraps that of the runner, which cannot start real programs by itself.
 
 use wrack_checkers::Guarantee;
-use wrack_history::catalogue::EngineInfo;
-use wrack_runner::catalogue::{DesignEntry, Own};
-use wrack_scenario::Scenario;
 use wrack_sequential::Model;
-use wrack_sim::{Design, Registry};
+use wrack_sim::Design;
 use wrack_workloads::Entry;
 
 /// Everything that can be run and judged: what Wrack contains, and what you add.
 ///
-/// ```
-/// use wrack::Catalogue;
-///
-/// let catalogue = Catalogue::builtin();
-/// assert!(catalogue.names().design("raft").is_some());
-/// ```
+/// Start with [`Catalogue::builtin`], and pass the result to `wrack::main` or [`Trial::catalogue`](crate::Trial::catalogue).
 #[derive(Clone, Default)]
 pub struct Catalogue {
     pub(crate) inner: wrack_runner::Catalogue,
-}
-
-impl Registry for Catalogue {
-    fn add<D: Design>(&mut self) {
-        self.inner = std::mem::take(&mut self.inner).design::<D>();
-    }
 }
 
 impl Catalogue {
@@ -53,13 +39,6 @@ impl Catalogue {
         Self { inner: self.inner.madsim_service::<S>() }
     }
 
-    /// Adds a running system, which scenarios were fitted to.
-    #[cfg(feature = "systems")]
-    #[must_use]
-    pub fn system(self, system: &wrack_scenario::System) -> Self {
-        Self { inner: wrack_system_launcher::register(self.inner, system) }
-    }
-
     /// Adds a workload; scenarios name it in `[workload]`.
     ///
     /// # Panics
@@ -85,34 +64,5 @@ impl Catalogue {
     #[must_use]
     pub fn guarantee(self, guarantee: &'static Guarantee) -> Self {
         Self { inner: self.inner.guarantee(guarantee) }
-    }
-
-    /// The same designs on another engine. Services keep theirs.
-    #[must_use]
-    pub fn carried_by(self, engine: &'static EngineInfo) -> Self {
-        Self { inner: self.inner.carried_by(engine) }
-    }
-
-    /// The design of this name.
-    pub fn get(&self, name: &str) -> Option<&DesignEntry> {
-        self.inner.get(name)
-    }
-
-    /// The design of a scenario.
-    ///
-    /// # Panics
-    /// If the scenario was read with other [names](Self::names).
-    pub fn of(&self, scenario: &Scenario) -> &DesignEntry {
-        self.inner.of(scenario)
-    }
-
-    /// The added workloads, guarantees and models.
-    pub fn own(&self) -> &Own {
-        self.inner.own()
-    }
-
-    /// The names that a scenario file can use.
-    pub fn names(&self) -> wrack_history::Catalogue {
-        self.inner.names()
     }
 }

@@ -49,7 +49,7 @@
 //!     name: "islands",
 //!     title: "Three nodes that do not replicate",
 //!     functions: &["read", "write"],
-//!     guarantees: &["LIN"],
+//!     guarantees: &["linearizable"],
 //!     ..DesignInfo::BLANK
 //! };
 //!
@@ -96,7 +96,7 @@
 //! # "#).unwrap();
 //! let trial = wrack::scenario("quiet.toml").design::<Islands>().seeds(0..3);
 //! let message = trial.outcome().unwrap_err();
-//! assert!(message.contains("read nil of k"), "{message}");
+//! assert!(message.contains("invalid: linearizable"), "{message}");
 //! ```
 //!
 //! # Add a workload, a model or a guarantee
@@ -208,91 +208,49 @@ mod source;
 mod sweeps;
 mod trial;
 
-/// Operations, facts, verdicts and runs, their codecs, and the readers of histories that other programs recorded.
+/// Histories that other programs recorded.
+#[cfg(any(feature = "cli", not(wrack_light)))]
 pub mod history {
-    // This list is the boundary of the public API: all other modules of `wrack_history` are internal.
-    pub use wrack_compat::released::{Picture, Run, ScheduledFault, When};
-    pub use wrack_history::{
-        Anomaly, Branch, Catalogue, Details, Distribution, Fact, FactRecord, Fault, History,
-        Judgement, Moment, NemesisEvent, NodeIndex, Operation, Outcome, Seed, Setting, Settings,
-        Share, SmolStr, Swarm, Target, Trace, TraceEvent, TraceKind, TracedMessage, Truth, Value,
-        Verdict, alert, catalogue, certificate, codec, duration, gameday, gate, history, limit,
-        load, operation, seed, setting, shell, swarm, text, trace, truth, value, verdict,
-    };
-    #[cfg(any(feature = "cli", not(wrack_light)))]
     pub use wrack_importers as import;
-
-    /// A history that was recorded elsewhere, and the result of checking it.
-    pub mod check {
-        pub use wrack_compat::released::Check;
-        pub use wrack_history::check::{Assumption, SESSIONS_ONLY};
-    }
-
-    /// What nodes report about themselves.
-    pub mod fact {
-        #[doc(hidden)]
-        pub use wrack_compat::observed::Observed;
-        pub use wrack_history::fact::*;
-    }
-
-    /// Faults as data: what is injected, into which nodes, and when.
-    pub mod fault {
-        pub use wrack_compat::released::{ResolvedFault, ScheduledFault, When};
-        pub use wrack_history::fault::{Fault, NO_EFFECT, Target, failpoints};
-    }
-
-    /// The picture of a run: data for the charts and diagrams of a report.
-    pub mod picture {
-        pub use wrack_compat::released::{Cause, Picture};
-        pub use wrack_history::picture::{
-            Budget, Burn, Causes, Continued, Decisive, Mark, Meaning, Message, Metric, Series,
-            SpaceTime, Step, StepKind, Story, series,
-        };
-    }
-
-    /// A run: the complete result of one scenario with one seed, as plain data.
-    pub mod run {
-        pub use wrack_compat::released::Run;
-        pub use wrack_history::run::{EXTERNAL, Phases, Pooled, RESULT_FORMAT, Slo, VIRTUAL};
-    }
 }
 
-/// The earlier name of [`kit`]. It lacks [`kit::Node`], so that all of it can be imported beside the trait [`Node`].
-pub mod parts {
-    #[doc(hidden)]
-    pub use wrack_design_kit::declare;
+/// The kit for designs: typed calls between nodes, durable state, and ready-made nodes such as a database.
+///
+/// [`design!`](kit::design) declares the variants, parameters and nodes of a design. Each node is an `async fn` that
+/// gets a [`Node`](kit::Node). The documentation of [`wrack_design_kit`] has an overview and an example.
+pub mod kit {
     pub use wrack_design_kit::{
-        Address, Applied, Call, Cell, DONE, Durable, FUNCTIONS, Group, Lock, Locked, MILLISECOND,
-        Machine, Message, Mirror, Recall, SECOND, Sessions, State, Table, Turn, broker, cache,
-        calls, crash_recovery, database, design, external, is_read, join, keyed, lease, own_key,
-        recover,
+        Address, Answers, Applied, Call, Cell, DONE, Durable, FUNCTIONS, Group, GroupCommit,
+        MILLISECOND, Machine, Message, Mirror, Node, Recall, SECOND, Sessions, State, Table, Turn,
+        broker, cache, calls, crash_recovery, database, design, external, is_read, join, lease,
     };
 }
 
-/// The types of a guarantee and of the evidence that it judges.
-pub use wrack_checkers::{Evidence, Guarantee, Invariant, Judge};
-pub use wrack_design_kit as kit;
+// Designs and their nodes.
 pub use wrack_history::catalogue::{
-    DefaultSetting, DesignInfo, Extent, GuaranteeInfo, ModelInfo, NamedDoc, ParameterInfo,
-    ParameterKind, Tolerance, VariantInfo, WorkloadInfo,
+    Contradiction, DefaultSetting, DesignInfo, Extent, NamedDoc, ParameterInfo, ParameterKind,
+    Tolerance, VariantInfo,
 };
-pub use wrack_history::{
-    Anomaly, Fact, FactRecord, Judgement, Operation, Outcome, Settings, SmolStr, Value, Verdict,
-};
-/// The types of a sequential model, which defines the legal results of operations that do not overlap.
-pub use wrack_sequential::{Effect, Model, ModelError};
-pub use wrack_sim as sim;
-pub use wrack_sim::client::Argument;
+pub use wrack_history::fact::{Fact, FactRecord, Incident, Reported, UpdateName};
+pub use wrack_history::{Setting, Settings, SmolStr, TracedMessage, Value};
 pub use wrack_sim::{
-    Cluster, Context, Control, Cx, Design, DiskError, Flow, FlowContext, Idempotency, Node, NodeId,
-    Reply, Request, Response, Stream, Tag, Wire, nodes, timers,
+    Cluster, Context, Control, Cx, Design, Disk, DiskError, Flow, FlowContext, Idempotency,
+    MessageClass, Node, NodeId, Reply, Request, Response, Stream, Tag, Wire, nodes, timers,
 };
-/// The types of a workload, which generates the operations of clients.
+
+// Workloads, models and guarantees.
+pub use wrack_checkers::{Evidence, Guarantee, Invariant, Judge};
+pub use wrack_history::catalogue::{GuaranteeInfo, ModelInfo, WorkloadInfo};
+pub use wrack_sequential::{Effect, Model, ModelError};
+pub use wrack_sim::client::Argument;
 pub use wrack_workloads::{Entry as Workload, Question};
 
-/// Simulated sockets and files for the hosts of a service.
+// The results of a run.
+pub use wrack_history::{Anomaly, History, Judgement, Moment, Operation, Outcome, Run, Verdict};
+
+// Services.
 #[cfg(feature = "service")]
-pub use wrack_io::{fs, net, tcp};
+pub use wrack_io::net;
 #[cfg(feature = "service")]
 pub use wrack_tokio_service::{Host, Service};
 
@@ -304,11 +262,6 @@ pub fn host_clock() -> Option<u64> {
 
 pub use catalogue::Catalogue;
 pub use trial::{Trial, scenario};
-
-/// Compiles the upgrade steps of the changelog.
-#[cfg(doctest)]
-#[doc = include_str!("../../../CHANGELOG.md")]
-struct Changelog;
 
 /// Runs the command line `wrack` with this catalogue, for the function `main` of a program.
 ///

@@ -4,8 +4,6 @@ use std::io::Write as _;
 use std::ops::Range;
 use std::path::Path;
 
-use wrack_compat::messages::with_nil_as_released;
-use wrack_compat::released;
 use wrack_explain::picture;
 use wrack_history::gameday::Standing;
 use wrack_history::{Judgement, Run, Verdict, shell};
@@ -176,9 +174,9 @@ impl Trial {
     /// # Panics
     /// If the scenario cannot be read or lacks the variant.
     #[track_caller]
-    pub fn runs(&self) -> Vec<released::Run> {
+    pub fn runs(&self) -> Vec<Run> {
         let plan = self.plan().unwrap_or_else(|message| panic!("{message}"));
-        plan.execute().map(|executed| executed.run.into()).collect()
+        plan.execute().map(|executed| executed.run).collect()
     }
 
     fn read(&self) -> Result<Scenario, String> {
@@ -186,7 +184,7 @@ impl Trial {
         if !mistakes.is_empty() {
             return Err(mistakes.join("\n"));
         }
-        let names = self.catalogue.names();
+        let names = self.catalogue.inner.names();
         let source = source::find_or_search(Path::new(&self.path), &names);
         let source = source::single(Path::new(&self.path), source)?;
         let text = with_slos(&source, &text_of(&source)?, &names)?;
@@ -202,7 +200,7 @@ impl Trial {
         let read = source.read(&text, &names, wrack_scenario::Given::default());
         let mut scenario = read.map_err(nothing_was_run)?;
         if !self.overrides_seed {
-            let design = self.catalogue.of(&scenario);
+            let design = self.catalogue.inner.of(&scenario);
             regression::renew(&mut scenario, design, u32::MAX, |_| ());
         }
         for notice in &scenario.notices {
@@ -214,8 +212,11 @@ impl Trial {
 
     fn plan(&self) -> Result<Plan, String> {
         let scenario = &self.read()?;
-        let case =
-            Case { scenario, design: self.catalogue.of(scenario), variant: self.find(scenario)? };
+        let case = Case {
+            scenario,
+            design: self.catalogue.inner.of(scenario),
+            variant: self.find(scenario)?,
+        };
         let seeds = self.seeds.clone();
         Ok(Plan::new(case, if self.overrides_seed { seeds } else { scenario.seeds(seeds) }))
     }
@@ -310,7 +311,5 @@ fn explanation(case: Case<'_>, mut run: Run) -> String {
         run.replay.strip_prefix(shell::program()).unwrap_or(&run.replay).trim_start()
     );
     let links = Links { report: None, replay: Some(&replay) };
-    // Tests that were written against earlier releases match this word in lower case.
-    let report = human::text(&run, &links).replace("\n  INVALID  ", "\n  invalid  ");
-    format!("{verdicts}\n{}", with_nil_as_released(report))
+    format!("{verdicts}\n{}", human::text(&run, &links))
 }

@@ -11,10 +11,10 @@ use wrack_plain_text::order::{self, Entry};
 
 use field::Field;
 
-pub(crate) const PREFIX: &str = "wrack.";
+const PREFIX: &str = "wrack.";
 
 /// The facts of a run, with its events between them, and the data of the whole run at their end.
-pub(crate) fn to_released(run: &Run) -> Vec<FactRecord> {
+pub(crate) fn to_stored(run: &Run) -> Vec<FactRecord> {
     let record = |entry| match entry {
         Entry::Fact(record) => record.clone(),
         Entry::Event(event) => {
@@ -33,7 +33,7 @@ pub(crate) fn to_released(run: &Run) -> Vec<FactRecord> {
 }
 
 /// Gives a run these facts, and what those of Wrack among them stand for.
-pub(crate) fn read_released(facts: Vec<FactRecord>, run: &mut Run) {
+pub(crate) fn read_stored(facts: Vec<FactRecord>, run: &mut Run) {
     for record in facts {
         if read_record(&record, run).is_none() {
             run.facts.push(record);
@@ -64,7 +64,7 @@ fn custom(name: &str, value: Value) -> Fact {
     Fact::Custom { name: format!("{PREFIX}{name}").into(), value }
 }
 
-pub(crate) fn fact(kind: &EventKind) -> Fact {
+fn fact(kind: &EventKind) -> Fact {
     let (name, value) = match kind {
         EventKind::Member(MemberEvent::Exited(exit)) => ("exited", exit.write()),
         EventKind::Member(MemberEvent::Damaged(damage)) => ("damaged", damage.write()),
@@ -109,7 +109,7 @@ pub(crate) fn fact(kind: &EventKind) -> Fact {
     custom(name, value)
 }
 
-pub(crate) fn event_kind(name: &str, value: &Value) -> Option<EventKind> {
+fn event_kind(name: &str, value: &Value) -> Option<EventKind> {
     Some(match name {
         "exited" => EventKind::Member(MemberEvent::Exited(Field::read(value)?)),
         "damaged" => EventKind::Member(MemberEvent::Damaged(Field::read(value)?)),

@@ -1,19 +1,47 @@
-//! Pictures in their released form, which has log lines and syncs as marks with a text.
+//! The documented keys of `picture.json`, which store log lines and syncs as marks with a text.
 
+use serde::{Deserialize, Serialize};
 use wrack_history::event::{LogEntry, LogLine, Stall, StallPoint};
-use wrack_history::picture::{Cause, DiskSync, Mark, Message};
+use wrack_history::picture::{
+    Budget, Cause, Causes, DiskSync, Mark, Message, Metric, Series, SpaceTime, Story,
+};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Picture, duration};
+use wrack_history::{Picture, TracedMessage, duration};
 use wrack_plain_text::{cause, log};
 
-use crate::{objectives, released};
+use crate::objectives;
 
 const SYNCED: &str = "syncs its disk";
 const SYNC_FAILED: &str = "fails to sync its disk";
 /// The beginning of the log lines that Wrack wrote.
 const OF_WRACK: &str = "wrack: ";
 
-impl From<Picture> for released::Picture {
+/// The keys, in the order of the file.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct PictureKeys {
+    series: Vec<Series>,
+    metrics: Vec<Metric>,
+    budget: Option<Budget>,
+    space_time: Option<SpaceTime>,
+    stories: Vec<Story>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    logs: Vec<Mark>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    causes: Option<Causes>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    why: Vec<CauseKeys>,
+}
+
+/// An entry of the key `why`: a cause in words.
+#[derive(Serialize, Deserialize)]
+struct CauseKeys {
+    anomalies: Vec<u32>,
+    text: String,
+    faults: Vec<u32>,
+}
+
+impl From<Picture> for PictureKeys {
     fn from(mut picture: Picture) -> Self {
         if let Some(space_time) = &mut picture.space_time {
             // What a node reports at the time of a sync follows from it.
@@ -33,14 +61,16 @@ impl From<Picture> for released::Picture {
     }
 }
 
-impl From<released::Picture> for Picture {
-    fn from(mut picture: released::Picture) -> Self {
-        picture.complete();
+impl From<PictureKeys> for Picture {
+    fn from(mut picture: PictureKeys) -> Self {
         let mut syncs = Vec::new();
         if let Some(space_time) = &mut picture.space_time {
             let marks = space_time.marks.extract_if(.., |mark| sync_of_mark(mark).is_some());
             syncs.extend(marks.filter_map(|mark| sync_of_mark(&mark)));
-            space_time.messages.iter_mut().for_each(unwrap_message);
+            for message in &mut space_time.messages {
+                add_missing_kind(message);
+                unwrap_message(message);
+            }
         }
         Self {
             logs: picture.logs.into_iter().map(line_of_mark).collect(),
@@ -58,14 +88,14 @@ impl From<released::Picture> for Picture {
     }
 }
 
-impl From<Cause> for released::Cause {
+impl From<Cause> for CauseKeys {
     fn from(Cause { anomalies, account, faults, .. }: Cause) -> Self {
         Self { anomalies, text: cause::paragraph(&account), faults }
     }
 }
 
-impl From<released::Cause> for Cause {
-    fn from(released::Cause { anomalies, text, faults }: released::Cause) -> Self {
+impl From<CauseKeys> for Cause {
+    fn from(CauseKeys { anomalies, text, faults }: CauseKeys) -> Self {
         Self { anomalies, account: text.into(), faults, ..Self::default() }
     }
 }
@@ -115,6 +145,13 @@ fn stall(note: &str) -> Option<Stall> {
         call_site,
         stack: None,
     })
+}
+
+/// Earlier releases stored the kind of a message only in its text.
+fn add_missing_kind(message: &mut Message) {
+    if message.kind.is_empty() {
+        message.kind = TracedMessage::in_text(&message.text).kind;
+    }
 }
 
 /// Earlier releases wrote the variants around a message: `Peer(Append(Append { term: 2 }))`.

@@ -1,6 +1,6 @@
 //! `result.json` and `picture.json`, format 1.
 //!
-//! Each file has the released keys, for scripts and for earlier releases. The key `typed` has the same data without loss,
+//! Each file has the documented keys, for scripts and for earlier releases. The key `typed` has the same data without loss,
 //! and Wrack reads it in their place. A file of an earlier release lacks that key.
 
 use std::sync::Arc;
@@ -24,13 +24,14 @@ use wrack_history::service_map::ServiceMap;
 use wrack_history::slo_terms::SloTerms;
 use wrack_history::{Picture, Run, ScenarioKind};
 
-use crate::released;
+use crate::picture::PictureKeys;
+use crate::result::ResultKeys;
 
 /// The content of a file.
 #[derive(Serialize)]
-struct Stored<R, T> {
+struct Stored<D, T> {
     #[serde(flatten)]
-    released: R,
+    documented: D,
     typed: T,
 }
 
@@ -112,7 +113,7 @@ pub fn result_json(run: &mut Run) -> String {
         derived_timers: bare.derived_timers.clone(),
         service_map: None,
     };
-    let stored = Stored { released: released::Run::from(bare), typed };
+    let stored = Stored { documented: ResultKeys::from(bare), typed };
     let json = serde_json::to_string_pretty(&stored).expect("a run is plain data");
     with_service_map(json, run.service_map.as_deref()) + "\n"
 }
@@ -130,7 +131,7 @@ fn with_service_map(json: String, map: Option<&ServiceMap>) -> String {
 ///
 /// Errors: where the text is no result.
 pub fn read_result(text: &str) -> serde_json::Result<Run> {
-    let mut run = Run::from(serde_json::from_str::<released::Run>(text)?);
+    let mut run = Run::from(serde_json::from_str::<ResultKeys>(text)?);
     let Some(typed) = readable::<TypedResult>(text) else { return Ok(run) };
     if typed.faults.len() == run.faults.len() {
         for (fault, detail) in run.faults.iter_mut().zip(typed.faults) {
@@ -169,7 +170,7 @@ pub fn picture_json(picture: &Picture) -> String {
         cluster: picture.cluster.clone(),
         extents: picture.extents.clone(),
     };
-    let stored = Stored { released: released::Picture::from(picture.clone()), typed };
+    let stored = Stored { documented: PictureKeys::from(picture.clone()), typed };
     serde_json::to_string(&stored).expect("a picture is plain data")
 }
 
@@ -177,7 +178,7 @@ pub fn picture_json(picture: &Picture) -> String {
 ///
 /// Errors: where the text is no picture.
 pub fn read_picture(text: &str) -> serde_json::Result<Picture> {
-    let picture = Picture::from(serde_json::from_str::<released::Picture>(text)?);
+    let picture = Picture::from(serde_json::from_str::<PictureKeys>(text)?);
     let Some(typed) = readable::<TypedPicture>(text) else { return Ok(picture) };
     Ok(Picture {
         logs: typed.logs,
@@ -190,7 +191,7 @@ pub fn read_picture(text: &str) -> serde_json::Result<Picture> {
     })
 }
 
-/// The key `typed`. A later release may have variants that this one lacks; then the released keys tell the same in words.
+/// The key `typed`. A later release may have variants that this one lacks; then the documented keys tell the same in words.
 fn readable<'a, T: Deserialize<'a>>(text: &'a str) -> Option<T> {
     serde_json::from_str::<TypedKey<T>>(text).ok()?.typed
 }

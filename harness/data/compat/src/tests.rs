@@ -10,8 +10,21 @@ use wrack_history::picture::{DiskSync, Mark, SpaceTime};
 use wrack_history::refusal::Refusal;
 use wrack_history::{Fact, FactRecord, Picture, Run, ScenarioKind, Settings};
 
-use crate::released;
 use crate::stored::{picture_json, read_picture, read_result, result_json};
+
+/// The content of a file without the key `typed`, as earlier releases wrote it.
+fn untyped(text: &str) -> Json {
+    let mut json: Json = serde_json::from_str(text).unwrap();
+    json.as_object_mut().unwrap().remove("typed").unwrap();
+    json
+}
+
+/// A result of an earlier release with these facts.
+fn result_with(facts: &[FactRecord]) -> Json {
+    let mut json = untyped(&result_json(&mut Run::default()));
+    json["facts"] = json!(facts);
+    json
+}
 
 /// Each custom fact that a release has stored, as it did.
 fn released_facts() -> Vec<FactRecord> {
@@ -49,15 +62,15 @@ fn released_facts() -> Vec<FactRecord> {
 
 #[test]
 fn each_released_fact_is_read_as_data_and_written_as_it_was() {
-    let stored = released::Run { facts: released_facts(), ..released::Run::default() };
-    let run = read_result(&serde_json::to_string(&stored).unwrap()).unwrap();
+    let stored = result_with(&released_facts());
+    let mut run = read_result(&stored.to_string()).unwrap();
     assert_eq!((run.facts.len(), run.events.len()), (0, 18));
     let status = ExitStatus { code: Some(134), signal: Some("SIGABRT".into()) };
     assert_eq!(run.events[0].exit().unwrap().status, status);
     assert_eq!(run.events[4].backtrace().unwrap().stack.frames[0].line, 7);
     assert_eq!(run.demand.as_ref().unwrap().backlog.as_ref().unwrap().late, [(3, 250)].into());
     assert_eq!(run.refusal, Some(Refusal::Unfit("why".into())));
-    assert_eq!(released::Run::from(run), stored);
+    assert_eq!(untyped(&result_json(&mut run)), stored);
 }
 
 #[test]
@@ -65,7 +78,7 @@ fn facts_of_designs_stay_facts() {
     let custom = |name: &str| Fact::Custom { name: name.into(), value: 2.into() };
     let facts = [custom("members"), custom("wrack.purged"), custom("wrack.exited"), Fact::Crashed];
     let facts = Vec::from(facts.map(|fact| FactRecord { ns: 0, node: 0, fact }));
-    let run = Run::from(released::Run { facts: facts.clone(), ..released::Run::default() });
+    let run = read_result(&result_with(&facts).to_string()).unwrap();
     assert_eq!((run.facts, run.events), (facts, Vec::new()));
 }
 
@@ -135,23 +148,41 @@ fn a_program_whose_line_looks_like_one_of_wrack_stays_its_author() {
 #[test]
 fn a_released_picture_gives_its_stalls_and_syncs() {
     let mark = |text: &str| Mark { ns: 5, node: 1, text: text.into() };
-    let stored = released::Picture {
-        logs: vec![
-            mark("wrack: db stalls for 1.5ms between read and write, in a (b.c:1), called from d"),
-            mark("wrack: the power failure loses something"),
-            mark("up"),
-        ],
-        space_time: Some(SpaceTime {
-            marks: vec![mark("syncs its disk"), mark("votes for n2")],
-            ..SpaceTime::default()
-        }),
-        ..released::Picture::default()
-    };
-    let picture = read_picture(&serde_json::to_string(&stored).unwrap()).unwrap();
+    let mut stored = untyped(&picture_json(&Picture::default()));
+    stored["logs"] = json!([
+        mark("wrack: db stalls for 1.5ms between read and write, in a (b.c:1), called from d"),
+        mark("wrack: the power failure loses something"),
+        mark("up"),
+    ]);
+    let marks = vec![mark("syncs its disk"), mark("votes for n2")];
+    stored["space_time"] = json!(SpaceTime { marks, ..SpaceTime::default() });
+    let picture = read_picture(&stored.to_string()).unwrap();
     assert_eq!(picture.logs[0].stall().unwrap().length_ns, 1_500_000);
     assert_eq!(Vec::from_iter(picture.logs.iter().filter_map(LogLine::output)), ["up"]);
     assert_eq!(picture.syncs, [DiskSync { ns: 5, node: 1, has_failed: false }]);
-    assert_eq!(released::Picture::from(picture), stored);
+    assert_eq!(untyped(&picture_json(&picture)), stored);
+}
+
+#[test]
+fn a_picture_of_an_earlier_version_gets_its_kinds_from_texts() {
+    let message = |text| {
+        format!(r#"{{"from":0,"to":1,"sent_ns":5,"ended_ns":null,"lost":false,"text":"{text}"}}"#)
+    };
+    let step = |text| format!(r#"{{"ns":5,"kind":"client","text":"{text}"}}"#);
+    let messages =
+        ["Peer(Append { term: 1 })", "Request(Request { tag: Tag(1) })", "7"].map(message);
+    let text = format!(
+        r#"{{"space_time":{{"windows":[],"messages":[{}],"marks":[],"left_out":0}},"stories":[{{"anomaly":0,"steps":[{}],"left_out":0}}]}}"#,
+        messages.join(","),
+        step("n1 crashes")
+    );
+    let picture = read_picture(&text).unwrap();
+    let messages = picture.space_time.iter().flat_map(|space_time| &space_time.messages);
+    assert_eq!(
+        messages.map(|one| one.kind.as_str()).collect::<Vec<_>>(),
+        ["Append", "Request", "7"]
+    );
+    assert_eq!(picture.stories[0].steps[0].text, "n1 crashes");
 }
 
 #[test]

@@ -81,7 +81,6 @@ fn a_seed_repeats_and_its_result_has_the_logs() {
     let [one, other] = [outages(), outages().seed(0)].map(|trial| trial.runs().remove(0));
     assert_eq!(one.engine, "madsim");
     assert_eq!(one.history, other.history);
-    assert!(
-        one.picture.logs.iter().any(|line| line.text.contains("the backup has missed a write"))
-    );
+    let mut logs = one.picture.logs.iter().filter_map(|line| line.output());
+    assert!(logs.any(|line| line.contains("the backup has missed a write")));
 }

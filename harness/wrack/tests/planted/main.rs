@@ -14,9 +14,7 @@ use std::marker::PhantomData;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use wrack::Design;
-use wrack::history::catalogue::DesignInfo;
-use wrack::sim::{Cluster, NodeId};
+use wrack::{Cluster, Design, DesignInfo, NodeId};
 use wrack_designs::optimistic_lock::OptimisticLock;
 use wrack_designs::raft::RaftDesign;
 

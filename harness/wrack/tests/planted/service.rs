@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::time::sleep;
-use wrack::fs::{self, File, OpenOptions};
-use wrack::net::{TcpListener, TcpStream};
 use wrack::{Design, DesignInfo, Host, Reply, Request, Service, SmolStr, Value};
+use wrack_io::fs::{self, File, OpenOptions};
+use wrack_io::net::{TcpListener, TcpStream};
 
 use crate::design::Sets;
 use crate::edit;

@@ -263,7 +263,7 @@ fn a_selection_without_a_meaning_is_refused() {
 
 #[test]
 fn the_selections_survive_writing_a_scenario() {
-    let catalogue = wrack::Catalogue::builtin().names();
+    let catalogue = wrack_runner::Catalogue::builtin().names();
     let slos = "slo = [
         { metric = 'availability', at_least = '1%', endpoint = 'order' },
         { metric = 'availability', at_least = '1%', service = 'db' },

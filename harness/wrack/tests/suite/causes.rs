@@ -11,14 +11,13 @@ mod untagged;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use wrack::Catalogue;
 use wrack_explain::picture;
 use wrack_explain::resolve;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::Necessity;
 use wrack_history::{Run, SmolStr};
 use wrack_plain_text::{cause, summary};
-use wrack_runner::{Case, parallel, swarm};
+use wrack_runner::{Case, Catalogue, parallel, swarm};
 use wrack_scenario::{Expectation, Scenario};
 use wrack_search::shrink::{Budget, Goal, shrink};
 

@@ -156,7 +156,7 @@ fn the_broken_variant_that_a_new_scenario_offers_shows_its_anomaly() {
 /// `runner/src/schema_tests.rs` validates the repository's files against these schemas.
 #[test]
 fn schema_prints_the_schema_of_each_kind_of_file() {
-    let names = wrack::Catalogue::builtin().names();
+    let names = wrack_runner::Catalogue::builtin().names();
     assert_eq!(run(&["schema"]).out.trim_end(), format!("{:#}", wrack_scenario::schema(&names)));
     assert_eq!(run(&["schema", "policy"]).out, wrack_scenario::POLICY_SCHEMA);
     assert_eq!(run(&["schema", "gameday"]).out, wrack_scenario::PLAYLIST_SCHEMA);

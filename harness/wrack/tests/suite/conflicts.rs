@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use wrack::Catalogue;
 use wrack_checkers::{Evidence, by_code};
 use wrack_history::{
     Anomaly, Conflict, Exhibit, Fact, History, Operation, Outcome, Run, Settings, SmolStr, Value,
     Verdict,
 };
-use wrack_runner::{Case, parallel};
+use wrack_runner::{Case, Catalogue, parallel};
 use wrack_scenario::Scenario;
 use wrack_sim::TraceLevel;
 

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::process::Stdio;
 
 use serde_json::{Value as Json, json};
-use wrack::history::Verdict;
+use wrack_history::Verdict;
 
 use crate::program::{Ran, ran, run, wrack, write};
 

@@ -1,8 +1,8 @@
 //! What the generators of scenarios in `laws` and `relations` share.
 
-use wrack::history::Catalogue;
-use wrack::sim::chance::Stream;
+use wrack_history::Catalogue;
 use wrack_scenario::Scenario;
+use wrack_sim::chance::Stream;
 
 pub fn one_of<T: Clone>(stream: &mut Stream, all: &[T]) -> T {
     stream.pick(all).unwrap().clone()

@@ -143,7 +143,7 @@ pub fn read_scenarios(names: &Catalogue) -> Vec<Result<Scenario, wrack_scenario:
 
 #[test]
 fn the_galleries_are_those_of_the_catalogue() {
-    let names = wrack::Catalogue::builtin().names();
+    let names = wrack_runner::Catalogue::builtin().names();
     let scenarios = scenarios(&names);
     let designs = names.designs.iter().map(|info| (info.name, design(info, &scenarios)));
     let faults =
@@ -184,7 +184,7 @@ fn metric(info: &MetricInfo) -> String {
 
 #[test]
 fn the_metrics_are_those_of_the_catalogue() {
-    let mut metrics = wrack::Catalogue::builtin().names().metrics;
+    let mut metrics = wrack_runner::Catalogue::builtin().names().metrics;
     metrics.sort_by_key(|info| info.name);
     let rows: String = metrics.into_iter().map(metric).collect();
     is_current("metrics.md", &format!("{METRICS}{rows}"));

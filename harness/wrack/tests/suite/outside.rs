@@ -55,8 +55,8 @@ fn fault(kind: &str, keys: &str) -> String {
 
 /// An objective for every metric, so wide that no figure misses it.
 fn objectives() -> String {
-    use wrack::history::catalogue::ParameterKind::{Duration, PerMillion};
-    let objective = |info: &&wrack::history::catalogue::MetricInfo| {
+    use wrack_history::catalogue::ParameterKind::{Duration, PerMillion};
+    let objective = |info: &&wrack_history::catalogue::MetricInfo| {
         let keys = match (info.name, info.kind) {
             ("reconciliation", _) => "at_least = '0%'\ndeadline = '1s'",
             ("slow-requests", _) => "at_most = '100%'\ndeadline = '1s'",
@@ -72,7 +72,7 @@ fn objectives() -> String {
         };
         format!("[[slo]]\nmetric = '{}'\n{keys}\n", info.name)
     };
-    wrack::Catalogue::builtin().names().metrics.iter().map(objective).collect()
+    wrack_runner::Catalogue::builtin().names().metrics.iter().map(objective).collect()
 }
 
 /// Runs scenarios, each a name and its sections, with the last variant that they list.
@@ -106,7 +106,7 @@ fn measure(all: impl IntoIterator<Item = (String, String)>) -> BTreeMap<String, 
 /// Each design with the workload of one of its scenarios, for 20 clients and 40 operations a second.
 fn designs() -> BTreeMap<String, String> {
     let mut designs = BTreeMap::new();
-    for scenario in scenarios(&wrack::Catalogue::builtin().names()) {
+    for scenario in scenarios(&wrack_runner::Catalogue::builtin().names()) {
         let file: toml::Table = scenario.source.parse().unwrap();
         let (Some(design), None) = (file.get("design"), &scenario.operations) else { continue };
         let mut workload = file["workload"].as_table().unwrap().clone();
@@ -482,6 +482,6 @@ fn every_other_metric_has_the_value_that_its_scenario_implies() {
         "time-to-alert",
         "utilisation",
     ]);
-    let metrics = wrack::Catalogue::builtin().names().metrics;
+    let metrics = wrack_runner::Catalogue::builtin().names().metrics;
     assert_eq!(tested, metrics.iter().map(|info| info.name).collect());
 }

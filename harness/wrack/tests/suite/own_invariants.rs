@@ -3,9 +3,9 @@
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 
-use wrack::history::Run;
 use wrack::kit::{DONE, MILLISECOND, Node, calls, design, join};
 use wrack::{Reply, Tag, Value, Verdict};
+use wrack_history::Run;
 
 use crate::program::write_scenario;
 

@@ -7,11 +7,11 @@ mod draw;
 use std::ops::Range;
 use std::path::Path;
 
-use wrack::Catalogue;
-use wrack::history::Verdict;
-use wrack::history::duration::SECOND;
-use wrack::history::gate::{Measured, Unit};
-use wrack::history::run::Slo;
+use wrack_history::Verdict;
+use wrack_history::duration::SECOND;
+use wrack_history::gate::{Measured, Unit};
+use wrack_history::run::Slo;
+use wrack_runner::Catalogue;
 
 use self::draw::{Case, Harm};
 use crate::program::{inside, run, write};

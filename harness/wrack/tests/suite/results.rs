@@ -42,7 +42,7 @@ fn a_failed_run_of_several_seeds_tells_its_first_anomaly_its_report_and_its_comm
         "{told}"
     );
     let result = std::fs::read_to_string(report.with_file_name("result.json")).unwrap();
-    let result: wrack::history::Run = serde_json::from_str(&result).unwrap();
+    let result = wrack_compat::stored::read_result(&result).unwrap();
     let first_ns = result.anomalies().filter_map(|anomaly| anomaly.at_ns).min();
     let mut first = result.anomalies().filter(|anomaly| anomaly.at_ns == first_ns);
     assert!(
@@ -107,10 +107,10 @@ fn a_report_can_be_compared_with_another_result() {
     let folder = tempfile::tempdir().unwrap();
     let results = short_results(folder.path(), "short", &[], &["--seeds", "0..2", "--keep", "all"]);
     let [first, second] = ["0", "1"].map(|seed| results.join(seed).to_str().unwrap().to_owned());
-    run(&["report", &second, "--baseline", &first]).exits(0);
+    run(&["report", &second, "--compare", &first]).exits(0);
     let page = std::fs::read_to_string(results.join("1/report.html")).unwrap();
     assert!(page.contains("<th scope=\"row\">Seed</th><td>0</td><td>1</td>"));
-    run(&["report", &second, "--baseline", "nowhere"]).exits(74);
+    run(&["report", &second, "--compare", "nowhere"]).exits(74);
 }
 
 #[test]

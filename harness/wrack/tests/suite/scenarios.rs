@@ -16,7 +16,7 @@ fn every_variant_is_as_expected_and_has_its_golden_trace_hash() {
     let paths =
         ["scenarios/HASHES", "harness/pipeline/runner/REVISION"].map(|path| root().join(path));
     let [golden, revision] = paths.each_ref().map(|path| std::fs::read_to_string(path).unwrap());
-    let of = |hashes: &str| format!("{:016x}", wrack::sim::chance::Digest::of(&hashes));
+    let of = |hashes: &str| format!("{:016x}", wrack_sim::chance::Digest::of(&hashes));
     if std::env::var_os("WRACK_BLESS").is_some() {
         let number: u32 = revision.split(' ').next().unwrap().parse().unwrap();
         let number = number + u32::from(has_changed_runs(&golden, &hashes));

@@ -271,7 +271,7 @@ fn tier_ci_regressions_still_show_their_bugs() {
 /// Running them would need their programs.
 #[test]
 fn regressions_of_real_programs_are_read() {
-    let names = wrack::Catalogue::builtin().names();
+    let names = wrack_runner::Catalogue::builtin().names();
     for (name, file) in
         [(THIRD, "small/cut-off-reference.toml"), ("0.2.0", "kept/001-cut-off.toml")]
     {

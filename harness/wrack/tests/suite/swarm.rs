@@ -225,7 +225,7 @@ const RARE: &[(&str, &str)] = &[
 
 #[test]
 fn the_general_search_reaches_the_situations_of_a_design() {
-    let names = wrack::Catalogue::builtin().names();
+    let names = wrack_runner::Catalogue::builtin().names();
     let count = if std::env::var_os("WRACK_ALL_CASES").is_some() { usize::MAX } else { 1 };
     for design in SEARCHED.split(' ').filter_map(|name| names.design(name)).take(count) {
         let mut missing = Vec::from_iter(design.situations.iter().map(|situation| situation.name));
@@ -237,7 +237,7 @@ fn the_general_search_reaches_the_situations_of_a_design() {
             let search = wrack::scenario(format!("search/{}", design.name));
             let runs = search.seeds(first..first + 4).runs();
             let reaches =
-                |run: &wrack::history::Run, name| run.sometimes.get(name).is_some_and(|n| *n > 0);
+                |run: &wrack_history::Run, name| run.sometimes.get(name).is_some_and(|n| *n > 0);
             missing.retain(|name| !runs.iter().any(|run| reaches(run, *name)));
         }
         assert!(missing.is_empty(), "no seed of {} reaches {missing:?}", design.name);

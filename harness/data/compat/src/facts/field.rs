@@ -1,4 +1,4 @@
-//! The released form of each part of an event, as the value of a fact.
+//! The stored form of each part of an event, as the value of a fact.
 
 use wrack_history::event::{
     Assertion, Damage, ErrorClass, Errors, Exit, ExitPolicy, ExitStatus, Mention, MentionedRequest,
@@ -9,7 +9,7 @@ use wrack_history::stack::{Act, FaultBacktrace, Frame, Hit, MissingFrames, Passe
 use wrack_history::{SmolStr, Value};
 use wrack_plain_text::{disk, stack};
 
-/// A type with a released form.
+/// A type with a stored form.
 pub(super) trait Field: Sized {
     fn write(&self) -> Value;
 

@@ -38,8 +38,8 @@ fn readings_ms(fault: &str) -> Vec<[u64; 3]> {
     )
     .run::<Tested>();
     assert_valid(&run);
-    let reading = |line: &wrack::history::picture::Mark| {
-        let mut numbers = line.text.rsplit(' ').map(|word| word.parse().unwrap());
+    let reading = |line: &wrack_history::event::LogLine| {
+        let mut numbers = line.output().unwrap().rsplit(' ').map(|word| word.parse().unwrap());
         let wall_ms = numbers.next().unwrap();
         [line.ns / 1_000_000, numbers.next().unwrap(), wall_ms]
     };

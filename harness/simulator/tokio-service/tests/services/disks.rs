@@ -6,7 +6,8 @@ use std::rc::Rc;
 
 use tokio::io::AsyncWriteExt;
 use tokio::sync::Mutex;
-use wrack::{Host, Verdict, fs};
+use wrack::{Host, Verdict};
+use wrack_io::fs;
 
 use crate::store::{self, Scenario, Sets, assert_valid, service, violates};
 

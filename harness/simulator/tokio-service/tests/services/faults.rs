@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::time::Instant;
-use wrack::history::Run;
-use wrack::net::{TcpListener, TcpStream};
+use wrack::Run;
 use wrack::{
     DesignInfo, Fact, Host, Outcome, Reply, Request, Service, SmolStr, Tolerance, Value,
     VariantInfo, Verdict,
 };
+use wrack_io::net::{TcpListener, TcpStream};
 
 const MS: u64 = 1_000_000;
 const PORT: u16 = 7_000;
@@ -216,7 +216,7 @@ fn held_messages_arrive_when_the_link_is_released() {
     let [held, dropped] = ["hold", "drop"].map(|mode| run("reference", &partition(mode)));
     // Requests that n3 missed are answered right after the release; dropped ones are not.
     let answered = |run: &Run| {
-        let asked = |operation: &&wrack::history::Operation| {
+        let asked = |operation: &&wrack::Operation| {
             let ended = operation.complete.ns;
             operation.invoke.ns < 1_450 * MS && (1_500 * MS..1_520 * MS).contains(&ended)
         };

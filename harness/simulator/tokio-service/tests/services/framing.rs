@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::sync::{Mutex, mpsc, oneshot};
-use wrack::net::{TcpListener, TcpStream};
 use wrack::{Host, Verdict};
+use wrack_io::net::{TcpListener, TcpStream};
 
 use crate::store::{self, Scenario, Sets, service};
 

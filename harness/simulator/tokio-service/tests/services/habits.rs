@@ -32,7 +32,7 @@ async fn start(host: Host) -> io::Result<()> {
         "exit" => std::process::exit(0),
         "real_file" => tokio::fs::write("escaped", "").await?,
         "missed_import" => {
-            wrack::fs::write("/journal", "").await?;
+            wrack_io::fs::write("/journal", "").await?;
             drop(tokio::fs::read("/journal").await);
         }
         "real_socket" => drop(tokio::net::TcpListener::bind("127.0.0.1:0").await?),
@@ -189,7 +189,8 @@ fn the_result_has_the_events_of_tracing_with_host_and_time() {
     let run = Scenario::new("logs", "").run::<Tested>();
     let first = &run.history.operations[0];
     let line = &run.picture.logs[0];
-    assert!(line.text.starts_with("WARN services::habits: a request line=\""), "{}", line.text);
+    let text = line.output().unwrap();
+    assert!(text.starts_with("WARN services::habits: a request line=\""), "{text}");
     assert_eq!(line.node, 0);
     assert!((first.invoke.ns..first.complete.ns).contains(&line.ns));
 }

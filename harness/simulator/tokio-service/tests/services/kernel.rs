@@ -6,7 +6,8 @@ use std::time::Duration;
 use socket2::{SockFilter, SockRef};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
-use wrack::{Host, tcp};
+use wrack::Host;
+use wrack_io::tcp;
 
 use crate::store::{Scenario, service};
 
@@ -171,7 +172,7 @@ async fn start(host: Host) -> io::Result<()> {
 fn simulated(variant: &str, fault: &str) -> String {
     let phases = "phases = { faults = '3s', quiet = '3s', beyond_model = true }";
     let run = Scenario::new(variant, &format!("{phases}\n{fault}")).run::<Tested>();
-    Vec::from_iter(run.picture.logs.iter().map(|line| line.text.as_str())).join("\n")
+    Vec::from_iter(run.picture.logs.iter().map(|line| line.output().unwrap().as_str())).join("\n")
 }
 
 #[test]

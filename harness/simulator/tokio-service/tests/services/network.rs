@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, interval};
 use wrack::Host;
-use wrack::net::UdpSocket;
+use wrack_io::net::UdpSocket;
 
 use crate::store::{self, Scenario, Sets, assert_valid, service};
 
@@ -42,7 +42,7 @@ async fn start(host: Host) -> io::Result<()> {
         .await
 }
 
-fn with_fault(settings: &str) -> wrack::history::Run {
+fn with_fault(settings: &str) -> wrack::Run {
     let sections = format!(
         "network.peer_latency = '1ms'\nphases = {{ faults = '600ms', quiet = '1500ms', beyond_model = true }}\n[[fault]]\nat = '200ms'\nfor = '300ms'\n{settings}"
     );
@@ -50,9 +50,9 @@ fn with_fault(settings: &str) -> wrack::history::Run {
 }
 
 /// When each heartbeat was sent, and when it arrived.
-fn heartbeats_ms(run: &wrack::history::Run) -> Vec<(u64, u64)> {
+fn heartbeats_ms(run: &wrack::Run) -> Vec<(u64, u64)> {
     let sent_ms = |text: &str| text.rsplit(' ').next().unwrap().parse().unwrap();
-    run.picture.logs.iter().map(|line| (sent_ms(&line.text), line.ns / MS)).collect()
+    run.picture.logs.iter().map(|line| (sent_ms(line.output().unwrap()), line.ns / MS)).collect()
 }
 
 #[test]

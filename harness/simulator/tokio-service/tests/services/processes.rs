@@ -8,7 +8,8 @@ use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
 
 use tokio::io::AsyncWriteExt;
-use wrack::{Fact, Host, Verdict, fs};
+use wrack::{Fact, Host, Verdict};
+use wrack_io::fs;
 use wrack_io::signal::{self, unix};
 
 use crate::store::{self, Scenario, Sets, assert_valid, service, violates};

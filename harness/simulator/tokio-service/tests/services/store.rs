@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncWrite, AsyncWriteExt, BufReader};
-use wrack::history::Run;
-use wrack::tcp::{TcpListener, TcpStream};
+use wrack::Run;
 use wrack::{Reply, Request, Service, Value, Verdict};
+use wrack_io::tcp::{TcpListener, TcpStream};
 
 pub type Connection = BufReader<TcpStream>;
 

@@ -14,7 +14,7 @@ use crate::commands::work::Work;
 use crate::exit::Failure;
 use crate::results;
 
-/// The key `remedies` of `gameday.json`. The type of the other keys is released, and cannot grow.
+/// The key `remedies` of `gameday.json`.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Stored {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

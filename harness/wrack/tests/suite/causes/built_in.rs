@@ -3,9 +3,9 @@
 use std::fs;
 use std::ops::Range;
 
-use wrack::Catalogue;
 use wrack_history::Fact;
 use wrack_history::slice::{Act, Finding};
+use wrack_runner::Catalogue;
 
 use super::findings::{Failure, finds};
 use crate::program::root;

@@ -1,13 +1,12 @@
 //! Runs a variant, and checks the typed slices of its failures.
 
-use wrack::Catalogue;
 use wrack::kit::Node;
 use wrack_explain::narrator::cause::{Origin, slice_of};
 use wrack_history::slice::{Act, Event, Finding, Slice};
 use wrack_history::{History, Run, SmolStr};
 use wrack_plain_text::slice::Words;
 use wrack_plain_text::summary;
-use wrack_runner::{Case, swarm};
+use wrack_runner::{Case, Catalogue, swarm};
 use wrack_scenario::{Expectation, Scenario};
 
 /// The number of seeds with which a law is checked.

@@ -9,13 +9,13 @@ use std::sync::Arc;
 use wrack::kit::{
     DONE, GroupCommit, MILLISECOND, Node, State, calls, crash_recovery, design, join,
 };
-use wrack::{Catalogue, NodeId, Reply, Request, SmolStr, Tag, Value};
+use wrack::{NodeId, Reply, Request, SmolStr, Tag, Value};
 use wrack_explain::picture;
 use wrack_history::diagram::Tone;
 use wrack_history::picture::Cause;
 use wrack_history::slice::{Act, Event, Finding};
 use wrack_plain_text::cause;
-use wrack_runner::Case;
+use wrack_runner::{Case, Catalogue};
 use wrack_scenario::Expectation;
 
 use super::findings::{Failure, check, finds, mistake, read};

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::path::Path;
 
 use serde_json::Value;
-use wrack::Catalogue;
-use wrack::history::duration::SECOND;
+use wrack_history::duration::SECOND;
+use wrack_runner::Catalogue;
 
 use super::check_law;
 use super::generated_architecture::Generated;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use wrack::sim::chance::{Purpose, Stream};
+use wrack_sim::chance::{Purpose, Stream};
 
 use super::check_law;
 use crate::causes::cause_in;

@@ -1,7 +1,7 @@
 //! Generates architectures that keep their promises under every fault, because each retry has an idempotency key.
 
-use wrack::Catalogue;
-use wrack::sim::chance::{Purpose, Stream};
+use wrack_runner::Catalogue;
+use wrack_sim::chance::{Purpose, Stream};
 
 use super::operated::NO_MINIMUMS;
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use wrack::sim::chance::{Purpose, Stream};
+use wrack_sim::chance::{Purpose, Stream};
 
 use super::check_law;
 use crate::generate::one_of;

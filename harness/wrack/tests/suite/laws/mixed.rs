@@ -1,11 +1,11 @@
 //! Generates scenarios for all designs that mix a fault, capacity, regions, an action, and low or high load.
 
-use wrack::Catalogue;
-use wrack::history::duration::{MILLISECOND, SECOND};
-use wrack::history::setting::Delay;
-use wrack::history::{Catalogue as Names, SmolStr};
-use wrack::sim::chance::{Purpose, Stream};
+use wrack_history::duration::{MILLISECOND, SECOND};
+use wrack_history::setting::Delay;
+use wrack_history::{Catalogue as Names, SmolStr};
+use wrack_runner::Catalogue;
 use wrack_scenario::{Minimum, Remarks, Scenario};
+use wrack_sim::chance::{Purpose, Stream};
 
 use crate::generate::{one_of, search_for_case};
 

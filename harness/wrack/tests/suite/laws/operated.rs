@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use serde_json::Value;
-use wrack::Catalogue;
-use wrack::sim::chance::{Purpose, Stream};
+use wrack_runner::Catalogue;
+use wrack_sim::chance::{Purpose, Stream};
 
 use crate::program::{Ran, inside, read_json, run, write_scenario};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wrack::history::duration::SECOND;
+use wrack_history::duration::SECOND;
 
 use super::check_law;
 use super::operated::{Choices, Results, design_and_load};

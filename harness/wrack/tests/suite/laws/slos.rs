@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::Value;
-use wrack::sim::chance::{Purpose, Stream};
+use wrack_sim::chance::{Purpose, Stream};
 
 use super::check_law;
 use crate::program::{BLIND, Ran, TWO_SERVICES, read_json, run_in, write, write_scenario};

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use wrack::Catalogue;
-use wrack::history::catalogue::{DesignInfo, defaults};
-use wrack::history::duration::{self, MILLISECOND, SECOND};
-use wrack::history::{Catalogue as Names, Settings};
+use wrack_history::catalogue::{DesignInfo, defaults};
+use wrack_history::duration::{self, MILLISECOND, SECOND};
+use wrack_history::{Catalogue as Names, Settings};
+use wrack_runner::Catalogue;
 use wrack_scenario::Scenario;
 
 use super::check_law;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use wrack::{Catalogue, Tolerance};
+use wrack::Tolerance;
+use wrack_runner::Catalogue;
 
 use crate::program::{Ran, inside, run, write_scenario};
 
@@ -164,7 +165,7 @@ fn each_tolerated_fault_has_the_control_that_it_needs() {
         let faults = design.tolerates.iter().filter(|one| one.limit().is_none());
         let controls: BTreeSet<_> = design.controls.iter().map(|control| control.name).collect();
         for fault in faults.map(Tolerance::name) {
-            if let wrack::history::catalogue::Needs::Control(name) =
+            if let wrack_history::catalogue::Needs::Control(name) =
                 names.fault(fault).unwrap().needs
             {
                 assert!(controls.contains(name), "{} cannot get {fault}", design.name);

@@ -1,12 +1,12 @@
 //! Draws a design with its parameters, links, clients, an outage and phases, over the ranges that people use.
 
-use wrack::Catalogue;
-use wrack::history::catalogue::defaults;
-use wrack::history::duration::{MILLISECOND, SECOND, format};
-use wrack::history::setting::Delay;
-use wrack::history::{Catalogue as Names, Setting};
-use wrack::sim::chance::{Purpose, Stream};
+use wrack_history::catalogue::defaults;
+use wrack_history::duration::{MILLISECOND, SECOND, format};
+use wrack_history::setting::Delay;
+use wrack_history::{Catalogue as Names, Setting};
+use wrack_runner::Catalogue;
 use wrack_scenario::{Minimum, Remarks, Scenario};
+use wrack_sim::chance::{Purpose, Stream};
 
 use crate::generate::{one_of, search_for_case};
 

@@ -1,12 +1,11 @@
 //! The sentence that says why a run failed.
 
-use wrack::Catalogue;
 use wrack_explain::narrator::cause::{Origin, find_all, slice_of};
 use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::picture::{AnchorKind, CauseAccount};
 use wrack_history::slice::Finding;
 use wrack_plain_text::summary;
-use wrack_runner::Case;
+use wrack_runner::{Case, Catalogue};
 use wrack_scenario::Expectation;
 
 use crate::program::{root, run_in, write, write_scenario};

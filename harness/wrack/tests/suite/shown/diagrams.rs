@@ -2,12 +2,11 @@
 
 use std::fs;
 
-use wrack::Catalogue;
 use wrack_explain::picture;
 use wrack_history::Run;
 use wrack_history::diagram::{Row, Shape, Tone};
 use wrack_plain_text::{diagram, summary};
-use wrack_runner::Case;
+use wrack_runner::{Case, Catalogue};
 
 use crate::program::{check_text, inside, root};
 

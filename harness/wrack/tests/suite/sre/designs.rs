@@ -20,7 +20,7 @@ fn raft(name: &str, keys: &str) -> String {
 }
 
 fn rafts() -> impl Iterator<Item = &'static str> {
-    let designs = wrack::Catalogue::builtin().names().designs;
+    let designs = wrack_runner::Catalogue::builtin().names().designs;
     RAFTS.into_iter().filter(move |name| designs.iter().any(|design| design.name == *name))
 }
 

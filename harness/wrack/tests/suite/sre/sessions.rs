@@ -76,9 +76,9 @@ mod service {
     use std::sync::Arc;
 
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use wrack::net::{TcpListener, TcpStream};
     use wrack::{DesignInfo, Host, Reply, Request, Service, SmolStr, Tolerance, Value};
     use wrack_history::duration::MILLISECOND;
+    use wrack_io::net::{TcpListener, TcpStream};
     use wrack_runner::Catalogue;
 
     const PORT: u16 = 7_000;

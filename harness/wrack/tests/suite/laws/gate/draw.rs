@@ -1,11 +1,11 @@
 //! Generates a short scenario of any design or architecture, and the same scenario with one setting made worse.
 
-use wrack::Catalogue;
-use wrack::history::duration::{MILLISECOND, SECOND, format};
-use wrack::history::setting::Delay;
-use wrack::history::{Catalogue as Names, Setting};
-use wrack::sim::chance::{Purpose, Stream};
+use wrack_history::duration::{MILLISECOND, SECOND, format};
+use wrack_history::setting::Delay;
+use wrack_history::{Catalogue as Names, Setting};
+use wrack_runner::Catalogue;
 use wrack_scenario::{Minimum, Remarks, Scenario};
+use wrack_sim::chance::{Purpose, Stream};
 
 use crate::generate::search_for_case;
 use crate::laws::generated_architecture::Generated;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use wrack::sim::chance::Stream;
+use wrack_sim::chance::Stream;
 
 use super::{one_of, require, stream, wrack};
 use crate::laws::check_law;

@@ -1,6 +1,6 @@
-"""Builds and tests the projects of releases, unchanged, against today's libraries.
+"""Builds and tests the projects of releases against today's libraries, after their upgrade steps.
 
-usage: tools/promise/projects.py newest|all CARGO_OPTION...
+usage: tools/releases/projects.py newest|all CARGO_OPTION...
 
 The projects are the examples, and the one that `wrack init` wrote. This script calls rustc itself:
 for a project outside the workspace, cargo would build Wrack a second time.
@@ -8,6 +8,7 @@ for a project outside the workspace, cargo would build Wrack a second time.
 
 from __future__ import annotations
 
+import filecmp
 import os
 import re
 import subprocess
@@ -31,6 +32,18 @@ PLACES = {
     "holds.rs": "tests",
     "lib.rs": "src",
     "main.rs": "src",
+}
+# The upgrade steps of the changelog that affect the tests of examples: the old and the new code.
+UPGRADES = {
+    '"invalid  no-lost-writes"': '"INVALID  no-lost-writes"',
+    """\
+    assert!(
+        one.picture.logs.iter().any(|line| line.text.contains("the backup has missed a write"))
+    );
+""": """\
+    let mut logs = one.picture.logs.iter().filter_map(|line| line.output());
+    assert!(logs.any(|line| line.contains("the backup has missed a write")));
+""",
 }
 
 
@@ -138,6 +151,22 @@ def fix(project: Path) -> None:
     source.write_text(text.replace("// if cx.sync()", "if cx.sync()"), encoding="utf-8")
 
 
+def upgrade(examples: Path) -> None:
+    """Applies the upgrade steps to the tests of these examples."""
+    for test in examples.glob("*/tests/*.rs"):
+        text = test.read_text(encoding="utf-8")
+        for old, new in UPGRADES.items():
+            text = text.replace(old, new)
+        test.write_text(text, encoding="utf-8")
+
+
+def is_identical(project: Path, today: Path) -> bool:
+    """Whether today's project has the same content in each file of the released project."""
+    files = [path.relative_to(project) for path in project.rglob("*") if path.is_file()]
+    _, different, missing = filecmp.cmpfiles(project, today, files, shallow=False)
+    return not different and not missing
+
+
 def git(*words: str) -> subprocess.CompletedProcess[bytes]:
     """Runs git in the repository."""
     return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, check=False)
@@ -149,10 +178,11 @@ def checks(release: str, scratch: Path, today: list[Library]) -> Iterator[Callab
     folder.mkdir()
     archive = git("archive", release, EXAMPLES, TEMPLATES).stdout
     subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
+    upgrade(folder / EXAMPLES)
 
     def check(path: Path, test: Callable[[Path, list[Library]], str]) -> bool:
         name = f"{release} {path.name}"
-        if git("diff", "--quiet", release, "--", str(path.relative_to(folder))).returncode == 0:
+        if is_identical(path, ROOT / path.relative_to(folder)):
             print(f"{name}: identical with today's, which the other steps test", flush=True)
             return True
         try:
