@@ -167,7 +167,7 @@ pub enum Command {
         /// Folder of the result or sweep
         result: PathBuf,
         /// Folder of another result to compare with, or of an earlier sweep
-        #[arg(long = "compare", alias = "baseline", value_name = "RESULT")]
+        #[arg(long = "compare", value_name = "RESULT")]
         baseline: Option<PathBuf>,
         /// Output file; by default beside the result
         #[arg(long)]

@@ -21,10 +21,10 @@ pub struct New {
     #[arg(long, conflicts_with = "from")]
     pub gameday: bool,
     /// Create a system file instead, and a small HTTP service that it starts
-    #[arg(long = "service", alias = "system", conflicts_with_all = ["from", "gameday"])]
+    #[arg(long = "service", conflicts_with_all = ["from", "gameday"])]
     pub system: bool,
     /// Scenario or game day to copy: a file or a name such as raft/leader-isolated; or a compose file to describe
-    #[arg(long = "copy", alias = "from", value_name = SCENARIO)]
+    #[arg(long = "copy", value_name = SCENARIO)]
     pub from: Option<PathBuf>,
 }
 

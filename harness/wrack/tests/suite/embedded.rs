@@ -128,14 +128,14 @@ fn a_copy_runs_with_the_printed_command() {
     let folder = tempfile::tempdir().unwrap();
     let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
     let copied = "wrote leader-isolated.toml\nrun it: wrack run leader-isolated.toml\n";
-    check(&["new", "--from", NAME], 0, copied);
+    check(&["new", "--copy", NAME], 0, copied);
     let read = |path: &Path| std::fs::read_to_string(path).unwrap();
     let original = read(&root().join("scenarios/raft/leader-isolated.toml"));
     assert_eq!(read(&folder.path().join("leader-isolated.toml")), original);
     check(&["run", "leader-isolated.toml"], 0, "valid");
-    check(&["new", "--from", NAME], 74, "leader-isolated.toml already exists");
-    check(&["new", "--from", NAME, "mine"], 0, "run it: wrack run mine.toml");
-    check(&["new", "--from", "leaders-go-away", "day"], 0, "run it: wrack gameday run day.toml");
+    check(&["new", "--copy", NAME], 74, "leader-isolated.toml already exists");
+    check(&["new", "--copy", NAME, "mine"], 0, "run it: wrack run mine.toml");
+    check(&["new", "--copy", "leaders-go-away", "day"], 0, "run it: wrack gameday run day.toml");
     check(&["gameday", "brief", "day.toml"], 0, "wrote");
     check(&["new"], 64, "<NAME>");
 }

@@ -136,7 +136,7 @@ min_effect = 0
 /// faults, its partition refuses connections, and it logs why it cannot reach a member.
 fn run_service(path: &Path, is_mended: bool) -> Ran {
     let page = page();
-    let new = run(program(path, is_mended), &["new", "shop", "--system"]);
+    let new = run(program(path, is_mended), &["new", "shop", "--service"]);
     assert_eq!(new.code, 0, "{}", new.err);
     assert!(new.out.ends_with("wrack sweep --system shop.toml --until-found\n"));
     let description = fs::read_to_string(path.join("shop.toml")).unwrap();
@@ -256,7 +256,7 @@ impl Drop for Started {
 fn proxies_cut_off_a_member_that_runs_already() {
     let (page, folder) = (page(), tempfile::tempdir().unwrap());
     let path = folder.path();
-    assert_eq!(run(program(path, false), &["new", "shop", "--system"]).code, 0);
+    assert_eq!(run(program(path, false), &["new", "shop", "--service"]).code, 0);
     // No other program uses the ports of this address.
     let guide = fs::read_to_string(root().join("docs/guides/real-time.md")).unwrap();
     let guide = guide.replace("127.0.0.1", "127.99.0.1");
@@ -278,7 +278,7 @@ fn proxies_cut_off_a_member_that_runs_already() {
 fn without_isolated_hosts_proxies_cut_off_a_member() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path();
-    assert_eq!(run(program(path, false), &["new", "shop", "--system"]).code, 0);
+    assert_eq!(run(program(path, false), &["new", "shop", "--service"]).code, 0);
     fs::write(path.join("cut-off.toml"), block(&page(), "`cut-off.toml`:")).unwrap();
     let words = ["run", "./cut-off.toml", "--system", "shop.toml", "--no-isolation", "-v"];
     let refused = run(program(path, false), &words);
@@ -357,7 +357,7 @@ scenario = "short.toml"
 "#;
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path();
-    assert_eq!(run(program(path, false), &["new", "shop", "--system"]).code, 0);
+    assert_eq!(run(program(path, false), &["new", "shop", "--service"]).code, 0);
     let service = fs::read_to_string(path.join("shop.py")).unwrap();
     let service = service.replace("READS_ALONE = True", "READS_ALONE = False");
     fs::write(path.join("shop.py"), service).unwrap();
@@ -401,7 +401,7 @@ def tell(peer, key, entry):
 print(read("key")[2])
 "#;
     let folder = tempfile::tempdir().unwrap();
-    assert_eq!(run(program(folder.path(), false), &["new", "shop", "--system"]).code, 0);
+    assert_eq!(run(program(folder.path(), false), &["new", "shop", "--service"]).code, 0);
     let mut python = Command::new("python3");
     let read = python.args(["-c", READ]).current_dir(folder.path()).output().unwrap();
     let (out, err) = (String::from_utf8(read.stdout), String::from_utf8(read.stderr));

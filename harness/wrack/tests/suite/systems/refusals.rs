@@ -11,7 +11,7 @@ fn a_refused_call_is_named_with_its_remedy() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    run_in(&folder, &["new", "--system", "store"]).exits(0);
+    run_in(&folder, &["new", "--service", "store"]).exits(0);
     for (number, what) in [
         ("101", "`ptrace`"),
         ("135", "`personality`"),

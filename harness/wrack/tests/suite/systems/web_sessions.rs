@@ -67,7 +67,7 @@ fn new_refuses_a_file_that_it_cannot_use() {
     for (name, text, code) in files {
         write(&folder, name, text);
         run_in(&folder, &["new", name]).exits(code).eprints(name);
-        run_in(&folder, &["new", "--from", name]).exits(code).eprints(name);
+        run_in(&folder, &["new", "--copy", name]).exits(code).eprints(name);
     }
     assert_eq!(fs::read_dir(&folder).unwrap().count(), files.len());
     run_in(&folder, &["new", "release-1.2"]).exits(0);
