@@ -77,10 +77,8 @@ mod table;
 mod tasks;
 
 pub use answers::Answers;
-#[doc(hidden)]
 pub use background::Background;
 pub use durable::{Durable, GroupCommit, State, Turn, recover};
-#[doc(hidden)]
 pub use expiring::ExpiringMap;
 pub use lock::{Lock, Locked};
 pub use machine::{DONE, Machine};
@@ -88,11 +86,8 @@ pub use message::{Call, Message};
 pub use mirror::Mirror;
 pub use node::{Address, Group, Node};
 pub use sessions::{Recall, Sessions, keyed, own_key};
-#[doc(hidden)]
 pub use signal::Signal;
-#[doc(hidden)]
 pub use subscription::{Delivery, Pending, Subscription};
 pub use table::{Applied, Cell, FUNCTIONS, Table, is_read};
-#[doc(hidden)]
 pub use tasks::Executor;
 pub use wrack_history::duration::{MILLISECOND, SECOND};

@@ -22,13 +22,11 @@ impl Lock {
 
     /// The same for a request, with load shedding: `None` if it has waited for half of the clients' timeout, and more than
     /// `backlog_max` wait behind it. A backlog would otherwise make every request late.
-    #[doc(hidden)]
     pub async fn take_or_shed(&self, node: &Node, backlog_max: usize) -> Option<Locked<'_>> {
         self.share_or_shed(node, 1, backlog_max).await
     }
 
     /// The same with room for several holders.
-    #[doc(hidden)]
     pub async fn share_or_shed(
         &self,
         node: &Node,
@@ -42,7 +40,6 @@ impl Lock {
     }
 
     /// Waits until there are fewer holders than this, as with a semaphore.
-    #[doc(hidden)]
     pub async fn share(&self, node: &Node, holders_max: usize) -> Locked<'_> {
         self.released.until(node, || self.holders.get() < holders_max).await;
         self.holders.update(|holders| holders + 1);

@@ -12,7 +12,6 @@ use crate::Node;
 use crate::node::unless;
 
 /// The tasks that wait for changes of some state.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Signal {
     sleepers: RefCell<Sleepers>,

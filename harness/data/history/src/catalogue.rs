@@ -606,9 +606,4 @@ impl DesignInfo {
     pub fn variant(&self, name: &str) -> Option<&'static VariantInfo> {
         self.variants.iter().find(|variant| variant.name == name)
     }
-
-    /// The situation of this name.
-    pub fn situation(&self, name: &str) -> Option<&'static NamedDoc> {
-        self.situations.iter().find(|situation| situation.name == name)
-    }
 }

@@ -6,7 +6,6 @@ use crate::run::Run;
 use crate::value::Value;
 
 /// What a check needs of a file. Hidden: it keeps the checks independent of the importers.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Recording {
     /// The history in the form that the model expects.
@@ -43,27 +42,21 @@ pub struct Assumption {
 pub const SESSIONS_ONLY: &str = "sessions";
 
 /// The name of an assumption that lists the fields, results or files that were not used.
-#[doc(hidden)]
 pub const UNUSED: &str = "unused";
 /// The name of the assumption that the times may have another unit. Its value is a pair: the unit
 /// that was used and the other one, in nanoseconds.
-#[doc(hidden)]
 pub const OTHER_UNIT: &str = "other_unit";
 /// The name of the assumption that the times are too coarse. Its value is `order` if the order of
 /// the operations rests on them, else `durations`.
-#[doc(hidden)]
 pub const DOUBT: &str = "doubt";
 /// The name of the assumption that lists the names of clients. Its value has pairs of a session and
 /// a name.
-#[doc(hidden)]
 pub const CLIENTS: &str = "clients";
 /// The name of the assumption that a queue is that of a broker, which may deliver a message again.
-#[doc(hidden)]
 pub const DELIVERIES: &str = "deliveries";
 
 impl Assumption {
     /// Whether this says that only the order within each process is known.
-    #[doc(hidden)]
     pub fn excludes_real_time(&self) -> bool {
         self.name == "times" && self.value == Value::from(SESSIONS_ONLY)
     }

@@ -376,19 +376,16 @@ impl<R: BufRead> Reader<R> {
     }
 
     /// Accepts a process that continues after an info outcome. The caller gives it a new number.
-    #[doc(hidden)]
     pub fn going_on(self) -> Self {
         Self { goes_on: true, ..self }
     }
 
     /// Whether an event so far had the field `session`.
-    #[doc(hidden)]
     pub fn names_sessions(&self) -> bool {
         self.names_sessions
     }
 
     /// Whether the time has never decreased from one event to the next.
-    #[doc(hidden)]
     pub fn is_in_order(&self) -> bool {
         self.is_in_order
     }
@@ -610,7 +607,6 @@ pub fn read(from: impl BufRead) -> Result<Recorded, CodecError> {
 }
 
 /// Reads all events of a reader that has returned none yet.
-#[doc(hidden)]
 pub fn read_rest(reader: &mut Reader<impl BufRead>) -> Result<Recorded, CodecError> {
     let mut history = History::default();
     let mut places = FxHashMap::<u64, usize>::default();

@@ -73,7 +73,6 @@ pub fn parse_terms(mut text: &str, scale_of: impl Fn(&str) -> Option<u64>) -> Op
 }
 
 /// Reads a decimal number times `scale` without floating point, rounded down.
-#[doc(hidden)]
 pub fn scaled(number: &str, scale: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
     let mut total = whole.parse::<u64>().ok()?.checked_mul(scale)?;
@@ -117,13 +116,11 @@ pub fn in_largest_unit(ns: u64) -> (String, &'static str) {
 }
 
 /// Writes a duration for people, rounded: `1.23 ms`, `18 ms`, `29.5 s`, `10 min`.
-#[doc(hidden)]
 pub fn short(ns: u64) -> String {
     spelled(readable(ns))
 }
 
 /// As [`short`], with more digits where rounding would reach or cross the limit. A duration that equals the limit is exact.
-#[doc(hidden)]
 pub fn beside(ns: u64, limit_ns: u64) -> String {
     let finer = (DIGITS..=u64::MAX.ilog10()).map(|digits| rounded(ns, digits));
     let mut choices = [readable(ns)].into_iter().chain(finer);

@@ -1,6 +1,6 @@
 //! Events: what Wrack itself observes of real programs. What nodes report are [facts](crate::fact).
 //!
-//! These types are not part of the public API, so they can grow. Results store them by serde, which makes the names of
+//! Results store these types with serde, which makes the names of
 //! their variants and fields part of that format. `wrack-plain-text` has the words for them.
 
 mod disk;

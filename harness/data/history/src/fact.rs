@@ -251,7 +251,6 @@ pub fn is_exclusive(role: &str) -> bool {
 
 /// A position in the order of effects, or an epoch, in words. In some designs it consists of two numbers: an epoch or
 /// the number of boots in the upper half, and a counter in the lower one.
-#[doc(hidden)]
 pub fn place(position: u64) -> String {
     match (position >> 32, position as u32) {
         (0, number) => number.to_string(),

@@ -2,8 +2,6 @@
 //!
 //! This crate is the bottom layer and depends on no simulator, checker or terminal. A history that
 //! was recorded elsewhere has the same type as one from the simulator.
-//!
-//! The types that `wrack::history` lists are released, and get no further field or variant. All others can grow.
 
 pub mod account;
 pub mod action;
@@ -83,7 +81,7 @@ pub use seed::{Branch, Seed};
 pub use setting::{Setting, Settings};
 pub use smol_str::SmolStr;
 pub use swarm::Swarm;
-pub use trace::{Trace, TraceEvent, TraceKind, TracedMessage};
+pub use trace::{TraceEvent, TraceKind, TracedMessage};
 pub use truth::Truth;
 pub use typed_trace::TypedTrace;
 pub use value::Value;

@@ -105,7 +105,6 @@ pub struct RetryPolicy {
 
 impl RetryPolicy {
     /// A policy without retries and without an idempotency key.
-    #[doc(hidden)]
     pub fn single_attempt(timeout_ns: u64) -> Self {
         Self {
             timeout_ns,
@@ -121,7 +120,6 @@ impl RetryPolicy {
     }
 
     /// The wait after this number of failed attempts, from 1, without jitter.
-    #[doc(hidden)]
     pub fn backoff_after(&self, attempts: u32) -> u64 {
         let doublings = (attempts - 1).min(32);
         self.backoff_ns.saturating_mul(1 << doublings).min(self.backoff_max_ns)

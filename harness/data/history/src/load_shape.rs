@@ -1,4 +1,4 @@
-//! How a generated load is spread over time and keys, beyond what the released `Workload` can hold.
+//! How a generated load is spread over time and keys.
 
 use serde::{Deserialize, Serialize};
 

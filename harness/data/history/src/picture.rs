@@ -17,7 +17,7 @@ use crate::objective_chart::{Blame, Curve, ObjectiveChart};
 
 /// Data for the charts and diagrams of a report.
 ///
-/// This type can grow. `wrack-compat` turns it into the `Picture` of the public API and into `picture.json`, and back.
+/// `wrack-compat` stores it as `picture.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Picture {
     /// Values over time.

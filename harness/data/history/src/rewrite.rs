@@ -277,7 +277,6 @@ impl Rewrite for EventContent {
             Self::Fact(fact) => fact.rewrite(change),
             Self::Complete(_, result) => result.rewrite(change),
             Self::LostChange(lost) => lost.rewrite(change),
-            Self::Text(text) => text.rewrite(change),
             // These come from the scenario.
             Self::Plain
             | Self::Timer(_)

@@ -32,10 +32,8 @@ use crate::verdict::{Anomaly, Judgement, Verdict};
 /// The names of the clients that read the final state begin with this.
 pub const FINAL_READER: &str = "final-reader";
 /// The name of the host that runs the test suite of a system.
-#[doc(hidden)]
 pub const TEST_RUNNER: &str = "test-runner";
 /// The name of an empty file in each folder that Wrack has created for its results.
-#[doc(hidden)]
 pub const OUTPUT_MARKER: &str = ".wrack-output";
 /// The version of `result.json`.
 pub const RESULT_FORMAT: u32 = 1;
@@ -59,7 +57,7 @@ pub enum ScenarioKind {
 
 /// One scenario with one seed, run and checked.
 ///
-/// This type can grow. `wrack-compat` turns it into the `Run` of the public API and into `result.json`, and back.
+/// `wrack-compat` stores it as `result.json`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Run {
     /// Version of this format.

@@ -129,13 +129,11 @@ pub fn percent(per_million: u32) -> String {
 }
 
 /// Writes millionths as a rounded percentage: `89.6%`, `99.95%`. It shows 0% and 100% only if they are exact.
-#[doc(hidden)]
 pub fn rounded_percent(per_million: u64) -> String {
     percent_beside(per_million, 0)
 }
 
 /// As [`rounded_percent`], with more digits where rounding would reach or cross the limit.
-#[doc(hidden)]
 pub fn percent_beside(per_million: u64, limit: u64) -> String {
     let is_near_an_end = matches!(per_million, ..10_000 | 990_000..1_000_000);
     let steps = [1_000, 100, 10].into_iter().skip(is_near_an_end.into());

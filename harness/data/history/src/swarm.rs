@@ -4,16 +4,6 @@ use smol_str::SmolStr;
 
 use crate::setting::Setting;
 
-/// The number of families of seeds in earlier versions, which drew relatives for a guided search.
-#[deprecated = "seeds have no families: a search branches, see `Seed`"]
-pub const FAMILIES: u64 = 1 << 20;
-
-/// The family of a seed in earlier versions.
-#[deprecated = "seeds have no families: a search branches, see `Seed`"]
-pub fn family(seed: u64) -> u64 {
-    seed % (1 << 20)
-}
-
 /// The choices that a swarm draws from for each seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Swarm {

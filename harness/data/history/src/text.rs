@@ -175,10 +175,8 @@ pub struct NoText {
 }
 
 /// The error for bytes that are not UTF-8.
-#[doc(hidden)]
 pub const NOT_UTF_8: &str = "this is not UTF-8";
 /// The correction for that error.
-#[doc(hidden)]
 pub const SAVE_AS_UTF_8: &str =
     "save the file in UTF-8; it may be in a code page such as Windows-1252";
 

@@ -1,6 +1,4 @@
-//! The trace: the events of the simulator in order.
-
-use std::collections::BTreeMap;
+//! The events of a [trace](crate::TypedTrace), without their contents.
 
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
@@ -67,38 +65,9 @@ pub struct TracedMessage {
 }
 
 impl TracedMessage {
-    /// Reads the text of a sent or delivered message in a trace: `n1 ⇒ n2: message`.
-    pub fn of(text: &str) -> Option<Self> {
-        text.split_once(": ").map(|(_, content)| Self::in_text(content))
-    }
-
     /// Reads the `Debug` text of a message. That is the fallback for stored results, and for messages
     /// whose serialised form hides their kind or their tags.
     pub fn in_text(text: &str) -> Self {
         crate::term::summary_of_debug(text)
-    }
-}
-
-/// All events of the engine, in order.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Trace {
-    /// The events.
-    pub events: Vec<TraceEvent>,
-    /// The content of each event in words if it was requested, else empty.
-    pub texts: Vec<SmolStr>,
-    /// What each message is about, by its number.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub messages: BTreeMap<u64, TracedMessage>,
-    /// The failpoints at which a node crashed or was paused: time, node and name.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub failpoints: Vec<(u64, NodeIndex, SmolStr)>,
-}
-
-impl Trace {
-    /// The message that an event sent, delivered or dropped; `None` if the trace does not have its sending.
-    pub fn message(&self, event: &TraceEvent) -> Option<&TracedMessage> {
-        let is_message =
-            matches!(event.kind, TraceKind::Send | TraceKind::Deliver | TraceKind::Drop);
-        self.messages.get(&event.detail).filter(|_| is_message)
     }
 }

@@ -1,4 +1,4 @@
-//! The trace as Wrack keeps it: each event with its content as data. The released [`Trace`] has lines in its place.
+//! The trace: the events of the simulator in order, each with its content as data.
 
 mod line;
 
@@ -14,8 +14,7 @@ use crate::picture::DiskSync;
 use crate::stack::ThreadGroup;
 use crate::term::{Compound, Field, PackedTerm, Serialised, Shape, Term};
 use crate::{
-    Fact, NemesisEvent, NodeIndex, Outcome, Settings, Trace, TraceEvent, TraceKind, TracedMessage,
-    Value,
+    Fact, NemesisEvent, NodeIndex, Outcome, Settings, TraceEvent, TraceKind, TracedMessage, Value,
 };
 pub use line::line;
 
@@ -42,7 +41,7 @@ pub struct TypedTrace {
     pub asides: Vec<(usize, Aside)>,
 }
 
-/// What a node or a fault did that is no event of the released trace. It connects the steps of a run.
+/// What a node or a fault did that is not an event of the trace. It connects the steps of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Aside {
     /// The node of the current step wrote to its disk.
@@ -109,8 +108,6 @@ pub enum EventContent {
     Fault(Box<NemesisEvent>),
     /// One change that the power failure of a real program took back.
     LostChange(Box<LostChange>),
-    /// The text by which the engine of a user describes its event.
-    Text(SmolStr),
 }
 
 /// Why a sync failed.
@@ -205,14 +202,6 @@ impl TypedTrace {
             let EventContent::Sync(result) = content else { return None };
             Some(DiskSync { ns: event.ns, node: event.node, has_failed: result.is_err() })
         })
-    }
-
-    /// The trace of the public API, for nodes with these names. It is here and not in `wrack-compat`, because the released
-    /// functions of the simulator return it.
-    pub fn into_released(self, names: &[SmolStr]) -> Trace {
-        let lines = self.with_contents().map(|(event, content)| line(event, content, names).into());
-        let texts = lines.collect();
-        Trace { events: self.events, texts, messages: self.messages, failpoints: self.failpoints }
     }
 }
 

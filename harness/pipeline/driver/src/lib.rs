@@ -17,7 +17,7 @@ use wrack_redaction::Redactor;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::design::Reconfigurations;
 use wrack_sim::engine::EVENTS_MAX;
-use wrack_sim::{Controller, Engine, EngineConfig, Node, NodeId, Observer, TypedRecording, World};
+use wrack_sim::{Controller, Engine, EngineConfig, Node, NodeId, Observer, Recording, World};
 
 pub use doubt::Doubt;
 pub use transfer::{End, Transfer};
@@ -162,7 +162,7 @@ pub enum Pending {
 /// What a driver has seen.
 pub struct Stopped {
     /// Operations, facts and messages.
-    pub recording: TypedRecording,
+    pub recording: Recording,
     /// What Wrack observed of real programs.
     pub events: Vec<Event>,
     /// The lines that members logged during the run, in order of time.
@@ -181,7 +181,7 @@ pub struct Stopped {
 
 impl Stopped {
     /// A run in virtual time, without logs and doubts.
-    pub fn new(recording: TypedRecording, end_ns: u64) -> Self {
+    pub fn new(recording: Recording, end_ns: u64) -> Self {
         Self {
             recording,
             events: Vec::new(),

@@ -12,7 +12,7 @@ use wrack_history::sort::OrderBy;
 use wrack_history::{Branch, NodeIndex, Run, ScheduledFault, When};
 use wrack_runner::{Case, RunRequest, Sampling, parallel, result};
 use wrack_scenario::Scenario;
-use wrack_sim::{TraceLevel, TypedRecording};
+use wrack_sim::{Recording, TraceLevel};
 
 use crate::narrator::Timeline;
 use crate::narrator::cause::targets;
@@ -59,7 +59,7 @@ impl Limit<'_> {
 
 /// A run with the contents of its events, and without its history.
 pub(crate) struct Traced {
-    pub recording: TypedRecording,
+    pub recording: Recording,
     /// The times that the trace covers; empty for the whole run.
     pub windows: Vec<(u64, u64)>,
     /// The waits inside the nodes, by the request that they served; `None` outside an architecture.

@@ -78,7 +78,6 @@ pub struct Own {
 
 impl Own {
     /// Whether the catalogue contains only what is built in.
-    #[doc(hidden)]
     pub fn is_empty(&self) -> bool {
         !self.has_designs
             && self.workloads.is_empty()

@@ -16,7 +16,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::run::Phases;
 use wrack_nemesis::Nemesis;
 use wrack_scenario::Scenario;
-use wrack_sim::TypedRecording;
+use wrack_sim::Recording;
 use wrack_sim::chance::Digest;
 use wrack_sim::platform::Platform;
 use wrack_sim::{EngineConfig, NodeId, TraceLevel};
@@ -155,7 +155,7 @@ pub fn add_routes(scenario: &Scenario, driver: &mut dyn Driver) {
 }
 
 /// Adds what the faults did: its values to the hash, and its words to the history.
-fn add_details(recording: &mut TypedRecording, faults: &[ResolvedFault]) {
+fn add_details(recording: &mut Recording, faults: &[ResolvedFault]) {
     let injected = faults.iter().filter_map(|fault| Some((fault.injected_ns?, &fault.detail)));
     // A sum does not depend on the order of the faults in the scenario.
     let details = injected.map(|fault| Digest::of(&fault)).fold(0, u64::wrapping_add);

@@ -16,7 +16,7 @@ use wrack_history::{Conflicts, FactRecord, History, Judgement, SmolStr, TypedTra
 use wrack_redaction::Redactor;
 use wrack_scenario::Scenario;
 use wrack_sim::record::FaultEffect;
-use wrack_sim::{Recorder, TypedRecording};
+use wrack_sim::{Recorder, Recording};
 
 use crate::watch::Samples;
 
@@ -25,7 +25,7 @@ use crate::watch::Samples;
 pub struct Record {
     /// Operations, facts, and the messages that the request asked for.
     #[serde(with = "Recorded")]
-    pub recording: TypedRecording,
+    pub recording: Recording,
     /// The faults as they were injected.
     pub faults: Vec<ResolvedFault>,
     /// What Wrack observed of real programs.
@@ -102,7 +102,7 @@ impl<'a> Observed<'a> {
 impl Record {
     /// What checkers need of it.
     pub fn observed(&self) -> Observed<'_> {
-        let TypedRecording { history, facts, .. } = &self.recording;
+        let Recording { history, facts, .. } = &self.recording;
         Observed { history, facts, names: &self.names, clients: self.clients, phases: self.phases }
     }
 
@@ -118,7 +118,7 @@ impl Record {
             _ => 0,
         };
         Self {
-            recording: Recorder::default().finish_typed(0),
+            recording: Recorder::default().finish(0),
             faults: Vec::new(),
             events: Vec::new(),
             logs: Vec::new(),
@@ -150,9 +150,9 @@ impl Record {
     }
 }
 
-/// A [`TypedRecording`] on its way from another process.
+/// A [`Recording`] on its way from another process.
 #[derive(Serialize, Deserialize)]
-#[serde(remote = "TypedRecording")]
+#[serde(remote = "Recording")]
 struct Recorded {
     #[serde(with = "json_lines")]
     history: History,

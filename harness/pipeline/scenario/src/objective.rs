@@ -59,7 +59,6 @@ impl Objective {
     }
 
     /// Its quantile, if the short name lacks it.
-    #[doc(hidden)]
     pub fn unnamed_quantile(&self) -> Option<String> {
         let is_quantile = matches!(self.bound, Bound::AtMost(_)) && has_quantile(&self.metric);
         (is_quantile && !WITH_QUANTILE.contains(&self.metric.as_str())).then(|| self.quantile())
@@ -108,7 +107,6 @@ impl Scenario {
 
     /// The names of the objectives that the text of the scenario's file has, each with its line. `source` cannot tell these:
     /// it also has the objectives of an OpenSLO file, and `--set` can replace sections.
-    #[doc(hidden)]
     pub fn objective_lines(&self, file: &str) -> Vec<(String, usize)> {
         let Ok(document) = DeTable::parse(file) else { return Vec::new() };
         let starts = self.objective_starts(document.get_ref()).into_iter();
@@ -116,7 +114,6 @@ impl Scenario {
     }
 
     /// The same for the SLOs that this file inherits, with their lines in the file on which it builds.
-    #[doc(hidden)]
     pub fn inherited_objective_lines(&self, file: &str) -> Vec<(String, usize)> {
         let findings = Findings::default();
         let Ok(source) = DeTable::parse(&self.source) else { return Vec::new() };

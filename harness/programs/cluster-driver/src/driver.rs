@@ -437,7 +437,7 @@ impl Driver for RunningSystem {
         shared.programs().clear();
         shared.hangs().finish();
         let end_ns = shared.now_ns();
-        let mut recording = std::mem::take(&mut *shared.lock()).finish_typed(end_ns);
+        let mut recording = std::mem::take(&mut *shared.lock()).finish(end_ns);
         recording.facts.extend(asserted.facts);
         let mut events = std::mem::take(&mut *shared.events());
         events.extend(shared.errors().events().chain(asserted.events));

@@ -301,7 +301,7 @@ impl Driver for Programs {
 
     fn stop(self: Box<Self>) -> Stopped {
         let (hub, end_ns) = (&self.hub, self.engine.now_ns());
-        let mut recording = self.engine.finish_typed();
+        let mut recording = self.engine.finish();
         let mut events = Vec::from_iter(hub.remarks.take().into_values());
         events.order_by(|event| event.ns);
         recording.peer_messages = Some(hub.peer_messages.get());

@@ -70,6 +70,6 @@ impl<N: Node + 'static> Driver for OnCarrier<N> {
         let cluster = Rc::into_inner(self.cluster).expect("the task of every member has ended");
         let (engine, ..) = cluster.nodes.into_inner().finish(0);
         let end_ns = engine.now_ns();
-        Stopped::new(engine.finish_typed(), end_ns)
+        Stopped::new(engine.finish(), end_ns)
     }
 }

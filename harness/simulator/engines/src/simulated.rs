@@ -42,6 +42,6 @@ impl<N: Node> Driver for OnSimulator<N> {
 
     fn stop(self: Box<Self>) -> Stopped {
         let end_ns = self.now_ns();
-        Stopped::new(self.engine.finish_typed(), end_ns)
+        Stopped::new(self.engine.finish(), end_ns)
     }
 }

@@ -10,7 +10,7 @@ use wrack_history::setting::Delay;
 use wrack_history::{Fact, FactRecord};
 use wrack_sim::network::{LinkAction, LinkRule, Messages};
 use wrack_sim::world::{DiskFault, DiskTrouble, TailChance};
-use wrack_sim::{Controller, Cx, EngineConfig, Node, NodeId, TraceLevel, TypedRecording, World};
+use wrack_sim::{Controller, Cx, EngineConfig, Node, NodeId, Recording, TraceLevel, World};
 
 use crate::engines::{self, Members};
 use crate::thread;
@@ -83,7 +83,7 @@ impl Controller for Script {
 }
 
 /// Runs the script on every carrier, and passes each recording to `check`.
-fn on_each(mode: Mode, script: &[Action], check: impl Fn(&'static str, &TypedRecording)) {
+fn on_each(mode: Mode, script: &[Action], check: impl Fn(&'static str, &Recording)) {
     for engine in carriers() {
         let run = || run(engine, start(script), mode);
         check(engine.name, &thread::alone(run).expect("it reaches no limit"));
@@ -94,7 +94,7 @@ fn carriers() -> impl Iterator<Item = &'static EngineInfo> {
     engines::ALL.into_iter().skip(1).filter(|engine| engine.missing.is_none())
 }
 
-fn run(engine: &EngineInfo, start: Start, mode: Mode) -> Result<TypedRecording, Doubt> {
+fn run(engine: &EngineInfo, start: Start, mode: Mode) -> Result<Recording, Doubt> {
     let boot = Box::new(move |id, _| Chatter { id, beats: 0, mode });
     let mut driver = engines::start(engine, start, Members { boot, is_busy: |_| false });
     let advanced = driver.advance(END_NS / 2).and_then(|()| driver.advance(END_NS));
@@ -120,7 +120,7 @@ fn start(script: &[Action]) -> Start {
 }
 
 /// Times at which a node recorded facts of this kind, in milliseconds.
-fn times(recording: &TypedRecording, node: u16, kind: &str) -> Vec<u64> {
+fn times(recording: &Recording, node: u16, kind: &str) -> Vec<u64> {
     let facts = recording.facts.iter();
     let wanted = facts.filter(|fact| fact.node == node && fact.fact.is_named(kind));
     wanted.map(|fact| fact.ns / MS).collect()
@@ -128,7 +128,7 @@ fn times(recording: &TypedRecording, node: u16, kind: &str) -> Vec<u64> {
 
 /// Number of messages that a node received in this period. The tests require only low numbers,
 /// because real sockets are slow on a busy machine.
-fn heard_between(recording: &TypedRecording, node: u16, from: u64, to: u64) -> usize {
+fn heard_between(recording: &Recording, node: u16, from: u64, to: u64) -> usize {
     times(recording, node, "heard").into_iter().filter(|ms| (from..to).contains(ms)).count()
 }
 
@@ -180,7 +180,7 @@ fn messages_of_a_pair_stay_in_order_unless_they_are_reordered() {
         let (from, to, messages) = (everyone.clone(), everyone, Messages::All);
         world.add_rule(fault, LinkRule { id: 0, from, to, messages, action });
     }
-    let from_first = |recording: &TypedRecording| {
+    let from_first = |recording: &Recording| {
         let facts = recording.facts.iter();
         let told = facts.filter_map(|fact| match &fact.fact {
             Fact::Custom { name, value } if name == "heard" && fact.node == 1 => value.as_integer(),

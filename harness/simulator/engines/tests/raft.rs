@@ -17,7 +17,7 @@ use wrack_sim::client::{Client, ClientPlan};
 use wrack_sim::engine::Boot;
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet, RuleId};
 use wrack_sim::{
-    Cluster, Controller, Design, EngineConfig, Member, NodeId, TraceLevel, TypedRecording, World,
+    Cluster, Controller, Design, EngineConfig, Member, NodeId, Recording, TraceLevel, World,
 };
 
 const MILLISECOND: u64 = 1_000_000;
@@ -90,7 +90,7 @@ fn check_twice(engine: &EngineInfo) {
 }
 
 /// Separates the leader and one client three times for 10 s.
-fn isolate_leader(engine: &EngineInfo, variant: &str, seed: u64) -> TypedRecording {
+fn isolate_leader(engine: &EngineInfo, variant: &str, seed: u64) -> Recording {
     thread::alone(|| {
         let nemesis = Rc::new(RefCell::new(Isolation { next_ns: 2 * SECOND, rules: Vec::new() }));
         let members = Members { boot: boot(variant, seed), is_busy: |_| false };
@@ -210,14 +210,14 @@ fn policy() -> RetryPolicy {
     }
 }
 
-fn linearizable(recording: &TypedRecording) -> Verdict {
+fn linearizable(recording: &Recording) -> Verdict {
     let guarantee = by_code("LIN").expect("there is a checker of linearizability");
     let evidence = Evidence::of_history(&recording.history, "cas-register");
     guarantee.judge(&evidence, &Settings::default()).verdict
 }
 
 /// Number of terms that had a leader.
-fn leaders(recording: &TypedRecording) -> usize {
+fn leaders(recording: &Recording) -> usize {
     let epochs = recording.facts.iter().filter_map(|record| match &record.fact {
         Fact::Role { role, epoch } if role == "leader" => Some(*epoch),
         _ => None,

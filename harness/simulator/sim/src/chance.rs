@@ -41,11 +41,17 @@ pub enum Purpose {
 }
 
 /// A periodic timer whose phase the seed picks.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub enum Periodic {
     /// A timer of a node, numbered in the order in which the node has asked for phases since it booted.
-    OfNode { node: u64, boot: u64, number: u32 },
+    OfNode {
+        /// The index of the node.
+        node: u64,
+        /// The number of its boot.
+        boot: u64,
+        /// The number of the timer.
+        number: u32,
+    },
     /// The slots of an even load.
     Load,
     /// The evaluation of the metrics that start actions, as in an autoscaler.

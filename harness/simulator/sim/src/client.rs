@@ -36,20 +36,15 @@ mod surge;
 mod tests;
 
 use alarms::Alarms;
-#[doc(hidden)]
 pub use budget::RetryBudget;
 pub use driver::{Action, Driver, Event};
 use hedge::Hedge;
-#[doc(hidden)]
 pub use home::Home;
 use operator::Routing;
-#[doc(hidden)]
 pub use operator::{DRAIN, RECONFIGURE, SHED, reconfigure};
-#[doc(hidden)]
 pub use plan::ClientOptions;
 use plan::Coming;
 pub use plan::{Argument, ClientPlan, Operations, PlannedOperation};
-#[doc(hidden)]
 pub use pools::Pools;
 use sessions::{Lane, Open, Sessions};
 use surge::Surge;
@@ -452,13 +447,11 @@ impl<P: Payload> Client<P> {
 }
 
 /// The wait after this number of failed attempts, from 1. `pick` returns a random number from 0 up to its argument.
-#[doc(hidden)]
 pub fn backoff_ns(policy: &RetryPolicy, attempts: u32, pick: impl FnOnce(u64) -> u64) -> u64 {
     jittered_ns(policy.backoff_after(attempts), policy.jitter_per_million, pick)
 }
 
 /// A duration that is changed at random by up to this share, in both directions.
-#[doc(hidden)]
 pub fn jittered_ns(ns: u64, per_million: u32, pick: impl FnOnce(u64) -> u64) -> u64 {
     let share = u64::from(per_million);
     let spread_ns = ns / 1_000_000 * share + ns % 1_000_000 * share / 1_000_000;

@@ -57,7 +57,6 @@ impl Cluster {
 }
 
 /// The settings that operators have changed at each node. The nemesis writes them, and a node reads them when it boots.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Reconfigurations(Rc<RefCell<BTreeMap<NodeId, Settings>>>);
 

@@ -302,7 +302,6 @@ pub struct SyncPoint {
 const CHECKSUM_BYTES: usize = 4;
 
 /// Appends the content, encoded by postcard.
-#[doc(hidden)]
 pub fn encode(content: &impl Serialize, into: &mut Vec<u8>) {
     postcard::serialize_with_flavor(content, into).expect("it can be serialised");
 }

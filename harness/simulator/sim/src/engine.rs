@@ -9,12 +9,11 @@ use wrack_history::{History, SmolStr};
 
 use crate::disk::Disk;
 use crate::node::{Node, NodeId, TimerCode};
-use crate::record::{Recording, TraceLevel, TypedRecording};
+use crate::record::{Recording, TraceLevel};
 use crate::world::{Controller, Observer, World};
 
 use budget::Budget;
 use capacity::Workers;
-#[doc(hidden)]
 pub use capacity::{Meter, WorkerReading};
 use driver::{AnyDriver, Driver};
 use nodes::NodesOf;
@@ -142,13 +141,11 @@ impl<N: Node> Engine<N> {
     }
 
     /// Gives a node a capacity, and measures its usage until `load_ends_ns`. Call it before the run begins.
-    #[doc(hidden)]
     pub fn limit_capacity(&mut self, node: NodeId, capacity: Capacity, load_ends_ns: u64) {
         self.0.state.member(node).workers = Some(Box::new(Workers::new(capacity, load_ends_ns)));
     }
 
     /// Gives each session of a client its own connection. Call it before the run begins.
-    #[doc(hidden)]
     pub fn separate_sessions(&mut self, reconnects: bool) {
         self.0.state.network.separate_sessions();
         self.0.state.session_order = (!reconnects).then(SessionOrder::default);
@@ -156,7 +153,6 @@ impl<N: Node> Engine<N> {
 
     /// Lets the servers from this index on call others as clients do: each call has a connection of its own, which can be refused
     /// or reset. Call it before the run begins.
-    #[doc(hidden)]
     pub fn let_servers_call(&mut self, first_caller: usize) {
         self.0.state.network.first_caller = first_caller;
     }
@@ -166,16 +162,12 @@ impl<N: Node> Engine<N> {
         self.0.state.reseed(seed);
     }
 
-    /// Does nothing: the effects of faults always count, also while no operation is open.
-    pub fn count_all_effects(&mut self) {}
-
     /// Records trace events only within these time windows.
     pub fn keep_trace_within(&mut self, windows: Vec<(u64, u64)>) {
         self.0.state.record.keep_within(windows);
     }
 
     /// From now on, collects logs, link traffic and sync times. Call it after [`Engine::keep_trace_within`].
-    #[doc(hidden)]
     pub fn start_monitor(&mut self) {
         let servers = self.0.state.servers;
         self.0.state.record.start_monitor(servers);
@@ -201,17 +193,10 @@ impl<N: Node> Engine<N> {
     }
 
     /// Ends the run and returns its recording. Operations that are still open end `info`.
-    pub fn finish(self) -> Recording {
-        let State { record, now, names, .. } = self.0.state;
-        record.finish_typed(now).into_released(&names)
-    }
-
-    /// Like [`Engine::finish`], with the contents of events as data.
-    #[doc(hidden)]
-    pub fn finish_typed(mut self) -> TypedRecording {
+    pub fn finish(mut self) -> Recording {
         let usage = self.0.state.take_usage();
         let State { record, now, .. } = self.0.state;
-        TypedRecording { usage, ..record.finish_typed(now) }
+        Recording { usage, ..record.finish(now) }
     }
 
     /// Whether a fault pauses the node.

@@ -415,7 +415,6 @@ impl<M> FlowContext<M> {
 }
 
 /// Whether this is another waker than that of a [`Flow`], which is polled after each event anyway.
-#[doc(hidden)]
 #[inline]
 pub fn needs_waking(waker: &Waker) -> bool {
     waker.data() != Waker::noop().data()

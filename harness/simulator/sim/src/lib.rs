@@ -13,7 +13,6 @@ pub mod describe;
 pub mod design;
 pub mod disk;
 pub mod engine;
-#[doc(hidden)]
 pub mod flaw;
 pub mod flow;
 mod links;
@@ -21,7 +20,6 @@ pub mod member;
 mod monitor;
 pub mod network;
 pub mod node;
-#[doc(hidden)]
 pub mod platform;
 mod queue;
 mod reachability;
@@ -41,8 +39,6 @@ pub use engine::{Engine, EngineConfig, LimitError};
 pub use flow::{Flow, FlowContext};
 pub use member::Member;
 pub use node::{Context, Control, Cx, MessageClass, Node, NodeId, Tag};
-#[doc(hidden)]
-pub use record::TypedRecording;
 pub use record::{Recorder, Recording, TraceLevel};
 pub use wire::{Idempotency, Reply, Request, Response, Wire};
 pub use world::{Controller, Observer, Watched, World};

@@ -17,7 +17,6 @@ use crate::node::{MessageClass, NodeId};
 pub type FaultHandle = usize;
 
 /// The kind of messages that carry changes to a replica. If a rule delays only these, they wait at their sender.
-#[doc(hidden)]
 pub const REPLICATION: &str = "replication";
 
 /// Identifies a rule.
@@ -123,7 +122,6 @@ impl Messages {
 }
 
 /// The source and the destination port of a packet.
-#[doc(hidden)]
 pub type Ports = [u16; 2];
 
 /// The effect of a rule on a message.
@@ -171,7 +169,6 @@ pub enum LinkAction {
 }
 
 /// The result of sending a message under rules.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Routed {
     /// Arrival time of each copy, in true time, with its tie-breaker; empty if the message is lost.
@@ -214,7 +211,6 @@ impl Rule {
 }
 
 /// All links of a run. Hidden: `wrack-isolated-hosts` carries real frames by it.
-#[doc(hidden)]
 pub struct Network {
     servers: usize,
     /// The first member that has connections: the first client, or an architecture's first node that is not in a store.
@@ -236,6 +232,7 @@ pub struct Network {
 }
 
 impl Network {
+    /// A network without rules. The first `servers` nodes are servers, and the others are clients.
     pub fn new(
         nodes: usize,
         servers: usize,
@@ -268,10 +265,12 @@ impl Network {
         self.has_peer_connections = true;
     }
 
+    /// From now on, this noise determines the delays and losses.
     pub fn reseed(&mut self, noise: Noise) {
         self.noise = noise;
     }
 
+    /// Adds a rule for all packets.
     pub fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule) -> RuleId {
         self.add_port_rule(fault, rule, None)
     }
@@ -290,6 +289,7 @@ impl Network {
         id
     }
 
+    /// Removes a rule, if it is still present.
     pub fn remove_rule(&mut self, id: RuleId) {
         self.rules.retain(|rule| rule.id != id);
     }

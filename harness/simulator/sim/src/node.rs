@@ -5,7 +5,6 @@
 //! node (the simulator, turmoil, madsim, real sockets) executes this list. A node cannot detect
 //! which engine runs it.
 
-#[doc(hidden)]
 pub mod guest;
 
 use std::cell::Cell;
@@ -385,7 +384,7 @@ pub struct Facts {
     pub(crate) log_lines: Option<Vec<String>>,
 }
 
-/// The name of an [`Effect::Touch`] that stands for the log line with its number. [`Effect`] is released and cannot grow.
+/// The name of an [`Effect::Touch`] that stands for the log line with its number.
 pub(crate) const LOG_LINE: &str = "wrack.log";
 /// The name of an [`Effect::Touch`] that credits one effect to a single control, among those that shed or shift a client's load.
 /// Its number is the position of that control, in the order in which they began.

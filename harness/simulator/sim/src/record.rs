@@ -10,8 +10,8 @@ use wrack_history::history::NemesisEvent;
 use wrack_history::monitoring::Monitoring;
 use wrack_history::typed_trace::{Aside, EventContent, Invocation, MessageContent};
 use wrack_history::{
-    Fact, FactRecord, History, Moment, Operation, SmolStr, Trace, TraceEvent, TraceKind,
-    TracedMessage, TypedTrace,
+    Fact, FactRecord, History, Moment, Operation, SmolStr, TraceEvent, TraceKind, TracedMessage,
+    TypedTrace,
 };
 
 use crate::chance::{Digest, finish};
@@ -48,9 +48,9 @@ pub struct Recording {
     /// The facts that nodes recorded.
     pub facts: Vec<FactRecord>,
     /// Situations that were reached, and how often.
-    pub sometimes: std::collections::BTreeMap<SmolStr, u64>,
+    pub sometimes: BTreeMap<SmolStr, u64>,
     /// The recorded part of the trace.
-    pub trace: Trace,
+    pub trace: TypedTrace,
     /// A digest of everything that happened.
     pub trace_hash: u64,
     /// Number of messages sent.
@@ -61,39 +61,10 @@ pub struct Recording {
     pub writes: u64,
     /// Effects of each fault, by its handle.
     pub effects: Vec<FaultEffect>,
-}
-
-/// A [`Recording`] whose trace has data in place of lines. Wrack itself uses only this one.
-#[doc(hidden)]
-#[derive(Debug)]
-pub struct TypedRecording {
-    pub history: History,
-    pub facts: Vec<FactRecord>,
-    pub sometimes: BTreeMap<SmolStr, u64>,
-    pub trace: TypedTrace,
-    pub trace_hash: u64,
-    pub messages: u64,
-    pub peer_messages: Option<u64>,
-    pub writes: u64,
-    pub effects: Vec<FaultEffect>,
+    /// How busy the nodes with a limited capacity were.
     pub usage: Vec<NodeUsage>,
+    /// The measurements of the monitor, if it was started.
     pub monitoring: Option<Monitoring>,
-}
-
-impl TypedRecording {
-    pub(crate) fn into_released(self, names: &[SmolStr]) -> Recording {
-        Recording {
-            history: self.history,
-            facts: self.facts,
-            sometimes: self.sometimes,
-            trace: self.trace.into_released(names),
-            trace_hash: self.trace_hash,
-            messages: self.messages,
-            peer_messages: self.peer_messages,
-            writes: self.writes,
-            effects: self.effects,
-        }
-    }
 }
 
 /// Records a run, on any engine.
@@ -134,7 +105,6 @@ pub fn traced(kind: TraceKind, ns: u64, (node, peer): (NodeId, NodeId), detail: 
 }
 
 /// What a fact adds to the hash. The message of a failed assertion is left out, because it is a sentence.
-#[doc(hidden)]
 #[inline]
 pub fn digest_of_fact(fact: &Fact) -> u64 {
     match fact {
@@ -229,7 +199,6 @@ impl Recorder {
     }
 
     /// Like [`Recorder::invoke`], and adds the event of this client to the trace.
-    #[doc(hidden)]
     #[inline]
     pub fn invoke_traced(&mut self, client: NodeId, operation: Operation, ns: u64) {
         let digest = Digest::of(&(operation.id, &operation.argument));
@@ -244,7 +213,6 @@ impl Recorder {
     }
 
     /// Like [`Recorder::complete`], and adds the event of this client to the trace.
-    #[doc(hidden)]
     #[inline]
     pub fn complete_traced(&mut self, client: NodeId, completed: Completed, ns: u64) {
         let digest = Digest::of(&(completed.operation, &completed.result));
@@ -267,15 +235,9 @@ impl Recorder {
     }
 
     /// Returns the recording. Operations that are still open end `info`.
-    pub fn finish(self, ns: u64) -> Recording {
-        self.finish_typed(ns).into_released(&[])
-    }
-
-    /// Like [`Recorder::finish`], with the contents of events as data.
-    #[doc(hidden)]
-    pub fn finish_typed(mut self, ns: u64) -> TypedRecording {
+    pub fn finish(mut self, ns: u64) -> Recording {
         self.close(ns);
-        TypedRecording {
+        Recording {
             history: self.history,
             facts: self.facts,
             sometimes: self.sometimes,
@@ -348,9 +310,6 @@ impl Recorder {
         self.faults.len() - 1
     }
 
-    /// Does nothing: the effects of faults always count, also while no operation is open.
-    pub fn count_always(&mut self) {}
-
     /// Counts effects of a fault at one instant.
     #[inline]
     pub fn touch(&mut self, fault: FaultHandle, count: u64, ns: u64) {
@@ -415,14 +374,7 @@ impl Recorder {
         self.facts.push(record);
     }
 
-    /// Adds an event to the trace. `text` describes it, and is called only if that is kept.
-    #[inline]
-    pub fn trace(&mut self, event: TraceEvent, text: impl FnOnce() -> SmolStr) {
-        self.trace_content(event, || EventContent::Text(text()));
-    }
-
-    /// Like [`Recorder::trace`], with the content as data.
-    #[doc(hidden)]
+    /// Adds an event to the trace. `content` is called only if the trace stores contents.
     #[inline]
     pub fn trace_content(&mut self, event: TraceEvent, content: impl FnOnce() -> EventContent) {
         if self.digest(&event) {

@@ -21,7 +21,6 @@ pub const REFUSED: &str = "connection refused";
 pub const RESET: &str = "connection reset";
 
 /// Lets the engine answer clients on behalf of a server, although it does not know the type of the messages.
-#[doc(hidden)]
 pub struct ClientProtocol<M> {
     pub(crate) request: fn(&M) -> Option<&Request>,
     pub(crate) response: fn(&M) -> Option<&Response>,

@@ -52,7 +52,6 @@ pub struct Trap {
 }
 
 /// What a trap in a program does beyond its [`FailpointAction`].
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Impact {
     /// What stops.
@@ -62,7 +61,6 @@ pub struct Impact {
 }
 
 /// The part of a member that a trap stops.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stopping {
     /// Only the thread that has reached the trap.
@@ -121,7 +119,6 @@ pub struct TailChance {
 
 impl TailChance {
     /// For each of some hosts that lose their power together: in about half of the cases, none keeps anything.
-    #[doc(hidden)]
     pub fn among(hosts: usize) -> Self {
         Self { lucky_per_million: 500_000 / hosts.max(1) as u32, torn_per_million: 250_000 }
     }
@@ -151,7 +148,6 @@ pub trait World {
     /// Whether the node is up. A paused node is up.
     fn is_up(&self, node: NodeId) -> bool;
     /// Whether the server has left the cluster, or has yet to join it.
-    #[doc(hidden)]
     fn is_outside(&self, _: NodeId) -> bool {
         false
     }
@@ -186,7 +182,6 @@ pub trait World {
     /// Adds a rule to links.
     fn add_rule(&mut self, fault: FaultHandle, rule: LinkRule) -> RuleId;
     /// Adds a rule for the packets of one port, or of all ports. Only running systems have ports.
-    #[doc(hidden)]
     fn add_port_rule(&mut self, fault: FaultHandle, rule: LinkRule, port: Option<u16>) -> RuleId {
         assert!(port.is_none(), "the reader refuses `port` in other scenarios");
         self.add_rule(fault, rule)
@@ -198,7 +193,6 @@ pub trait World {
     }
     /// Makes a node refuse new requests from clients until the fault [releases](Self::release) it. If it crashes meanwhile,
     /// its open connections are reset. A real host does both when a process exits, so by default this changes nothing.
-    #[doc(hidden)]
     fn refuse_connections(&mut self, fault: FaultHandle, node: NodeId) {}
     /// Removes a rule. Messages that it held are delivered.
     fn remove_rule(&mut self, rule: RuleId);
@@ -261,17 +255,14 @@ pub trait World {
         self.cannot("a control");
     }
     /// Adds workers to a node, and returns whether the node has a capacity.
-    #[doc(hidden)]
     fn add_workers(&mut self, node: NodeId, workers: u32) -> bool {
         false
     }
     /// The usage of a node's workers so far, if it has a capacity.
-    #[doc(hidden)]
     fn read_workers(&mut self, node: NodeId) -> Option<WorkerReading> {
         None
     }
     /// The history so far, if the engine can show it during a run.
-    #[doc(hidden)]
     fn history(&self) -> Option<&History> {
         None
     }
@@ -283,22 +274,18 @@ pub trait World {
     }
     /// The same in a program. A simulated node has neither threads nor an operating system: by default, the impact changes
     /// nothing.
-    #[doc(hidden)]
     fn set_trap_with(&mut self, fault: FaultHandle, trap: Trap, impact: &Impact) {
         self.set_trap(fault, trap);
     }
     /// The name of the failpoint that this one stands for now, if it stands for another.
-    #[doc(hidden)]
     fn resolve_failpoint(&mut self, failpoint: &str) -> Option<SmolStr> {
         None
     }
     /// The times left until the timers and timeouts of programs expire, in ascending order.
-    #[doc(hidden)]
     fn timers_ns(&self) -> Vec<u64> {
         Vec::new()
     }
     /// Moves all clocks of all programs forwards, so that their timers expire.
-    #[doc(hidden)]
     fn skip_time(&mut self, fault: FaultHandle, ns: u64) {
         self.cannot("an idle period");
     }
@@ -343,7 +330,6 @@ pub trait Controller {
         let _ = (record, world);
     }
     /// Continues with another schedule, which differs only in faults with a time that has not come.
-    #[doc(hidden)]
     fn reschedule(&mut self, _: &[ScheduledFault]) {}
 }
 

@@ -15,9 +15,7 @@ use wrack_history::{Fact, FactRecord, Setting, SmolStr, TraceKind};
 use wrack_io::simulated::Disk;
 use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::world::ClockUse;
-use wrack_sim::{
-    Cluster, Controller, EngineConfig, NodeId, Observer, Recorder, TypedRecording, World,
-};
+use wrack_sim::{Cluster, Controller, EngineConfig, NodeId, Observer, Recorder, Recording, World};
 
 use crate::clients::Client;
 use crate::context::{Context, Entered, lock};
@@ -383,7 +381,7 @@ impl Driver for Run {
         }
         engine.stop();
         doubt_disks(&mut state, &context, setup.needs_disk);
-        let mut recording = std::mem::take(&mut state.recorder).finish_typed(state.now_ns);
+        let mut recording = std::mem::take(&mut state.recorder).finish(state.now_ns);
         state.messages.describe(&mut recording.trace);
         drives.iter().for_each(|drive| drive.describe_losses(&mut recording.trace));
         add_panics(&mut recording, &mut state, &context, &names);
@@ -442,12 +440,7 @@ fn doubt_disks(state: &mut State, context: &Context, needs_disk: bool) {
 }
 
 /// Adds the panics as failed assertions, or as errors in the log if the service has handled them.
-fn add_panics(
-    recording: &mut TypedRecording,
-    state: &mut State,
-    context: &Context,
-    names: &[SmolStr],
-) {
+fn add_panics(recording: &mut Recording, state: &mut State, context: &Context, names: &[SmolStr]) {
     let panics = std::mem::take(&mut *lock(&context.panics));
     for panic in panics {
         let Some(host) = panic.host.filter(|host| !panic.is_of_engine && *host < state.names.len())

@@ -69,7 +69,6 @@ pub use self::{
 pub use consistency::linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
 pub use evidence::{Derived, Evidence, STATES_MAX};
 #[cfg(feature = "all")]
-#[doc(hidden)]
 pub use health::liveness::{COLLAPSE_RULE, judge_late_progress};
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.

@@ -55,7 +55,6 @@ pub fn line(event: &TraceEvent, content: &EventContent, names: &[SmolStr]) -> St
         EventContent::LostChange(lost) => {
             format!("{node} loses a change of {}", lost.files.join(" and "))
         }
-        EventContent::Text(text) => text.to_string(),
     }
 }
 

@@ -8,7 +8,7 @@ use wrack_history::run::ChartData;
 use wrack_history::{Run, TypedTrace};
 use wrack_runner::watch::Samples;
 use wrack_runner::{Case, RunRequest, Sampling};
-use wrack_sim::{TraceLevel, TypedRecording};
+use wrack_sim::{Recording, TraceLevel};
 
 use crate::rerun::Traced;
 
@@ -36,7 +36,7 @@ impl SecondRun {
         let trace = if windows.is_empty() { TraceLevel::Hash } else { TraceLevel::Texts };
         let sampling = Some(&Sampling { windows, ..Sampling::over(run.phases.end_ns) });
         let record = RunRequest { trace, sampling, ..RunRequest::repeating(case, run) }.execute();
-        let TypedRecording { facts, trace, usage, trace_hash, .. } = record.recording;
+        let Recording { facts, trace, usage, trace_hash, .. } = record.recording;
         let Samples { clocks, commits, .. } = record.samples;
         let data = Arc::new(ChartData { facts, clocks, commits });
         let is_same = format!("{trace_hash:016x}") == run.trace_hash;

@@ -79,7 +79,7 @@ impl Driver for Scripted {
     fn stop(self: Box<Self>) -> Stopped {
         Stopped {
             late_ns: self.late_ns,
-            ..Stopped::new(Recorder::default().finish_typed(0), self.now_ns)
+            ..Stopped::new(Recorder::default().finish(0), self.now_ns)
         }
     }
 }

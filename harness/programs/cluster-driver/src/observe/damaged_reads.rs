@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use wrack_checkers::{DAMAGED, last_change};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Fact, Operation, SmolStr, Value};
-use wrack_sim::TypedRecording;
+use wrack_sim::Recording;
 
 use crate::clients::malformed::Malformed;
 use crate::clients::response::Ending;
@@ -40,7 +40,7 @@ pub(crate) struct Circumstances<'a> {
 }
 
 /// Gives each damaged read an error that says so. These no longer count as answers that the description does not explain.
-pub(crate) fn mark(recording: &mut TypedRecording, tally: &mut Tally, known: &Circumstances<'_>) {
+pub(crate) fn mark(recording: &mut Recording, tally: &mut Tally, known: &Circumstances<'_>) {
     let suspects = std::mem::take(&mut tally.suspects);
     let history = &recording.history;
     let (of_data, of_nothing): (Vec<_>, Vec<_>) = (suspects.iter())
@@ -108,7 +108,7 @@ impl Circumstances<'_> {
         &self,
         suspect: &Suspect,
         read: &Operation,
-        (recording, tally): (&TypedRecording, &Tally),
+        (recording, tally): (&Recording, &Tally),
     ) -> bool {
         let has_served_since = |since_ns: u64| {
             let served = tally.answered.iter().filter(|(_, member)| *member == suspect.member);
@@ -129,10 +129,7 @@ impl Circumstances<'_> {
 }
 
 /// The time of the last fault, heal, exit or start before an operation; `None` if it may have met any.
-fn calm_since_ns(
-    TypedRecording { history, facts, .. }: &TypedRecording,
-    read: &Operation,
-) -> Option<u64> {
+fn calm_since_ns(Recording { history, facts, .. }: &Recording, read: &Operation) -> Option<u64> {
     let until_ns = read.complete.ns.saturating_add(NOTICED_WITHIN_NS);
     // An exit is a crash, too.
     let of_members =

@@ -7,7 +7,7 @@ use wrack_runner::result::{describe, undecided_lines};
 use wrack_runner::watch::Watch;
 use wrack_runner::{Case, Record, RunRequest, swarm, vacuity};
 use wrack_scenario::Scenario;
-use wrack_sim::{Observer, TypedRecording};
+use wrack_sim::{Observer, Recording};
 
 /// Judges the history and the facts of a stored result, as if the system had just been run.
 ///
@@ -22,7 +22,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     let doubts =
         stored.recorded_doubts.clone().unwrap_or_else(|| doubts_of_old_result(scenario, stored));
     let record = Record {
-        recording: TypedRecording {
+        recording: Recording {
             history: stored.history.clone(),
             facts: stored.facts.clone(),
             sometimes: stored.sometimes.clone(),

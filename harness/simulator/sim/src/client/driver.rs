@@ -60,26 +60,22 @@ impl Driver {
     }
 
     /// The operation that the client invokes next. Its host can change it, or end the plan by taking it.
-    #[doc(hidden)]
     pub fn upcoming(&mut self) -> &mut Option<PlannedOperation> {
         &mut self.client.next
     }
 
     /// Whether the client knows a value for the key of that operation, which a cas can expect.
-    #[doc(hidden)]
     pub fn has_seen_upcoming_key(&self) -> bool {
         let seen = self.client.next.as_ref().and_then(|next| self.client.seen.get(&next.key));
         seen.is_some_and(|value| !value.is_nil())
     }
 
     /// Leaves out that operation.
-    #[doc(hidden)]
     pub fn skip(&mut self) {
         self.client.next = self.client.coming.next();
     }
 
     /// Replaces all that follows that operation.
-    #[doc(hidden)]
     pub fn continue_with(&mut self, operation: Option<PlannedOperation>) {
         self.client.coming = Operations::from_iter(operation).begin();
     }

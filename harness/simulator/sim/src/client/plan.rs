@@ -46,7 +46,7 @@ pub struct Operations {
     options: ClientOptions,
 }
 
-/// Further settings of a client. They travel with its [`Operations`], because [`ClientPlan`] is released and cannot grow.
+/// Further settings of a client. They travel with its [`Operations`].
 #[derive(Clone, Debug, Default)]
 pub struct ClientOptions {
     /// Whether the plan's `entries` are in order of distance, from the client's own index on.
@@ -112,27 +112,23 @@ impl Operations {
     }
 
     /// Lets up to this many be open at once, each in a session of its own. The pace must be open.
-    #[doc(hidden)]
     #[must_use]
     pub fn in_sessions(self, sessions_max: u32) -> Self {
         Self { sessions_max, ..self }
     }
 
     /// How many can be open at once.
-    #[doc(hidden)]
     pub fn sessions_max(&self) -> u32 {
         self.sessions_max
     }
 
     /// Sets the options of the client that runs them.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_options(self, options: ClientOptions) -> Self {
         Self { options, ..self }
     }
 
     /// The options of the client that runs them.
-    #[doc(hidden)]
     pub fn options(&self) -> &ClientOptions {
         &self.options
     }

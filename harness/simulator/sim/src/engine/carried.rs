@@ -152,12 +152,6 @@ pub trait AnyCarried {
     /// Calls `wake` for each member that got new events while another member was running.
     fn take_woken(&mut self, wake: &mut dyn FnMut(NodeId));
 
-    /// The old name of [`AnyCarried::take_woken`].
-    #[deprecated(note = "renamed to `take_woken`")]
-    fn take_stirred(&mut self, wake: &mut dyn FnMut(NodeId)) {
-        self.take_woken(wake);
-    }
-
     /// Crashes and boots since the last call. The carrier must stop members that are down.
     fn take_changes(&mut self) -> Vec<LifeChange>;
 

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
-use wrack_history::{Fact, Trace, TraceKind};
+use wrack_history::{Fact, TraceKind, TypedTrace};
 
 use super::*;
 use crate::disk::{Damage, Recovered};
@@ -95,7 +95,7 @@ fn at(ms: u64, act: impl FnMut(&mut dyn World) + 'static) -> (u64, Act) {
     (ms * MS, Box::new(act))
 }
 
-fn hash(seed: u64) -> (u64, Trace) {
+fn hash(seed: u64) -> (u64, TypedTrace) {
     let (mut engine, _) = chatters(seed, 5);
     engine.run(500 * MS, &mut (), &mut ()).unwrap();
     let recording = engine.finish();
@@ -335,7 +335,7 @@ fn a_flow_and_a_state_machine_give_the_same_trace_hash_for_hash() {
     machines.run(500 * MS, &mut (), &mut ()).unwrap();
     let (flows, machines) = (flows.finish(), machines.finish());
     assert!(flows.messages > 100);
-    assert_eq!(flows.trace.texts, machines.trace.texts);
+    assert_eq!(flows.trace.contents, machines.trace.contents);
     assert_eq!(flows.trace_hash, machines.trace_hash);
 }
 

@@ -26,7 +26,6 @@ pub struct Meter {
 }
 
 /// The usage of a node's workers since the start of the run.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WorkerReading {
     /// The busy time of all workers together.
