@@ -85,3 +85,19 @@ fn events_that_are_published_after_the_load_are_no_backlog() {
     // About 55 events are in progress, and 100 more are still in the first stage.
     run(pipeline, "0..1").exits(0);
 }
+
+#[test]
+fn an_slo_that_counts_on_very_patient_users_is_unknown() {
+    let slow = |client: &str| {
+        format!(
+            "workload.rate = '20/s'
+            phases = {{ faults = '10s', quiet = '10s' }}
+            {client}
+            service.api.time = '7s'
+            slo = [{{ metric = 'availability', at_least = '99%' }}]"
+        )
+    };
+    run(&slow(""), "0..1").exits(2).prints("for `client.timeout`, but fails with 5s");
+    run(&slow("client.timeout = '10s'"), "0..1").exits(0);
+    run(&slow("client.timeout = '5s'"), "0..1").exits(1);
+}

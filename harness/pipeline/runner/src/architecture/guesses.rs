@@ -175,7 +175,7 @@ fn with_effect<'a>(scenario: &'a Scenario, run: &Run) -> Vec<(Guessed, Vec<&'a s
             run.history.operations.iter().filter(|one| one.invoke.ns < run.phases.quiet_end_ns);
         of_users.map(took_ns).any(|took_ns| took_ns >= ns)
     };
-    if scenario.is_default("client.timeout") && took_at_least(client.timeout_ns) {
+    if scenario.is_default("client.timeout") && took_at_least(client.timeout_ns / 2) {
         guesses.push((Guessed::UserTimeout, vec!["client.timeout"]));
     }
     let may_have_retried = client.attempts_max > 1 && took_at_least(client.backoff_ns / 2);
@@ -186,12 +186,10 @@ fn with_effect<'a>(scenario: &'a Scenario, run: &Run) -> Vec<(Guessed, Vec<&'a s
 }
 
 impl Guessed {
-    /// A time limit that nobody has stated can only be expected to be longer.
+    /// A part's time limit that nobody has stated can only be expected to be longer.
     fn changes(&self) -> &'static [Change] {
         use GuessedKey::{HealthTimeout, Lag, Redelivery, RelayTimeout};
         match self {
-            // A request that takes much longer than this is no success for anybody.
-            Self::UserTimeout => &[Change::Double],
             Self::OfParts(HealthTimeout | Lag | Redelivery | RelayTimeout, _) => {
                 &[Change::Fivefold]
             }
