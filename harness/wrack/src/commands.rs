@@ -1,5 +1,6 @@
 //! The commands, one per file, and what several of them share.
 
+mod added_scenarios;
 mod causes;
 mod certificate;
 mod check;
@@ -22,7 +23,6 @@ mod new;
 mod parts;
 #[cfg(feature = "play")]
 mod play;
-mod random_faults;
 mod reduction;
 mod references;
 mod replay;

@@ -102,6 +102,11 @@ impl Store {
         if self.has_sets { "set" } else { "register" }
     }
 
+    /// How long its primary must be silent before a replica is promoted, if that ever happens.
+    pub fn failover_after_ns(&self) -> Option<u64> {
+        self.settings.duration(FAILOVER_AFTER.name)
+    }
+
     /// The function that a write calls.
     pub fn write_function(&self) -> &'static str {
         if self.has_sets { "add" } else { "write" }

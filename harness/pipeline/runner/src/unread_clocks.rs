@@ -3,6 +3,9 @@
 //! If its targets never use that clock, more load would change nothing, and the run has answered
 //! the question. If they use it only at other times, the fault missed them, and the run proves
 //! nothing about it. To tell the two cases apart, clock uses are counted for the whole run.
+//!
+//! An architecture only describes its parts. The real ones may well use a clock that their models
+//! ignore, so such a fault is not tested there.
 
 use wrack_driver::Doubt;
 use wrack_history::event::EventKind;
@@ -68,6 +71,10 @@ impl ClockCounter {
                 record.doubts.push(Doubt::Untested(self.missed(fault, &users)));
                 continue;
             }
+            if scenario.architecture.is_some() {
+                record.doubts.push(Doubt::Untested(self.not_modelled(fault)));
+                continue;
+            }
             let note = EventKind::Note(self.harmless(fault, &users).into());
             if !notes.contains(&note) {
                 notes.push(note);
@@ -90,6 +97,15 @@ impl ClockCounter {
             "{} tested nothing: {} {} only before or after it. Move the fault, or make it last longer",
             wrack_plain_text::fault::in_time(fault),
             list(&readers),
+            self.activity(),
+        )
+    }
+
+    fn not_modelled(&self, fault: &ResolvedFault) -> String {
+        format!(
+            "{} tested nothing: in Wrack's model, {} never {}. Remove the fault, or set `min_effect = 0`",
+            wrack_plain_text::fault::in_time(fault),
+            list(&fault.nodes),
             self.activity(),
         )
     }

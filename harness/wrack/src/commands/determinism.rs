@@ -18,7 +18,7 @@ use wrack_sim::TraceLevel;
 
 use super::system;
 use super::work::{self, SharedCase, Terms, Work};
-use super::{PROGRAM, files, random_faults, require_deterministic, run, with_engine};
+use super::{PROGRAM, added_scenarios, files, require_deterministic, run, with_engine};
 use crate::cli::VerifyDeterminism;
 use crate::exit::{Exit, Failure};
 use crate::output::print;
@@ -35,7 +35,7 @@ pub fn verify(designs: &Catalogue, options: &VerifyDeterminism) -> Result<Exit, 
     let (names, overrides) = (designs.names(), options.set.single()?);
     let sources = files::find_some(&options.scenarios.paths, &names)?;
     let mut scenarios = files::read_for(sources.clone(), &names, Given::default(), &overrides)?;
-    random_faults::add(&mut scenarios, &sources, &overrides, &names)?;
+    added_scenarios::add(&mut scenarios, &sources, &overrides, &names)?;
     let (of_systems, mut scenarios): (Vec<_>, Vec<_>) =
         scenarios.into_iter().partition(|scenario| scenario.system().is_some());
     if options.print.is_some() || options.trace.is_some() {

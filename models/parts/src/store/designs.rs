@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_architecture::Store;
-use wrack_architecture::store::FAILOVER_AFTER;
 use wrack_designs::crdt::Crdt;
 use wrack_designs::failover::Failover;
 use wrack_designs::failover::primary_replica::PrimaryReplica;
@@ -101,7 +100,7 @@ pub fn boot(store: &Store, id: NodeId, is_first_boot: bool) -> Box<dyn DesignNod
     let design = PrimaryReplica {
         databases: store.entries.len(),
         is_synchronous: store.is_synchronous(),
-        patience_ns: store.settings.duration(FAILOVER_AFTER.name),
+        patience_ns: store.failover_after_ns(),
         send_lag_ns: store.send_lag_ns(),
         replay_lag_ns: store.replay_lag_ns(),
         is_first_boot,

@@ -7,7 +7,7 @@ use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{SEARCH, Scenario, System};
 
 use crate::commands::system::Placement;
-use crate::commands::{files, random_faults};
+use crate::commands::{added_scenarios, files};
 use crate::exit::Failure;
 use crate::source::Source;
 use crate::{cli, sweeps};
@@ -101,7 +101,7 @@ impl Reader<'_> {
     fn place(&self, mut placement: Placement<'_>, sources: Vec<Source>) -> Result<Placed, Failure> {
         let overrides = self.options.set.single()?;
         let mut scenarios = placement.scenarios(sources.clone(), &overrides, self.designs)?;
-        random_faults::add(&mut scenarios, &sources, &overrides, &self.designs.names())?;
+        added_scenarios::add(&mut scenarios, &sources, &overrides, &self.designs.names())?;
         placement.place(self.designs, scenarios)
     }
 

@@ -10,7 +10,7 @@ use wrack_scenario::{ALTERNATIVE, Axis, Override, Scenario, axes_in};
 
 use crate::cli;
 use crate::commands::system::Placement;
-use crate::commands::{files, random_faults};
+use crate::commands::{added_scenarios, files};
 use crate::exit::Failure;
 use crate::source::Source;
 
@@ -66,7 +66,7 @@ impl Settings {
             let scenarios = placement.scenarios(sources.to_vec(), &overrides, designs)?;
             let (designs, mut scenarios) = placement.place(designs, scenarios)?;
             if self.axes.is_empty() {
-                random_faults::add(&mut scenarios, sources, &overrides, &designs.names())?;
+                added_scenarios::add(&mut scenarios, sources, &overrides, &designs.names())?;
             } else if let [scenario] = &mut scenarios[..] {
                 let name = distinct_name(self.compared(scenario), &mut names);
                 scenario.name += &format!("/{name}");

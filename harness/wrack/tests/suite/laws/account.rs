@@ -162,6 +162,39 @@ fn gate_and_sweep_test_the_slos_and_the_promises_of_an_architecture_without_faul
 }
 
 #[test]
+fn tier_ci_the_gate_fails_a_store_over_however_long_it_waits() {
+    for (failover_after, replication, code) in
+        [("2s", "async", 1), ("1m", "async", 1), ("1m", "sync", 0)]
+    {
+        let folder = tempfile::tempdir().unwrap();
+        let text = format!(
+            "workload.rate = '20/s'
+            service.api = {{ calls = [{{ write = 'db', timeout = '1s' }}], promises.no-lost-writes = true }}
+            [store.db]
+            replicas = 2
+            send_lag = '500ms'
+            replication = '{replication}'
+            failover_after = '{failover_after}'"
+        );
+        write(&folder, "shop.toml", text);
+        let gate = wrack(folder.path(), "gate shop.toml --seeds 0..2");
+        gate.exits(code).prints(if code == 0 { "3 passed" } else { "FAIL shop/failover-of-db" });
+    }
+}
+
+#[test]
+fn a_clock_that_an_architecture_ignores_is_not_tested() {
+    let folder = tempfile::tempdir().unwrap();
+    for (option, code) in [("", 2), ("min_effect = 0", 0)] {
+        let step =
+            "[[fault]]\nkind = 'clock-step'\ntarget = 'db'\noffset = '20s'\nat = '1s'\nfor = '1s'";
+        write(&folder, "shop.toml", format!("{SHOP}{step}\n{option}"));
+        let ran = wrack(folder.path(), "run shop.toml --keep none");
+        assert_eq!(ran.exits(code).out.contains("never read the wall clock"), code == 2, "{ran}");
+    }
+}
+
+#[test]
 fn a_shared_slo_follows_its_own_fault() {
     let folder = tempfile::tempdir().unwrap();
     let slow = |target: &str, delay: &str, at: &str| {
