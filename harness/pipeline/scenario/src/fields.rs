@@ -208,6 +208,15 @@ impl<'a> Fields<'a> {
         }
     }
 
+    /// Refuses a key that has no effect here. Earlier releases accepted it, so it is ignored in a scenario that Wrack stored.
+    pub fn refuse_ineffective(&mut self, key: &'static str, why: &str) {
+        if self.findings.is_stored.get() {
+            self.get(key);
+        } else {
+            self.refuse(key, why);
+        }
+    }
+
     /// The one of `keys` that a table with a single form has, and its value. If the table has a
     /// different key instead, only that key is reported.
     pub fn form(&mut self, keys: &'static [&'static str]) -> Option<(&'static str, &'a Item<'a>)> {

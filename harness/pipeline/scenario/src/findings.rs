@@ -1,6 +1,6 @@
 //! What reading a file produces besides the scenario: mistakes, and defaults that were filled in.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use crate::diagnostic::Diagnostics;
 use crate::parse_error::ParseError;
@@ -10,6 +10,8 @@ use crate::parse_error::ParseError;
 pub(crate) struct Findings {
     mistakes: RefCell<Vec<ParseError>>,
     defaults: RefCell<Vec<(String, String)>>,
+    /// Whether Wrack stored the text, in a result or as a kept regression.
+    pub is_stored: Cell<bool>,
     /// The mistakes of the files that it names.
     pub of_others: RefCell<Vec<Diagnostics>>,
 }

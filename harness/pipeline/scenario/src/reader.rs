@@ -43,6 +43,8 @@ pub struct Given<'a> {
     pub system: Option<&'a System>,
     /// The time of a `[system]` inside the scenario, in the place of its own.
     pub time: Option<Time>,
+    /// Whether the text comes from a result.
+    pub is_stored: bool,
 }
 
 /// Reads a scenario that will be run on the given system. One that does not fit its design, or has none, is checked against
@@ -206,6 +208,9 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
     root.get(imports::ARCHITECTURE.name);
     scope.has_architecture = architecture::is_present(&mut root);
     let heading = heading::read(&mut root, scope.has_architecture.then(|| name_of(path)));
+    // Only the files that Wrack writes state a revision.
+    let has_revision = root.get(heading::REVISION.name).is_some();
+    root.findings.is_stored.set(given.is_stored || has_revision);
     scope.regions = region::outline(&mut root);
     let (design, system) = match (root.get(system::SECTION.name), given.system) {
         _ if scope.has_architecture => {

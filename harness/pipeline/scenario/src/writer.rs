@@ -243,7 +243,13 @@ impl Writer<'_> {
         let mut lines = Lines::table(path)
             .key(workload::NAME.name, quoted(&workload.name))
             .key(workload::CLIENTS.name, workload.clients);
-        if is_drawn {
+        let is_transactional =
+            info.is_some_and(|info| wrack_guarantees::is_transactional(info.model));
+        if is_drawn && is_transactional && self.scenario.subject.is_none() {
+            // A search varies the keys of every workload, but the reader refuses that for transactions.
+            let distribution = KeyDistribution::Uniform;
+            lines = drawn(&Workload { keys: 1, distribution, ..workload.clone() }, shape, lines);
+        } else if is_drawn {
             lines = drawn(workload, shape, lines);
         }
         lines

@@ -65,7 +65,7 @@ fn brief(
 ) -> Result<Exit, Failure> {
     let flag = system.as_ref().map(|path| format!(" --system {}", shell::word(path.display())));
     let system = system.as_ref().map(|path| read_system(path, &[], designs)).transpose()?;
-    let given = Given { system: system.as_ref(), time: None };
+    let given = Given { system: system.as_ref(), ..Given::default() };
     let playlist = read_for(designs, &files::one(&page.playlist, &designs.names())?, given)?;
     let html = |has_answers| wrack_reports::gameday_brief(&playlist, has_answers, flag.as_deref());
     write_page(page, "brief.html", html(false))?;

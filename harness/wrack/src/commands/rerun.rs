@@ -246,7 +246,8 @@ pub fn scenario_of(result: &Run, text: &str, designs: &Catalogue) -> Result<Scen
 
 /// The system of a result with the time in which it ran, which the command line may have chosen.
 pub fn given<'a>(result: &Run, system: Option<&'a System>) -> Given<'a> {
-    Given { system, time: Some(if result.not_deterministic { Time::Real } else { Time::Virtual }) }
+    let time = if result.not_deterministic { Time::Real } else { Time::Virtual };
+    Given { system, time: Some(time), is_stored: true }
 }
 
 fn read_for(

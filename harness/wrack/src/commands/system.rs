@@ -251,7 +251,7 @@ mod tests {
             system.secrets.fetch(|_| Some("a password".into())).unwrap();
             system.secrets.hide("another password", "{token}");
             let text = wrack_scenario::search_of_system(&system, &names).unwrap();
-            let given = wrack_scenario::Given { system: Some(&system), time: None };
+            let given = wrack_scenario::Given { system: Some(&system), ..Default::default() };
             let scenario = wrack_scenario::read_for("a.toml", &text, &names, given).unwrap();
             check(fit(&scenario, Subject::new(system, PathBuf::from("out")), &designs).unwrap());
         }
@@ -264,7 +264,7 @@ mod tests {
         let mut system = super::all(&designs).into_iter().find(|one| one.name == "etcd").unwrap();
         system.search.spared.insert("n2".into());
         let text = wrack_scenario::search_of_system(&system, &names).unwrap();
-        let given = wrack_scenario::Given { system: Some(&system), time: None };
+        let given = wrack_scenario::Given { system: Some(&system), ..Default::default() };
         let scenario = wrack_scenario::read_for("search/etcd.toml", &text, &names, given).unwrap();
         let fitted = [fit(&scenario, Subject::new(system, PathBuf::new()), &designs).unwrap()];
         let designs = super::with_systems(&designs, &fitted);
@@ -286,7 +286,7 @@ mod tests {
         let names = designs.names();
         let system = super::all(&designs).into_iter().find(|one| one.name == "redis").unwrap();
         let text = wrack_scenario::search_of_system(&system, &names).unwrap();
-        let given = wrack_scenario::Given { system: Some(&system), time: None };
+        let given = wrack_scenario::Given { system: Some(&system), ..Default::default() };
         let mut scenario = wrack_scenario::read_for("search/redis", &text, &names, given).unwrap();
         scenario.kind = wrack_history::ScenarioKind::Search;
         let fitted = fit(&scenario, Subject::new(system, PathBuf::new()), &designs).unwrap();

@@ -249,7 +249,7 @@ fn a_scenario_names_a_service_or_one_of_its_members() {
     let system = read(NAMED, SHOP).unwrap();
     let target = |text: &str| {
         let text = whole(&format!("[[fault]]\nkind = 'crash'\nat = '1s'\ntarget = {text}"));
-        let given = Given { system: Some(&system), time: None };
+        let given = Given { system: Some(&system), ..Given::default() };
         let scenario = read_for("a.toml", &text, &catalogue(), given).unwrap();
         format!("{:?}", scenario.faults[0])
     };

@@ -106,9 +106,8 @@ pub(crate) fn read(root: &mut Fields, scope: &Scope) -> (Environment, DiskModel)
         client_latency: network.delay(CLIENT_LATENCY.name),
         sync_latency: disk.delay(SYNC_LATENCY.name),
     };
-    if let Some(span) = disk.span(MODEL.name).filter(|_| scope.has_architecture) {
-        let title = "`disk.model` applies only to real programs";
-        root.report(ParseError::new(span, title, "would have no effect").help("remove it"));
+    if scope.has_architecture {
+        root.section(DISK.name).refuse_ineffective(MODEL.name, "applies only to real programs");
     }
     if let Some(engine) = scope.service_engine() {
         let refuse = |span, key: &str, help: &str| {

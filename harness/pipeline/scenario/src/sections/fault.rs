@@ -85,7 +85,7 @@ pub(super) fn draft(mut fields: Fields, position: u32, scope: &Scope) -> Option<
         }
     }
     if scope.system.is_none() && own.span("to_timer").is_some() {
-        fields.refuse("to_timer", "applies only to real programs in virtual time");
+        fields.refuse_ineffective("to_timer", "applies only to real programs in virtual time");
     }
     if scope.can_slow_workers
         && info.name == SLOW_WORKER

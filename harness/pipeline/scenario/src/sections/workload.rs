@@ -171,7 +171,7 @@ pub(crate) fn generated(root: &mut Fields, scope: &mut Scope) -> Option<Workload
     let info = info?;
     let mix = mix::read(&mut fields, info, scope);
     let own = parameters::read(&mut fields, info.parameters, scope);
-    let workload = Workload {
+    let mut workload = Workload {
         name: info.name.into(),
         clients,
         keys: common.integer(KEY_COUNT.name) as u32,
@@ -182,6 +182,16 @@ pub(crate) fn generated(root: &mut Fields, scope: &mut Scope) -> Option<Workload
         operations_max: common.settings.integer(OPERATIONS.name).map(|count| count as u64),
         settings: own.settings,
     };
+    if wrack_guarantees::is_transactional(info.model) && scope.system.is_none() {
+        let why = "does not apply to transactions, which pick uniformly among `objects`";
+        if workload.keys > 1 {
+            fields.refuse_ineffective(KEY_COUNT.name, why);
+        }
+        if workload.distribution != KeyDistribution::Uniform {
+            fields.refuse_ineffective(DISTRIBUTION.name, why);
+        }
+        (workload.keys, workload.distribution) = (1, KeyDistribution::Uniform);
+    }
     let final_reads = common.settings.flag(FINAL_READS.name).unwrap_or(true);
     let section = WorkloadSection { workload, load_shape, operations: None, final_reads, sessions };
     check_shape(&fields, &section, info);

@@ -102,7 +102,7 @@ impl<'a> Placement<'a> {
             cli::TimeKind::Real => Time::Real,
             cli::TimeKind::Virtual => Time::Virtual,
         });
-        Given { system: self.system(), time }
+        Given { system: self.system(), time, is_stored: false }
     }
 
     /// The scenarios with these paths and names. `search/NAME`, or no path at all, is the general search of the system.

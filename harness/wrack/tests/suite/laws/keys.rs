@@ -13,7 +13,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use serde_json::Value;
 use wrack_runner::{Case, Catalogue, Purpose};
-use wrack_scenario::Scenario;
+use wrack_scenario::{Given, Scenario};
 
 use self::places::{Place, Site};
 use self::stages::Stages;
@@ -223,13 +223,32 @@ fn a_key_without_an_effect_is_refused_with_the_reason() {
     let names = Catalogue::builtin().names();
     let raft = "story = 's'\nhypothesis = 'h'\ndesign.name = 'raft'\nworkload.name = 'register'";
     let step = "{ kind = 'clock-step', target = 'n1', offset = '2s', at = '1s', to_timer = true }";
+    let transactions =
+        raft.replace("raft", "snapshot-store").replace("register", "transactions-lists");
     let read = "{ read = 'db', idempotency_key = true }";
     for (text, reason) in [
         (format!("{raft}\nfault = [{step}]"), "`to_timer` applies only to real programs"),
         (format!("store.db = {{}}\nservice.api.calls = [{read}]"), "`idempotency_key`"),
+        ("service.api = {}\ndisk.model = 'posix'".into(), "`model` applies only to real programs"),
+        (
+            "service = { api = {}, job = { every = '1s', workers = 2, queue = 1 } }".into(),
+            "`queue` does not apply to a single job",
+        ),
+        (format!("{transactions}\nworkload.keys = 7"), "`keys` does not apply"),
+        (
+            format!("{transactions}\nworkload.distribution.zipf = 1.1"),
+            "`distribution` does not apply",
+        ),
     ] {
-        let mistakes = wrack_scenario::read("case.toml", &format!("title = 't'\n{text}"), &names);
+        let text = format!("title = 't'\n{text}");
+        let mistakes = wrack_scenario::read("case.toml", &text, &names);
         let title = mistakes.err().unwrap().list()[0].title.clone();
         assert!(title.starts_with(reason), "{title}");
+
+        // Earlier releases accepted the key, so their results and kept regressions can contain it.
+        let stored = Given { is_stored: true, ..Given::default() };
+        wrack_scenario::read_for("case.toml", &text, &names, stored).unwrap();
+        wrack_scenario::read("kept.toml", &format!("seed = 3\nrevision = 26\n{text}"), &names)
+            .unwrap();
     }
 }

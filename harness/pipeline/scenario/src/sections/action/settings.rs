@@ -115,7 +115,7 @@ pub(super) fn read(fields: &mut Fields, own: &mut Given, baseline: &Baseline<'_>
     }
     if !needs_restart(&changes) {
         for key in ["target", "gap", "down"] {
-            fields.refuse(
+            fields.refuse_ineffective(
                 key,
                 "applies only to settings of the design and to a variant, which restart nodes",
             );

@@ -77,3 +77,10 @@ pub(super) fn admission(fields: &mut Fields, scope: &Scope) -> Admission {
         rate_per_kilosecond: fields.parse(RATE_LIMIT, value::rate),
     }
 }
+
+/// Refuses the keys that limit the wait for a worker.
+pub(super) fn refuse_waiting(fields: &mut Fields, why: &str) {
+    for key in [QUEUE.name, MAX_WAIT.name] {
+        fields.refuse_ineffective(key, why);
+    }
+}

@@ -305,13 +305,18 @@ impl PolicyKeys {
 pub(super) fn refuse_unused_keys(fields: &mut Fields, callee: PartType) {
     match callee {
         PartType::Cache => {
-            fields
-                .refuse(POLICY.name, "does not apply to a cache, where each key lives on one node");
+            fields.refuse_ineffective(
+                POLICY.name,
+                "does not apply to a cache, where each key lives on one node",
+            );
             let why = "does not apply to a cache, where a repeated command does no harm";
-            fields.refuse(IDEMPOTENCY_KEY.name, why);
+            fields.refuse_ineffective(IDEMPOTENCY_KEY.name, why);
         }
         PartType::Queue | PartType::External => {
-            fields.refuse(POLICY.name, "picks a replica, but this callee has only one node");
+            fields.refuse_ineffective(
+                POLICY.name,
+                "picks a replica, but this callee has only one node",
+            );
         }
         _ => {}
     }

@@ -335,6 +335,12 @@ pub(super) fn service<'a>(
             own.finish();
         }
     }
+    if let [Endpoint { trigger: Trigger::Timer { .. }, .. }] = endpoints[..] {
+        cost::refuse_waiting(
+            &mut fields,
+            "does not apply to a single job, which never waits for a worker",
+        );
+    }
     fields.finish();
     let service = Service { endpoints, links: calls.finish(), lease, ..Service::default() };
     Some(common.into_draft(declared, PartKind::Service, service))

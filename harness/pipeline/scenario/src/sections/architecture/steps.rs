@@ -370,7 +370,7 @@ impl<'a> Calls<'a> {
         let fills_cache = kind == PartType::Cache && verb == Verb::Write;
         policy::refuse_unused_keys(fields, kind);
         if kind == PartType::Store && has_result {
-            fields.refuse(
+            fields.refuse_ineffective(
                 policy::IDEMPOTENCY_KEY.name,
                 "does not apply to a read, which changes nothing",
             );

@@ -250,7 +250,7 @@ fn relay(
     }
     if fields.get(OUTBOX.name).is_none() {
         for key in [POLL, RELAY_TIMEOUT] {
-            fields.refuse(key.name, "has no effect without `outbox`");
+            fields.refuse_ineffective(key.name, "has no effect without `outbox`");
         }
         return None;
     }

@@ -53,7 +53,10 @@ pub(super) fn connect(parts: &mut [Part], notes: &Notes, findings: &Findings) {
     findings.report_all(check_leases(parts, notes));
     findings.report_all(check_health_checks(parts, notes));
     findings.report_all(fill_in_returns(parts, notes));
-    findings.report_all(check_cached_sets(parts, notes));
+    // Earlier releases accepted such a step. It is now a call that stores nothing.
+    if !findings.is_stored.get() {
+        findings.report_all(check_cached_sets(parts, notes));
+    }
 }
 
 /// Every endpoint, with its service.
